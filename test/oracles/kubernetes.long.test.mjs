@@ -94,6 +94,17 @@ test('jobs scale the cluster if the number of pods changes, and only then', { sk
   for (const name of ['kvorum', 'kvorum-stopped', 'kvorum-again']) assert.deepEqual(jobs(name), []);
 });
 
+test('backups go to the given claim, or beside the data', { skip }, () => {
+  const backups = (name) => {
+    const { spec } = readObjects(rendered[name]).find(({ kind }) => kind === 'StatefulSet').spec.template;
+    const variables = spec.containers[0].env.filter((variable) => variable.name.startsWith('KVORUM_BACKUP_'));
+    return [...variables.map(({ value }) => value), spec.volumes?.[0].persistentVolumeClaim.claimName];
+  };
+  assert.deepEqual(backups('kvorum'), [undefined]);
+  assert.deepEqual(backups('saved'), ['/data/backups', '1d', '7', undefined]);
+  assert.deepEqual(backups('saved-away'), ['/backups', '6h', '28', 'nfs']);
+});
+
 test('the manifests select no pod of another release, because that would join two clusters', { skip }, () => {
   const { labels } = readObjects(rendered.kvorum).find(({ kind }) => kind === 'StatefulSet').spec.template.metadata;
   const manifests = readObjects(readFileSync(join(root, 'deploy/kubernetes/kvorum.yaml'), 'utf8'));

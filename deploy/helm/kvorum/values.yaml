@@ -29,6 +29,15 @@ storage:
   whenDeleted: Retain
   whenScaled: Retain
 
+# Each pod writes verified backups of the whole cluster, and keeps its newest ones.
+backup:
+  enabled: false
+  every: 1d
+  keep: 7
+  # A PersistentVolumeClaim of yours that all pods can write (ReadWriteMany), mounted at /backups. Without it, backups
+  # go to /data/backups, and are lost with the pod's disk.
+  claimName: ""
+
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 2Gi }

@@ -88,3 +88,10 @@ groups:
         annotations:
           summary: The certificate for the {{ $labels.port }} port of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           runbook: docs/operations.md#10-certificates-have-ended
+      - alert: KvorumBackupOverdue
+        expr: kvorum_backup_overdue == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The scheduled backup of {{ $labels.instance }} is overdue.
+          runbook: docs/operations.md#11-a-backup-is-overdue

@@ -3,8 +3,10 @@
 {{- $tls := .Values.tls }}
 {{- $auth := include "kvorum.authSecret" . }}
 {{- $hasOpsPort := eq (include "kvorum.opsPort" .) "ops" }}
-{{- /* With --reuse-values, the values of an older chart have no dashboard. */}}
+{{- /* With --reuse-values, the values of an older chart have no dashboard and no backup. */}}
 {{- $actions := (.Values.dashboard).actions | default false }}
+{{- $backup := .Values.backup | default dict }}
+{{- $backupClaim := and $backup.enabled $backup.claimName }}
 {{- if le (mul 2 (int .Values.bootstrapExpect)) (int .Values.replicas) }}
 {{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: more than half of the replicas, otherwise two clusters could form" .Values.bootstrapExpect .Values.replicas) }}
 {{- end }}
@@ -113,6 +115,11 @@ spec:
             - { name: KVORUM_ADVERTISE_CLIENT_ADDRESS, value: "$(POD_NAME).{{ $peers }}:2379" }
             - { name: KVORUM_ADVERTISE_PEER_ADDRESS, value: "$(POD_NAME).{{ $peers }}:2380" }
             - { name: KVORUM_ADVERTISE_GOSSIP_ADDRESS, value: "$(POD_IP):7946" }
+            {{- if $backup.enabled }}
+            - { name: KVORUM_BACKUP_DIR, value: {{ ternary "/data/backups" "/backups" (empty $backupClaim) }} }
+            - { name: KVORUM_BACKUP_EVERY, value: {{ $backup.every | default "1d" | quote }} }
+            - { name: KVORUM_BACKUP_KEEP, value: {{ $backup.keep | default 7 | quote }} }
+            {{- end }}
             {{- if $actions }}
             - { name: KVORUM_STATEFULSET, value: {{ $name }} }
             {{- end }}
@@ -179,6 +186,9 @@ spec:
             {{- include "kvorum.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
+            {{- if $backupClaim }}
+            - { name: backups, mountPath: /backups }
+            {{- end }}
             {{- if .Values.settings }}
             - { name: settings, mountPath: /settings, readOnly: true }
             {{- end }}
@@ -194,8 +204,12 @@ spec:
             {{- if $auth }}
             - { name: auth, mountPath: /auth, readOnly: true }
             {{- end }}
-      {{- if or .Values.settings $auth $tls.client.secretName $tls.peer.secretName .Values.gossip.secretName }}
+      {{- if or $backupClaim .Values.settings $auth $tls.client.secretName $tls.peer.secretName .Values.gossip.secretName }}
       volumes:
+        {{- with $backupClaim }}
+        - name: backups
+          persistentVolumeClaim: { claimName: {{ quote . }} }
+        {{- end }}
         {{- if .Values.settings }}
         - name: settings
           configMap: { name: {{ $name }}-settings }

@@ -1,8 +1,9 @@
 /** Backups and recoveries of clusters with keyspaces, by the commands that kvorum prints. */
 import assert from 'node:assert/strict';
-import { readdir } from 'node:fs/promises';
+import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { type KvorumNode, type StartOptions, startNode } from '@kvorum/server';
 import { copyCrashImage } from '@kvorum/server/internal/testing/crash-image.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
@@ -88,6 +89,42 @@ test('backup, restore and the printed command bring all keyspaces back', async (
   assert.match(await type(line, 1), /The cluster has no keyspace users. To create it from this backup, add its name/);
   await type(`${line} users`);
   assert.deepEqual(await contentOf(node, 'users'), [100, 601, 'users']);
+});
+
+test('a scheduled backup is reported while overdue, and its restore has every keyspace and user', async (t) => {
+  const folder = await temporaryDirectory();
+  const [backupDir, rootPasswordFile] = [join(folder, 'backups'), join(folder, 'password')];
+  // A file in the place of the folder holds the backup back until the data is there.
+  for (const path of [backupDir, rootPasswordFile]) await writeFile(path, 'secret');
+  const source = await serve(t, { dataDir: join(folder, 'old'), backupDir, backupEvery: '1s', rootPasswordFile });
+  await source.ready(30_000);
+  const clientAddress = source.clientAddress ?? assert.fail();
+  const asRoot = { KVORUM_ENDPOINTS: clientAddress, KVORUM_USER: 'root', KVORUM_PASSWORD: 'secret' };
+  await source.cluster.keyspaces.create('orders', { shards: 4, replicas: 1 });
+  await source.cluster.keyspaces.create('users', { replicas: 1 });
+  const names = ['default', 'orders', 'users'];
+  for (const name of names) await fill(source, name, 0, 20);
+  await type(`user add ada --new-password-file ${rootPasswordFile}`, 0, asRoot);
+  const users = await type('user list', 0, asRoot);
+  assert.match((await source.cluster.health()).warnings.join(), /backup is overdue \(this node has none\): .*ENOTDIR/);
+  assert.match(await source.metricsText(), /^kvorum_backup_overdue 1$/m);
+  await rm(backupDir);
+  while (!/^kvorum_backup_overdue 0$/m.test(await source.metricsText())) await pause(20, 0, { signal: t.signal });
+  assert.doesNotMatch((await source.cluster.health()).warnings.join(), /backup/);
+  await source.close();
+  const file = join(backupDir, (await readdir(backupDir)).sort()[0] ?? assert.fail());
+  assert.deepEqual([(await stat(backupDir)).mode & 0o777, (await stat(file)).mode & 0o777], [0o700, 0o600]);
+
+  const [dataDir, address] = [join(folder, 'new'), `127.0.0.1:${(await freePorts(1))[0]}`];
+  asRoot.KVORUM_ENDPOINTS = address;
+  const restored = await type(`restore ${file} --data-dir ${dataDir} --client-address ${address}`);
+  const node = await serve(t, { dataDir, clientAddress: address });
+  await node.ready(30_000);
+  await type(lineIn(restored, /^ {2}(kvorum keyspace restore .*)$/m), 0, asRoot);
+  for (const name of names) assert.deepEqual((await contentOf(node, name)).toSpliced(1, 1), [20, name]);
+  assert.equal(await type('user list', 0, asRoot), users);
+  assert.match(await type('whoami', 0, { ...asRoot, KVORUM_USER: 'ada' }), /^user: ada/);
+  await type(`get 0 -e ${address}`, 9);
 });
 
 test('recover keeps every keyspace of which a copy survives, also on another machine', async (t) => {

@@ -159,12 +159,20 @@ export interface NodeMetrics {
   readonly forwarding: ForwardingMetrics;
   readonly gossip: GossipMetrics;
   readonly certificates: CertificateMetrics;
+  /** Only with scheduled backups. */
+  backups?: BackupMetrics | undefined;
   readonly log: LogMetrics;
 }
 
 export interface LogMetrics {
   /** Lines of this node's log that could not be written. */
   lostLines: number;
+}
+
+export interface BackupMetrics {
+  /** When the node's newest backup began; 0 if it has none. */
+  readonly newestWallMs: number;
+  readonly isOverdue: boolean;
 }
 
 export interface CertificateMetrics {

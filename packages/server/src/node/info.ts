@@ -8,6 +8,7 @@ import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import type { BackupSchedule } from '../recovery/backup-schedule.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
@@ -47,6 +48,7 @@ export interface NodeInfoDeps extends NodeParts {
   /** The other keyspaces of the cluster, for metrics. */
   readonly placed: () => KeyspacesHealth;
   readonly catchUp: CatchUp;
+  readonly backupSchedule: BackupSchedule | undefined;
 }
 
 /** Nodes that start together connect within this time, in milliseconds. */
@@ -91,7 +93,7 @@ export class RunningNodeInfo implements NodeInfo {
       clusterId: data.clusterId,
       version,
       state: lifecycle.state,
-      isReady: this.#isReady(),
+      isReady: this.isReady(),
       warnings: this.#warnings('status', members),
       shards: this.#replicas().map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
       members,
@@ -112,7 +114,7 @@ export class RunningNodeInfo implements NodeInfo {
       isConnected ? [] : { nodeId: id, obstacle },
     );
     return {
-      ...{ nodeId, incarnation, clusterId, isReady: this.#isReady(), role, leader, appliedIndex, lastIndex },
+      ...{ nodeId, incarnation, clusterId, isReady: this.isReady(), role, leader, appliedIndex, lastIndex },
       syncs: this.#syncs.stats(),
       gossipHealthScore: sockets?.gossip?.healthScore,
       gossipKeys: sockets?.gossip?.keys?.view,
@@ -198,6 +200,7 @@ export class RunningNodeInfo implements NodeInfo {
       Object.assign(metrics.transport, transportMetrics(transport, membership.directory.peers().keys()));
     Object.assign(metrics.gossip, sockets?.gossip?.metrics);
     metrics.certificates.expiriesMs = security.expiries();
+    metrics.backups = this.#deps.backupSchedule?.metrics();
     metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
     metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
     metrics.log.lostLines = env.log.lostLines ?? 0;
@@ -220,7 +223,7 @@ export class RunningNodeInfo implements NodeInfo {
     return this.#deps.membership.peers.members(leader, raw.confState());
   }
 
-  #isReady(): boolean {
+  isReady(): boolean {
     const { catchUp, defaultShard, lifecycle, membership } = this.#deps;
     const { leader, isMember } = defaultShard.replica;
     const isRefusing =
@@ -255,6 +258,7 @@ export class RunningNodeInfo implements NodeInfo {
       ownDisk,
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       ...security.warnings(),
+      this.#deps.backupSchedule?.warning(),
       ...fullShardWarnings(led.map(({ name, replica }) => ({ name, machine: replica.machine }))),
       ...nearlyFullWarnings({ connections, watches, httpWatches, dashboards }, options.maxConnections),
     ].filter((warning) => warning !== undefined);

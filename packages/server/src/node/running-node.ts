@@ -3,6 +3,7 @@
  * of them.
  */
 import type { CallTracer } from '../api/tracing/call-tracer.js';
+import { BackupSchedule } from '../recovery/backup-schedule.js';
 import { type BackupService, createBackupService } from '../recovery/backup-service.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
@@ -42,6 +43,8 @@ export interface RunningNode extends NodeParts {
   readonly execute: Execute;
   readonly forwardHost: ForwardHost;
   readonly backups: BackupService;
+  /** Undefined without `backupDir`. */
+  readonly backupSchedule: BackupSchedule | undefined;
   readonly storeChecker: StoreChecker;
   readonly indexSaver: IndexSaver;
   /** Undefined without tracing. */
@@ -90,7 +93,6 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const { peers } = forCluster;
   const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, served, defaultShard });
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
@@ -99,6 +101,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const requireLevel = () => requireKeyspaceLevel(forCluster);
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
   const backups = createBackupService({ ...forBackups, dataDir: options.dataDir });
+  const backupSchedule = scheduleOf(parts, backups, () => info.isReady());
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, served, defaultShard, backupSchedule });
   const forUpkeep = { ...env, loop, fail, gate: storage.gate, metrics: metrics.store };
   return {
     ...base,
@@ -111,9 +115,17 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
     passwords: new Passwords(env),
     execute,
     backups,
+    backupSchedule,
     storeChecker: new StoreChecker(forUpkeep, deps.checkPace),
     indexSaver: new IndexSaver(forUpkeep, options.diskReserveBytes, deps.savePace),
     forwardHost,
     tracer,
   };
+}
+
+function scheduleOf({ env, data, options }: NodeParts, backups: BackupService, isReady: () => boolean) {
+  if (options.backupDir === undefined) return undefined;
+  const { nodeId, incarnation } = data;
+  const open = () => backups.open({}, 'local');
+  return new BackupSchedule({ ...env, nodeId, incarnation, options, isReady, open }, options.backupDir);
 }

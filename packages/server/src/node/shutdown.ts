@@ -28,6 +28,7 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
   node.info.close();
   node.storeChecker.close();
   node.indexSaver.close();
+  const backupEnded = node.backupSchedule?.close();
   if (reason === 'stopping') {
     await Promise.race([closeInOrder(node).catch(lifecycle.fail), lifecycle.failed]);
   }
@@ -35,6 +36,8 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
     // A failing disk may also hang, and `closed` must settle all the same.
     await within(env.clock, options.drainTimeoutMs, closeAtOnce(node));
   }
+  // The disk of the backups may hang.
+  if (backupEnded !== undefined) await within(env.clock, options.drainTimeoutMs, backupEnded);
   // Late, so that probes get answers while the node stops.
   await node.ports.opsPort?.close();
   node.probe.close();

@@ -144,6 +144,7 @@ async function startOnce(
     node.replicas.start();
     if (given.storeCheckIntervalMs !== 'off') node.storeChecker.start(given.storeCheckIntervalMs);
     if (given.storage !== 'memory') node.indexSaver.start();
+    node.backupSchedule?.start();
     info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;

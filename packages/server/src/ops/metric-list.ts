@@ -67,6 +67,20 @@ export const metricList: readonly MetricRow[] = [
     labels: ['port'],
     read: ({ counts }) => [...counts.certificates.expiriesMs].map(([port, ms]) => [{ port }, ms / 1000]),
   },
+  {
+    type: 'gauge',
+    name: 'kvorum_backup_last_success_timestamp_seconds',
+    help: 'When the newest scheduled backup of this node began, in seconds since 1970, or 0; only with backupDir.',
+    labels: [],
+    read: ({ counts: { backups } }) => (backups === undefined ? [] : [[{}, backups.newestWallMs / 1000]]),
+  },
+  {
+    type: 'gauge',
+    name: 'kvorum_backup_overdue',
+    help: '1 if a scheduled backup is due and has failed, or is late; only with backupDir.',
+    labels: [],
+    read: ({ counts: { backups } }) => (backups === undefined ? [] : [[{}, Number(backups.isOverdue)]]),
+  },
   counter('kvorum_log_lost_lines_total', 'Log lines that could not be written.', ({ counts }) => counts.log.lostLines),
   ...processRows(),
 ];

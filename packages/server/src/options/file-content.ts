@@ -3,20 +3,16 @@
  * it must never be repeated in a message.
  */
 import { isKey } from './list-kinds.js';
-import { type OptionKind, path } from './option-kinds.js';
+import { type OptionKind, pathOrNone } from './option-kinds.js';
 
 /** The path of a file with keys or certificates, or "none". */
 export function fileOrNone(): OptionKind<string | undefined> {
-  const kind = path();
+  const kind = pathOrNone();
   return {
     ...kind,
     allowed: 'the path of a file, or "none"',
     slip: contentForPath,
-    read(given) {
-      if (given === 'none') return { value: undefined };
-      return contentForPath(given) === undefined ? kind.read(given) : undefined;
-    },
-    show: (value) => value ?? 'none',
+    read: (given) => (contentForPath(given) === undefined ? kind.read(given) : undefined),
   };
 }
 

@@ -212,6 +212,12 @@ export interface NodeOptions {
   readonly diskReserveBytes?: number | undefined;
   /** Time between background checks of the stored data for damage, at least 1 s; or `off`. Default 6 hours. */
   readonly storeCheckIntervalMs?: number | 'off' | undefined;
+  /** Directory into which the node writes verified backups of the whole cluster. Default: none. */
+  readonly backupDir?: string | undefined;
+  /** Time between those backups, such as `'6h'`, or in milliseconds; at least 1 s. Default 1 day. */
+  readonly backupEvery?: number | string | undefined;
+  /** How many of its backups the node keeps, 1 to 10,000. Default 7. */
+  readonly backupKeep?: number | undefined;
 
   /** Unanswered log messages to one follower, 1 to 1,024. Default 8. */
   readonly maxInflightMessages?: number | undefined;

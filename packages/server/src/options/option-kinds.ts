@@ -202,6 +202,17 @@ export function path(): OptionKind<string> {
   };
 }
 
+/** A path, or "none". */
+export function pathOrNone(): OptionKind<string | undefined> {
+  const kind = path();
+  return {
+    ...kind,
+    allowed: `${kind.allowed}; or "none"`,
+    read: (given) => (given === 'none' ? { value: undefined } : kind.read(given)),
+    show: (value) => value ?? 'none',
+  };
+}
+
 /** `host:port`. */
 export function address(portMin: 0 | 1): OptionKind<Address> {
   return {

@@ -22,6 +22,7 @@ import {
   oneOfNumbers,
   type OptionKind,
   path,
+  pathOrNone,
   peerMap,
   timeOrOff,
 } from './option-kinds.js';
@@ -431,6 +432,26 @@ export const optionTable = {
     kind: timeOrOff(1000, 365 * 24 * HOUR_MS),
     default: 6 * HOUR_MS,
     description: 'time between background checks of the stored data for damage',
+  }),
+  /** Undefined: no scheduled backups. */
+  backupDir: option({
+    group: 'Storage',
+    kind: pathOrNone(),
+    default: undefined,
+    description: 'directory into which this node writes verified backups of the whole cluster; created if missing',
+  }),
+  /** In milliseconds. */
+  backupEvery: option({
+    group: 'Storage',
+    kind: integer(1000, 365 * 24 * HOUR_MS, 'ms'),
+    default: 24 * HOUR_MS,
+    description: 'time between backups into backupDir',
+  }),
+  backupKeep: option({
+    group: 'Storage',
+    kind: integer(1, 10_000, 'count'),
+    default: 7,
+    description: 'how many of its backups this node keeps in backupDir',
   }),
   maxInflightMessages: option({
     group: 'Limits',

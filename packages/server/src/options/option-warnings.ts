@@ -1,8 +1,10 @@
 /** Warnings for valid options that are risky or have no effect. */
+import { resolve, sep } from 'node:path';
 import type { Address } from '../env/network.js';
 import { formatAddress, isLoopback } from './address.js';
 import { formatJoinTarget } from './join-target.js';
 import type { OptionName, ResolvedNodeOptions } from './node-options.js';
+import { optionTable } from './option-table.js';
 
 /** Each as a sentence with what to do. */
 export function optionWarnings(options: ResolvedNodeOptions): readonly string[] {
@@ -18,7 +20,7 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
       'gossip keys have no effect while gossip is off; to turn gossip on, set the option join, bootstrap, bootstrapExpect or gossipAddress',
     );
   }
-  warnings.push(...unreachable(options));
+  warnings.push(...backupWarnings(options), ...unreachable(options));
   for (const { name, address, lack } of openListeners(options)) {
     if (address === undefined || isLoopback(address.host)) continue;
     warnings.push(
@@ -26,6 +28,16 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
     );
   }
   return warnings;
+}
+
+function backupWarnings({ backupDir, backupEvery, backupKeep, dataDir }: ResolvedNodeOptions): readonly string[] {
+  if (backupDir === undefined) {
+    const isSet = backupEvery !== optionTable.backupEvery.default || backupKeep !== optionTable.backupKeep.default;
+    return isSet ? ['backupEvery and backupKeep have no effect: to turn backups on, set the option backupDir'] : [];
+  }
+  return (resolve(backupDir) + sep).startsWith(resolve(dataDir) + sep)
+    ? ['backupDir is inside dataDir, so the backups are moved or deleted with the data: choose a directory outside']
+    : [];
 }
 
 /** Addresses that accept only this machine, although others are told to connect there. */

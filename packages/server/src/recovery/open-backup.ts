@@ -224,6 +224,12 @@ function keyIn([first, end]: Slots): Uint8Array {
   }
 }
 
-function isBusy(error: unknown): boolean {
+/** The message of a failed backup, without the advice that is only for `kvorum backup`. */
+export function withoutFlags(message: string): string {
+  return message.replace(/\. To save .*, add --.*$/, '');
+}
+
+/** Whether another backup is in the way. */
+export function isBusy(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS';
 }

@@ -1,0 +1,191 @@
+/** The schedule on a disk in memory, with a stored backup as its source. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { KvorumError } from '@kvorum/protocol';
+import { silentLog } from '../env/silent-log.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
+import { MemoryDisk } from '../env/testing/memory-disk.js';
+import { createSeededRandom } from '../env/testing/seeded-random.js';
+import type { NodeOptions } from '../options/node-options.js';
+import { optionWarnings } from '../options/option-warnings.js';
+import { resolveOptions } from '../options/resolve-options.js';
+import { BackupSchedule } from './backup-schedule.js';
+
+const whole = readFileSync(new URL('../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
+const MINUTE = 60_000;
+const MIB = 2 ** 20;
+const OVERDUE = 'the scheduled backup is overdue (the last one is from 2023-11-14T22:13:20Z): ';
+
+class Rig extends ManualClock {
+  disk = new MemoryDisk();
+  jumpMs = 0;
+  isReady = true;
+  rest = (): Uint8Array => whole.subarray(100);
+
+  override wallMs(): number {
+    return super.wallMs() + this.jumpMs;
+  }
+
+  async start(given: NodeOptions = {}, incarnation = 'aa'): Promise<BackupSchedule> {
+    const options = resolveOptions({ backupEvery: '10m', backupKeep: 2, ...given });
+    const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
+    const env = { clock: this, disk: this.disk, log: silentLog };
+    const deps = { ...env, options, open, nodeId: 1, incarnation, isReady: () => this.isReady };
+    const schedule = new BackupSchedule(deps, 'saved');
+    schedule.start();
+    await new Promise(setImmediate);
+    return schedule;
+  }
+
+  /** Resolves with the ends of the file names after that time. */
+  async after(minutes: number): Promise<string> {
+    for (let left = minutes; left > 0; left -= 1) {
+      this.advance(MINUTE);
+      await new Promise(setImmediate);
+    }
+    const ends = this.disk.files().map(({ path }) => path.replaceAll(/.*-|\.backup/g, ''));
+    return ends.sort().join(' ');
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array> {
+    yield whole.subarray(0, 100);
+    yield this.rest();
+  }
+}
+
+test('the schedule follows the files, across restarts and when they are deleted', async () => {
+  const rig = new Rig();
+  await (await rig.start()).close();
+  assert.deepEqual(await rig.disk.list('saved'), ['kvorum-20231114T221320Z-node1-aa-1.backup']);
+  await rig.after(4);
+  const schedule = await rig.start();
+  assert.deepEqual(schedule.metrics(), { newestWallMs: 1_700_000_000_000, isOverdue: false });
+  assert.deepEqual([await rig.after(5), await rig.after(1), await rig.after(90)], ['1', '1 2', '10 11']);
+  await schedule.close();
+  await rig.after(100);
+  await rig.start();
+  assert.equal(await rig.after(1), '11 12');
+  await rig.disk.remove('saved');
+  assert.equal(await rig.after(1), '1');
+});
+
+test('files of others stay, also those of a cluster with the same name and node id, and renamed ones', async () => {
+  const rig = new Rig();
+  await (await rig.start({}, 'bb')).close();
+  const [other = ''] = await rig.disk.list('saved');
+  const own = other.replace('bb', 'aa');
+  const strangers = [other, `${other}.part`, `${own}.gz`, `keep-${own}`, 'kvorum.backup'];
+  for (const name of strangers) await rig.disk.placeFile(`saved/${name}`, whole);
+  await rig.start({ backupKeep: 1 });
+  await rig.after(20);
+  assert.deepEqual(await rig.disk.list('saved'), [...strangers, 'kvorum-20231114T223320Z-node1-aa-3.backup'].sort());
+});
+
+test('a clock that jumps costs at most one early backup, and the newest files stay', async () => {
+  for (const [days, isRestarted, expected] of [
+    [400, false, ['1 2', '2 3']],
+    [400, true, ['1 2', '2 3']],
+    [-400, false, ['1', '1 2']],
+    [-400, true, ['1 2', '2 3']],
+  ] as const) {
+    const rig = new Rig();
+    const schedule = await rig.start();
+    rig.jumpMs = days * 24 * 60 * MINUTE;
+    if (isRestarted) await schedule.close().then(() => rig.start());
+    assert.deepEqual([await rig.after(5), await rig.after(10)], expected, `${days} ${isRestarted}`);
+  }
+});
+
+test('a failed backup deletes nothing, leaves nothing, is reported, and is tried again', async () => {
+  const down = 'cannot back up the keyspace a: no leader';
+  const faults: Record<string, (rig: Rig) => void> = {
+    'the end is missing': (rig) => (rig.rest = () => whole.subarray(100, -1)),
+    [down]: (rig) => (rig.rest = () => assert.fail(`${down}. To save the others without it, add --skip-unavailable`)),
+    'it would leave the data less than 512 MiB of free disk space; free some space, or move backupDir to another disk':
+      ({ disk }) => (disk.capacityBytes = 512 * MIB + 2 * whole.length - 1),
+  };
+  for (const operation of ['open', 'write', 'sync', 'read', 'rename'] as const) {
+    const advice = "check that backupDir is a folder with free space that the node's user may change";
+    faults[`${operation} failed with EIO; ${advice}`] = ({ disk }) => disk.faults.fail({ operation }, 'EIO');
+  }
+  for (const [problem, cause] of Object.entries(faults)) {
+    const rig = new Rig();
+    const { rest } = rig;
+    const schedule = await rig.start({ backupKeep: 1 });
+    cause(rig);
+    assert.deepEqual([await rig.after(10), schedule.warning()], ['1', OVERDUE + problem]);
+    assert.equal(schedule.metrics().isOverdue, true);
+    rig.rest = rest;
+    rig.disk.capacityBytes += 1;
+    assert.deepEqual([await rig.after(1), schedule.warning()], ['2', undefined]);
+  }
+});
+
+test('backups go to another disk when the data has no room, and need no reserve there', async () => {
+  for (const small of ['data', 'saved']) {
+    const rig = new Rig();
+    rig.disk.space = async (path) => ({ freeBytes: path === small ? MIB : 900 * MIB, totalBytes: 1000 * MIB });
+    await rig.start({ dataDir: 'data' });
+    assert.equal(await rig.after(0), '1');
+  }
+});
+
+test('a backup that waits is overdue only after a while', async () => {
+  for (const cause of [
+    (rig: Rig) => (rig.isReady = false),
+    (rig: Rig) => rig.disk.faults.stall({ operation: 'write' }),
+    (rig: Rig) => (rig.rest = () => assert.fail(new KvorumError('TOO_MANY_REQUESTS', 'busy'))),
+  ]) {
+    const rig = new Rig();
+    const schedule = await rig.start();
+    cause(rig);
+    await rig.after(19);
+    assert.equal(schedule.warning(), undefined);
+    await rig.after(1);
+    assert.ok(schedule.warning()?.startsWith(OVERDUE));
+  }
+});
+
+test('old files that cannot be deleted are reported, and backups go on', async () => {
+  const rig = new Rig();
+  const schedule = await rig.start({ backupKeep: 1 });
+  rig.disk.faults.fail({ operation: 'remove', path: '-1.backup' }, 'EPERM');
+  assert.equal(await rig.after(10), '1 2');
+  assert.match(schedule.warning() ?? '', /^old backups cannot be deleted: remove failed with EPERM/);
+  assert.deepEqual([await rig.after(10), schedule.warning()], ['3', undefined]);
+});
+
+test('a stop deletes the unfinished backup', async () => {
+  const rig = new Rig();
+  const release = rig.disk.faults.stall({ operation: 'write' });
+  const closed = (await rig.start()).close();
+  assert.equal(await rig.after(0), '1.part');
+  release();
+  await closed;
+  assert.deepEqual([await rig.after(0), rig.timerCount], ['', 0]);
+});
+
+test('a power failure at any step leaves a complete backup, and the next start cleans up', async () => {
+  const rig = new Rig();
+  const random = createSeededRandom(1);
+  await rig.start({ backupKeep: 1 });
+  await rig.after(9);
+  const disks: MemoryDisk[] = [];
+  rig.disk.faults.delay = async () => void disks.push(...Array.from({ length: 5 }, () => rig.disk.cut(random)));
+  assert.equal(await rig.after(2), '2');
+  for (const disk of disks) {
+    const complete = disk.files().filter(({ path }) => path.endsWith('.backup'));
+    assert.ok(complete.length > 0 && complete.every(({ inode }) => whole.equals(inode.live.view())));
+    const next = Object.assign(new Rig(), { disk, jumpMs: 60 * MINUTE });
+    await next.start({ backupKeep: 1 });
+    assert.match(await next.after(0), /^[23]$/);
+  }
+});
+
+test('options that make no backups, or none that outlast the data, get a warning', () => {
+  const warned = (options: NodeOptions) => optionWarnings(resolveOptions({ dataDir: 'data', ...options })).join();
+  assert.match(warned({ backupEvery: '1h' }), /set the option backupDir$/);
+  assert.match(warned({ backupDir: './data/backups' }), /^backupDir is inside dataDir/);
+  assert.equal(warned({ backupDir: 'data-backups', backupEvery: '1d' }), '');
+});

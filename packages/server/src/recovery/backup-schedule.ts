@@ -1,0 +1,150 @@
+/**
+ * Writes a backup into `backupDir` whenever this node's newest one there is `backupEvery` old. The files are the only
+ * record of that, so a restart neither skips nor repeats a backup. No failure here stops the node.
+ */
+import { DiskError } from '../env/disk.js';
+import type { Clock, Log, Timer } from '../env/env.js';
+import type { BackupMetrics } from '../env/node-metrics.js';
+import type { ResolvedNodeOptions } from '../options/node-options.js';
+import type { Backup } from '../service/kv-service.js';
+import { BackupFolder, type BackupFolderDeps, type SavedBackup } from './backup-folder.js';
+import { isBusy, withoutFlags } from './open-backup.js';
+
+/** Files can disappear and the clock can jump, so the folder is read this often. */
+const LOOK_MS = 60_000;
+/** The pause after a failure doubles from the first to the second value. */
+const RETRY_MS_MIN = 1_000;
+const RETRY_MS_MAX = 15 * 60_000;
+/** Unless it has failed, a backup may be late by `backupEvery`, within these bounds. */
+const LATE_MS_MIN = 60_000;
+const LATE_MS_MAX = 60 * 60_000;
+
+export interface BackupScheduleDeps extends BackupFolderDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly options: BackupFolderDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
+  readonly isReady: () => boolean;
+  readonly open: () => Promise<Backup>;
+}
+
+export class BackupSchedule {
+  readonly #deps: BackupScheduleDeps;
+  readonly #folder: BackupFolder;
+  readonly #closing = new AbortController();
+  #newest: SavedBackup | undefined;
+  /** On the monotonic clock. For one newest file it never rises, so a clock that is set back delays nothing. */
+  #dueMs = Number.POSITIVE_INFINITY;
+  /** Why the last attempt failed. */
+  #problem: string | undefined;
+  /** Why old files are left. */
+  #deleteProblem: string | undefined;
+  #retryMs = RETRY_MS_MIN;
+  #timer: Timer | undefined;
+  #backup: Backup | undefined;
+  #running = Promise.resolve();
+
+  constructor(deps: BackupScheduleDeps, backupDir: string) {
+    this.#deps = deps;
+    this.#folder = new BackupFolder(deps, backupDir);
+  }
+
+  start(): void {
+    this.#dueMs = this.#deps.clock.nowMs();
+    this.#running = this.#run();
+  }
+
+  /** Resolves when an unfinished backup is deleted. */
+  close(): Promise<void> {
+    this.#closing.abort();
+    this.#timer?.cancel();
+    this.#backup?.close();
+    return this.#running;
+  }
+
+  metrics(): BackupMetrics {
+    return { newestWallMs: this.#newest?.wallMs ?? 0, isOverdue: this.#isOverdue() };
+  }
+
+  /** Without paths, because the ops port shows it to everybody. */
+  warning(): string | undefined {
+    if (!this.#isOverdue()) return this.#deleteProblem && `old backups cannot be deleted: ${this.#deleteProblem}`;
+    const time = this.#newest && new Date(this.#newest.wallMs).toISOString().replace(/\.\d+/, '');
+    const last = time === undefined ? 'this node has none' : `the last one is from ${time}`;
+    const waiting = this.#deps.isReady()
+      ? 'it has not ended yet; if this lasts, check the disk of backupDir, and whether another backup hangs'
+      : 'it begins when this node is ready';
+    return `the scheduled backup is overdue (${last}): ${this.#problem ?? waiting}`;
+  }
+
+  #isOverdue(): boolean {
+    const { clock, options } = this.#deps;
+    const lateMsMax = Math.min(Math.max(options.backupEvery, LATE_MS_MIN), LATE_MS_MAX);
+    return clock.nowMs() >= this.#dueMs + (this.#problem === undefined ? lateMsMax : 0);
+  }
+
+  async #run(): Promise<void> {
+    const pauseMs = await this.#step().catch((error: unknown) => this.#failed(error));
+    if (this.#closing.signal.aborted) return;
+    this.#timer = this.#deps.clock.setTimer(pauseMs, () => {
+      this.#running = this.#run();
+    });
+  }
+
+  /** Resolves with the time until the next step. */
+  async #step(): Promise<number> {
+    const { clock, isReady } = this.#deps;
+    const saved = await this.#folder.scan();
+    this.#follow(saved[0]);
+    if (clock.nowMs() >= this.#dueMs) {
+      if (!isReady()) return RETRY_MS_MIN;
+      await this.#save(saved);
+    }
+    this.#problem = undefined;
+    this.#retryMs = RETRY_MS_MIN;
+    return Math.min(Math.max(this.#dueMs - clock.nowMs(), 0), LOOK_MS);
+  }
+
+  /** A file from the future has an unknown age, so the next one is due at once. */
+  #follow(newest: SavedBackup | undefined): void {
+    const { clock, options } = this.#deps;
+    const isKnown = newest?.path === this.#newest?.path;
+    if (!isKnown) this.#newest = newest;
+    const ageMs = clock.wallMs() - (this.#newest?.wallMs ?? Number.POSITIVE_INFINITY);
+    const dueMs = clock.nowMs() + options.backupEvery - ageMs;
+    if (isKnown) this.#dueMs = Math.min(this.#dueMs, dueMs);
+    else this.#dueMs = ageMs < 0 ? clock.nowMs() : dueMs;
+  }
+
+  async #save(saved: readonly SavedBackup[]): Promise<void> {
+    const { clock, disk, log, open, options } = this.#deps;
+    const beganMs = clock.nowMs();
+    const next = { number: (saved[0]?.number ?? 0) + 1, wallMs: clock.wallMs() };
+    const backup = await open();
+    this.#backup = backup;
+    this.#newest = await this.#folder.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
+    this.#dueMs = beganMs + options.backupEvery;
+    log.info('backup written and verified', { file: this.#newest.path, ms: Math.round(clock.nowMs() - beganMs) });
+    this.#deleteProblem = undefined;
+    for (const { path } of saved.slice(options.backupKeep - 1)) {
+      await disk.remove(path).catch((error: unknown) => {
+        this.#deleteProblem = problemOf(error);
+        log.warn('cannot delete an old backup', { file: path, cause: this.#deleteProblem });
+      });
+    }
+  }
+
+  #failed(error: unknown): number {
+    const { log, options } = this.#deps;
+    const retryMs = Math.min(this.#retryMs, options.backupEvery, RETRY_MS_MAX);
+    this.#retryMs = 2 * retryMs;
+    if (this.#closing.signal.aborted || isBusy(error)) return retryMs;
+    this.#problem = problemOf(error);
+    log.warn('the scheduled backup failed, and will be tried again', { cause: this.#problem, retryMs });
+    return retryMs;
+  }
+}
+
+function problemOf(error: unknown): string {
+  if (!(error instanceof DiskError)) return withoutFlags(error instanceof Error ? error.message : String(error));
+  return `${error.operation} failed with ${error.code}; check that backupDir is a folder with free space that the node's user may change`;
+}
