@@ -68,6 +68,7 @@ test('every command has help with an example', async () => {
     'status',
     'servers',
     'health',
+    'can-stop',
     'members',
     'promote',
     'demote',

@@ -13,6 +13,8 @@ export {
 export { checkFiles, type FilesCheck } from './node/check-files.js';
 export type {
   ClusterHealth,
+  StopAnswer,
+  StopQuestion,
   ClusterMember,
   ClusterService,
   ClusterView,

@@ -31,6 +31,7 @@ export const commandGroups: readonly CommandGroup[] = [
   { names: ['status'], load: async ({ terminal }) => [(await import('./status.js')).statusCommand(terminal)] },
   { names: ['servers'], load: async ({ terminal }) => [(await import('./servers.js')).serversCommand(terminal)] },
   { names: ['health'], load: async ({ terminal }) => [(await import('./health.js')).healthCommand(terminal)] },
+  { names: ['can-stop'], load: async ({ terminal }) => [(await import('./can-stop.js')).canStopCommand(terminal)] },
   { names: ['top'], load: async ({ terminal }) => [(await import('./top.js')).topCommand(terminal)] },
   { names: ['keyspace'], load: async ({ terminal }) => [(await import('./keyspace.js')).keyspaceCommand(terminal)] },
   {

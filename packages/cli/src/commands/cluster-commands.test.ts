@@ -288,3 +288,23 @@ test('an older node without settings gives an error that says so', async (t) => 
     );
   }
 });
+
+test('can-stop: the exit code is the answer, and --wait outlasts a no and an outage', async (t) => {
+  const api = await startTestApi(t);
+  const yes = await ask(api, 'can-stop', '1', '3', '--zone', 'eu 1', '--erase');
+  assert.deepEqual([yes.code, yes.out], [0, 'Yes.\n']);
+  assert.deepEqual(api.cluster.asked, [['canStop', { nodes: [1, 3], zone: 'eu 1', erase: true }]]);
+  const no = { canStop: false, nodes: [2], summary: 'No.', obstacles: [{ shards: [], message: 'the reason' }] };
+  api.cluster.stopAnswers.push(no, no, no);
+  const refused = await ask(api, 'can-stop', '2', '--json');
+  assert.deepEqual([refused.code, JSON.parse(refused.out)], [1, no]);
+  api.cluster.failure = new KvorumError('UNAVAILABLE', 'starting', { mayHaveHappened: false });
+  const waited = await ask(api, 'can-stop', '2', '--wait');
+  assert.deepEqual([waited.code, waited.out], [0, 'No.\n- the reason\nYes.\n']);
+  api.cluster.failure = new KvorumError('NODE_NOT_FOUND', 'no node 9');
+  assert.equal((await ask(api, 'can-stop', '9', '--wait')).code, 1);
+  for (const args of [[], ['two'], ['--zone', 'a', '--zone', 'b']])
+    assert.equal((await ask(api, 'can-stop', ...args)).code, exitCodes.usage.code, args.join(' '));
+  for (const query of ['nodes=', 'nodes=1,,2', 'node=1', 'nodes=1&erase=maybe'])
+    assert.equal((await api.call('GET', `/cluster/can-stop?${query}`)).status, 400, query);
+});

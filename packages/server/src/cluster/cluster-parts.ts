@@ -34,6 +34,8 @@ export interface SelfPart {
   readonly snapshotBytesPerSecond: number;
   /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
+  /** Then every request needs the system shard. */
+  areRightsOn(): boolean;
   stats(withReplicas?: boolean): NodeStats;
   history(sinceMs: number): NodeHistory;
   /**

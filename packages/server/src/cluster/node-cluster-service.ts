@@ -6,12 +6,21 @@ import { KvorumError } from '@kvorum/protocol';
 import { waitUntil } from '../env/wait-until.js';
 import { healthCall, historyCall, transferCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
-import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../membership/cluster-service.js';
+import type {
+  ClusterHealth,
+  ClusterService,
+  ClusterView,
+  MemberHistory,
+  StopAnswer,
+  StopQuestion,
+} from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
+import { RegistryError } from '../registry/registry-error.js';
 import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../registry/settings.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
+import { answerStop, askedNodes } from './health/can-stop.js';
 import { diagnose } from './health/diagnose.js';
 import { reportsOf } from './keyspaces/keyspace-view.js';
 import { NodeKeyspaceService } from './keyspaces/node-keyspace-service.js';
@@ -75,6 +84,18 @@ export class NodeClusterService implements ClusterService {
     return report;
   }
 
+  async canStop(question: StopQuestion = {}): Promise<StopAnswer> {
+    const isCurrent = await this.#updateRegistry();
+    const registry = this.#parts.registry.local();
+    const nodes = askedNodes(question, viewOf(this.#parts, registry).members);
+    const reports = await this.keyspaces.askAll(registry);
+    const answer = answerStop(this.keyspaces.votes(registry, reports), reports, nodes, Boolean(question.erase));
+    // An old copy of the registry may lack shards, so it can only prove a no.
+    if (isCurrent || !answer.canStop) return answer;
+    const message = 'this node cannot read the current list of shards; try again in a moment, or ask another node';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+
   async history(sinceMs = 0): Promise<readonly MemberHistory[]> {
     const { members } = await this.members();
     return Promise.all(members.map((member) => fetchHistory(this.#parts, member, sinceMs, HEALTH_MS_DEFAULT)));
@@ -125,6 +146,17 @@ export class NodeClusterService implements ClusterService {
     return this.#change(async () => showSettings(await this.#parts.registry.setCluster(readSettings(settings))));
   }
 
+  /** Resolves with true when the local registry has every change from before the call. */
+  async #updateRegistry(): Promise<boolean> {
+    try {
+      await this.#parts.registry.read(true);
+      return true;
+    } catch (error) {
+      if (error instanceof RegistryError) return false;
+      throw error;
+    }
+  }
+
   async #report(timeoutMs: number): Promise<ClusterHealth> {
     const view = await this.members();
     const asked = view.members.map(
@@ -134,11 +166,16 @@ export class NodeClusterService implements ClusterService {
     const registry = this.#parts.registry.local();
     const answers = new Map(await Promise.all(asked));
     const { isPaused } = registry.placement;
-    const placed = { keyspaces: this.keyspaces.describeAll(registry, reportsOf(answers)), isRebalancePaused: isPaused };
+    const reports = reportsOf(answers);
+    const placed = { keyspaces: this.keyspaces.describeAll(registry, reports), isRebalancePaused: isPaused };
     const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
     const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
     const suggestions = [...suggestSettings(registry.cluster), ...(isWarned ? [] : resume)];
-    return { ...diagnose(view, answers, placed), suggestions };
+    const shards = {
+      votes: this.keyspaces.votes(registry, reports).serving,
+      areRightsOn: this.#parts.self.areRightsOn(),
+    };
+    return { ...diagnose(view, answers, placed, shards), suggestions };
   }
 
   /** A new cluster serves keys a moment before it has a registry. Readiness cannot wait for that: an upgrade may take days. */

@@ -99,8 +99,10 @@ export interface ClusterHealth {
   readonly status: 'ok' | 'degraded' | 'down';
   /** The status and what it means, in a sentence or two. */
   readonly summary: string;
-  /** Further node failures that every keyspace tolerates. */
+  /** Further node failures that every shard tolerates, also the system shard. */
   readonly toleratedFailures: number;
+  /** Whether every shard tolerates the failure of any one zone instead. Nodes without a zone count as one zone. */
+  readonly toleratesZoneFailure: boolean;
   readonly nodes: readonly NodeHealth[];
   /** `default` first, then by name. */
   readonly keyspaces: readonly KeyspaceInfo[];
@@ -113,12 +115,38 @@ export interface ClusterHealth {
 
 export type KeyspacesHealth = Pick<ClusterHealth, 'keyspaces' | 'isRebalancePaused'>;
 
+/** Nodes that would stop together: those in `nodes`, and all of `zone`. */
+export interface StopQuestion {
+  readonly nodes?: readonly number[] | undefined;
+  readonly zone?: string | undefined;
+  /** Their data will be deleted. So no restore may need it, and each shard must keep a replica on disk. */
+  readonly erase?: boolean | undefined;
+}
+
+export interface StopAnswer {
+  readonly canStop: boolean;
+  /** With those of the zone, in ascending order. */
+  readonly nodes: readonly number[];
+  /** The answer in a sentence or two. */
+  readonly summary: string;
+  /** Empty if they can stop. */
+  readonly obstacles: readonly StopObstacle[];
+}
+
+/** Shards that are at risk for the same reason. */
+export interface StopObstacle {
+  readonly shards: readonly { readonly id: number; readonly keyspace: string }[];
+  readonly message: string;
+}
+
 export interface ClusterService {
   /** The keys that encrypt gossip, and changes of them. */
   readonly gossipKeys: GossipKeyService;
   readonly keyspaces: KeyspaceService;
   members(): Promise<ClusterView>;
   health(timeoutMs?: Timeout): Promise<ClusterHealth>;
+  /** Whether every shard keeps a working majority without these nodes. It changes and reserves nothing. */
+  canStop(question: StopQuestion): Promise<StopAnswer>;
   /** The last hour of each node, limited to what is later than `sinceMs` of the wall clock. */
   history(sinceMs?: number): Promise<readonly MemberHistory[]>;
   /** Makes a learner a voter and pins it as one. Resolves when this is done. */

@@ -44,7 +44,7 @@ export interface KeyspaceInfo extends DataSize {
   readonly wantedReplicas: number;
   /** Replicas to add, remove or move; 0 when `replicas` equal `planned` in every shard. */
   readonly movesLeft: number;
-  /** How many more of its nodes may fail while it keeps working. */
+  /** How many more nodes may fail while it keeps working. While rights are on, that takes the system shard, too. */
   readonly toleratedFailures: number;
   /** In the order of their slots. */
   readonly shards: readonly ShardInfo[];

@@ -15,6 +15,7 @@ export interface ClusterPartsDeps extends Pick<NodeParts, 'data' | 'env' | 'tele
   readonly membership: NodeMembership;
   /** The shard whose voters and leader are shown as those of the cluster. */
   readonly defaultShard: number;
+  readonly areRightsOn: () => boolean;
   readonly stats: (withReplicas?: boolean) => NodeStats;
 }
 
@@ -33,6 +34,7 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       firstSettings: firstSettings(data),
       snapshotBytesPerSecond: options.snapshotBytesPerSecond,
       hasRegistry: () => directory.hasRegistry,
+      areRightsOn: deps.areRightsOn,
       history: (sinceMs) => telemetry.since(sinceMs),
       metNodes: () => peers.rows(),
     },

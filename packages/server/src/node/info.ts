@@ -122,7 +122,7 @@ export class RunningNodeInfo implements NodeInfo {
       isNoSpace: storage.nodeLog.isNoSpace,
       dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
       warnings: this.#warnings('health', members),
-      replicas: withReplicas ? this.#replicas().slice(1).map(replicaReport) : undefined,
+      ...(withReplicas ? this.#replicaReports() : {}),
     };
   }
 
@@ -211,6 +211,14 @@ export class RunningNodeInfo implements NodeInfo {
   #shownDataDir(): string {
     const { data, options, rights } = this.#deps;
     return rights.local().isEnabled ? `DIR_OF_NODE_${data.nodeId}` : resolve(options.dataDir);
+  }
+
+  #replicaReports(): Pick<NodeStats, 'replicas' | 'systemReplica'> {
+    const { loop, options } = this.#deps;
+    // With a corrupt shard 0 or 1, the node is about to give up all its replicas.
+    const isStopping = loop.isStopping || this.#corruptionWarnings().length > 0;
+    const [systemReplica, ...replicas] = this.#replicas().map((replica) => replicaReport(replica, options, isStopping));
+    return { systemReplica, replicas };
   }
 
   /** By shard: the system's, that of `default`, then the placed ones. */

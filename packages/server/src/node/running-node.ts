@@ -82,7 +82,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const { directory, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
-  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats });
+  const areRightsOn = (): boolean => rights.local().isEnabled;
+  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats, areRightsOn });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });

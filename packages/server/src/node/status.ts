@@ -4,6 +4,7 @@ import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { waitingToStart } from '../cluster/health/diagnose.js';
 import { inKeyspaces } from '../cluster/health/words.js';
 import type { ReplicaReport } from '../membership/calls/call-table.js';
+import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
 import type { Replica } from '../shard/replica.js';
 import type { Corruption } from '../storage/stores/corruption-mark.js';
@@ -35,8 +36,17 @@ export function shardStatus(replica: Replica, keyspace: string): ShardStatus {
   };
 }
 
+/** A replica is behind if its state is older than this many election timeouts. An election alone takes less. */
+const BEHIND_TIMEOUTS = 3;
+
 /** What other nodes need to describe the shard. */
-export function replicaReport({ shard, leader, raw, machine, guard, snapshots }: Replica): ReplicaReport {
+export function replicaReport(
+  { shard, leader, raw, machine, guard, snapshots, freshness, isServing }: Replica,
+  { electionTimeoutMs, storage }: Pick<ResolvedNodeOptions, 'electionTimeoutMs' | 'storage'>,
+  isStopping: boolean,
+): ReplicaReport {
+  const ageMs = freshness.stalenessMs(machine?.appliedIndex ?? 0);
+  const isOld = ageMs === undefined ? undefined : ageMs > BEHIND_TIMEOUTS * electionTimeoutMs;
   const { voters, votersOutgoing, learners } = raw.confState();
   const { liveBytes: bytes = 0, historyBytes = 0 } = machine?.sizes ?? {};
   return {
@@ -51,6 +61,8 @@ export function replicaReport({ shard, leader, raw, machine, guard, snapshots }:
     bytes,
     historyBytes,
     isCorrupt: guard.corruption !== undefined,
+    isBehind: isStopping || !isServing || isOld,
+    isInMemory: storage === 'memory' || undefined,
     sending: snapshots.progress(),
   };
 }

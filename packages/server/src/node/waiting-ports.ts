@@ -118,6 +118,7 @@ function refusingCluster(refuse: () => Promise<never>): ClusterService {
     },
     members: refuse,
     health: refuse,
+    canStop: refuse,
     history: refuse,
     promote: refuse,
     demote: refuse,

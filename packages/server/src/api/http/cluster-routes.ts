@@ -8,7 +8,7 @@ import { nodeIdMax } from '../../options/option-table.js';
 import { refusedWith } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { invalid, invalidWith } from './invalid.js';
-import { integerIn, parseQuery, parseText, parseTimeout, type QueryParameters } from './query.js';
+import { integerIn, parseFlag, parseQuery, parseText, parseTimeout, type QueryParameters } from './query.js';
 import type { Route, RouteDeps } from './route.js';
 
 /** The actions that a runner may support. */
@@ -45,6 +45,9 @@ export const clusterRoutes: readonly Route[] = [
     ports: DASHBOARD_PORTS,
     hint: '/cluster/health',
   },
+  read('can-stop', { nodes: parseNodes, zone: parseText, erase: parseFlag }, ({ cluster }, question) =>
+    cluster.canStop(question),
+  ),
   // `since` is in milliseconds since 1970.
   read('history', { since: integerIn(1, Number.MAX_SAFE_INTEGER) }, async ({ cluster }, { since }) => ({
     nodes: await cluster.history(since),
@@ -171,6 +174,13 @@ function run(runner: NodeRunner | undefined, action: RunAction, nodeId = 0): Pro
       ? 'starting and stopping nodes is turned off. On Kubernetes, turn it on with the Helm value dashboard.actions=true; in a program, with the option runner of startNode()'
       : `the action "${action}" is not available for nodes that are run by "${runner.kind}"`;
   throw new KvorumError('ROUTE_NOT_FOUND', message);
+}
+
+/** Ids, separated by commas. */
+function parseNodes(text: string | undefined, field: string): readonly number[] {
+  return parseText(text, field)
+    .split(',')
+    .map((id) => parseNode(id, field));
 }
 
 function given(value: number | undefined, field: string, allowed: string): number {

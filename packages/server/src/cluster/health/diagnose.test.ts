@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterMember, ClusterView } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
+import { reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
 
@@ -312,7 +313,10 @@ const cases: readonly Case[] = [
 
 for (const { what, view: seen, answers, status, tolerated, warnings } of cases) {
   test(`health: ${what}`, () => {
-    const health = diagnose(seen, new Map(answers.map((answer, at) => [at + 1, answer])));
+    const byNode = new Map(answers.map((answer, at) => [at + 1, answer]));
+    const voters = seen.members.flatMap(({ nodeId, membership }) => (membership === 'voter' ? nodeId : []));
+    const votes = [unplacedVotes(1, voters, reportsOf(byNode))];
+    const health = diagnose(seen, byNode, undefined, { votes, areRightsOn: false });
     assert.deepEqual(health.warnings, warnings);
     assert.deepEqual([health.status, health.toleratedFailures], [status, tolerated]);
     assert.deepEqual(

@@ -12,9 +12,11 @@ import type {
   NodeHealth,
 } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
-import { summaryOf } from './health-summary.js';
+import { isPlaced, SYSTEM_SHARD } from '../../registry/placement.js';
+import { summaryOf, zoneSummary } from './health-summary.js';
 import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
 import { keyspaceWarnings } from './keyspace-warnings.js';
+import { hasMajority, neededZones, type ShardVotes, survivalOf } from './survival.js';
 import { counted, listed, nameOf } from './words.js';
 
 /** A node's answer, or why there is none. */
@@ -67,6 +69,12 @@ interface Situation {
   readonly awaited: readonly AwaitedNode[] | undefined;
 }
 
+interface ServingShards {
+  readonly votes: readonly ShardVotes[];
+  /** Then every request needs the system shard. */
+  readonly areRightsOn: boolean;
+}
+
 /** The result of the rules. */
 export type Diagnosis = Omit<ClusterHealth, 'suggestions'>;
 
@@ -75,25 +83,39 @@ export function diagnose(
   view: ClusterView,
   answers: ReadonlyMap<number, NodeAnswer>,
   placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
+  { votes, areRightsOn }: ServingShards = { votes: [], areRightsOn: false },
 ): Diagnosis {
   const situation = situationOf(view, answers);
   const { nodes, voters, away, quorum, hasLeader } = situation;
   const alive = voters.length - away.length;
-  const isServing = alive >= quorum && hasLeader;
+  const stoppedSystem = votes.find((each) => each.shard === SYSTEM_SHARD && !hasMajority(each));
+  const lacksRights = areRightsOn && stoppedSystem !== undefined;
+  const hasDefault = alive >= quorum && hasLeader;
   const others = placed.keyspaces.filter(({ name }) => name !== 'default');
   const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
   const warnings = [
     ...rules.flatMap((rule) => rule(situation)),
+    ...(hasDefault && stoppedSystem !== undefined ? [systemWarning(stoppedSystem, areRightsOn)] : []),
     ...keyspaceWarnings(others, holding, placed.isRebalancePaused, alive >= quorum),
   ];
   const active = others.filter(({ state }) => state === 'active');
   const health = {
-    status: isServing ? (warnings.length === 0 ? 'ok' : 'degraded') : 'down',
-    toleratedFailures: Math.max(0, alive - quorum),
+    status: hasDefault && !lacksRights ? (warnings.length === 0 ? 'ok' : 'degraded') : 'down',
+    toleratedFailures: survivalOf(votes.filter(({ shard }) => !isPlaced(shard))).toleratedFailures,
     nodes: nodes.map((node) => node.health),
   } as const;
-  const toleratedFailures = Math.min(health.toleratedFailures, ...active.map((each) => each.toleratedFailures));
-  return { ...health, toleratedFailures, summary: summaryOf(health, voters.length, active), warnings, ...placed };
+  const { stopped, toleratedFailures } = survivalOf(votes);
+  const zones = neededZones(votes, nodes);
+  const ofNodes = summaryOf(health, voters.length, lacksRights ? [] : active);
+  const showsZones = hasDefault && stopped.length === 0 && nodes.some(({ zone }) => zone !== '');
+  const summary = showsZones ? `${ofNodes} ${zoneSummary(zones)}` : ofNodes;
+  return { ...health, toleratedFailures, toleratesZoneFailure: zones.length === 0, summary, warnings, ...placed };
+}
+
+/** Its voters are usually those of `default`, whose warning then says it all. */
+function systemWarning({ voters }: ShardVotes, areRightsOn: boolean): string {
+  const effect = areRightsOn ? 'rights cannot be checked' : 'members and keyspaces cannot change';
+  return `no majority in the system shard, so ${effect}: start those of its voters that are down (node ids: ${voters.join(', ')})`;
 }
 
 function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Situation {

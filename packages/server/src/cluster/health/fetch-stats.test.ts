@@ -17,6 +17,7 @@ function ask(send: () => Promise<Uint8Array>): Promise<NodeAnswer> {
     wantedVoters: 3,
     firstSettings: {},
     snapshotBytesPerSecond: 0,
+    areRightsOn: () => false,
     hasRegistry: () => true,
     stats: () => assert.fail(),
     history: () => assert.fail(),

@@ -2,12 +2,12 @@
 import type { ClusterHealth } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import { isDown } from './keyspace-warnings.js';
-import { namesOf } from './words.js';
+import { listed, namesOf } from './words.js';
 
 type Summarized = Pick<ClusterHealth, 'status' | 'toleratedFailures' | 'nodes'>;
 
 /**
- * @param health of `default`
+ * @param health of `default` and the system shard
  * @param voters how many nodes vote
  * @param others the other keyspaces that take requests
  */
@@ -34,6 +34,13 @@ export function summaryOf(health: Summarized, voters: number, others: readonly K
   if (least === 0) return `The cluster ${state}. If one${more} node fails, ${weakest} can go down.`;
   const fail = least === 1 ? `one${more} node fails` : `up to ${least}${more} nodes fail`;
   return `The cluster ${state}. It keeps working if ${fail}; that is the limit of ${weakest}.`;
+}
+
+/** @param needed the zones whose failure stops a shard */
+export function zoneSummary(needed: readonly string[]): string {
+  if (needed.length === 0) return 'It survives the failure of any one zone.';
+  const names = needed.map((zone) => (zone === '' ? 'the nodes without a zone' : `zone ${zone}`));
+  return `It does not survive the failure of ${listed(names, 'or')}.`;
 }
 
 function hasServingShard({ shards }: KeyspaceInfo): boolean {

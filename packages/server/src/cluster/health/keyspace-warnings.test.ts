@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
-import { describeKeyspace } from '../keyspaces/keyspace-view.js';
+import { describeKeyspace, placedVotes, reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { type FakeKeyspace, fakeKeyspaces } from '../testing/fake-keyspaces.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
 
@@ -13,6 +13,8 @@ interface Situation {
   readonly down?: readonly number[];
   readonly lost?: readonly number[];
   readonly isPaused?: boolean;
+  readonly systemVoters?: readonly number[];
+  readonly areRightsOn?: boolean;
 }
 
 /** The health, without the warnings that it would also have without keyspaces. */
@@ -30,7 +32,11 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   const view = { clusterId: '', name: '', epoch: 1, wantedVoters: voters, revision: 1, members, removed: [] };
   const { placement, reports } = fakeKeyspaces(given, up);
   const keyspaces = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
-  const health = diagnose(view, answers, { keyspaces, isRebalancePaused: isPaused });
+  const voterIds = members.slice(0, voters).map(({ nodeId }) => nodeId);
+  const { systemVoters = voterIds, areRightsOn = false } = situation;
+  const unplaced = [systemVoters, voterIds].map((ids, shard) => unplacedVotes(shard, ids, reportsOf(answers)));
+  const votes = [...unplaced, ...placedVotes(placement, reports).serving];
+  const health = diagnose(view, answers, { keyspaces, isRebalancePaused: isPaused }, { votes, areRightsOn });
   return { ...health, warnings: health.warnings.slice(diagnose(view, answers).warnings.length) };
 }
 
@@ -183,6 +189,20 @@ for (const [given, situation, status, tolerated, summary] of [
     );
   });
 }
+
+test('the system shard counts, and with rights on nothing serves without it', () => {
+  assert.equal(healthOf({}, { systemVoters: on, down: [5] }).toleratedFailures, 0);
+  for (const [areRightsOn, status, effect] of [
+    [false, 'degraded', 'members and keyspaces cannot change'],
+    [true, 'down', 'rights cannot be checked'],
+  ] as const) {
+    const health = healthOf({}, { systemVoters: on, down: [4, 5], areRightsOn });
+    const warning = `no majority in the system shard, so ${effect}: start those of its voters that are down (node ids: 3, 4, 5)`;
+    assert.deepEqual([health.status, health.warnings], [status, [warning]]);
+  }
+  const { summary } = healthOf({ a: { on } }, { down: [1, 2], areRightsOn: true });
+  assert.equal(summary, 'The cluster is down: it serves no reads or writes.');
+});
 
 test('without a quorum, no warning advises recover --keyspace, which needs one', () => {
   const { warnings } = healthOf({ a: { on: [1, 2, 3] }, b: { shards: [on, [1, 2, 3]] } }, { down: [1, 2] });

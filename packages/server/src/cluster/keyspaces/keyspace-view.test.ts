@@ -42,7 +42,7 @@ const cases: readonly Case[] = [
   ],
   [
     'the leader of an older term does not count',
-    { on, reports: { 2: { term: 3, leader: undefined } } },
+    { on, reports: { 2: { term: 3, leader: undefined, isBehind: false } } },
     on,
     { leader: null },
     0,

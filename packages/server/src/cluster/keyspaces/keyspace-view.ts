@@ -1,10 +1,20 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
-import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import { slotCount } from '@kvorum/protocol';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
-import { type KeyspaceRow, knownVoters, type Placement, type ShardRow } from '../../registry/placement.js';
+import {
+  type KeyspaceRow,
+  knownVoters,
+  type Placement,
+  type ShardRow,
+  SYSTEM_KEYSPACE,
+  SYSTEM_SHARD,
+} from '../../registry/placement.js';
 import type { NodeAnswer } from '../health/diagnose.js';
+import { hasMajority, type ShardVotes, survivalOf, type VoterFault } from '../health/survival.js';
+
+/** For a replica that does not know the age of its state. The reports are from slightly different moments. */
+const BEHIND_ENTRIES = 100;
 
 /** The replicas of each node that has answered, by shard. Undefined if they are not known: then none is missing. */
 export type Reports = ReadonlyMap<number, ReadonlyMap<number, ReplicaReport> | undefined>;
@@ -16,33 +26,68 @@ export interface DefaultKeyspace {
   readonly wantedVoters: number;
 }
 
+/** The shards of a cluster, without those of dropped keyspaces. */
+export interface ClusterVotes {
+  readonly serving: readonly ShardVotes[];
+  /** They take no requests yet: a restore or a recovery is copying them. */
+  readonly loading: readonly ShardVotes[];
+}
+
 export function reportsOf(answers: ReadonlyMap<number, NodeAnswer>): Reports {
   return new Map(
     [...answers].flatMap(([nodeId, answer]) => {
       if ('error' in answer) return [];
-      const { replicas } = answer.stats;
-      return [[nodeId, replicas && new Map(replicas.map((replica) => [replica.shard, replica]))]];
+      const { replicas, systemReplica = [] } = answer.stats;
+      return [[nodeId, replicas && new Map(replicas.concat(systemReplica).map((replica) => [replica.shard, replica]))]];
     }),
   );
 }
 
-/** `default` first, then by name. */
-export function describeAll(own: DefaultKeyspace, placement: Placement, reports: Reports): readonly KeyspaceInfo[] {
+/** `default` first, then by name. @param needed shards that every request needs beside its own */
+export function describeAll(
+  own: DefaultKeyspace,
+  placement: Placement,
+  reports: Reports,
+  needed: readonly ShardVotes[] = [],
+): readonly KeyspaceInfo[] {
   const rows = [...placement.keyspaces.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-  return [describeDefault(own, reports), ...rows.map((row) => describeKeyspace(row, placement, reports))];
+  return [
+    describeDefault(own, reports, needed),
+    ...rows.map((row) => describeKeyspace(row, placement, reports, needed)),
+  ];
 }
 
-export function describeDefault({ shard: id, voters, wantedVoters }: DefaultKeyspace, reports: Reports): KeyspaceInfo {
-  const nodes = { holders: [...reports.keys()], voters, founders: [], planned: [], corrupt: [] };
-  const seen = seeShard({ id, slots: [0, slotCount], ...nodes }, reports);
+export function describeDefault(
+  { shard: id, voters, wantedVoters }: DefaultKeyspace,
+  reports: Reports,
+  needed: readonly ShardVotes[] = [],
+): KeyspaceInfo {
+  const seen = seeUnplaced(id, voters, reports);
   // Its voters are the cluster's: no plan moves them.
   const shard = { ...seen.shard, planned: seen.shard.replicas };
-  return summed({ name: 'default', state: 'active', replicas: wantedVoters }, [{ ...seen, shard }]);
+  return summed({ name: 'default', state: 'active', replicas: wantedVoters }, [{ ...seen, shard }], needed);
 }
 
-export function describeKeyspace(row: KeyspaceRow, placement: Placement, reports: Reports): KeyspaceInfo {
-  const shards = shardsOf(row, placement).map((shard) => seeShard(shard, reports));
-  return summed(row, shards);
+export function describeKeyspace(
+  row: KeyspaceRow,
+  placement: Placement,
+  reports: Reports,
+  needed: readonly ShardVotes[] = [],
+): KeyspaceInfo {
+  const shards = shardsOf(row, placement).map((shard) => seeShard(shard, reports, placement.isPaused));
+  return summed(row, shards, needed);
+}
+
+/** Of shard 0 or 1. @param voters as the answering node knows them */
+export function unplacedVotes(shard: number, voters: readonly number[], reports: Reports): ShardVotes {
+  return seeUnplaced(shard, voters, reports).votes;
+}
+
+export function placedVotes({ keyspaces, shards, isPaused }: Placement, reports: Reports): ClusterVotes {
+  const stateOf = (row: ShardRow) => (row.recovery === undefined ? keyspaces.get(row.keyspace)?.state : 'restoring');
+  const inState = (state: KeyspaceRow['state']): readonly ShardVotes[] =>
+    [...shards.values()].flatMap((row) => (stateOf(row) === state ? seeShard(row, reports, isPaused).votes : []));
+  return { serving: inState('active'), loading: inState('restoring') };
 }
 
 export function shardsOf(row: KeyspaceRow, placement: Placement): readonly ShardRow[] {
@@ -62,15 +107,24 @@ export function movesOf({
 
 interface SeenShard {
   readonly shard: ShardInfo;
-  /** Negative without a majority. */
-  readonly spareVoters: number;
+  readonly votes: ShardVotes;
+}
+
+function seeUnplaced(id: number, voters: readonly number[], reports: Reports): SeenShard {
+  const keyspace = id === SYSTEM_SHARD ? SYSTEM_KEYSPACE : 'default';
+  const nodes = { holders: [...reports.keys()], voters, founders: [], planned: [], wanted: [], corrupt: [] };
+  return seeShard({ id, keyspace, slots: [0, slotCount], ...nodes }, reports, false);
 }
 
 function seeShard(
-  row: Pick<ShardRow, 'id' | 'slots' | 'holders' | 'voters' | 'founders' | 'planned' | 'corrupt'>,
+  row: Pick<
+    ShardRow,
+    'id' | 'keyspace' | 'slots' | 'holders' | 'voters' | 'founders' | 'planned' | 'wanted' | 'corrupt'
+  >,
   reports: Reports,
+  isPaused: boolean,
 ): SeenShard {
-  const { id } = row;
+  const { id, keyspace } = row;
   const [firstSlot, endSlot] = row.slots;
   const reportOf = (nodeId: number) => reports.get(nodeId)?.get(id);
   // The planned nodes too, because this copy of the registry may be behind.
@@ -84,26 +138,41 @@ function seeShard(
   const { keys = 0, bytes = 0, historyBytes = 0 } = newest ?? {};
   const replicas = ascending([...voters, ...votersOutgoing]);
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
-  const missing = replicas.filter((nodeId) => !reports.has(nodeId) || reports.get(nodeId)?.has(id) === false);
-  const spareOf = (half: readonly number[]): number =>
-    half.filter((nodeId) => !missing.includes(nodeId) && !corrupt.includes(nodeId)).length - quorumOf(half.length);
-  const spareVoters = Math.min(spareOf(voters), spareOf(votersOutgoing.length > 0 ? votersOutgoing : voters));
+  // Every node has the system shard, but older versions do not report it.
+  const lacksReplica = (nodeId: number): boolean => id !== SYSTEM_SHARD && reports.get(nodeId)?.has(id) === false;
+  const missing = replicas.filter((nodeId) => !reports.has(nodeId) || lacksReplica(nodeId));
+  const faults = new Map<number, VoterFault>();
+  for (const nodeId of replicas) {
+    if (corrupt.includes(nodeId)) faults.set(nodeId, 'corrupt');
+    else if (missing.includes(nodeId)) faults.set(nodeId, reports.has(nodeId) ? 'noReplica' : 'away');
+    else if (isBehind(nodeId, reportOf(nodeId), sound)) faults.set(nodeId, 'behind');
+  }
+  const target = ascending(isPaused ? row.wanted : row.planned);
+  const canMove = target.length > 0 && target.every((nodeId) => voters.includes(nodeId) || reports.has(nodeId));
+  const votes = { shard: id, keyspace, voters, votersOutgoing, votersNext: canMove ? target : voters, faults };
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
-  const state = { missing, corrupt, hasMajority: spareVoters >= 0 };
-  return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, spareVoters };
+  const state = { missing, corrupt, hasMajority: hasMajority(votes) };
+  return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes };
+}
+
+function isBehind(nodeId: number, own: ReplicaReport | undefined, all: readonly ReplicaReport[]): boolean {
+  if (own === undefined) return false;
+  if (all.some(({ sending }) => sending.some(({ to }) => to === nodeId))) return true;
+  const isFarAhead = ({ appliedIndex }: ReplicaReport): boolean => appliedIndex > own.appliedIndex + BEHIND_ENTRIES;
+  return own.isBehind ?? (own.leader === undefined || all.some(isFarAhead));
 }
 
 function summed(
   row: Pick<KeyspaceRow, 'name' | 'state' | 'isSharded' | 'replicas'>,
   seen: readonly SeenShard[],
+  needed: readonly ShardVotes[],
 ): KeyspaceInfo {
   const { name, state, isSharded = false, replicas: wantedReplicas } = row;
   const shards = seen.map(({ shard }) => shard);
   const sum = (field: keyof DataSize): number => shards.reduce((total, shard) => total + shard[field], 0);
   const size = { keys: sum('keys'), bytes: sum('bytes'), historyBytes: sum('historyBytes') };
   const movesLeft = shards.flatMap(movesOf).length;
-  const spare = seen.map(({ spareVoters }) => spareVoters);
-  const toleratedFailures = spare.length === 0 ? 0 : Math.max(0, Math.min(...spare));
+  const { toleratedFailures } = survivalOf(seen.length === 0 ? [] : [...needed, ...seen.map(({ votes }) => votes)]);
   return { name, state, isSharded, wantedReplicas, ...size, movesLeft, toleratedFailures, shards };
 }
 

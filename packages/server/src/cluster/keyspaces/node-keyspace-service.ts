@@ -26,10 +26,20 @@ import { RegistryError } from '../../registry/registry-error.js';
 import { readTimeout } from '../../options/timeout.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { viewOf } from '../cluster-view.js';
+import type { ShardVotes } from '../health/survival.js';
 import { listed, nameOf } from '../health/words.js';
 import { KEYSPACE_CHANGES_MAX, MEMBER_CHANGE_MS_DEFAULT, REGISTRY_WAIT_MS } from '../limits.js';
 import { explainRegistryError, membersUnwritten } from '../member-errors.js';
-import { describeAll, describeDefault, describeKeyspace, type Reports, shardsOf } from './keyspace-view.js';
+import {
+  type ClusterVotes,
+  describeAll,
+  describeDefault,
+  describeKeyspace,
+  placedVotes,
+  type Reports,
+  shardsOf,
+  unplacedVotes,
+} from './keyspace-view.js';
 import { rebalanceOf } from './rebalance-view.js';
 import { ReplicaReports } from './replica-reports.js';
 
@@ -91,13 +101,14 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async list(): Promise<readonly KeyspaceInfo[]> {
     const registry = await this.#read();
-    return this.describeAll(registry, await this.#askAll(registry));
+    return this.describeAll(registry, await this.askAll(registry));
   }
 
   async describe(name: string): Promise<KeyspaceInfo> {
     const registry = await this.#read(name);
-    if (name === 'default') return describeDefault(this.#default(registry), await this.#askAll(registry));
-    return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
+    if (name !== 'default') return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
+    const reports = await this.askAll(registry);
+    return describeDefault(this.#default(registry), reports, this.#needed(reports));
   }
 
   async locate(name: string, key: string | Uint8Array): Promise<KeyLocation> {
@@ -151,7 +162,17 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   /** As {@link NodeKeyspaceService.list}, from reports that the caller has. */
   describeAll(registry: Registry, reports: Reports): readonly KeyspaceInfo[] {
-    return describeAll(this.#default(registry), this.#planOf(registry), reports);
+    return describeAll(this.#default(registry), this.#planOf(registry), reports, this.#needed(reports));
+  }
+
+  /** The voters of all shards, from reports that the caller has. */
+  votes(registry: Registry, reports: Reports): ClusterVotes {
+    const { systemShard, defaultShard } = this.#parts.shards;
+    const { serving, loading } = placedVotes(this.#planOf(registry), reports);
+    return {
+      serving: [this.#votesOf(systemShard, reports), this.#votesOf(defaultShard, reports), ...serving],
+      loading,
+    };
   }
 
   /** For metrics, which ask no other node: by this node's registry and connections, so without leaders and sizes. */
@@ -183,7 +204,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 
   async #rebalance(registry: Registry): Promise<Rebalance> {
-    const reports = await this.#askAll(registry);
+    const reports = await this.askAll(registry);
     const { snapshotBytesPerSecond } = this.#parts.self;
     return rebalanceOf(this.describeAll(registry, reports), this.#planOf(registry), reports, snapshotBytesPerSecond);
   }
@@ -192,11 +213,25 @@ export class NodeKeyspaceService implements KeyspaceService {
     const placement = this.#planOf(registry);
     const { nodes } = registry;
     const nodeIds = new Set(shardsOf(row, placement).flatMap(({ holders, planned }) => [...holders, ...planned]));
+    const { self, shards } = this.#parts;
+    const { voters, votersOutgoing } = shards.membership(shards.systemShard).confState;
+    if (self.areRightsOn()) for (const nodeId of [...voters, ...votersOutgoing]) nodeIds.add(nodeId);
     const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => nodes.get(nodeId) ?? []));
-    return { info: describeKeyspace(row, placement, reports), reports };
+    return { info: describeKeyspace(row, placement, reports, this.#needed(reports)), reports };
   }
 
-  #askAll(registry: Registry): Promise<Reports> {
+  /** What a request needs beside the shard of its key. */
+  #needed(reports: Reports): readonly ShardVotes[] {
+    const { self, shards } = this.#parts;
+    return self.areRightsOn() ? [this.#votesOf(shards.systemShard, reports)] : [];
+  }
+
+  #votesOf(shard: number, reports: Reports): ShardVotes {
+    return unplacedVotes(shard, this.#parts.shards.membership(shard).confState.voters, reports);
+  }
+
+  /** No report is older than the call. */
+  askAll(registry: Registry): Promise<Reports> {
     return this.#reports.ask(viewOf(this.#parts, registry).members);
   }
 

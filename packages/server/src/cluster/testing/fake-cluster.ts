@@ -102,6 +102,7 @@ export class FakeCluster {
         firstSettings: {},
         snapshotBytesPerSecond: 0,
         hasRegistry: () => this.hasRegistry,
+        areRightsOn: () => false,
         stats: () => this.#stats(nodeId),
         history: () => ({ startedMs: 1, samples: [], lines: [] }),
         metNodes: () => this.confState.voters.map(rowOf),

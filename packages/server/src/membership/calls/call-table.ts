@@ -204,6 +204,9 @@ const replica = {
   bytes: number,
   historyBytes: number,
   isCorrupt: boolean,
+  /** Its state is old, or its node is stopping. Undefined if it does not know the age yet, or has an older version. */
+  isBehind: optional(boolean),
+  isInMemory: optional(boolean),
   /** Snapshots on their way: how much has been sent, and in what time. */
   sending: list(object({ to: count(1), bytes: count(0), ms: number })),
 };
@@ -233,6 +236,8 @@ const stats = {
   warnings: list(text, 'skip'),
   /** Undefined without `withReplicas`, or if the node has an older version. */
   replicas: orElse(list(object(replica)), undefined),
+  /** The same for the system shard, which older versions would refuse in that list. */
+  systemReplica: orElse(object({ ...replica, shard: count(0) }), undefined),
 };
 export type NodeStats = Message<typeof stats>;
 

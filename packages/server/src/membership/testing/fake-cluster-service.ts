@@ -7,6 +7,8 @@ import type {
   ClusterView,
   MemberHistory,
   NodeHealth,
+  StopAnswer,
+  StopQuestion,
 } from '../cluster-service.js';
 import type { KeyspaceService } from '../keyspace-service.js';
 import { type ClusterSettings, readSettings, showSettings } from '../../registry/settings.js';
@@ -31,12 +33,15 @@ export class FakeClusterService implements ClusterService {
     status: 'ok',
     summary: 'The cluster is healthy. It keeps working if one voter fails.',
     toleratedFailures: 1,
+    toleratesZoneFailure: false,
     nodes: [fakeHealth(1), fakeHealth(2), fakeHealth(3)],
     warnings: [],
     suggestions: [],
     keyspaces: [],
     isRebalancePaused: false,
   };
+  /** The next answers of `canStop`; after them, it says yes. */
+  readonly stopAnswers: StopAnswer[] = [];
   histories: readonly MemberHistory[] = [];
   now: ClusterSettings = { history: '1h', historyBytes: '64MiB' };
   /** Requests so far, with their timeouts. */
@@ -51,6 +56,12 @@ export class FakeClusterService implements ClusterService {
   health(timeoutMs?: number | string): Promise<ClusterHealth> {
     this.asked.push(['health', timeoutMs]);
     return Promise.resolve(this.report);
+  }
+
+  async canStop(question: StopQuestion): Promise<StopAnswer> {
+    this.asked.push(['canStop', question]);
+    this.#fail();
+    return this.stopAnswers.shift() ?? { canStop: true, nodes: [], summary: 'Yes.', obstacles: [] };
   }
 
   history(sinceMs?: number): Promise<readonly MemberHistory[]> {

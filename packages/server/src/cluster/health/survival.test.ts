@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { isMajority } from '../../shard/configuration/membership.js';
+import { neededZones, type ShardVotes, survivalOf } from './survival.js';
+
+const all = [1, 2, 3, 4, 5, 6];
+const subsets = Array.from({ length: 2 ** all.length }, (_, bits) => all.filter((_id, at) => bits & (1 << at)));
+
+function shardOn(voters: number[], more: Partial<ShardVotes> = {}): ShardVotes {
+  return { shard: 2, keyspace: 'a', voters, votersOutgoing: [], votersNext: voters, faults: new Map(), ...more };
+}
+
+/** Tries every configuration between the present voters and the next. */
+function works({ voters, votersOutgoing, votersNext, faults }: ShardVotes, without: readonly number[]): boolean {
+  const isBetween = (ids: readonly number[]): boolean =>
+    (ids.length - voters.length) * (ids.length - votersNext.length) <= 0 &&
+    all.every((id) => ids.includes(id) === voters.includes(id) || ids.includes(id) === votersNext.includes(id));
+  return [...subsets.filter(isBetween), votersOutgoing].every(
+    (ids) => ids.length === 0 || isMajority(ids, (id) => !faults.has(id) && !without.includes(id)),
+  );
+}
+
+test('the answers equal those of trying every set of nodes in every configuration', () => {
+  const some = fc.subarray(all, { minLength: 1 });
+  const shard = fc
+    .tuple(some, fc.option(some, { freq: 2 }), fc.option(some, { freq: 2 }), fc.subarray(all, { maxLength: 1 }))
+    .map(([voters, next, outgoing, away]) => {
+      const faults = new Map(away.map((id) => [id, 'away' as const]));
+      return shardOn(voters, { votersNext: next ?? voters, votersOutgoing: outgoing ?? [], faults });
+    });
+  fc.assert(
+    fc.property(fc.array(shard, { minLength: 1, maxLength: 2 }), (shards) => {
+      const fatal = subsets.filter((without) => !shards.every((each) => works(each, without)));
+      assert.deepEqual(
+        subsets.filter((without) => survivalOf(shards, without).stopped.length > 0),
+        fatal,
+      );
+      const fewest = Math.min(...fatal.map(({ length }) => length));
+      assert.equal(survivalOf(shards).toleratedFailures, Math.max(0, fewest - 1));
+    }),
+    { numRuns: 200 },
+  );
+});
+
+test('a zone is needed if one shard needs it, and nodes without a zone fail together', () => {
+  const nodes = ['a', 'a', 'b', 'c', '', ''].map((zone, at) => ({ nodeId: at + 1, zone }));
+  assert.deepEqual(neededZones([shardOn([1, 3, 4]), shardOn([1, 2, 3, 5, 6])], nodes), []);
+  assert.deepEqual(neededZones([shardOn([1, 3, 4]), shardOn([1, 2, 3]), shardOn([4, 5, 6])], nodes), ['', 'a']);
+});

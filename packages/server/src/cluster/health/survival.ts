@@ -1,0 +1,71 @@
+/**
+ * Which failures the shards survive. `health`, `can-stop` and the description of a keyspace all count with
+ * {@link survivalOf}, so that they agree. Pure.
+ */
+import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
+import type { NodeRow } from '../../registry/registry.js';
+
+/** Why a voter does not help its shard. `behind`: it is catching up, or hears no leader. */
+export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'behind';
+
+/** The voters of a shard of any kind. */
+export interface ShardVotes {
+  readonly shard: number;
+  readonly keyspace: string;
+  readonly voters: readonly number[];
+  /** The old voters of a joint configuration; otherwise empty. */
+  readonly votersOutgoing: readonly number[];
+  /** The voters after the moves that can happen at any moment. */
+  readonly votersNext: readonly number[];
+  readonly faults: ReadonlyMap<number, VoterFault>;
+}
+
+export interface Survival {
+  /** The shards that have no working majority, or can lose it by a move. */
+  readonly stopped: readonly ShardVotes[];
+  /** How many more nodes may fail, whichever they are. */
+  readonly toleratedFailures: number;
+}
+
+/** What is left of the shards without these nodes. */
+export function survivalOf(shards: readonly ShardVotes[], without: readonly number[] = []): Survival {
+  const spare = shards.map((shard) => spareVoters(shard, without));
+  return {
+    stopped: shards.filter((_, at) => (spare[at] ?? 0) < 0),
+    toleratedFailures: shards.length === 0 ? 0 : Math.max(0, Math.min(...spare)),
+  };
+}
+
+/** Whether a shard can elect a leader as it is. A voter that is behind still votes, so nothing has to be recovered. */
+export function hasMajority(shard: ShardVotes): boolean {
+  const faults = new Map([...shard.faults].filter(([, fault]) => fault !== 'behind'));
+  return spareVoters({ ...shard, faults, votersNext: shard.voters }, []) >= 0;
+}
+
+/** The zones whose failure stops a shard. Nodes without a zone count as the zone `''`. */
+export function neededZones(
+  shards: readonly ShardVotes[],
+  nodes: readonly Pick<NodeRow, 'nodeId' | 'zone'>[],
+): readonly string[] {
+  const zones = [...new Set(nodes.map(({ zone }) => zone))].sort();
+  return zones.filter((zone) => survivalOf(shards, nodesIn(zone, nodes)).stopped.length > 0);
+}
+
+export function nodesIn(zone: string, nodes: readonly Pick<NodeRow, 'nodeId' | 'zone'>[]): readonly number[] {
+  return nodes.flatMap((node) => (node.zone === zone ? node.nodeId : []));
+}
+
+/** Working voters beyond a majority, in the worst configuration; negative without a majority. */
+function spareVoters({ voters, votersOutgoing, votersNext, faults }: ShardVotes, without: readonly number[]): number {
+  const failing = (ids: readonly number[]): number => ids.filter((id) => faults.has(id) || without.includes(id)).length;
+  const spare = (size: number, failed: number): number => size - failed - quorumOf(size);
+  // A move goes on after the answer. It changes one voter at a time, in an order that is not known here.
+  const staying = voters.filter((id) => votersNext.includes(id));
+  const moving = [...voters, ...votersNext].filter((id) => !staying.includes(id));
+  const smallest = Math.min(voters.length, votersNext.length);
+  const sizes = Array.from({ length: Math.abs(voters.length - votersNext.length) + 1 }, (_, more) => smallest + more);
+  return Math.min(
+    ...sizes.map((size) => spare(size, failing(staying) + Math.min(size - staying.length, failing(moving)))),
+    ...(votersOutgoing.length === 0 ? [] : [spare(votersOutgoing.length, failing(votersOutgoing))]),
+  );
+}
