@@ -4,9 +4,11 @@
  */
 import { createReadStream } from 'node:fs';
 import { open, rename, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import type { Writable } from 'node:stream';
 import type { BackupContent } from '@kvorum/server';
+import type { Spool } from '@kvorum/server/internal/recovery/spooler.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { readFileStart } from '../input.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
@@ -16,6 +18,8 @@ import { explainBackupFailure } from './backup-failures.js';
 
 /** How much to read at a time. */
 const READ_BYTES = 256 * 1024;
+/** The temporary folder may be on the disk of a node, whose reserve is half of this by default. */
+const SPOOL_LEFT_BYTES = 512 * 1024 * 1024;
 
 /** The size of the file. Throws a usage error if it can't be read, or is one for `kvorum import`. */
 export async function backupBytes(file: string): Promise<number> {
@@ -76,6 +80,17 @@ export interface BackupCopy {
 }
 
 export type CopiedBackup = BackupContent & { readonly bytes: number };
+
+/** Receives a backup into the temporary folder, because a pipe cannot take back the start of one that breaks off. */
+export async function spoolBackup(chunks: AsyncIterable<Uint8Array>, note: (line: string) => void): Promise<Spool> {
+  const { createRealDisk } = await import('@kvorum/server/internal/env/real-disk.js');
+  const { createRealRandom } = await import('@kvorum/server/internal/env/real-random.js');
+  const { Spooler } = await import('@kvorum/server/internal/recovery/spooler.js');
+  const onNoRoom = (reason: string) =>
+    note(`no room for a temporary copy (${reason}), so the backup fails if its node stops; to avoid that, set TMPDIR`);
+  const env = { disk: createRealDisk(), random: createRealRandom() };
+  return new Spooler({ ...env, folder: tmpdir(), leftBytes: SPOOL_LEFT_BYTES, onNoRoom }).read(chunks);
+}
 
 /** Writes and verifies a backup on a stream. If this fails, the reader must discard what it got. */
 export async function printBackup(stream: Writable, copy: BackupCopy): Promise<CopiedBackup> {

@@ -160,6 +160,29 @@ test('a stream that ends early or is damaged leaves no file', async (t) => {
   assert.deepEqual(await readdir(folder), ['kvorum.backup']);
 });
 
+test('a backup into a file or a pipe starts again when its node is back', async (t) => {
+  const { file } = await backedUp(t);
+  const whole = await readFile(file);
+  let requests = 0;
+  const server = createServer((request, response) => {
+    const turn = request.url?.startsWith('/backup') === true ? (requests += 1) % 3 : 0;
+    if (turn === 1) response.write(whole.subarray(0, 1000), () => response.destroy());
+    else if (turn === 2) response.destroy();
+    else response.end(whole);
+  });
+  const [port] = await freePorts(1);
+  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
+  t.after(() => server.close());
+  for (const target of [`${file}2`, '-']) {
+    const test = createTestTerminal();
+    const chunks: Buffer[] = [];
+    test.terminal.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
+    assert.equal(await start(['backup', target, '-e', `127.0.0.1:${port}`], test), 0, test.err());
+    assert.deepEqual(target === '-' ? Buffer.concat(chunks) : await readFile(target), whole);
+    assert.match(test.err(), /^the backup ended early; it starts again when a node answers$/m);
+  }
+});
+
 test('a full disk ends the backup with the reason, and leaves no file', {
   skip: !existsSync('/dev/full') && 'no /dev/full',
 }, async (t) => {

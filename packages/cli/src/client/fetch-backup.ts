@@ -1,5 +1,6 @@
-/** Fetches a backup over HTTP from the first endpoint that has one. */
+/** Fetches a backup over HTTP from the first endpoint that has one, and again if it breaks off. */
 import type { IncomingMessage } from 'node:http';
+import { setTimeout as pause } from 'node:timers/promises';
 import { CommandError } from '../command-error.js';
 import { askAny } from './ask-any.js';
 import type { Endpoint } from './endpoint.js';
@@ -27,8 +28,44 @@ const GRACE_MS = 1000;
 /** If no time limit is set: slightly more than the node's maximum. */
 const ANSWER_TIMEOUT_MS = 65_000;
 
+const ATTEMPTS_MAX = 5;
+/** If no time limit is set: how long the node may take to return after a backup broke off. */
+const RETURN_MS = 120_000;
+const RETURN_PAUSE_MS = 500;
+
+/** Calls `receive` with a backup, and with a new one if that ends early, as when its node restarts. */
+export async function receiveBackup<T>(
+  request: BackupRequest,
+  receive: (answer: BackupAnswer) => Promise<T>,
+  onRepeat: () => void,
+): Promise<T> {
+  let answer = await fetchBackup(request);
+  for (let attempts = 1; ; attempts += 1) {
+    try {
+      return await receive(answer);
+    } catch (error) {
+      if (!(error instanceof CommandError) || error.code !== 'BACKUP_INCOMPLETE' || attempts === ATTEMPTS_MAX)
+        throw error;
+    }
+    onRepeat();
+    answer = await fetchWhenBack(request);
+  }
+}
+
+async function fetchWhenBack(request: BackupRequest): Promise<BackupAnswer> {
+  const untilMs = performance.now() + (request.timeoutMs ?? RETURN_MS);
+  for (;;) {
+    try {
+      return await fetchBackup(request);
+    } catch (error) {
+      if (!(error instanceof CommandError) || error.exit !== 'unavailable' || performance.now() >= untilMs) throw error;
+    }
+    await pause(RETURN_PAUSE_MS);
+  }
+}
+
 /** Starts a backup. `chunks` throws if the stream ends early. */
-export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
+async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
   const { endpoints, timeoutMs, isSerializable, keyspace, skipUnavailable } = request;
   const query = [
     ...(isSerializable === true ? ['serializable'] : []),

@@ -2,11 +2,18 @@
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { explainBackupFailure } from '../backup/backup-failures.js';
-import { backupBytes, printBackup, verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
+import {
+  backupBytes,
+  type CopiedBackup,
+  printBackup,
+  spoolBackup,
+  verifyBackupFile,
+  writeBackupFile,
+} from '../backup/backup-file.js';
 import { reportBackup } from '../backup/backup-report.js';
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
-import { fetchBackup } from '../client/fetch-backup.js';
+import { type BackupAnswer, receiveBackup } from '../client/fetch-backup.js';
 import { CommandError, usageError } from '../command-error.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -92,23 +99,35 @@ async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Pro
       hint: 'Choose another name, or replace it with --force.',
     });
   }
-  const { verifyBackup } = await import('@kvorum/server');
-  const answer = await fetchBackup({
-    endpoints: readEndpoints(flags, terminal.env),
-    timeoutMs: flags.timeout,
-    isSerializable: flags.serializable,
-    keyspace: flags.keyspace,
-    skipUnavailable: flags.skipUnavailable,
-  });
-  const progress = showProgress(terminal, { label: 'receiving', total: answer.bytesEstimate, show: showBytes, isJson });
-  const copy = { chunks: answer.chunks, verify: verifyBackup, progress };
-  // If the reader of a backup ends early, that is an error here.
-  if (isPrinted) terminal.control.outliveReaders();
-  const copying = isPrinted ? printBackup(terminal.stdout, copy) : writeBackupFile(file, copy);
-  const content = await copying.catch((error: unknown) => {
+  const content = await save(terminal, file, flags).catch((error: unknown) => {
     throw explainBackupFailure(error, 'the received backup', 'Run kvorum backup again.');
   });
   const output = isPrinted ? terminal.stderr : terminal.stdout;
   if (isJson) printJson(output, { file, ...content });
   else printLines(output, reportBackup(`ok, ${isPrinted ? 'standard output' : file}: `, content, content.bytes));
+}
+
+async function save(terminal: Terminal, file: string, flags: BackupFlags): Promise<CopiedBackup> {
+  const isJson = flags.json === true;
+  const { verifyBackup: verify } = await import('@kvorum/server');
+  const request = {
+    endpoints: readEndpoints(flags, terminal.env),
+    timeoutMs: flags.timeout,
+    isSerializable: flags.serializable,
+    keyspace: flags.keyspace,
+    skipUnavailable: flags.skipUnavailable,
+  };
+  const note = (line: string): void => {
+    if (!isJson) printLines(terminal.stderr, [line]);
+  };
+  const onRepeat = () => note('the backup ended early; it starts again when a node answers');
+  const copyOf = ({ chunks, bytesEstimate: total }: BackupAnswer) => {
+    return { chunks, verify, progress: showProgress(terminal, { label: 'receiving', total, show: showBytes, isJson }) };
+  };
+  if (file !== '-') return receiveBackup(request, (answer) => writeBackupFile(file, copyOf(answer)), onRepeat);
+  // If the reader of a backup ends early, that is an error here.
+  terminal.control.outliveReaders();
+  const receive = async (answer: BackupAnswer) => ({ ...answer, ...(await spoolBackup(answer.chunks, note)) });
+  const spooled = await receiveBackup(request, receive, onRepeat);
+  return printBackup(terminal.stdout, copyOf(spooled)).finally(spooled.close);
 }

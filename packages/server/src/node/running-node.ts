@@ -4,7 +4,7 @@
  */
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import { BackupSchedule } from '../recovery/backup-schedule.js';
-import { type BackupService, createBackupService } from '../recovery/backup-service.js';
+import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
@@ -42,7 +42,7 @@ export interface RunningNode extends NodeParts {
   readonly passwords: Passwords;
   readonly execute: Execute;
   readonly forwardHost: ForwardHost;
-  readonly backups: BackupService;
+  readonly backups: NodeBackups;
   /** Undefined without `backupDir`. */
   readonly backupSchedule: BackupSchedule | undefined;
   readonly storeChecker: StoreChecker;
@@ -101,7 +101,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const { nodeId, clusterId } = opened.data;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
-  const backups = createBackupService({ ...forBackups, dataDir: options.dataDir });
+  const backups = createBackupService({ ...forBackups, guard, dataDir: options.dataDir }, options);
   const backupSchedule = scheduleOf(parts, backups, () => info.isReady());
   const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, served, defaultShard, backupSchedule });
   const forUpkeep = { ...env, loop, fail, gate: storage.gate, metrics: metrics.store };
@@ -124,7 +124,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   };
 }
 
-function scheduleOf({ env, data, options }: NodeParts, backups: BackupService, isReady: () => boolean) {
+function scheduleOf({ env, data, options }: NodeParts, backups: NodeBackups, isReady: () => boolean) {
   if (options.backupDir === undefined) return undefined;
   const { nodeId, incarnation } = data;
   const open = () => backups.open({}, 'local');

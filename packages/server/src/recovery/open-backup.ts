@@ -1,10 +1,14 @@
-/** Makes a backup of a running cluster: one shard after the other, each from a node that holds it. */
+/**
+ * Makes a backup of a running cluster: one shard after the other, each from a node that holds it. A placed shard goes
+ * into a spool first, and is read again if its replica moves, restarts or dies. `default` is always on this node.
+ */
 import { KvorumError, slotOf } from '@kvorum/protocol';
-import type { Env } from '../env/env.js';
+import type { Env, Timer } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { RegistryError } from '../registry/registry-error.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
+import type { Guard } from '../service/guard.js';
 import type { Backup, BackupOptions } from '../service/kv-service.js';
 import { operations } from '../service/operations/operations.js';
 import { ignore } from '../service/streams.js';
@@ -17,10 +21,17 @@ import {
   shardRecord,
 } from '../storage/snapshots/backup-format.js';
 import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
+import { snapshotSendMsMax } from '../storage/snapshots/snapshot-encoder.js';
+import type { Spool, Spooler } from './spooler.js';
 
-/** How long a backup waits for another one that reads the same replica. `kvorum backup` waits twice as long. */
-const BUSY_MS_MAX = 30_000;
-const BUSY_PAUSE_MS = 200;
+/** How long a backup that has begun waits for a shard that does not answer, or that another backup reads. */
+const WAIT_MS_MAX = 30_000;
+const PAUSE_MS = 200;
+/** How often one shard is read. A rolling restart can interrupt it once for each replica. */
+const READS_MAX = 10;
+
+/** Another attempt may help. Earlier versions answer INTERNAL when the replica moves during a backup. */
+const passingCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'TIMEOUT', 'TOO_MANY_REQUESTS', 'INTERNAL']);
 
 /** These errors are not about one keyspace, so they end the backup. */
 const requestCodes: ReadonlySet<string> = new Set([
@@ -31,7 +42,11 @@ const requestCodes: ReadonlySet<string> = new Set([
 ]);
 
 export interface BackupDeps {
-  readonly env: Pick<Env, 'clock'>;
+  readonly env: Pick<Env, 'clock' | 'log'>;
+  readonly guard: Pick<Guard, 'refusal'>;
+  readonly spooler: Pick<Spooler, 'read'>;
+  /** Has the running backups, for the node's stop. */
+  readonly running: Set<Pick<Backup, 'close'>>;
   readonly execute: Execute;
   readonly registry: Pick<RegistryStore, 'read'>;
 }
@@ -62,7 +77,12 @@ class RunningBackup {
   readonly #deps: BackupDeps;
   readonly #options: BackupOptions;
   readonly #caller: Call['caller'];
-  readonly #opened = new Map<Source, Backup>();
+  /** Of the shard that is being saved. */
+  #stream: Backup | undefined;
+  #spool: Spool | undefined;
+  #sendTimer: Timer | undefined;
+  /** Since when no shard has answered, so that an outage of many costs one wait. */
+  #waitingSinceMs: number | undefined;
   /** The records that take the place of a shard's data. */
   readonly #leftOut = new Map<Source, Uint8Array>();
   /** Keyspaces that were dropped during the backup. */
@@ -93,25 +113,48 @@ class RunningBackup {
 
   close(): void {
     this.#isClosed = true;
-    for (const backup of this.#opened.values()) backup.close();
+    this.#deps.running.delete(this);
+    this.#release();
+  }
+
+  #release(): void {
+    this.#sendTimer?.cancel();
+    this.#spool?.close();
+    this.#stream?.close();
+    this.#spool = undefined;
+    this.#stream = undefined;
+  }
+
+  /** A spool outlasts the stream that `execute` guards, so rights are checked here, too. */
+  #requireOpen(): void {
+    if (this.#isClosed)
+      throw new KvorumError('UNAVAILABLE', 'the backup was closed before its end, or read too slowly');
+    const refusal = this.#deps.guard.refusal(this.#caller, 'backup');
+    if (refusal !== undefined) throw refusal;
   }
 
   async *#chunks(sources: readonly Source[]): AsyncGenerator<Uint8Array> {
+    this.#deps.running.add(this);
     try {
       yield manifestRecord(sources.filter(({ slots }) => slots[0] === 0));
       let ended: string | undefined;
       for (const source of sources) {
         if (source.name === ended) continue;
-        if (!this.#dropped.has(source.name) && !this.#leftOut.has(source) && !this.#opened.has(source))
-          await this.#openWhenFree(source).catch(this.#leaveOut(source));
-        if (this.#isClosed) throw new KvorumError('UNAVAILABLE', 'the backup was closed before its end');
+        if (!this.#dropped.has(source.name) && !this.#leftOut.has(source) && source !== defaultSource)
+          await this.#fillSpool(source).catch(this.#leaveOut(source));
+        this.#requireOpen();
         if (this.#dropped.has(source.name)) {
           ended = source.name;
           yield droppedRecord(source.name);
           continue;
         }
         yield this.#leftOut.get(source) ?? shardRecord(source.name, source.shard ?? 0, source.slots);
-        yield* this.#opened.get(source)?.chunks ?? [];
+        for await (const chunk of (this.#spool ?? this.#stream)?.chunks ?? []) {
+          this.#requireOpen();
+          yield chunk;
+        }
+        this.#requireOpen();
+        this.#release();
       }
     } finally {
       this.close();
@@ -168,20 +211,31 @@ class RunningBackup {
   async #open(source: Source): Promise<Backup> {
     const { consistency = 'linearizable' } = this.#options;
     const backup = await this.#deps.execute(operations.backup, { consistency }, this.#callTo(source));
-    this.#opened.set(source, backup);
+    this.#stream = backup;
     return backup;
   }
 
-  async #openWhenFree(source: Source): Promise<Backup> {
-    const { clock } = this.#deps.env;
-    const untilMs = clock.nowMs() + BUSY_MS_MAX;
-    for (;;) {
+  async #fillSpool(source: Source): Promise<void> {
+    const { env, spooler } = this.#deps;
+    const { clock, log } = env;
+    for (let reads = 0; !this.#isClosed; ) {
       try {
-        return await this.#open(source);
+        const { chunks, bytesEstimate } = await this.#open(source);
+        if (this.#isClosed) return;
+        reads += 1;
+        this.#waitingSinceMs = undefined;
+        this.#spool = await spooler.read(chunks);
+        this.#sendTimer = clock.setTimer(snapshotSendMsMax(bytesEstimate), () => this.close());
+        return;
       } catch (error) {
-        if (!isBusy(error) || this.#isClosed || clock.nowMs() >= untilMs) throw error;
+        const wasReading = this.#stream !== undefined;
+        this.#release();
+        this.#waitingSinceMs ??= clock.nowMs();
+        const isOver = reads === READS_MAX || clock.nowMs() - this.#waitingSinceMs >= WAIT_MS_MAX;
+        if (isOver || !(error instanceof KvorumError) || !passingCodes.has(error.code)) throw error;
+        if (wasReading) log.info('a backup reads a shard again', { shard: source.shard, cause: error.message });
       }
-      await waitUntil(clock, clock.nowMs() + BUSY_PAUSE_MS, () => false);
+      await waitUntil(clock, clock.nowMs() + PAUSE_MS, () => false);
     }
   }
 

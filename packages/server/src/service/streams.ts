@@ -3,6 +3,7 @@
  * replica when theirs moves or dies. The rows of such operations name their {@link Streaming}.
  */
 import { keyAfter, KvorumError } from '@kvorum/protocol';
+import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import type * as Kv from './kv-service.js';
 import type { ListRequest } from './merged/merged-list.js';
 import type { Untimed } from './operation.js';
@@ -150,7 +151,7 @@ export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, numbe
   },
 };
 
-/** A backup cannot continue on another replica, whose stream has other bytes. */
+/** A backup cannot continue on another replica, whose stream has other bytes: its reader starts the shard again. */
 export const backupStreaming: Streaming<
   Untimed<Kv.BackupOptions>,
   Kv.Backup,
@@ -158,9 +159,18 @@ export const backupStreaming: Streaming<
   Uint8Array
 > = {
   guarded: (backup, gate) => ({ ...backup, chunks: gate(backup.chunks) }),
-  split: ({ chunks, close, ...head }) => sourceOf(head, chunks, close),
+  split: ({ chunks, close, ...head }) => sourceOf(head, whileReplicaRuns(chunks), close),
   join: (source) => ({ ...source.head, chunks: source.items(), close: source.close }),
 };
+
+async function* whileReplicaRuns(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  try {
+    yield* chunks;
+  } catch (error) {
+    if (!(error instanceof SnapshotError) || error.code !== 'SNAPSHOT_TOO_SLOW') throw error;
+    throw new KvorumError('UNAVAILABLE', 'the replica has stopped, or was read too slowly', {}, error);
+  }
+}
 
 export const leasesStreaming: Streaming<Kv.LeaseListOptions, AsyncIterable<Kv.LeasePage>, undefined, Kv.LeasePage> = {
   guarded: (pages, gate) => gate(pages),

@@ -11,6 +11,7 @@ import { streamBody } from './body.js';
 import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
+import { neverIdle } from './never-idle.js';
 import { integerIn, parseFlag, parseText, parseTimeout } from './query.js';
 import { route } from './route.js';
 
@@ -27,10 +28,11 @@ const parameters = {
 
 export const backupRoute = route(
   { name: 'backup', methods: ['GET'], path: PATH, parameters, access: 'backup', ports: 'client', hint: PATH },
-  async (exchange, { keyspace, serializable, skipUnavailable, format, timeout: timeoutMs }, { backups }) => {
+  async (exchange, { keyspace, serializable, skipUnavailable, format, timeout: timeoutMs }, { backups, clock }) => {
     const consistency = serializable === true ? 'serializable' : 'linearizable';
     const backup = await backups.open({ keyspace, consistency, skipUnavailable, timeoutMs }, exchange.caller);
-    await send(exchange, format === undefined ? { ...backup, chunks: asFormat1(backup.chunks) } : backup);
+    const chunks = neverIdle(clock, format === undefined ? asFormat1(backup.chunks) : backup.chunks);
+    await send(exchange, { ...backup, chunks });
   },
 );
 

@@ -1,4 +1,5 @@
 /** A running HTTP server over a node in memory and a fake cluster, and clients that send exactly the given bytes. */
+import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -51,7 +52,19 @@ export class TestApi {
     const log: Log = { ...silentLog, error: (message) => this.logged.push(message) };
     const registry = { read: () => Promise.resolve(EMPTY_REGISTRY) };
     const backups: BackupService = {
-      open: (given, caller) => openBackup({ env: { clock }, execute, registry }, given, caller),
+      open: (given, caller) =>
+        openBackup(
+          {
+            env: { clock, log: silentLog },
+            execute,
+            registry,
+            guard: noChecks,
+            spooler: { read: () => assert.fail('a placed shard') },
+            running: new Set(),
+          },
+          given,
+          caller,
+        ),
       recover: (name) => Promise.resolve({ name, isSharded: false, shardCount: 1, shards: [], otherKeyspaces: [] }),
       /** Only counts the bytes, as the revision. */
       async restore(name, backup) {
