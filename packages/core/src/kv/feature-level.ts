@@ -9,6 +9,7 @@
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
+ * | 5 | records with a checksum |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -16,7 +17,7 @@ import { FeatureLevelError } from './errors.js';
 export const FEATURE_LEVEL_MIN = 1;
 
 /** The newest level that this version supports. */
-export const FEATURE_LEVEL_MAX = 4;
+export const FEATURE_LEVEL_MAX = 5;
 
 /** The first level with transactions, counters, leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;

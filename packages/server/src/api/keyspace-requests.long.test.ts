@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test, type TestContext } from 'node:test';
+import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { historyIdHeader } from '@kvorum/protocol';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { startNode } from '../node/start.js';
@@ -97,7 +98,7 @@ test('over gRPC, a node without a replica names the leader and the id of the key
   const own = { metadata: { [historyIdHeader]: String(historyId) } };
   const watch = client.watch({ keyspace: 'a' });
   await watch.begun();
-  assert.deepEqual(await servers(), [historyId, 4, ServerRole.LEADER, ServerRole.NO_REPLICA]);
+  assert.deepEqual(await servers(), [historyId, FEATURE_LEVEL_MAX, ServerRole.LEADER, ServerRole.NO_REPLICA]);
   assert.equal(watch.responses[0]?.['historyId'], historyId);
   const { results } = await client.call(KV, 'Batch', { operations: [{ set }, { set: { key: set.key } }] }, own);
   assert.deepEqual(

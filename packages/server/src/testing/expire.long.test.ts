@@ -1,16 +1,17 @@
 /** The operation `expire` in clusters of three nodes. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { protocolFor } from '../transport/feature-protocols.js';
 import { MemberCluster } from './membership/member-cluster.js';
 
 const IDS = [1, 2, 3];
 const key = Buffer.from('key');
 
-async function startCluster(t: TestContext, level = 4): Promise<MemberCluster> {
+async function startCluster(t: TestContext, level = FEATURE_LEVEL_MAX): Promise<MemberCluster> {
   const cluster = new MemberCluster({ nodes: 3, first: { voters: IDS } });
   t.after(() => cluster.end());
-  if (level < 4) cluster.machine(3).protocolMax = protocolFor(level);
+  if (level < FEATURE_LEVEL_MAX) cluster.machine(3).protocolMax = protocolFor(level);
   await cluster.start();
   await untilLevel(cluster, level);
   await cluster.put(1, 'key', 'value');
@@ -33,7 +34,7 @@ test('it is refused with the reason while one node is older, and works after its
   await cluster.machine(3).stop();
   cluster.machine(3).protocolMax = undefined;
   cluster.machine(3).start();
-  await untilLevel(cluster, 4);
+  await untilLevel(cluster, FEATURE_LEVEL_MAX);
   assert.deepEqual(await cluster.drive(cluster.node(1).kv.expire(key, 9_000)), { existed: true, revision: 3 });
 });
 

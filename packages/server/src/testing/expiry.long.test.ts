@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeGrantLease, encodeKeepLease, encodePut } from '@kvorum/core/kv/command.js';
-import { KEY_TIME_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { KvService, ReadOptions } from '../service/kv-service.js';
 import { KeyExpiry, SessionExpiry } from '../shard/leader-tasks.js';
@@ -38,7 +38,7 @@ for (const seed of [1, 2, 3]) {
     const cluster = new ExpiringCluster({ nodes: 3, seed, first: { voters: [1, 2, 3] } });
     try {
       await cluster.start();
-      await cluster.until(() => cluster.replica(1).machine?.featureLevel === KEY_TIME_LEVEL, 'the level to rise');
+      await cluster.until(() => cluster.replica(1).machine?.featureLevel === FEATURE_LEVEL_MAX, 'the level to rise');
       await cluster.propose(encodeGrantLease(5n, TTL_MS));
       await cluster.propose(encodePut(bytes('with the lease'), bytes(''), { lease: 5n }));
       const putMs = cluster.clock.nowMs();
@@ -79,7 +79,7 @@ for (const [name, read] of Object.entries(reads)) {
       const cluster = new ExpiringCluster({ nodes: 3, first: { voters: [1, 2, 3] } });
       t.after(() => cluster.end());
       await cluster.start();
-      await cluster.until(() => cluster.replica(1).machine?.featureLevel === KEY_TIME_LEVEL, 'the level to rise');
+      await cluster.until(() => cluster.replica(1).machine?.featureLevel === FEATURE_LEVEL_MAX, 'the level to rise');
       const leader = cluster.leader() ?? 0;
       const { kv } = cluster.node(leader);
       if ('lease' in lifetime) await cluster.drive(kv.grantLease(500, lifetime.lease));

@@ -65,9 +65,9 @@ test('an acceptor first checks the dialer, then sends its hello, and its welcome
 
 const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: string; readonly says: RegExp })[] = [
   {
-    hello: helloOf(identityOf(1), { protocolMin: 6, protocolMax: 7 }),
+    hello: helloOf(identityOf(1), { protocolMin: 7, protocolMax: 8 }),
     reason: 'protocolVersion',
-    says: /node 1 supports peer protocol versions 6 to 7, but node 2 supports versions 1 to 5: upgrade/,
+    says: /node 1 supports peer protocol versions 7 to 8, but node 2 supports versions 1 to 6: upgrade/,
   },
   {
     own: { ...identityOf(2), protocolMin: 3 },

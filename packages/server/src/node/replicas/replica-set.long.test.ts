@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { encodeDelete } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { newMessage } from '@kvorum/core/raft/message.js';
@@ -12,7 +13,7 @@ import { misreadPut } from '../../testing/misread.js';
 import { executeOf } from '../kvorum-node.js';
 import { PlacedCluster } from './testing/placed-cluster.js';
 
-test('a new shard begins at level 4, and its first founder leads long before an election timeout', async (t) => {
+test('a new shard gets the newest level, and its first founder leads long before an election timeout', async (t) => {
   const cluster = await PlacedCluster.of(t, { node: { electionTimeoutMs: 1_000 } });
   const created = cluster.node(1).cluster.keyspaces.create('a');
   await cluster.until(() => cluster.running(2).length > 0, 'a founder');
@@ -24,7 +25,7 @@ test('a new shard begins at level 4, and its first founder leads long before an 
   const { keyspaces, shards } = cluster.registry(1).local().placement;
   assert.equal(leader, shards.get(2)?.founders[0]);
   const { featureLevel, historyId } = cluster.replica(1, 2)?.machine ?? {};
-  assert.deepEqual([featureLevel, historyId], [4, keyspaces.get('a')?.id]);
+  assert.deepEqual([featureLevel, historyId], [FEATURE_LEVEL_MAX, keyspaces.get('a')?.id]);
   assert.deepEqual(
     cluster.lines.filter((line) => line.includes('snapshot')),
     [],

@@ -1,7 +1,7 @@
 /** A store's snapshot as a stream of chunks, with one loop turn per chunk and a time limit. */
 import { writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import { assert } from '@kvorum/core/base/assert.js';
-import { decodeMeta } from '@kvorum/core/kv/meta.js';
+import { decodeMeta, encodeMeta } from '@kvorum/core/kv/meta.js';
 import { writeRevisionKey } from '@kvorum/core/kv/revision.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Clock } from '../../env/env.js';
@@ -9,6 +9,7 @@ import { type BackupDetails, encodeBackupDetails } from './backup-details.js';
 import type { StoreSnapshot } from '../revision-store.js';
 import {
   BACKUP_FORMAT,
+  BACKUP_LEVEL_MAX,
   ROW_HEADER_BYTES,
   SECTION,
   SECTION_HEADER_BYTES,
@@ -59,7 +60,8 @@ export async function* encodeSnapshot(
     const hash = new ContentHash({ low: 0, high: 0 });
     const from = { main: 0, sub: 0, rows: 0, isEnd: false };
     const { details, rights } = options;
-    sections.addHeader(shard, meta, details && { ...details, rightsBytes: rights?.length });
+    if (details === undefined) sections.addHeader(shard, meta, undefined);
+    else sections.addHeader(shard, backupMeta(meta), { ...details, rightsBytes: rights?.length });
     if (rights !== undefined) sections.addRights(rights);
     while (!from.isEnd) {
       fillChunk(snapshot, sections, hash, from);
@@ -84,6 +86,11 @@ export async function* encodeSnapshot(
   } finally {
     snapshot.close();
   }
+}
+
+function backupMeta(stored: Uint8Array): Uint8Array {
+  const meta = decodeMeta(stored);
+  return encodeMeta({ ...meta, featureLevel: Math.min(meta.featureLevel, BACKUP_LEVEL_MAX) });
 }
 
 interface Position {
