@@ -39,6 +39,12 @@ export class LocalReplicas {
     return replica?.isServing === true ? replica.leader : undefined;
   }
 
+  /** The shard's leader, if the local replica is catching up with it. */
+  leaderAhead(shard: number): number | undefined {
+    const replica = this.#find(shard)?.replica;
+    return replica?.freshness.isBehind === true && !replica.isLeader ? this.leaderOf(shard) : undefined;
+  }
+
   /**
    * Resolves with the result of a checked request, or with a `Source` if that is a stream. May throw. Pass errors
    * through `failureOf`.
@@ -50,6 +56,8 @@ export class LocalReplicas {
     // A write would wait here until its deadline, even if the shard has gone on without this replica.
     if (local.replica.leader === undefined && isWrite(operation))
       throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);
+    const ahead = isWrite(operation) ? undefined : this.leaderAhead(shard);
+    if (ahead !== undefined) throw new ReplicaFailure('wrongShard', 'its replica is catching up', false, ahead);
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
     const { streaming } = operation;
     const result = operation.run(local.service, request, timeoutMs, owner);

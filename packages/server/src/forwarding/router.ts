@@ -5,14 +5,17 @@
  *
  * The local replica is used if it is a voter with a leader; otherwise the leader, or any holder that is connected. A
  * node without a replica that serves answers `wrongShard` with the leader that it knows. The shard is looked up again
- * for each attempt, and the receiver checks the slot. A read also moves on if its replica is slow or silent.
+ * for each attempt, and the receiver checks the slot. A read also moves on if its replica is slow, silent or
+ * catching up.
+ *
+ * Longer than 400 lines because all kinds of requests share its attempts and its limit of memory.
  */
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
-import type { KeyspaceRow, Placement } from '../registry/placement.js';
+import { DEFAULT_SHARD, type KeyspaceRow, type Placement } from '../registry/placement.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
-import type { Call } from '../service/execute.js';
+import type { Call, ReadElsewhere } from '../service/execute.js';
 import type { Start } from '../service/guard.js';
 import type { GetResult } from '../service/kv-service.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
@@ -122,6 +125,23 @@ export class Router {
       ? this.#dispatchLater(routed, request)
       : this.#dispatch(keyspace, routed, request, request);
   }) as Start;
+
+  /** While `default` catches up here, its leader answers linearizable gets and counts. If it fails, they wait here. */
+  readonly readElsewhere = ((service, operation: AnyOperation, request: unknown, call, owner) => {
+    if (operation.name !== operations.get.name && operation.name !== operations.count.name) return undefined;
+    const nodeId = this.#holders.aheadInDefault();
+    if (nodeId === undefined || operation.acceptsOldData?.(request) === true) return undefined;
+    service.reader.requireServing();
+    const routed = { ...this.#prepare(operation, request, call, owner), nodeId };
+    this.#admit(DEFAULT_SHARD, routed);
+    return this.#attempt(routed, DEFAULT_SHARD, { leader: nodeId, target: nodeId, pause: undefined }, undefined)
+      .finally(() => this.#count(DEFAULT_SHARD, -bytesOf(routed)))
+      .catch((error: unknown) => {
+        if (!(error instanceof ReplicaFailure)) throw error;
+        const leftMs = Math.max(1, routed.untilMs - this.#deps.clock.nowMs());
+        return operation.run(service, withBudget(operation, decode(routed.encoded), routed.budget), leftMs, owner);
+      });
+  }) as ReadElsewhere;
 
   /** @param request the original, or a copy of it once the caller has returned */
   #dispatch(keyspace: KeyspaceRow, routed: Routed, request: unknown, original: unknown): Promise<unknown> {

@@ -97,7 +97,13 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const execute = createExecute({ findService, route: router.execute, guard, tracer });
+  const execute = createExecute({
+    findService,
+    route: router.execute,
+    readElsewhere: router.readElsewhere,
+    guard,
+    tracer,
+  });
   const { nodeId, clusterId } = opened.data;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };

@@ -314,3 +314,20 @@ test('reached points are removed, even without a read', () => {
   for (let n = 1; n <= 10 * FRESH_POINTS_MAX; n += 1) points.add(n, n, n - 1);
   assert.equal(points.stalenessMs(10 * FRESH_POINTS_MAX, 10 * FRESH_POINTS_MAX), 0);
 });
+
+test('a member is behind while it hears its leader, and lacks what that had committed 300 ms ago', () => {
+  const { leader, member, pass, round } = setup();
+  const after = (ms: number): boolean => {
+    pass(ms);
+    round();
+    return member.freshness.isBehind;
+  };
+  assert.deepEqual([0, 0, 299, 1].map(after), [false, false, false, true]);
+  pass(1_001);
+  assert.deepEqual([member.freshness.isBehind, after(0)], [false, true]);
+  // Under load, a member always lacks the newest entries.
+  for (member.applied = 10; member.applied < 20; member.applied += 1) {
+    leader.raw.unconfirmedReadIndex = member.applied + 2;
+    assert.equal(after(100), false);
+  }
+});

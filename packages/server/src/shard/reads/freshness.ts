@@ -8,7 +8,7 @@
  * Paused processes and delayed messages only make the state look older, because each time is taken early rather than
  * late. A random number per process start tells apart messages to different runs.
  *
- * It never waits, and decides nothing except whether such a read is answered.
+ * It never waits, and decides nothing except whether such a read is answered, and whether reads go to the leader.
  */
 import { jointCommittedIndex } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
@@ -41,12 +41,19 @@ export interface FreshnessDeps {
 
 const RUN_NUMBERS = 2 ** 32;
 
+/** A replica is behind if it has not applied what its leader had committed this long ago. */
+const BEHIND_MS = 300;
+/** Without a newer proof, the leader may be gone, and this replica's data the best there is. */
+const PROOF_MS_MAX = 1_000;
+
 /** One per replica and process run. */
 export class Freshness {
   readonly #points = new FreshPoints();
   readonly #run: number;
   readonly #startMs: number;
   #rounds: LeaderRounds;
+  /** A commit index of the leader, which stays until it is applied; and when the first and last proof since came. */
+  #awaited = { index: 0, sinceMs: 0, lastMs: 0 };
   readonly #deps: FreshnessDeps;
 
   constructor(deps: FreshnessDeps) {
@@ -87,6 +94,12 @@ export class Freshness {
     return this.#points.stalenessMs(appliedIndex, 1 + this.#deps.clock.nowMs() - this.#startMs);
   }
 
+  /** Whether this replica is catching up with a leader that it hears. Only a hint. */
+  get isBehind(): boolean {
+    const { index, sinceMs, lastMs } = this.#awaited;
+    return lastMs - sinceMs >= BEHIND_MS && this.#deps.appliedIndex() < index && this.#nowMs() - lastMs <= PROOF_MS_MAX;
+  }
+
   /** On a leader: when the newest round began that a quorum has answered, 0 if none. It rises while there is one. */
   answeredRoundMs(): number {
     return this.#roundsOfTerm().confirmedMs(this.#deps.raw.confState(), this.#nowMs());
@@ -104,6 +117,8 @@ export class Freshness {
     // The answer is to a former process, with another clock.
     if (echoRun !== this.#run || echoMs > nowMs) return;
     this.#points.add(echoMs - ageMs, commit, this.#deps.appliedIndex());
+    if (this.#deps.appliedIndex() < this.#awaited.index) this.#awaited.lastMs = nowMs;
+    else this.#awaited = { index: commit, sinceMs: nowMs, lastMs: nowMs };
   }
 
   #onAnswer(from: number, answer: FreshnessAnswer): void {
