@@ -97,42 +97,34 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const execute = createExecute({
-    findService,
-    route: router.execute,
-    readElsewhere: router.readElsewhere,
-    guard,
-    tracer,
-  });
-  const { nodeId, clusterId } = opened.data;
-  const requireLevel = () => requireKeyspaceLevel(forCluster);
-  const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
-  const backups = createBackupService({ ...forBackups, guard, dataDir: options.dataDir }, options);
-  const backupSchedule = scheduleOf(parts, backups, () => info.isReady());
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, served, defaultShard, backupSchedule });
-  const forUpkeep = { ...env, loop, fail, gate: storage.gate, metrics: metrics.store };
-  return {
-    ...base,
-    cluster,
-    served,
-    replicas,
-    defaultShard,
-    info,
-    guard,
-    passwords: new Passwords(env),
-    execute,
-    backups,
-    backupSchedule,
-    storeChecker: new StoreChecker(forUpkeep, deps.checkPace),
-    indexSaver: new IndexSaver(forUpkeep, options.diskReserveBytes, deps.savePace),
-    forwardHost,
-    tracer,
-  };
+  const { execute: route, readElsewhere } = router;
+  const execute = createExecute({ findService, route, readElsewhere, guard, tracer });
+  const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
+  const upkeep = createUpkeep(serving, forCluster, () => info.isReady());
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep });
+  return { ...serving, ...upkeep, info, passwords: new Passwords(env) };
 }
 
-function scheduleOf({ env, data, options }: NodeParts, backups: NodeBackups, isReady: () => boolean) {
-  if (options.backupDir === undefined) return undefined;
-  const { nodeId, incarnation } = data;
-  const open = () => backups.open({}, 'local');
-  return new BackupSchedule({ ...env, nodeId, incarnation, options, isReady, open }, options.backupDir);
+/** The parts that back up and check the stored data, and save its index. */
+function createUpkeep(
+  node: NodeParts & Pick<RunningNode, 'execute' | 'guard' | 'membership' | 'replicas'>,
+  forCluster: ReturnType<typeof clusterParts>,
+  isReady: () => boolean,
+): Pick<RunningNode, 'backups' | 'backupSchedule' | 'storeChecker' | 'indexSaver'> {
+  const { deps, env, execute, guard, lifecycle, loop, metrics, options, replicas } = node;
+  const { nodeId, clusterId, incarnation } = node.data;
+  const { nodeLog, gate } = node.storage;
+  const { registry } = node.membership;
+  const { backupDir, dataDir } = options;
+  const requireLevel = () => requireKeyspaceLevel(forCluster);
+  const forBackups = { env, execute, guard, nodeLog, replicas, nodeId, clusterId, registry, requireLevel, dataDir };
+  const backups = createBackupService({ ...forBackups, peers: forCluster.peers }, options);
+  const forSchedule = { ...env, nodeId, incarnation, options, isReady, open: () => backups.open({}, 'local') };
+  const forStores = { ...env, loop, fail: lifecycle.fail, gate, metrics: metrics.store };
+  return {
+    backups,
+    backupSchedule: backupDir === undefined ? undefined : new BackupSchedule(forSchedule, backupDir),
+    storeChecker: new StoreChecker(forStores, deps.checkPace),
+    indexSaver: new IndexSaver(forStores, options.diskReserveBytes, deps.savePace),
+  };
 }

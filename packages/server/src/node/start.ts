@@ -142,9 +142,7 @@ async function startOnce(
     if (ports.transport === undefined || membership.directory.isComplete()) activate();
     // Placed replicas begin in the background: they wait for the system shard, and the start does not.
     node.replicas.start();
-    if (given.storeCheckIntervalMs !== 'off') node.storeChecker.start(given.storeCheckIntervalMs);
-    if (given.storage !== 'memory') node.indexSaver.start();
-    node.backupSchedule?.start();
+    startUpkeep(node);
     info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;
@@ -158,6 +156,12 @@ async function startOnce(
     // After a cancelled search, the caller gets its own reason back.
     throw signal?.aborted === true && error === signal.reason ? error : startError(error);
   }
+}
+
+function startUpkeep({ backupSchedule, indexSaver, options, storeChecker }: RunningNode): void {
+  if (options.storeCheckIntervalMs !== 'off') storeChecker.start(options.storeCheckIntervalMs);
+  if (options.storage !== 'memory') indexSaver.start();
+  backupSchedule?.start();
 }
 
 /** The calls of other nodes that a running node answers. */

@@ -78,7 +78,11 @@ export class BackupFolder {
     const path = `${this.#path}/${options.clusterName}-${time}-${this.#owner}-${number}.backup`;
     const file = await disk.open(path + UNFINISHED, 'create');
     try {
-      await this.#fill(file, chunks, signal).finally(() => file.close());
+      try {
+        await this.#fill(file, chunks, signal);
+      } finally {
+        await file.close();
+      }
       await disk.rename(file.path, path);
     } finally {
       await disk.remove(file.path);
