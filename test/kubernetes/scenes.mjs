@@ -60,6 +60,27 @@ export const scenes = [
     },
   },
   {
+    name: 'under load on 16 shards, each pod is deleted with its disk as soon as the last is Ready: nothing is lost',
+    async run(story) {
+      const lastId = Math.max(...[...(await story.members()).values()].map(({ nodeId }) => nodeId));
+      await story.shell('kubectl exec kvorum-0 -- kvorum keyspace create sessions --shards 16');
+      const load = await story.loadKeyspaces(['sessions'], {}, 'kvorum-peers.default.svc:2379');
+      for (const pod of ['kvorum-0', 'kvorum-1', 'kvorum-2']) {
+        const state = `kubectl get pod ${pod} -o jsonpath='{.metadata.uid} {.status.conditions[?(@.type=="Ready")].status}'`;
+        const [uid] = (await story.shell(state)).split(' ');
+        await story.shell(`kubectl delete pvc data-${pod} --wait=false`);
+        await story.shell(`kubectl delete pod ${pod} --wait=false`);
+        await story.until(state, (output) => !output.startsWith(uid) && output.endsWith(' True'));
+      }
+      const { calls, keys } = await load.finish();
+      await story.seated(3, 3);
+      for (const { nodeId } of (await story.members()).values())
+        assert.ok(nodeId > lastId, `node ${nodeId} is not new`);
+      await hello(story);
+      return `${calls} calls, none failed; all ${keys} keys are there`;
+    },
+  },
+  {
     name: 'all pods deleted at once: the cluster comes back with its data',
     async run(story) {
       await story.shell('kubectl delete pod -l app.kubernetes.io/name=kvorum');
@@ -197,7 +218,6 @@ export const scenes = [
       await story.type('kubectl delete pvc data-kvorum-1 --wait=false');
       await story.type('kubectl delete pod kvorum-1 --force');
       await story.settled(3);
-      await story.type('kubectl exec kvorum-0 -- kvorum remove NODE', { words: { NODE: old } });
       await story.seated(3, 3);
       const { nodeId } = (await story.members()).get(1);
       assert.ok(nodeId > old, `kvorum-1 is node ${nodeId}, and was ${old}`);

@@ -108,8 +108,8 @@ export class Story {
   }
 
   /** Fills keyspaces, and runs a client on them until `finish`, which checks all keys and drops them. */
-  async loadKeyspaces(names, options) {
-    const client = await connect(SERVICE, options);
+  async loadKeyspaces(names, options, target = SERVICE) {
+    const client = await connect(target, options);
     const problems = new Problems();
     const lab = { problems, chance: createChance(1), signal: new AbortController().signal };
     const load = new KeyspaceLoad(lab, client, names);

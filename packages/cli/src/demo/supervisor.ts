@@ -120,9 +120,12 @@ export class Supervisor {
   async addNode(place: NodePlace): Promise<number> {
     const slot = slotAt(place);
     this.#slots.push(slot);
+    // While a node is down, a new one is not ready until it has replaced that one.
+    const isOneDown = (): boolean => this.#slots.some(({ process, isRemoved }) => process === undefined && !isRemoved);
+    const serves = (): boolean => slot.isReady || (slot.role === 'learner' && isOneDown());
     try {
       await this.#startOne(slot);
-      if (await this.#until(() => slot.isReady && this.#observer.isMember(slot.id), JOIN_TIMEOUT_MS)) return slot.id;
+      if (await this.#until(() => serves() && this.#observer.isMember(slot.id), JOIN_TIMEOUT_MS)) return slot.id;
       throw new CommandError('failed', `the new node did not join within ${JOIN_TIMEOUT_MS} ms; see ${place.logPath}`);
     } catch (error) {
       await slot.process?.stop();

@@ -9,14 +9,14 @@ import { isPlaced } from '../registry/placement.js';
 import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
-import { type MemberState, memberState } from './member-views.js';
+import type { MemberState } from './member-views.js';
 import { Rebalancer } from './rebalancer.js';
 import type { FirstRegistry } from '../registry/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { PlacedAutopilot } from './placed-autopilot.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
-import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.js';
+import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
 
 export interface AutopilotDeps {
   readonly clock: Clock;
@@ -125,10 +125,8 @@ export class Autopilot {
   }
 
   /** As the leader of the system shard sees the node. */
-  #stateOf(nodeId: number): MemberState {
-    const { systemShard, deadNodeGraceMs } = this.#options;
-    const silentMs = nodeId === this.#options.nodeId ? undefined : this.#keepers.get(systemShard)?.silentMs(nodeId);
-    return memberState(silentMs, deadNodeGraceMs, this.#deps.gossipStateOf(nodeId) === 'alive');
+  #stateOf(nodeId: number, graceMs?: number): MemberState {
+    return this.#keepers.get(this.#options.systemShard)?.stateOf(nodeId, graceMs) ?? 'heard';
   }
 
   #lookAtPlaced(): void {
@@ -182,11 +180,12 @@ export class Autopilot {
   }
 
   #taskIn(registry: Registry): CleanupTask | undefined {
-    const { gossipStateOf } = this.#deps;
-    const keeper = this.#keepers.get(this.#options.systemShard);
     const isLongDead = (row: NodeRow): boolean => {
-      const limitMs = hasSuccessor(registry, row) ? this.#options.deadNodeGraceMs : DEAD_LEARNER_MS_MAX;
-      return gossipStateOf(row.nodeId) !== 'alive' && (keeper?.silentMs(row.nodeId) ?? 0) >= limitMs;
+      // A machine that starts empty again and again, and never gets as far as to answer, would soon fill the cluster.
+      const isAddressTaken = [...registry.nodes.values()].some(
+        ({ nodeId, peerAddress }) => nodeId > row.nodeId && peerAddress === row.peerAddress,
+      );
+      return this.#stateOf(row.nodeId, isAddressTaken ? this.#options.deadNodeGraceMs : DEAD_LEARNER_MS_MAX) === 'dead';
     };
     return cleanupTask(registry, this.#all.confStates(), isLongDead);
   }
@@ -196,9 +195,12 @@ export class Autopilot {
     const { nodeId } = task;
     if (task.kind === 'dismiss') {
       await registry.update(nodeId, { state: 'leaving' });
-      log.warn('removing a learner that has been down for days; if it is started again, it joins with a new id', {
-        nodeId,
-      });
+      log.warn(
+        'removing a learner that has been down for days, or whose address another node has; if it is started again, it joins with a new id',
+        {
+          nodeId,
+        },
+      );
       return;
     }
     const { why } = await registry.retire(nodeId, task.why);

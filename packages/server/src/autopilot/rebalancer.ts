@@ -74,7 +74,10 @@ export class Rebalancer {
   #logChanges(before: Placement, after: Placement): void {
     const { log } = this.#deps;
     for (const nodeId of after.deadNodes.filter((id) => !before.deadNodes.includes(id)))
-      log.warn('a node has been down for the grace time, so other nodes take its replicas if they can', { nodeId });
+      log.warn(
+        'a node has been down for the grace time or has a successor, so other nodes take its replicas if they can',
+        { nodeId },
+      );
     for (const { id, keyspace, wanted } of after.shards.values()) {
       const from = before.shards.get(id)?.wanted ?? wanted;
       if (!haveSameNodes(from, wanted))

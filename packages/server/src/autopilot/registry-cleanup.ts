@@ -28,7 +28,7 @@ export function cleanupTask(
     if (state !== 'active' && !isAnywhere(nodeId, ['voter', 'learner'])) {
       if (isHolder(nodeId)) continue;
       const isReplaced = [...nodes.values()].some(({ replaces }) => replaces === nodeId);
-      return { kind: 'retire', nodeId, why: state === 'leaving' ? 'left' : isReplaced ? 'replaced' : 'operator' };
+      return { kind: 'retire', nodeId, why: isReplaced ? 'replaced' : state === 'leaving' ? 'left' : 'operator' };
     }
     if (state === 'active' && isAnywhere(nodeId, ['learner']) && !isAnywhere(nodeId, ['voter']) && isLongDead(row)) {
       if (!isHolder(nodeId)) return { kind: 'dismiss', nodeId };
@@ -38,9 +38,12 @@ export function cleanupTask(
 }
 
 /**
- * Whether a later node runs at the address of this one. A machine that lost its data, or keeps none on disk, is a new
- * node at each start. If it restarts often, its old nodes would soon fill the cluster.
+ * The later nodes that have joined at the peer address of this one: a machine that lost its data, or keeps none on disk,
+ * is a new node at each start. Members that only exchange their addresses are no successors of each other.
  */
-export function hasSuccessor({ nodes }: Registry, { nodeId, peerAddress }: NodeRow): boolean {
-  return [...nodes.values()].some((other) => other.nodeId > nodeId && other.peerAddress === peerAddress);
+export function successorsOf({ nodes }: Pick<Registry, 'nodes'>, nodeId: number): readonly number[] {
+  const address = nodes.get(nodeId)?.peerAddress;
+  return [...nodes.values()].flatMap((other) =>
+    other.nodeId > nodeId && other.replaces !== undefined && other.peerAddress === address ? other.nodeId : [],
+  );
 }

@@ -12,8 +12,9 @@ import type { Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { AllShards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
-import { memberState, memberViews } from './member-views.js';
+import { type MemberState, memberState, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
+import { successorsOf } from './registry-cleanup.js';
 import { StepProposer } from './step-proposer.js';
 
 export interface ShardAutopilotDeps {
@@ -67,9 +68,19 @@ export class ShardAutopilot {
   }
 
   /** How long this leader has not heard from a member; undefined while it is heard. */
-  silentMs(nodeId: number): number | undefined {
+  #silentMs(nodeId: number): number | undefined {
+    if (nodeId === this.#options.nodeId) return undefined;
     const intervals = this.#lastContact.intervalsOf(nodeId);
     return intervals === undefined ? undefined : intervals * this.#options.lookMs;
+  }
+
+  /** A member is dead after `graceMs` of silence, or after an election timeout if a successor answers in its place. */
+  stateOf(nodeId: number, graceMs = this.#options.deadNodeGraceMs): MemberState {
+    const silentMs = this.#silentMs(nodeId);
+    if (silentMs === undefined) return 'heard';
+    const { registry, isAlive } = this.#deps;
+    const isReplaced = successorsOf(registry.local(), nodeId).some((id) => this.#silentMs(id) === undefined);
+    return memberState(silentMs, isReplaced ? Math.min(graceMs, 2 * this.#options.lookMs) : graceMs, isAlive(nodeId));
   }
 
   close(): Promise<void> {
@@ -95,12 +106,11 @@ export class ShardAutopilot {
     if (!replica.isLeader || !replica.isServing || !hasCommittedInTerm) return undefined;
     const status = replica.membershipStatus();
     if (status.isChangePending || status.transferringTo !== undefined) return undefined;
-    const { nodeId, deadNodeGraceMs: graceMs } = this.#options;
-    const { isAlive, all, shard } = this.#deps;
+    const { nodeId } = this.#options;
+    const { all, shard } = this.#deps;
     // A corrupt node counts as silent at once, because it is about to stop.
-    const silentMs = (id: number): number | undefined => this.silentMs(id) ?? (all.isAccused(id) ? 0 : undefined);
+    const stateOf = (id: number) => (this.stateOf(id) === 'heard' && all.isAccused(id) ? 'silent' : this.stateOf(id));
     const preferred = all.preferredBy(shard.shard);
-    const stateOf = (id: number) => memberState(silentMs(id), graceMs, isAlive(id));
     const members = memberViews({ ...status, leader: nodeId, lastIndex }, stateOf);
     const { nodes, placement } = registry;
     const isHeld = (id: number): boolean => otherMembers.includes(id) || shardsHeldBy(placement, id).length > 0;

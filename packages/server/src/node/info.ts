@@ -26,6 +26,7 @@ import type { NodeMembership } from './membership.js';
 import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
 import type { NodeParts } from './node-parts.js';
 import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
+import type { RepairWait } from './repair-wait.js';
 import {
   awayWarning,
   corruptionWarning,
@@ -48,6 +49,7 @@ export interface NodeInfoDeps extends NodeParts {
   /** The other keyspaces of the cluster, for metrics. */
   readonly placed: () => KeyspacesHealth;
   readonly catchUp: CatchUp;
+  readonly repairWait: RepairWait;
   readonly backupSchedule: BackupSchedule | undefined;
 }
 
@@ -137,16 +139,16 @@ export class RunningNodeInfo implements NodeInfo {
     // voters.
     const isIn = () => defaultShard.replica.isMember && membership.readyRefusal() === undefined;
     await waitUntil(clock, untilMs, () => lifecycle.state !== 'forming' && (lifecycle.state !== 'running' || isIn()));
-    await this.#checkServing(Math.max(1, untilMs - clock.nowMs()));
+    await this.checkServing(Math.max(1, untilMs - clock.nowMs()));
   }
 
   async checkReady(timeoutMs: number): Promise<void> {
-    await this.#checkServing(timeoutMs);
-    const behind = this.#deps.catchUp.refusal();
+    await this.checkServing(timeoutMs);
+    const behind = this.#waitReason();
     if (behind !== undefined) throw new KvorumError('UNAVAILABLE', behind);
   }
 
-  async #checkServing(timeoutMs: number): Promise<void> {
+  async checkServing(timeoutMs: number): Promise<void> {
     const { catchUp, defaultShard, env, lifecycle, loop, membership, options } = this.#deps;
     const untilMs = env.clock.nowMs() + timeoutMs;
     if (lifecycle.state !== 'running' && lifecycle.state !== 'forming') throw stoppedError(lifecycle.failure);
@@ -232,11 +234,16 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   isReady(): boolean {
-    const { catchUp, defaultShard, lifecycle, membership } = this.#deps;
+    const { defaultShard, lifecycle, membership } = this.#deps;
     const { leader, isMember } = defaultShard.replica;
     const isRefusing =
-      (membership.readyRefusal() ?? catchUp.refusal()) !== undefined || this.#corruptionWarnings().length > 0;
+      (membership.readyRefusal() ?? this.#waitReason()) !== undefined || this.#corruptionWarnings().length > 0;
     return lifecycle.state === 'running' && leader !== undefined && isMember && !isRefusing;
+  }
+
+  /** Why the next node may not go yet, though this one may serve. */
+  #waitReason(): string | undefined {
+    return this.#deps.catchUp.refusal() ?? this.#deps.repairWait.refusal();
   }
 
   /**
@@ -260,7 +267,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#corruptionWarnings(),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       // Without a leader, nothing can catch up, and other warnings say why.
-      leader === undefined ? undefined : this.#deps.catchUp.refusal(),
+      leader === undefined ? undefined : this.#waitReason(),
       undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) }))),
       ...disks,
       ownDisk,

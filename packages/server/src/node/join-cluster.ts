@@ -41,6 +41,8 @@ export interface Search {
 /** A node that its cluster knows. The caller closes `data` and `sockets`. */
 export interface JoinedNode {
   readonly data: NodeData;
+  /** It has become a member in this start. */
+  readonly isNew: boolean;
   /** Undefined for a single node that no other can join. */
   readonly sockets: NodeSockets | undefined;
   /** The options in effect: the data directory takes precedence over what was given. */
@@ -77,7 +79,7 @@ async function openMember(joining: Joining): Promise<JoinedNode> {
   const { env, directory, options } = joining;
   const isNew = directory.identity === undefined;
   try {
-    return await openAdmitted(joining);
+    return { ...(await openAdmitted(joining)), isNew };
   } catch (error) {
     if (!(isNew && error instanceof JoinRefusedError && error.wasRemoved)) throw error;
     env.log.warn(
@@ -89,7 +91,7 @@ async function openMember(joining: Joining): Promise<JoinedNode> {
   }
 }
 
-async function openAdmitted(joining: Joining): Promise<JoinedNode> {
+async function openAdmitted(joining: Joining): Promise<Omit<JoinedNode, 'isNew'>> {
   const { env, directory, options } = joining;
   let sockets: NodeSockets | undefined;
   try {

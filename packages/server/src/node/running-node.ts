@@ -25,6 +25,7 @@ import { type ServedShard, ServedShards } from './served-shard.js';
 import { NodeMembership } from './membership.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
+import { RepairWait } from './repair-wait.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 
@@ -69,7 +70,10 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
         probe.delayed(ms);
         telemetry.delayed(ms);
       },
-      onTick: () => budget.tick(),
+      onTick: () => {
+        budget.tick();
+        repairWait.tick();
+      },
       flushTransport: () => ports.transport?.flush(),
       onFailed: fail,
       onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
@@ -93,7 +97,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const { registry } = membership;
   const { peers } = forCluster;
   const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
-  const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
+  const repairWait: RepairWait = new RepairWait({ ...parts, registry });
+  const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp, repairWait };
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);

@@ -50,6 +50,7 @@ export async function openWaitingPorts(
   });
   const info: NodeInfo = {
     status,
+    checkServing: refuse,
     checkReady: refuse,
     historyId: () => 0,
     position: () => positionOf(status()),

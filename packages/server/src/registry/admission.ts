@@ -39,7 +39,9 @@ export function admissionStep(built: BuiltRegistry, request: AdmissionRequest): 
     // First the old node is marked as lost. That is true even if the new one never arrives.
     if (old !== undefined && old.state !== 'lost') return putNode(built, old.nodeId, { state: 'lost' });
   }
-  const row: NodeRow = { nodeId, incarnation, ...introduction, state: 'active', pin, replaces: replaces?.nodeId };
+  // The same address is no proof, because the old node may have moved. So that node only loses its grace time.
+  const predecessor = replaces ?? [...registry.nodes.values()].find((other) => other.peerAddress === peerAddress);
+  const row: NodeRow = { nodeId, incarnation, ...introduction, state: 'active', pin, replaces: predecessor?.nodeId };
   return putNode(built, nodeId, row);
 }
 

@@ -27,7 +27,7 @@ export interface NodeRow {
   readonly leaveOnStop?: true | undefined;
   /** Set by an operator; the autopilot follows it. */
   readonly pin?: 'voter' | 'learner' | undefined;
-  /** The node whose data this machine has lost. */
+  /** The node whose data this machine has lost, or whose peer address it had when it joined. */
   readonly replaces?: number | undefined;
   /** Its disk is almost full, so it gets no further replicas. */
   readonly isShortOfSpace?: true | undefined;

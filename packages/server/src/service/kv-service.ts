@@ -407,7 +407,7 @@ export interface NodeStatus {
   readonly clusterId: string;
   readonly version: string;
   readonly state: 'starting' | 'forming' | 'running' | 'stopping' | 'failed';
-  /** True if this node can serve linearizable requests now. */
+  /** As `/readyz`, without its read: this node serves, has caught up, and waits for no repair. */
   readonly isReady: boolean;
   /** Why it is not ready, or what needs attention, in words with what to do. */
   readonly warnings: readonly string[];
@@ -427,7 +427,9 @@ export interface NodePosition
 /** What the ops routes need from a node. */
 export interface NodeInfo {
   status(): NodeStatus;
-  /** Resolves after a successful linearizable read, rejects with a `KvorumError` otherwise; used by `/readyz`. */
+  /** Resolves after a successful linearizable read, rejects with a `KvorumError` otherwise. */
+  checkServing(timeoutMs: number): Promise<void>;
+  /** For `/readyz`: also rejects while the node catches up after its start, or waits for repairs as a new node. */
   checkReady(timeoutMs: number): Promise<void>;
   /** {@link ShardStatus.historyId} of the default keyspace, without the cost of a status. */
   historyId(): number;

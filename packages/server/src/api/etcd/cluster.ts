@@ -15,7 +15,7 @@ export const clusterRows = etcdService(clusterMethods, {
   memberList: {
     access: 'user',
     answer: async ({ linearizable }, call) => {
-      if (linearizable) await call.services.info.checkReady(LIST_TIMEOUT_MS);
+      if (linearizable) await call.services.info.checkServing(LIST_TIMEOUT_MS);
       return membersOf(call);
     },
   },

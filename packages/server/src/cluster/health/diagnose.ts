@@ -352,6 +352,9 @@ function howToRecover(survivors: readonly Seen[]): string {
 
 /** What happens to a member that will never answer again. */
 function wayOut({ nodeId, membership }: Seen, nodes: readonly Seen[]): string {
+  const successor = nodes.find((node) => node.replaces === nodeId && node.pin !== 'learner' && !isAway(node));
+  if (successor !== undefined)
+    return `The cluster is replacing node ${nodeId}; kvorum rebalance shows the progress. If that has not begun after a minute: kvorum remove ${nodeId}`;
   if (membership !== 'voter') return `Remove node ${nodeId} from the cluster: kvorum remove ${nodeId}`;
   if (nodes.some(isSpare))
     return `A learner takes the place of node ${nodeId} ${AFTER_GRACE}; to do that at once: kvorum remove ${nodeId}`;

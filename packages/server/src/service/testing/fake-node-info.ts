@@ -74,6 +74,10 @@ export class FakeNodeInfo implements NodeInfo {
     };
   }
 
+  checkServing(): Promise<void> {
+    return this.checkReady();
+  }
+
   checkReady(): Promise<void> {
     this.readyChecks += 1;
     return this.notReady === undefined ? Promise.resolve() : Promise.reject(this.notReady);

@@ -62,3 +62,94 @@ test('while rights are on, a keyspace survives no more than the system shard', a
     });
   }
 });
+
+/** No test outlasts this grace time. */
+const patient = { join, deadNodeGraceMs: 3_600_000 };
+
+function nodeOn(world: JoiningWorld, number: number): KvorumNode {
+  return world.machine(number).life?.node ?? assert.fail(`no node on machine ${number}`);
+}
+
+function ready(world: JoiningWorld, ...numbers: number[]): Promise<void> {
+  return world.until(() => numbers.every((number) => nodeOn(world, number).status().isReady), 'ready nodes');
+}
+
+async function filledCluster(world: JoiningWorld, size: number, replicas = 3): Promise<void> {
+  const nodes = await world.cluster(size, { deadNodeGraceMs: patient.deadNodeGraceMs });
+  await ready(world, ...nodes.map((_, at) => at + 1));
+  await world.drive(nodeOn(world, 1).cluster.keyspaces.create('orders', { shards: 4, replicas }));
+  await write(world, nodeOn(world, 1));
+}
+
+async function requireKeys(world: JoiningWorld, node: KvorumNode): Promise<void> {
+  for (const kv of [node.kv, node.keyspace('orders')])
+    for (const key of keys) assert.deepEqual([...((await world.drive(kv.get(key))).kv?.value ?? [])], [...key]);
+}
+
+for (const size of [3, 5]) {
+  test(`of ${size} nodes, three get new disks, each as soon as the last is ready; one restarts in between`, () =>
+    inWorld(async (world) => {
+      await filledCluster(world, size);
+      for (const number of [1, 2, 3]) {
+        world.machine(number).wipe();
+        const node = await world.start(number, patient);
+        if (number === 2) {
+          await world.drive(node.ready());
+          world.machine(number).kill();
+          await world.start(number, patient);
+        }
+        await ready(world, number);
+      }
+      const last = nodeOn(world, 3);
+      await requireKeys(world, last);
+      await world.until(() => last.status().members.length === size, 'the removal of the old nodes');
+      const { removed } = await last.cluster.members();
+      assert.deepEqual(
+        removed.map(({ why }) => why),
+        ['replaced', 'replaced', 'replaced'],
+      );
+    }));
+}
+
+test('at another address, a new node serves, but is not ready until the dead one is replaced', () =>
+  inWorld(async (world) => {
+    await filledCluster(world, 3);
+    world.machine(3).wipe();
+    const node = await world.start(4, patient);
+    await world.pass(2_000);
+    await requireKeys(world, node);
+    assert.deepEqual(
+      [1, 2, 4].map((number) => nodeOn(world, number).status().isReady),
+      [true, true, false],
+    );
+    assert.match(node.status().warnings.join(), /waits for the repair of \d shards; .* kvorum remove 3$/);
+    const removal = node.cluster.remove(3);
+    await ready(world, 4);
+    world.machine(2).wipe();
+    await world.drive(removal);
+    await requireKeys(world, node);
+  }));
+
+test('a later failure makes no node wait, nor does a restart of all that are left', () =>
+  inWorld(async (world) => {
+    await filledCluster(world, 3);
+    // Nobody asks it whether it is ready before the failure.
+    const spare = await world.start(4, patient);
+    await world.pass(1_000);
+    world.machine(3).kill();
+    await world.pass(1_000);
+    assert.equal(spare.status().isReady, true);
+    for (const number of [1, 2, 4]) world.machine(number).kill();
+    for (const number of [1, 2, 4]) await world.start(number, patient);
+    await ready(world, 1, 2, 4);
+  }));
+
+test('a shard that cannot be repaired does not keep a new node waiting, and health reports it', () =>
+  inWorld(async (world) => {
+    await filledCluster(world, 3, 1);
+    world.machine(3).wipe();
+    const node = await world.start(3, patient);
+    await ready(world, 3);
+    assert.deepEqual(votersOf(node), [1, 2, 4]);
+    assert.match((await world.drive(node.cluster.health())).summary, /keyspace orders is partly down/);
+  }));

@@ -73,7 +73,7 @@ test('a wiped voter does not count, even if a new node answers at its address', 
     const { toleratedFailures, warnings } = await world.drive(first.cluster.health());
     assert.equal(toleratedFailures, 0);
     const expectedText =
-      /^node 2 \(10\.0\.0\.2:2380\) is gone: its address is now used by node 4\. A learner takes the place of node 2 after .* kvorum remove 2$/;
+      /^node 2 \(10\.0\.0\.2:2380\) is gone: its address is now used by node 4\. The cluster is replacing node 2; .* kvorum remove 2$/;
     assert.ok(
       warnings.some((warning) => expectedText.test(warning)),
       warnings.join('\n'),
