@@ -6,7 +6,7 @@ import { fakeMember } from '../../packages/server/dist/membership/testing/fake-c
 
 test('on Kubernetes, the dialog says what happens to the pod', () => {
   const nodes = [1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), isAlive: true }));
-  const textOf = (name, runner) => consequenceOf({ name, node: nodes[2] }, nodes, { runner, actions: [] }).text;
+  const textOf = (name, runner) => consequenceOf({ name, node: nodes[2] }, nodes, { runner, actions: [] });
   for (const [name, pod] of [
     ['stop', ' Kubernetes starts its pod again.'],
     ['kill', ' Kubernetes starts its pod again.'],
@@ -39,7 +39,7 @@ test('the dialog says what a removal does to the quorum', () => {
   const voters = [1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), isAlive: nodeId !== 3 }));
   const all = [...voters, { ...fakeMember(4, { membership: 'learner' }), isAlive: true }];
   for (const name of ['remove', 'retire']) {
-    const textOf = (nodeId, nodes) => consequenceOf({ name, node: nodes[nodeId - 1] }, nodes, {}).text;
+    const textOf = (nodeId, nodes) => consequenceOf({ name, node: nodes[nodeId - 1] }, nodes, {});
     assert.match(textOf(3, voters), /has 2 of 3 voters running, and needs 2\. No learner can replace/);
     assert.match(textOf(2, all), /then has 2 of 3 voters running, and needs 2/);
     assert.match(textOf(3, all), /then has 3 of 3 voters running, and needs 2/);
@@ -47,26 +47,9 @@ test('the dialog says what a removal does to the quorum', () => {
   }
 });
 
-test('the dialog counts the shards of keyspaces, also for a node that is no voter', () => {
+test('the dialog counts the replicas that a removal moves', () => {
   const nodes = [1, 2, 3, 4].map((nodeId) => fakeMember(nodeId, { membership: nodeId < 4 ? 'voter' : 'learner' }));
-  const shard = (replicas, missing = []) => ({ replicas, missing, corrupt: [], hasMajority: true });
-  for (const [name, shards, isFatal, end] of [
-    ['stop', [shard([1, 2, 3])], false, 'It is not a voter, so the cluster keeps working.'],
-    [
-      'stop',
-      [shard([2, 3, 4])],
-      false,
-      'It holds 1 shard of keyspace a, which keeps working with no replica to spare.',
-    ],
-    [
-      'kill',
-      [shard([2, 3, 4], [3]), shard([1, 2, 4]), shard([4])],
-      true,
-      'there is no majority for 2 shards of keyspace a: reads and writes fail there.',
-    ],
-    ['remove', [shard([2, 3, 4]), shard([4])], false, 'First, other nodes take over its 2 replicas of keyspaces.'],
-  ]) {
-    const said = consequenceOf({ name, node: nodes[3] }, nodes, {}, [{ name: 'a', state: 'active', shards }]);
-    assert.deepEqual([said.text.slice(-end.length), said.isFatal], [end, isFatal]);
-  }
+  const shards = [[2, 3, 4], [4], [1]].map((replicas) => ({ replicas }));
+  const said = consequenceOf({ name: 'remove', node: nodes[3] }, nodes, {}, [{ name: 'a', state: 'active', shards }]);
+  assert.match(said, /First, other nodes take over its 2 replicas of keyspaces\.$/);
 });

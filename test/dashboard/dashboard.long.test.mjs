@@ -46,8 +46,7 @@ test('the leader is killed under load, restarted, and becomes leader again, all 
   page.on('load', () => (loads += 1));
   const before = await startLoad(page);
   await press(page, `Kill node ${leader}`);
-  const said = await page.getByRole('dialog').textContent();
-  assert.match(said, /is killed at once, as in a crash\. Another node is elected leader\. 2 of 3 voters are left/);
+  await page.getByText(`You can stop node ${leader}: every shard keeps a working majority.`).waitFor();
   await page.getByRole('dialog').getByRole('button', { name: 'Kill' }).click();
   const killedMs = performance.now();
   await card(page, leader).getByText('not answering').first().waitFor();
@@ -69,7 +68,7 @@ test('the leader is killed under load, restarted, and becomes leader again, all 
   const last = leader === 3 ? 2 : 3;
   await press(page, `Stop node ${last}`);
   const dialog = page.getByRole('dialog');
-  assert.match(await dialog.textContent(), /1 of 3 voters is left, and 2 are needed: the cluster stops working/);
+  await dialog.getByText(`1 of 3 voters would work, and 2 are needed; node ${leader} does not answer`).waitFor();
   assert.ok(await dialog.getByRole('button', { name: 'Stop' }).isDisabled());
   await dialog.getByRole('textbox').fill(`node ${last}`);
   assert.ok(await dialog.getByRole('button', { name: 'Stop' }).isEnabled());
@@ -106,7 +105,10 @@ test('on Kubernetes, the dialog says that the pod comes back, and Remove sends r
     });
   });
   await page.reload();
+  await page.route('**/cluster/can-stop?*', (route) => route.abort());
   await press(page, 'Kill node 2');
+  await page.getByText('It is not known whether node 2 can stop').waitFor();
+  assert.ok(await page.getByRole('dialog').getByRole('button', { name: 'Kill' }).isDisabled());
   assert.match(await page.getByRole('dialog').textContent(), /as in a crash\. Kubernetes starts its pod again\./);
   await page.getByRole('dialog').getByRole('button', { name: 'Cancel' }).click();
   await act(page, 'Remove', 3);

@@ -2,8 +2,9 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { RequestError, messageOf, send } from './request.js';
-import type { KeyspaceInfo, Node, ShardInfo } from './cluster.js';
-import { counted, named } from './format.js';
+import type { KeyspaceInfo, Node } from './cluster.js';
+import { counted } from './format.js';
+import { StopAdvice, useStopAnswer } from './stop-answer.js';
 
 export type ActionName = 'transfer-leader' | 'start' | 'stop' | 'kill' | 'remove' | 'retire' | 'add';
 
@@ -55,102 +56,30 @@ export function actionsFor(
   ];
 }
 
-interface Consequence {
-  readonly text: string;
-  /** True if the cluster or a shard would lose its quorum. */
-  readonly isFatal: boolean;
-}
-
-/** What an action does to the cluster and its keyspaces. */
+/** What an action does. Whether the cluster survives a stop or a kill, only the nodes can say. */
 export function consequenceOf(
-  action: Action,
+  { name, node }: Action,
   nodes: readonly Node[],
-  runner: Runner,
+  { runner }: Runner,
   keyspaces: readonly KeyspaceInfo[] = [],
-): Consequence {
-  const own = forCluster(action, nodes, runner);
-  const others = keyspaces.filter(({ name, state }) => name !== 'default' && state === 'active');
-  const more = others.length === 0 ? undefined : forKeyspaces(action, others);
-  return more === undefined ? own : { text: `${own.text} ${more.text}`, isFatal: own.isFatal || more.isFatal };
-}
-
-/** @param keyspaces without `default` */
-function forKeyspaces({ name, node }: Action, keyspaces: readonly KeyspaceInfo[]): Consequence | undefined {
-  if (node === undefined) return { text: 'Then it gets its share of the replicas of keyspaces.', isFatal: false };
-  const { nodeId } = node;
-  const isHeld = ({ replicas }: ShardInfo): boolean => replicas.includes(nodeId);
-  const held = keyspaces.flatMap(({ shards }) => shards.filter(isHeld));
-  if (held.length === 0 || name === 'start' || name === 'transfer-leader') return undefined;
-  if (name === 'remove' || name === 'retire') {
-    const text = `First, other nodes take over its ${counted(held.length, 'replica')} of keyspaces.`;
-    return { text, isFatal: false };
-  }
-  /** How many more voters of the shard could fail after this one. */
-  const spareOf = ({ replicas, missing, corrupt }: ShardInfo): number =>
-    replicas.filter((id) => id !== nodeId && !missing.includes(id) && !corrupt.includes(id)).length -
-    quorumOf(replicas.length);
-  const stops = (shard: ShardInfo): boolean => isHeld(shard) && shard.hasMajority && spareOf(shard) < 0;
-  const namesWith = (holds: (shard: ShardInfo) => boolean): string =>
-    named(
-      'keyspace',
-      keyspaces.filter(({ shards }) => shards.some(holds)).map((keyspace) => keyspace.name),
-    );
-  const stopped = held.filter(stops).length;
-  if (stopped > 0) {
-    const text = `Without it, there is no majority for ${counted(stopped, 'shard')} of ${namesWith(stops)}: reads and writes fail there.`;
-    return { text, isFatal: true };
-  }
-  const working = held.filter(({ hasMajority }) => hasMajority);
-  if (working.length === 0) return undefined;
-  const spare = Math.min(...working.map(spareOf));
-  const keep = working.length === 1 ? 'which keeps' : 'which keep';
-  const names = namesWith((shard) => isHeld(shard) && shard.hasMajority);
-  const text = `It holds ${counted(working.length, 'shard')} of ${names}, ${keep} working${spare === 0 ? ' with no replica to spare' : ''}.`;
-  return { text, isFatal: false };
-}
-
-function forCluster({ name, node }: Action, nodes: readonly Node[], { runner }: Runner): Consequence {
-  const voters = nodes.filter(({ membership }) => membership === 'voter');
+): string {
   const who = `Node ${node?.nodeId}`;
-  if (name === 'add')
-    return {
-      text: 'A new node joins the cluster. It becomes a voter if the cluster has too few voters.',
-      isFatal: false,
-    };
-  if (name === 'start') return { text: `${who} starts, and copies the data that it has missed.`, isFatal: false };
-  if (name === 'transfer-leader') {
-    return { text: `${who} becomes the leader. Writes wait for a moment; no write is lost.`, isFatal: false };
-  }
-  const isVoter = node?.membership === 'voter';
-  if (name === 'retire') {
-    const text = `${who} stops, and leaves the cluster for good. This works only for the pod with the highest number. ${votersWithout(node, nodes)}`;
-    return { text, isFatal: false };
-  }
-  if (name === 'remove') {
-    const pod =
-      runner === 'kubernetes' ? ` If the pod of node ${node?.nodeId} still exists, it then joins as a new node.` : '';
-    return {
-      text: `This removes node ${node?.nodeId} from the cluster; its data is not used again.${pod} ${votersWithout(node, nodes)}`,
-      isFatal: false,
-    };
-  }
-  const left = voters.filter((voter) => voter.isAlive && voter.nodeId !== node?.nodeId).length;
-  const total = voters.length;
-  const needed = quorumOf(total);
-  const what = {
-    stop: `${who} finishes its requests and stops.`,
-    kill: `${who} is killed at once, as in a crash.`,
-  }[name];
+  const shards = keyspaces.flatMap((each) => (each.name !== 'default' && each.state === 'active' ? each.shards : []));
+  const held = shards.filter(({ replicas }) => node !== undefined && replicas.includes(node.nodeId)).length;
+  const share = shards.length === 0 ? '' : ' Then it gets its share of the replicas of keyspaces.';
+  const moves = held === 0 ? '' : ` First, other nodes take over its ${counted(held, 'replica')} of keyspaces.`;
   const restart = runner === 'kubernetes' ? ' Kubernetes starts its pod again.' : '';
-  const election = node?.isLeader === true && left >= needed ? ' Another node is elected leader.' : '';
-  if (!isVoter) return { text: `${what}${restart} It is not a voter, so the cluster keeps working.`, isFatal: false };
-  const isFatal = left < needed;
-  const rest = `${left} of ${total} voters ${left === 1 ? 'is' : 'are'} left, and ${needed} are needed`;
-  const more = left - needed;
-  const after = isFatal
-    ? `${rest}: the cluster stops working.`
-    : `${rest}: the cluster keeps working, ${more === 0 ? 'but not if another voter fails' : `even if ${more === 1 ? 'another voter fails' : `${more} others fail`}`}.`;
-  return { text: `${what}${restart}${election} ${after}`, isFatal };
+  const pod =
+    runner === 'kubernetes' ? ` If the pod of node ${node?.nodeId} still exists, it then joins as a new node.` : '';
+  return {
+    add: `A new node joins the cluster. It becomes a voter if the cluster has too few voters.${share}`,
+    start: `${who} starts, and copies the data that it has missed.`,
+    'transfer-leader': `${who} becomes the leader. Writes wait for a moment; no write is lost.`,
+    retire: `${who} stops, and leaves the cluster for good. This works only for the pod with the highest number. ${votersWithout(node, nodes)}${moves}`,
+    remove: `This removes node ${node?.nodeId} from the cluster; its data is not used again.${pod} ${votersWithout(node, nodes)}${moves}`,
+    stop: `${who} finishes its requests and stops.${restart}`,
+    kill: `${who} is killed at once, as in a crash.${restart}`,
+  }[name];
 }
 
 function quorumOf(voters: number): number {
@@ -203,6 +132,15 @@ export function ActionButton({ action, isPossible, onChoose }: ButtonProps): JSX
   );
 }
 
+function RemovalNote(): JSX.Element {
+  return (
+    <p role="status">
+      If the node holds replicas of keyspaces, they first move to other nodes: the page of a keyspace shows its moves.
+      You can close this dialog.
+    </p>
+  );
+}
+
 interface ConfirmProps {
   readonly action: Action;
   readonly nodes: readonly Node[];
@@ -222,8 +160,10 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
   const now = nodes.find(({ nodeId }) => nodeId === node?.nodeId);
   const isPossible =
     node === undefined ? hasLeader(nodes) : now !== undefined && actionsFor(now, nodes, runner).includes(name);
-  const { text, isFatal } = consequenceOf({ name, node: now ?? node }, nodes, runner, keyspaces);
+  const stops = name === 'stop' || name === 'kill';
+  const answer = useStopAnswer(stops && !state.isBusy ? node?.nodeId : undefined);
   const nodeName = `node ${node?.nodeId}`;
+  const isConfirmed = !stops || answer?.canStop === true || typed.trim().toLowerCase() === nodeName;
   useEffect(() => dialog.current?.showModal(), []);
   // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
@@ -234,7 +174,7 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
       close();
     } catch (error) {
       // No response is expected when the node that serves this page stops or kills itself.
-      if (error instanceof RequestError && error.status === 0 && (name === 'stop' || name === 'kill')) close();
+      if (error instanceof RequestError && error.status === 0 && stops) close();
       else if (dialog.current?.open === true) setState({ isBusy: false, problem: messageOf(error) });
       else onLateFailure(`“${titleOf(action)}” failed: ${messageOf(error)}`);
     }
@@ -250,22 +190,18 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
       >
         <h2 id="action-title">{questionOf(action)}</h2>
         {isPossible || state.isBusy ? (
-          <p class={isFatal ? 'danger' : ''}>{text}</p>
+          <p>{consequenceOf({ name, node: now ?? node }, nodes, runner, keyspaces)}</p>
         ) : (
           <p>The cluster has changed. Close this dialog to see what you can do now.</p>
         )}
-        {isFatal && (
+        {stops && isPossible && <StopAdvice answer={answer} />}
+        {answer?.canStop === false && (
           <label>
             To confirm, type “<b>{nodeName}</b>”
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
           </label>
         )}
-        {state.isBusy && (name === 'remove' || name === 'retire') && (
-          <p role="status">
-            If the node holds replicas of keyspaces, they first move to other nodes: the page of a keyspace shows its
-            moves. You can close this dialog.
-          </p>
-        )}
+        {state.isBusy && (name === 'remove' || name === 'retire') && <RemovalNote />}
         {state.problem && (
           <p class="danger" role="alert">
             {state.problem}
@@ -277,7 +213,7 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
           </button>
           <button
             class={destructive.includes(name) ? 'primary destructive' : 'primary'}
-            disabled={state.isBusy || !isPossible || (isFatal && typed.trim().toLowerCase() !== nodeName)}
+            disabled={state.isBusy || !isPossible || !isConfirmed}
           >
             {state.isBusy ? 'Working …' : labels[name]}
           </button>
