@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
 
-const join = '10.0.0.1,10.0.0.2,10.0.0.3';
-const keys = [...'abcdefgh'].map((key) => new TextEncoder().encode(key));
+const JOIN = '10.0.0.1,10.0.0.2,10.0.0.3';
+const keys = 'a b c d e f g h'.split(' ').map((key) => new TextEncoder().encode(key));
 
 async function write(world: JoiningWorld, node: KvorumNode): Promise<void> {
   await world.drive(
@@ -16,8 +16,8 @@ async function write(world: JoiningWorld, node: KvorumNode): Promise<void> {
 test('health and can-stop agree on zones and nodes, and a yes holds', () =>
   inWorld(async (world) => {
     const first = await world.start(1, { bootstrap: true, zone: 'a' });
-    await world.start(2, { join, zone: 'b' });
-    await world.start(3, { join, zone: 'c' });
+    await world.start(2, { join: JOIN, zone: 'b' });
+    await world.start(3, { join: JOIN, zone: 'c' });
     const { cluster } = first;
     await world.until(() => votersOf(first).length === 3, 'the voters');
     await world.drive(cluster.keyspaces.create('orders', { shards: 4 }));
@@ -53,7 +53,7 @@ test('while rights are on, a keyspace survives no more than the system shard', a
     await inWorld(async (world) => {
       await world.machine(1).disk.placeFile('root.txt', new TextEncoder().encode('a-long-test-password'));
       const first = await world.start(1, { bootstrap: true, voters: 1, rootPasswordFile });
-      for (const number of [2, 3]) await world.drive((await world.start(number, { join })).ready());
+      for (const number of [2, 3]) await world.drive((await world.start(number, { join: JOIN })).ready());
       await world.drive(first.cluster.keyspaces.create('orders'));
       await world.pass(500);
       const described = await world.drive(first.cluster.keyspaces.describe('orders'));
@@ -64,7 +64,7 @@ test('while rights are on, a keyspace survives no more than the system shard', a
 });
 
 /** No test outlasts this grace time. */
-const patient = { join, deadNodeGraceMs: 3_600_000 };
+const patient = { join: JOIN, deadNodeGraceMs: 3_600_000 };
 
 function nodeOn(world: JoiningWorld, number: number): KvorumNode {
   return world.machine(number).life?.node ?? assert.fail(`no node on machine ${number}`);
