@@ -17,6 +17,7 @@ import { KeyValueReader } from './key-value.js';
 import { encodeRevisionKey } from './revision.js';
 import { SIDE_ROW_MAIN } from './side-row.js';
 import type { ShardState } from './shard-state.js';
+import { removeStored, verifyOutline } from './record-checksums.js';
 
 const SUB_MAX = 0xffff_ffff;
 
@@ -86,6 +87,7 @@ export class Compactor {
     if (isBelowRing(main, sub)) {
       store.scan(main, sub, (atMain, atSub, record) => {
         if (atMain > compactRevision || !isBelowRing(atMain, atSub)) return false;
+        verifyOutline(atMain, atSub, record);
         found.push(this.#look(atMain, atSub, record));
         return found.length < recordsMax;
       });
@@ -117,7 +119,7 @@ export class Compactor {
     const state = this.#state;
     const isRevisit = record.main === state.revisitMain && record.sub <= state.revisitSub;
     if (record.previousMain !== 0 && !isRevisit) {
-      const previous = state.record(record.previousMain, record.previousSub);
+      const previous = state.record(record.previousMain, record.previousSub, verifyOutline);
       if (previous !== undefined && !isTombstone(previous))
         this.#remove(record.previousMain, record.previousSub, previous);
     }
@@ -129,7 +131,7 @@ export class Compactor {
   }
 
   #remove(main: number, sub: number, record: Uint8Array): void {
-    this.#state.content.remove(main, sub, record);
+    removeStored(this.#state.content, main, sub, record);
     this.#state.removedBytes += record.length;
     this.#state.pendingDeletes.push(encodeRevisionKey(main, sub));
   }

@@ -58,6 +58,18 @@ export class CorruptError extends KvError {
   }
 }
 
+/** One record does not match its checksum. Unless an entry was being applied, the rest of the state is still right. */
+export class DamagedValueError extends CorruptError {
+  readonly main: number;
+  readonly sub: number;
+
+  constructor(main: number, sub: number) {
+    super(`a value of revision ${main} does not match its checksum`);
+    this.main = main;
+    this.sub = sub;
+  }
+}
+
 /**
  * The shard uses a feature level that this version does not support. Its data is intact; a newer version can open it.
  */

@@ -37,6 +37,9 @@ export const SEAL_LEVEL = 4;
 /** The first level at which commands carry their caller, and leases and sessions have owners. */
 export const OWNERS_LEVEL = 4;
 
+/** The first level at which new records have checksums. */
+export const CHECKSUMS_LEVEL = 5;
+
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;
 

@@ -12,6 +12,7 @@ import { isExpired, isRecordHeader, isTombstone, RECORD_HEADER_BYTES, RecordLink
 import type { Revision } from './revision.js';
 import { RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
+import { verifyContent, verifyOutline } from './record-checksums.js';
 
 /** Default limit of a slice, which takes about 2 ms. */
 export const HISTORY_SLICE_RECORDS_MAX = 1_000;
@@ -92,8 +93,10 @@ export class History {
     const { oldestMain, oldestSub } = ring;
     const ringStart = { main: oldestMain, sub: oldestSub };
     if (isBefore(from.main, from.sub, ringStart) && isBefore(from.main, from.sub, end)) {
+      this.#record.isStored = true;
       store.scan(from.main, from.sub, (main, sub, record) => isBefore(main, sub, ringStart) && take(main, sub, record));
     }
+    this.#record.isStored = false;
     if (next === undefined) ring.scan(from.main, from.sub, take);
     if (next !== undefined) return next;
     return isBefore(from.main, from.sub, end) ? end : from;
@@ -111,6 +114,8 @@ class VisitedRecord implements HistoryRecord {
   sub = 0;
   isTombstone = false;
   isExpired = false;
+  /** It comes from the store, and not from the ring. */
+  isStored = false;
   #bytes: Uint8Array = EMPTY_BYTES;
   readonly #rows = new RowReader();
   readonly #keyValue = new KeyValueReader();
@@ -119,6 +124,7 @@ class VisitedRecord implements HistoryRecord {
   show(main: number, sub: number, record: Uint8Array): void {
     if (!isRecordHeader(record) || !this.#keyValue.read(record, RECORD_HEADER_BYTES, record.length))
       throw new CorruptError(`record ${main}.${sub} is malformed`);
+    if (this.isStored) verifyOutline(main, sub, record);
     this.main = main;
     this.sub = sub;
     this.isTombstone = isTombstone(record);
@@ -131,6 +137,7 @@ class VisitedRecord implements HistoryRecord {
   }
 
   get row(): Row {
+    if (this.isStored) verifyContent(this.main, this.sub, this.#bytes);
     return this.#rows.read(this.#bytes);
   }
 

@@ -4,10 +4,12 @@
  */
 import { assert } from '../base/assert.js';
 import { EMPTY_BYTES } from '../base/bytes.js';
+import { CHECKSUMS_LEVEL } from './feature-level.js';
 import { KeyValueSource, keyValueBytes, writeKeyValue } from './key-value.js';
 import { RECORD_EXPIRED, RECORD_HEADER_BYTES, RECORD_TOMBSTONE, writeRecordHeader } from './record.js';
 import type { ShardState } from './shard-state.js';
 import { ChainLinker } from './version-chain.js';
+import { writeChecksums } from './record-checksums.js';
 
 /** How many keys of a lease are looked up at a time. */
 const LEASE_KEYS_STEP = 100;
@@ -166,6 +168,7 @@ export class KeyWriter {
     writeRecordHeader(ring.bytes, ring.start, flags, this.#linker.links, deadlineMs);
     const end = writeKeyValue(ring.bytes, ring.start + RECORD_HEADER_BYTES, this.source);
     assert(end === ring.end, 'record length was computed wrongly');
-    content.add(main, sub, ring.bytes, ring.start, ring.end);
+    const hash = content.add(main, sub, ring.bytes, ring.start, ring.end);
+    if (this.#state.featureLevel >= CHECKSUMS_LEVEL) writeChecksums(sub, hash, ring.bytes, ring.start, ring.end);
   }
 }

@@ -11,6 +11,7 @@ import { SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
 import { LEASE_ROWS_START } from './side-row.js';
 import { ChainWalker } from './version-chain.js';
+import { verifyOutline } from './record-checksums.js';
 
 /** Default limits of a slice. */
 export const SLICE_ROWS_MAX = 1_000;
@@ -143,7 +144,7 @@ export class Reader {
     let bytes = 0;
     for (const { main, sub } of lifetimes.deadlines.due(now.keyMs, rowsMax - leases.length)) {
       if (bytes >= keyBytesMax) break;
-      const { key } = this.#rows.read(this.#state.requireRecord(main, sub));
+      const { key } = this.#rows.read(this.#state.requireRecord(main, sub, verifyOutline));
       keys.push(cloneBytes(key));
       bytes += key.length;
     }

@@ -37,7 +37,7 @@ test('opening a store detects any flipped bit in hashed data, and missing or for
   store.open();
   for (const [key, record] of store.records) {
     for (let at = 0; at < record.length; at += 1) {
-      // Links and author are not hashed.
+      // Links and the content checksum are not hashed.
       if (at >= 4 && at < 40) continue;
       for (const bit of [1, 4, 128]) {
         const damaged = store.fork();

@@ -16,6 +16,7 @@ import { RevisionSet } from './revision-set.js';
 import { LEASE_ROWS_START, SIDE_ROW_MAIN } from './side-row.js';
 import { ShardState } from './shard-state.js';
 import { RING_BYTES_MAX, StateMachine, type StateMachineDeps, type StateMachineOptions } from './state-machine.js';
+import { addStored, type OnDamagedValue } from './record-checksums.js';
 
 /** Some 2 ms. */
 const INDEX_SLICE_COST = 80_000;
@@ -26,6 +27,8 @@ export interface RebuildOptions extends StateMachineOptions {
   readonly storeBytes?: number;
   /** The revision of a saved index, whose parts follow the records. The store must have all that they lack. */
   readonly savedRevision?: number | undefined;
+  /** With it, a damaged value does not fail the rebuild. */
+  readonly onDamagedValue?: OnDamagedValue | undefined;
   /** For tests: the limit of `index-builder.ts`. */
   readonly builderBytesMax?: number;
 }
@@ -33,7 +36,7 @@ export interface RebuildOptions extends StateMachineOptions {
 /** Pass the meta row, call `add` for each record, then `finish`. */
 export class Rebuild {
   readonly #state: ShardState;
-  readonly #options: StateMachineOptions;
+  readonly #options: RebuildOptions;
   readonly #meta: ShardMeta;
   readonly #builder: IndexBuilder;
   readonly #keyValue = new KeyValueReader();
@@ -69,7 +72,7 @@ export class Rebuild {
     }
     if (!isRecordHeader(record)) fail(main, sub, 'is malformed');
     this.#state.writtenBytes += record.length;
-    this.#state.content.add(main, sub, record, 0, record.length);
+    addStored(this.#state.content, main, sub, record, this.#options.onDamagedValue);
     if (main <= this.#savedRevision) {
       this.#stored?.add(main, sub);
       // A saved index has only live keys.

@@ -9,6 +9,7 @@ import { Pins } from './pins.js';
 import { RecordRing } from './record-ring.js';
 import { Sessions } from './sessions.js';
 import { ChainHash, ContentHash } from './state-hash.js';
+import { verifyContent } from './record-checksums.js';
 
 export class ShardState {
   readonly index = new KeyIndex();
@@ -75,15 +76,19 @@ export class ShardState {
     return keyTimeOf(this);
   }
 
-  /** The record at {main, sub}, from the ring or the store. */
-  record(main: number, sub: number): Uint8Array | undefined {
+  /** The record at {main, sub}, from the ring or the store. `verify` checks one from the store. @throws CorruptError */
+  record(main: number, sub: number, verify = verifyContent): Uint8Array | undefined {
     this.recordReads += 1;
-    return this.ring.get(main, sub) ?? this.store.get(main, sub);
+    const recent = this.ring.get(main, sub);
+    if (recent !== undefined) return recent;
+    const stored = this.store.get(main, sub);
+    if (stored !== undefined) verify(main, sub, stored);
+    return stored;
   }
 
   /** A record that must exist. @throws CorruptError */
-  requireRecord(main: number, sub: number): Uint8Array {
-    const record = this.record(main, sub);
+  requireRecord(main: number, sub: number, verify = verifyContent): Uint8Array {
+    const record = this.record(main, sub, verify);
     if (record === undefined) throw new CorruptError(`record ${main}.${sub} is missing`);
     return record;
   }

@@ -10,7 +10,7 @@
  */
 import { byteAt, TWO_POW_32 } from '../base/bytes.js';
 import type { Hash64 } from './meta.js';
-import { RECORD_HEADER_BYTES, recordDeadline, recordFlags } from './record.js';
+import { RECORD_HEADER_BYTES, recordDeadline } from './record.js';
 
 const PRIME_A = 0x9e3779b1 | 0;
 const PRIME_B = 0x85ebca77 | 0;
@@ -31,7 +31,7 @@ export function hashText({ high, low }: Hash64): string {
 }
 
 /** Mixes bytes and numbers into 64 bits. */
-class Mixer {
+export class Mixer {
   /** Signed, so that V8 keeps them as integers. */
   #low = 0;
   #high = 0;
@@ -69,6 +69,17 @@ class Mixer {
     }
     for (let at = wordsEnd; at < end; at += 1) this.#low = round(this.#low, byteAt(bytes, at), PRIME_C);
     this.#high = round(this.#high, end - start, PRIME_B);
+  }
+
+  /** Becomes the hash of the record at `bytes[start, end)`. */
+  record(main: number, sub: number, bytes: Uint8Array, start: number, end: number): void {
+    this.start(PRIME_B, PRIME_A);
+    this.number(main);
+    this.number(sub * 0x100 + byteAt(bytes, start + 1));
+    const deadlineMs = recordDeadline(bytes, start);
+    if (deadlineMs !== 0) this.number(deadlineMs);
+    this.bytes(bytes, start + RECORD_HEADER_BYTES, end);
+    this.finish();
   }
 
   finish(): void {
@@ -141,17 +152,28 @@ export class ContentHash {
     return { low: this.#low, high: this.#high };
   }
 
-  /** Adds the record at `bytes[start, end)`. */
-  add(main: number, sub: number, bytes: Uint8Array, start: number, end: number): void {
-    this.#hash(main, sub, byteAt(bytes, start + 1), bytes, start, end);
-    const low = this.#low + this.#mixer.low;
+  /** Adds the record at `bytes[start, end)`. Returns its hash, which is valid until the next call. */
+  add(main: number, sub: number, bytes: Uint8Array, start: number, end: number): Hash64 {
+    this.#mixer.record(main, sub, bytes, start, end);
+    this.addHash(this.#mixer);
+    return this.#mixer;
+  }
+
+  addHash(hash: Hash64): void {
+    const low = this.#low + hash.low;
     this.#low = low >>> 0;
-    this.#high = (this.#high + this.#mixer.high + (low >= TWO_POW_32 ? 1 : 0)) >>> 0;
+    this.#high = (this.#high + hash.high + (low >= TWO_POW_32 ? 1 : 0)) >>> 0;
   }
 
   remove(main: number, sub: number, record: Uint8Array): void {
-    this.#hash(main, sub, recordFlags(record), record, 0, record.length);
-    this.#takeOut();
+    this.#mixer.record(main, sub, record, 0, record.length);
+    this.removeHash(this.#mixer);
+  }
+
+  removeHash(hash: Hash64): void {
+    const low = this.#low - hash.low;
+    this.#low = low >>> 0;
+    this.#high = (this.#high - hash.high - (low < 0 ? 1 : 0)) >>> 0;
   }
 
   /**
@@ -159,29 +181,10 @@ export class ContentHash {
    * hash.
    */
   replace(main: number, sub: number, replaced: Hash64 | undefined, record: Uint8Array | undefined): Hash64 | undefined {
-    if (replaced !== undefined) {
-      this.#mixer.start(replaced.low, replaced.high);
-      this.#takeOut();
-    }
+    if (replaced !== undefined) this.removeHash(replaced);
     if (record === undefined) return undefined;
-    this.add(main, sub, record, 0, record.length);
-    return { low: this.#mixer.low, high: this.#mixer.high };
-  }
-
-  #takeOut(): void {
-    const low = this.#low - this.#mixer.low;
-    this.#low = low >>> 0;
-    this.#high = (this.#high - this.#mixer.high - (low < 0 ? 1 : 0)) >>> 0;
-  }
-
-  #hash(main: number, sub: number, flags: number, bytes: Uint8Array, start: number, end: number): void {
-    this.#mixer.start(PRIME_B, PRIME_A);
-    this.#mixer.number(main);
-    this.#mixer.number(sub * 0x100 + flags);
-    const deadlineMs = recordDeadline(bytes, start);
-    if (deadlineMs !== 0) this.#mixer.number(deadlineMs);
-    this.#mixer.bytes(bytes, start + RECORD_HEADER_BYTES, end);
-    this.#mixer.finish();
+    const { low, high } = this.add(main, sub, record, 0, record.length);
+    return { low, high };
   }
 }
 

@@ -123,6 +123,16 @@ export function writesKeyTwice({ success, failure }: Transaction): boolean {
   return writesTwice(success) || writesTwice(failure);
 }
 
+/** The single keys whose stored values are read when the transaction is applied, in any branch. */
+export function keysWithUsedValues({ compares, success, failure }: Transaction, keys: Uint8Array[] = []): Uint8Array[] {
+  for (const { target, key } of compares) if (target === 'value') keys.push(key);
+  for (const each of [...success, ...failure]) {
+    if (isNested(each)) keysWithUsedValues(each.transaction, keys);
+    else if (each.kind === 'increment' || (each.kind === 'put' && each.existing === 'keepValue')) keys.push(each.key);
+  }
+  return keys;
+}
+
 /** Whether any branch puts or increments a key. */
 export function storesData(transaction: Transaction): boolean {
   return hasOperation(transaction, isStoring);

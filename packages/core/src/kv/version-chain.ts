@@ -14,6 +14,7 @@ import { CorruptError } from './errors.js';
 import { isTombstone, RecordLinks } from './record.js';
 import type { RecordRing } from './record-ring.js';
 import type { ShardState } from './shard-state.js';
+import { verifyOutline } from './record-checksums.js';
 
 const CHAIN_DEPTH_MAX = 0xffff_ffff;
 
@@ -78,7 +79,7 @@ export class ChainWalker {
     let main = newestMain;
     let sub = newestSub;
     while (main > revision || (main === revision && sub >= subEnd)) {
-      const record = this.#state.requireRecord(main, sub);
+      const record = this.#state.requireRecord(main, sub, verifyOutline);
       this.#links.read(record, 0);
       const { previousMain, previousSub, jumpMain, jumpSub } = this.#links;
       if (previousMain === 0) return undefined;

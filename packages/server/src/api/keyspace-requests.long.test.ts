@@ -98,6 +98,8 @@ test('over gRPC, a node without a replica names the leader and the id of the key
   const own = { metadata: { [historyIdHeader]: String(historyId) } };
   const watch = client.watch({ keyspace: 'a' });
   await watch.begun();
+  const level = () => cluster.nodes.get(holder)?.status().shards.at(-1)?.featureLevel;
+  await waitFor(() => level() === FEATURE_LEVEL_MAX || undefined, 'the level');
   assert.deepEqual(await servers(), [historyId, FEATURE_LEVEL_MAX, ServerRole.LEADER, ServerRole.NO_REPLICA]);
   assert.equal(watch.responses[0]?.['historyId'], historyId);
   const { results } = await client.call(KV, 'Batch', { operations: [{ set }, { set: { key: set.key } }] }, own);

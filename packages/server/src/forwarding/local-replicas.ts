@@ -72,9 +72,9 @@ export function budgetOf(operation: AnyOperation, request: unknown): ReadBudget 
 
 export function withBudget(operation: AnyOperation, request: unknown, budget: ReadBudget | undefined): unknown {
   if (operation.name !== operations.get.name) return request;
-  const { key, options } = request as KeyRequest<GetOptions>;
+  const { key, options, isAfterDamage } = request as KeyRequest<GetOptions>;
   const { consistency, maxStalenessMs, revision } = options;
-  return { key, options: { consistency, maxStalenessMs, revision, budget } };
+  return { key, options: { consistency, maxStalenessMs, revision, budget }, isAfterDamage };
 }
 
 function viewOf({ leader, machine, raw }: Replica): KeyspaceView {

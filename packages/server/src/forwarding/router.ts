@@ -24,8 +24,10 @@ import { answerFull, failureError } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
+import type { GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
 import { definite, type FailureReason } from '../shard/outcome.js';
+import type { Replica } from '../shard/replica.js';
 import { ByteReader } from '../transport/wire.js';
 import {
   confirm,
@@ -142,6 +144,23 @@ export class Router {
         return operation.run(service, withBudget(operation, decode(routed.encoded), routed.budget), leftMs, owner);
       });
   }) as ReadElsewhere;
+
+  /** A get that has found its value damaged asks the other voters, also in `default`. Undefined if none answers in time. */
+  async getAfterDamage({ shard, raw }: Replica, request: GetRequest, untilMs: number): Promise<GetResult | undefined> {
+    const { clock, transport } = this.#deps;
+    const call = { keyspace: '', timeoutMs: undefined };
+    const routed = this.#prepare(operations.get as AnyOperation, { ...request, isAfterDamage: true }, call, undefined);
+    for (const nodeId of raw.confState().voters) {
+      if (clock.nowMs() >= untilMs || nodeId === raw.id || transport()?.isConnected(nodeId) !== true) continue;
+      const route = { leader: undefined, target: nodeId, pause: undefined };
+      try {
+        return (await this.#attempt({ ...routed, nodeId, untilMs }, shard, route, undefined)) as GetResult;
+      } catch (error) {
+        if (!(failureOf(error) instanceof ReplicaFailure)) throw error;
+      }
+    }
+    return undefined;
+  }
 
   /** @param request the original, or a copy of it once the caller has returned */
   #dispatch(keyspace: KeyspaceRow, routed: Routed, request: unknown, original: unknown): Promise<unknown> {

@@ -30,6 +30,7 @@ import type { RepairWait } from './repair-wait.js';
 import {
   awayWarning,
   corruptionWarning,
+  damagedValuesWarning,
   formingWarning,
   noSpaceWarning,
   replicaReport,
@@ -265,6 +266,7 @@ export class RunningNodeInfo implements NodeInfo {
     return [
       isHealth ? membership.readRefusal()?.message : undefined,
       ...this.#corruptionWarnings(),
+      ...served.all.map(({ name, replica }) => damagedValuesWarning(name, replica.guard.damagedRevisions)),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       // Without a leader, nothing can catch up, and other warnings say why.
       leader === undefined ? undefined : this.#waitReason(),

@@ -51,6 +51,7 @@ export class RemovalWatch {
   readonly #deps: RemovalWatchDeps;
   readonly #options: RemovalWatchOptions;
   readonly #timers = new Set<Timer>();
+  readonly #corruptShards = new Set<number>();
   #isAsking = false;
   #retiring: Promise<void> | undefined;
   #reason: RemovalReason | undefined;
@@ -73,7 +74,7 @@ export class RemovalWatch {
     };
     this.#timers.add(env.clock.setInterval(CHECK_MS, look, CHECK_MS / 4));
     this.learn(registry.local());
-    this.#checkReplicas();
+    this.#checkReplicas(true);
   }
 
   /** Idempotent. */
@@ -128,7 +129,7 @@ export class RemovalWatch {
     return answer;
   }
 
-  #checkReplicas(): void {
+  #checkReplicas(isStarting = false): void {
     const { loop, directory, fail } = this.#deps;
     // Without other nodes, or while they accept no new one, the node continues and reports the problem.
     if (!directory.hasRegistry || directory.peers().size === 0) return;
@@ -139,6 +140,11 @@ export class RemovalWatch {
       const { corruption } = guard;
       // Without a majority, nobody knows which data is right.
       if (corruption === undefined || corruption.cause === 'noMajority') continue;
+      // Until the next check, running gets can finish at other replicas, and the leadership can move.
+      if (!isStarting && !this.#corruptShards.has(shard)) {
+        this.#corruptShards.add(shard);
+        continue;
+      }
       const message = `this node's data is corrupt (shard ${shard}: ${corruption.detail}); the node has to join again as a new node`;
       fail(new NodeFailedError('corrupt', message));
     }

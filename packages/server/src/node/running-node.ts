@@ -28,6 +28,7 @@ import { Refusals } from './refusals.js';
 import { RepairWait } from './repair-wait.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
+import type { Router } from '../forwarding/router.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
@@ -92,7 +93,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
   const base = { ...parts, membership, rights };
-  const served = new ServedShards({ ...base, budget, nodeLog, fail, cluster: forCluster, members });
+  const getAfterDamage: Router['getAfterDamage'] = (...get) => router.getAfterDamage(...get);
+  const served = new ServedShards({ ...base, budget, nodeLog, fail, cluster: forCluster, members, getAfterDamage });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { registry } = membership;
   const { peers } = forCluster;

@@ -27,6 +27,7 @@ async function keyspacesOfNode(t: TestContext) {
   const cluster = new FakeCluster([1, 2, 3]);
   cluster.full.add(2).add(3);
   const served = new ServedShards({
+    getAfterDamage: () => assert.fail('nothing is damaged'),
     budget: { historyBytes: () => Number.POSITIVE_INFINITY },
     env: { ...createRealEnv({ log: silentLog }), clock },
     options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },

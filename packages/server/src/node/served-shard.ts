@@ -17,6 +17,7 @@ import type { Replica } from '../shard/replica.js';
 import type { Budget } from './budget.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
+import type { Router } from '../forwarding/router.js';
 
 export interface ServedShardDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
@@ -24,6 +25,7 @@ export interface ServedShardDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly nodeLog: { readonly isNoSpace: boolean };
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
+  readonly getAfterDamage: Router['getAfterDamage'];
   readonly budget: Pick<Budget, 'historyBytes'>;
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
@@ -99,6 +101,7 @@ export class ServedShard {
         settings: membership.settings,
         compactable: (revision) => this.compactions.compactable(revision, false),
         rights: () => (placed === undefined ? deps.rights.forBackup() : deps.rights.markForBackup()),
+        getAfterDamage: (request, untilMs) => deps.getAfterDamage(this.replica, request, untilMs),
         fullDisks: () => this.voterSpace.explain(),
       },
     );

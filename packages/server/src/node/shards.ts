@@ -65,9 +65,10 @@ export async function restoreShard(
   const logWindowBytes = options.storage === 'memory' ? Number.POSITIVE_INFINITY : options.logWindowBytes;
   const sliceRecords = loop.state === 'idle' ? START_SLICE_RECORDS : undefined;
   const saved = store.savedIndex && { index: store.savedIndex, generation: store.generation, log: env.log };
+  const keeperId = shard === SYSTEM_SHARD ? undefined : data.nodeId;
   const opened = await openShard(
     { clock: env.clock, store: store.store, nodeLog: storage.nodeLog },
-    { shard, machine: machineOptions(parts, shard), logWindowBytes, sliceRecords, saved },
+    { shard, machine: machineOptions(parts, shard), logWindowBytes, sliceRecords, saved, keeperId },
     recovered,
     // The store of a placed shard always has its members.
     isPlaced(shard) ? EMPTY_CONF_STATE : confStateOf(voters, learners),
@@ -112,6 +113,7 @@ export function createReplica(
     {
       ...{ shard, machine, featureLevelMax, electionTicks, nodeId: data.nodeId },
       hasDeadlines: shard !== SYSTEM_SHARD,
+      mayKeepDamage: shard !== SYSTEM_SHARD,
       survivesDamage: isPlaced(shard),
       comparison: deps.comparison ?? { entries: COMPARE_EVERY_ENTRIES, ms: COMPARE_EVERY_MS },
       quietAfterTicks: deps.quietAfterTicks ?? QUIET_AFTER_TICKS_DEFAULT,

@@ -136,6 +136,12 @@ export function corruptionWarning(keyspace: string, corruption: Corruption): str
   return `this node has stopped serving the keyspace "${keyspace}": ${describeCorruption(corruption)}. ${advice}`;
 }
 
+/** For a replica that goes on with damaged values. */
+export function damagedValuesWarning(keyspace: string, revisions: readonly number[]): string | undefined {
+  if (revisions.length === 0) return undefined;
+  return `the keyspace "${keyspace}" has damaged values on this node (modRevision ${revisions.join(', ')}), and too few replicas to repair them. Other keys are served, but backups and copies from this node fail. Write these keys again or delete them, then run kvorum compact. Check the disk`;
+}
+
 const COPY_AGAIN =
   'Use another node for now. The data is repaired automatically when all nodes are up, so start any that are down. If this is the only node, restore a backup: kvorum restore';
 

@@ -1,5 +1,5 @@
 /** Turns results of shards into the public errors of `@kvorum/protocol`. The only place that does so. */
-import { CompactedError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
+import { CompactedError, type CorruptError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
 import { ENTRY_COPY_BYTES_MAX } from '@kvorum/core/kv/execution.js';
 import type {
   DeniedOutcome,
@@ -308,4 +308,11 @@ export function readError(error: unknown): unknown {
   }
   if (error instanceof KvError) return new KvorumError('CORRUPT', error.message, {}, error);
   return error;
+}
+
+/** @param isKept the replica goes on with the damage. The field then keeps the router from asking it again. */
+export function damageError(error: CorruptError, isKept: boolean): KvorumError {
+  if (!isKept) return new KvorumError('CORRUPT', error.message, {}, error);
+  const message = `${error.message}; write its key again or delete it, and see kvorum health`;
+  return new KvorumError('CORRUPT', message, { field: 'value', mayHaveHappened: false }, error);
 }

@@ -47,6 +47,7 @@ class Rig {
       hasCaughtUp: () => true,
       isInTouch: () => true,
       onChange: () => () => undefined,
+      keepsDamagedValues: () => false,
       foundCorrupt: () => undefined,
       openBackup: () => Promise.resolve('catchingUp'),
     };

@@ -15,11 +15,16 @@ import { definite, type Failure } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { StoredSettings } from '../storage/snapshots/backup-details.js';
 import { HeldRevisions } from './held-revisions.js';
-import type { Backup, WriteSession } from './kv-service.js';
+import type { Backup, GetOptions, GetResult, WriteSession } from './kv-service.js';
 import { failureError, tooOldNodes } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
 import { ShardReader } from './shard-reader.js';
 import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
+
+export interface GetRequest {
+  readonly key: Uint8Array;
+  readonly options: GetOptions;
+}
 
 /** Defaults of requests. */
 export interface ServiceOptions {
@@ -30,6 +35,8 @@ export interface ServiceOptions {
   readonly readRefusal?: (() => KvorumError | undefined) | undefined;
   /** How far a compaction to `revision` can go now, according to all nodes. Default: according to this one. */
   readonly compactable?: ((revision: number) => Promise<number>) | undefined;
+  /** Asks the other replicas. Undefined if none has answered in time. */
+  readonly getAfterDamage?: ((request: GetRequest, untilMs: number) => Promise<GetResult | undefined>) | undefined;
   /** Nodes with full disks, for the error of a refused put. */
   readonly fullDisks?: (() => Promise<string | undefined>) | undefined;
   /** The cluster's settings, for backups. Default: none. */
@@ -101,6 +108,15 @@ export class ShardKvService {
       ended();
       throw error;
     }
+  }
+
+  /** For a value that is damaged here. Undefined if no other replica has answered in time. */
+  async getAfterDamage(
+    request: GetRequest,
+    sinceMs: number,
+    timeoutMs: number | undefined,
+  ): Promise<GetResult | undefined> {
+    return this.#options.getAfterDamage?.(request, sinceMs + (timeoutMs ?? this.#options.requestTimeoutMs));
   }
 
   /** How far a compaction to `revision` can go now. */

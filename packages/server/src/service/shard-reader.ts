@@ -14,7 +14,7 @@ import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { OnReadReady } from '../shard/reads/read-queue.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { KeyValue, ReadOptions } from './kv-service.js';
-import { failureError, readError, staleError } from './public-errors.js';
+import { damageError, failureError, readError, staleError } from './public-errors.js';
 import { ReadTurns, type Sliced } from './read-turns.js';
 
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
@@ -152,14 +152,25 @@ export class ShardReader {
     throw failureError(definite(typeof now === 'string' ? now : 'catchingUp'), false);
   }
 
-  /** Reads the state. Contradictions in the data are reported to the shard, which then stops serving. */
+  /** Reads the state. Contradictions in the data are reported to the shard, which starts the repair. */
   now<T>(read: () => T): T {
     try {
       return read();
     } catch (error) {
-      if (error instanceof CorruptError) this.#shard.foundCorrupt(error);
-      throw readError(error);
+      if (!(error instanceof CorruptError)) throw readError(error);
+      this.#shard.foundCorrupt(error);
+      throw damageError(error, this.#shard.keepsDamagedValues());
     }
+  }
+
+  /**
+   * Call it before proposing a command that uses the values of these keys. Applying it to a damaged one stops the
+   * replica, so a replica that nothing could repair refuses the command instead.
+   */
+  requireIntact(keys: () => readonly Uint8Array[]): void {
+    const machine = this.#shard.machine();
+    if (typeof machine === 'string' || !this.#shard.keepsDamagedValues()) return;
+    for (const key of keys()) this.now(() => machine.get(key));
   }
 
   /** Runs the work to its end, and lets other work run between its slices. */

@@ -63,6 +63,8 @@ export interface ReplicaOptions {
   readonly quietAfterTicks: number;
   /** The newest feature level that this node supports. */
   readonly featureLevelMax: number;
+  /** Whether the shard is of use without one of its values (`corruption-guard.ts`). */
+  readonly mayKeepDamage?: boolean;
   /** Undefined: no leader leases, and no promises for those of others. */
   readonly leaderLease?: LeaderLeaseOptions | undefined;
 }

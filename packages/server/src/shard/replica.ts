@@ -14,6 +14,7 @@ import type { Ready } from '@kvorum/core/raft/ready.js';
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { Progress } from '@kvorum/core/raft/tracker/progress.js';
 import { APPEND_THREAD, APPLY_THREAD, type HardState, type Role } from '@kvorum/core/raft/types.js';
+import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { AppliedMembership, ConfHistory } from './configuration/applied-membership.js';
 import { MembershipChanges } from './configuration/membership-changes.js';
@@ -22,6 +23,7 @@ import { LeaderTasks } from './leader-tasks.js';
 import { Appender, type AppendUpdate } from './log/appender.js';
 import { LogTruncator } from './log/log-truncator.js';
 import { LogFetcher } from './log/log-fetcher.js';
+import { LOST_ENTRIES, LostEntries } from './log/lost-entries.js';
 import type { LogWindow } from './log/log-window.js';
 import type { Resources } from './node-budget.js';
 import { definite, type EndReason } from './outcome.js';
@@ -70,6 +72,7 @@ export class Replica {
   readonly #truncator: LogTruncator;
   readonly #entries: LeaderEntries;
   readonly #fetcher: LogFetcher;
+  readonly #lostEntries: LostEntries;
   readonly #heartbeats: IdleHeartbeats;
   readonly #notifier: CommitNotifier;
   readonly #rounds: ReadRounds;
@@ -115,12 +118,13 @@ export class Replica {
     this.#notifier = new CommitNotifier(this, clock);
     this.#truncator = new LogTruncator(this, nodeLog, options);
     this.#fetcher = new LogFetcher(this, deps);
-    this.guard = new CorruptionGuard(this, deps);
+    this.#lostEntries = new LostEntries(raw);
+    this.guard = new CorruptionGuard(this, deps, options.mayKeepDamage === true);
     this.comparison = new StateComparison(this, this.#entries, clock, options.comparison);
     this.snapshots = new SnapshotSender(this, deps);
     this.installs = new SnapshotReceiver(this, deps, options.machine);
     this.backups = new BackupSource(this, deps);
-    this.guard.start();
+    this.guard.start(opened.damagedValues);
   }
 
   /** Undefined while a snapshot is being installed. */
@@ -190,7 +194,8 @@ export class Replica {
   /** A message from another node; its bytes belong to this replica. */
   step(message: Message): void {
     if (this.role.isSilent) return;
-    if (!this.#rounds.answers(message)) this.raw.step(message);
+    if (this.#lostEntries.areShownBy(message)) this.guard.stopFor(LOST_ENTRIES);
+    else if (!this.#rounds.answers(message)) this.raw.step(message);
   }
 
   /** Asks the most advanced follower to take over before this node stops. False if there is none. */
@@ -213,7 +218,7 @@ export class Replica {
     if (this.#isComparisonDue) this.comparison.proposeDue();
     this.#notifier.turn();
     while (this.raw.hasReady) this.#handle(this.raw.ready());
-    if (this.log.takeSnapshotWanted()) this.snapshots.want();
+    if (this.log.takeSnapshotWanted() && this.guard.damagedRevisions.length === 0) this.snapshots.want();
     if (this.log.isReadWanted) this.#fetcher.start();
     this.log.trim(this.raw.neededIndex);
     return this.appender.takeUpdates();
@@ -234,6 +239,7 @@ export class Replica {
   /** @param number of the tick, the same for all shards of the node */
   tick(number: number): void {
     if (!this.role.isSilent) this.#tickCore(number);
+    this.guard.tick();
     this.snapshots.tick();
     this.#truncator.tick(this.flushedIndex);
   }
@@ -297,6 +303,7 @@ export class Replica {
   /** A message for a core, on this node or another; includes the responses of finished work. */
   deliver(message: Message): void {
     if (this.role.isSilent) return;
+    this.#lostEntries.noteSent(message);
     if (message.type === 'MsgTimeoutNow') this.#rounds.lease?.offered();
     if (isLocalDelivery(message)) this.raw.step(message);
     // Its data is sent on a separate socket.
@@ -367,7 +374,7 @@ export class Replica {
   stopServing(suspects: readonly number[]): void {
     this.backups.close();
     this.snapshots.withdraw();
-    if (this.#options.survivesDamage === true) {
+    if (this.#options.survivesDamage === true || this.machine?.isApplying === true) {
       // The node goes on, so a half-applied entry could otherwise reach the store.
       this.snapshots.stop();
       void this.state.stop();
@@ -439,8 +446,10 @@ export class Replica {
 
   /** Stops this replica if that is enough. False if the node has to stop. */
   #survives(error: unknown): boolean {
-    if (this.#options.survivesDamage !== true || !isStoreDamage(error)) return false;
-    if (!this.#isRemoved) this.guard.contradicted(error);
+    if (!isStoreDamage(error)) return false;
+    if (this.#options.survivesDamage !== true && !(error instanceof DamagedValueError)) return false;
+    // An entry must have the same result on all replicas, so one that cannot be applied is never skipped.
+    this.guard.stopFor(error.message);
     return true;
   }
 

@@ -119,7 +119,12 @@ export class ShardRequests {
     return this.#replica.state.onChange(listener);
   }
 
-  /** A read found a contradiction in the state: the replica stops serving. */
+  /** Whether the replica would go on with a damaged value, because its shard cannot do without it. */
+  keepsDamagedValues(): boolean {
+    return this.#replica.guard.keepsDamagedValues;
+  }
+
+  /** A read found a contradiction in the state: the replica stops serving, unless it keeps damaged values. */
   foundCorrupt(error: CorruptError): void {
     if (!this.#replica.isRemoved) this.#loop.guard(() => this.#replica.guard.contradicted(error));
   }

@@ -5,9 +5,9 @@
 import type { FlushBatch } from '../flush-batch.js';
 import { decodeMeta, INITIAL_META, type ShardMeta } from '../meta.js';
 import type { RecordStore, RecordVisitor } from '../ports.js';
-import { Rebuild } from '../rebuild.js';
+import { Rebuild, type RebuildOptions } from '../rebuild.js';
 import { encodeRevisionKey, revisionKeyMain, revisionKeySub } from '../revision.js';
-import type { StateMachine, StateMachineOptions } from '../state-machine.js';
+import type { StateMachine } from '../state-machine.js';
 
 export class MemoryStore implements RecordStore {
   meta: ShardMeta = INITIAL_META;
@@ -50,7 +50,7 @@ export class MemoryStore implements RecordStore {
   }
 
   /** Starts a state machine from the committed data. */
-  open(options: StateMachineOptions = {}): StateMachine {
+  open(options: RebuildOptions = {}): StateMachine {
     const rebuild = new Rebuild({ store: this }, this.meta, options);
     this.scan(0, 0, (main, sub, record) => {
       rebuild.add(main, sub, record);

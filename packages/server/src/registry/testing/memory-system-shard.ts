@@ -51,6 +51,7 @@ export class MemorySystemShard {
         replica.listeners.add(listener);
         return () => replica.listeners.delete(listener);
       },
+      keepsDamagedValues: () => false,
       foundCorrupt: (error) => {
         throw error;
       },

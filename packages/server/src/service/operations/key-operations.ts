@@ -4,6 +4,7 @@ import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
+import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import type * as Kv from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
 import { answerFull, outcomeError, tooOldNodes } from '../public-errors.js';
@@ -22,6 +23,8 @@ import { isLinearizable, keyValueOf } from '../shard-reader.js';
 export interface KeyRequest<Options> {
   readonly key: Uint8Array;
   readonly options: Untimed<Options>;
+  /** Of a get: the replica that sends it has found the value damaged, so it is not passed on again. */
+  readonly isAfterDamage?: boolean | undefined;
 }
 
 export interface PutRequest extends KeyRequest<Kv.PutOptions> {
@@ -96,6 +99,7 @@ export const keyOperations = {
       checkIncrement(options);
     },
     async run(service, { key, options: { by, min, max, ttlMs, session } }, timeoutMs, owner) {
+      service.reader.requireIntact(() => [key]);
       const command = encodeIncrement(key, { by, min, max, ttlMs, session: stampOf(session) }, service.pool);
       const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'increment') throw outcomeError(outcome, 'increment');
@@ -115,6 +119,7 @@ export const keyOperations = {
       checkWriteOptions(options, ['session', 'timeoutMs']);
     },
     async run(service, { key, ttlMs, options }, timeoutMs, owner) {
+      service.reader.requireIntact(() => [key]);
       const outcome = await service.propose(
         encodeExpire(key, ttlMs, stampOf(options.session), service.pool),
         timeoutMs,
@@ -152,8 +157,15 @@ function readKey(
   const sinceMs = clock.nowMs();
   return reader
     .read(request.options, timeoutMs, (machine) => findKey(service, request, machine))
-    .then(({ result, isExpired }) =>
-      isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : result,
+    .then(
+      ({ result, isExpired }) => (isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : result),
+      async (error: unknown) => {
+        const isDamaged = error instanceof KvorumError && error.cause instanceof DamagedValueError;
+        if (!isDamaged || request.isAfterDamage === true) throw error;
+        const result = await service.getAfterDamage(request, sinceMs, timeoutMs);
+        if (result === undefined) throw error;
+        return result;
+      },
     );
 }
 

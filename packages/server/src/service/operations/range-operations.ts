@@ -2,7 +2,7 @@
  * The operations whose reads are never cut short: `range`, and `wholeTxn`, which also returns previous values. Each
  * holds a pin while it reads, so a compaction can't take rows from it, not even one in the same log entry.
  */
-import { hasOperation, OWN_OPERATIONS_MAX, type Operation } from '@kvorum/core/kv/transaction.js';
+import { hasOperation, OWN_OPERATIONS_MAX, type Operation, keysWithUsedValues } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import type { ReadOptions } from '../kv-service.js';
 import { pinned } from './list-operations.js';
@@ -116,6 +116,7 @@ async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: numbe
   const kept = typeof before === 'string' ? undefined : before.keepHistory();
   let reads: WholeReads | undefined;
   try {
+    service.reader.requireIntact(() => keysWithUsedValues(txn));
     const outcome = await service.propose(encodeTransaction(txn, undefined, pool), timeoutMs, owner);
     if (outcome.kind !== 'transaction') throw outcomeError(outcome);
     const { revision, succeeded } = outcome;

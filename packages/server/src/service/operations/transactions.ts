@@ -3,7 +3,7 @@ import { CompactedError } from '@kvorum/core/kv/errors.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { incrementsIn, type Transaction } from '@kvorum/core/kv/transaction.js';
+import { incrementsIn, keysWithUsedValues, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { withoutHistory } from './key-operations.js';
 import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
@@ -32,6 +32,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
   check: ({ txn, options }) => checkTxn(txn, options),
   async run(service, { txn, options }, timeoutMs, owner) {
+    service.reader.requireIntact(() => keysWithUsedValues(txn));
     const outcome = await service.propose(
       encodeTransaction(txn, stampOf(options.session), service.pool),
       timeoutMs,

@@ -23,7 +23,7 @@ import type { Clock, Timer } from '../../env/env.js';
 import { definite } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
 import type { WatchBatch } from '../kv-service.js';
-import { failureError } from '../public-errors.js';
+import { damageError, failureError } from '../public-errors.js';
 import { Change } from './change.js';
 import {
   WATCHES_BYTES_KEPT,
@@ -242,7 +242,7 @@ export class WatchHub {
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       this.#deps.shard.foundCorrupt(error);
-      this.#failAll(new KvorumError('CORRUPT', error.message, {}, error));
+      this.#failAll(damageError(error, typeof this.#deps.shard.machine() !== 'string'));
       return;
     }
     if (this.#unnotified === 0) this.#pauseIfOutrun(machine);

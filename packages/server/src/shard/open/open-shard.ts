@@ -6,6 +6,7 @@ import { assert } from '@kvorum/core/base/assert.js';
 import type { StateMachine, StateMachineOptions } from '@kvorum/core/kv/state-machine.js';
 import { ENTRY_OVERHEAD_BYTES, type Entry } from '@kvorum/core/raft/entry.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
+import type { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import type { Clock } from '../../env/env.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import { type EntryOutlines, NO_OUTLINES } from '../../storage/wal/wal.js';
@@ -14,6 +15,7 @@ import { LogWindow } from '../log/log-window.js';
 import type { NodeLog } from '../log/node-log.js';
 import { type RecoveredReplicaLog, reconcile } from './reconcile.js';
 import { rebuildMachine, type StoreReading } from './rebuild-machine.js';
+import { isIndispensable, noteDamagedValue } from '../state-comparison/corruption-guard.js';
 
 const READ_BYTES = 1024 * 1024;
 
@@ -27,6 +29,8 @@ export interface OpenShardOptions extends StoreReading {
   readonly shard: number;
   readonly machine: StateMachineOptions;
   readonly logWindowBytes: number;
+  /** This node, if it may keep damaged values (`corruption-guard.ts`). */
+  readonly keeperId?: number | undefined;
 }
 
 /** An open shard: the starting point of its replica. */
@@ -39,6 +43,7 @@ export interface OpenedShard {
   readonly confStateIndex: number;
   /** True if the WAL must be given log start and hard state before the replica takes part. */
   readonly mustRepairWal: boolean;
+  readonly damagedValues?: readonly DamagedValueError[];
 }
 
 /** Log and store contradict each other in a way that no crash explains: the replica must not take part. */
@@ -68,10 +73,21 @@ export async function openShard(
 ): Promise<OpenedShard> {
   const log = recovered ?? newLog;
   const knownConfState = log.confState.length > 0 ? log.confState : encodeConfState(firstConfState);
-  const machine = await rebuildMachine(deps.store, deps.clock, options.machine, knownConfState, options);
+  const damagedValues: DamagedValueError[] = [];
+  const onDamagedValue = (found: DamagedValueError) => void noteDamagedValue(damagedValues, found);
+  const machine = await rebuildMachine(
+    deps.store,
+    deps.clock,
+    { ...options.machine, onDamagedValue },
+    knownConfState,
+    options,
+  );
   const start = reconcile(log, { index: machine.appliedIndex, term: machine.appliedTerm });
   if (start.kind === 'damaged') throw new ShardDamagedError(options.shard, start.reason);
   const confState = decodeConfState(machine.meta.confState);
+  const [damaged] = damagedValues;
+  if (damaged !== undefined && !isIndispensable(confState, options.keeperId ?? 0))
+    throw new ShardDamagedError(options.shard, damaged.message);
   const hardState = { term: start.term, vote: start.vote, commit: start.commit };
   const { logStart, lastIndex } = start;
   const { terms, dataBytes, confChanges } = start.mustRepairWal ? NO_OUTLINES : log;
@@ -80,6 +96,7 @@ export async function openShard(
   const onDisk = { count: terms.length - heldCount, terms, dataBytes };
   return {
     machine,
+    damagedValues,
     log: new LogWindow({ hardState, confState, logStart, onDisk, entries }, { windowBytes: options.logWindowBytes }),
     hardState,
     confState,

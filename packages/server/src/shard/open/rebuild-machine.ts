@@ -1,7 +1,7 @@
 /** Builds a shard's state machine from its store: when a node starts, and after a snapshot. */
 import { decodeMeta, INITIAL_META, type ShardMeta } from '@kvorum/core/kv/meta.js';
-import { Rebuild } from '@kvorum/core/kv/rebuild.js';
-import type { StateMachine, StateMachineOptions } from '@kvorum/core/kv/state-machine.js';
+import { Rebuild, type RebuildOptions } from '@kvorum/core/kv/rebuild.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log } from '../../env/env.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import { type SavedIndex, SavedIndexError, type SavedIndexHead } from '../../storage/stores/saved-index.js';
@@ -28,7 +28,7 @@ export interface StoreReading {
 export async function rebuildMachine(
   store: RevisionStore,
   clock: Clock,
-  options: StateMachineOptions,
+  options: RebuildOptions,
   firstConfState: Uint8Array,
   { sliceRecords = SLICE_RECORDS, saved }: StoreReading = {},
 ): Promise<StateMachine> {

@@ -15,7 +15,15 @@ test('a backup of a store with a damaged meta row fails and releases its reader'
       return { source, storeBytes: 1 };
     },
   };
-  const backups = new BackupSource({ shard: 1, state, time: { now: () => ({ shardMs: 0, keyMs: 0 }) } }, { clock });
+  const guard = {
+    async *whileSound(chunks: AsyncIterable<Uint8Array>) {
+      yield* chunks;
+    },
+  };
+  const backups = new BackupSource(
+    { shard: 1, state, guard, time: { now: () => ({ shardMs: 0, keyMs: 0 }) } },
+    { clock },
+  );
   await assert.rejects(backups.open({ settings: {} }, () => ended.push('ended')));
   assert.equal(openReaders, 0);
   backups.close();

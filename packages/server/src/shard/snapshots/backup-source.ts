@@ -30,6 +30,7 @@ export interface ShardBackup {
 /** What a backup needs from its replica. */
 export interface BackedUpReplica extends Pick<Replica, 'shard'> {
   readonly state: Pick<Replica['state'], 'flush' | 'openSnapshot'>;
+  readonly guard: Pick<Replica['guard'], 'whileSound'>;
   readonly time: Pick<Replica['time'], 'now'>;
 }
 
@@ -99,7 +100,7 @@ export class BackupSource {
 
   async *#stream(source: StoreSnapshot, options: SnapshotEncoderOptions, end: () => void): AsyncGenerator<Uint8Array> {
     const { clock, failpoints } = this.#deps;
-    const chunks = encodeSnapshot(clock, source, this.#replica.shard, options);
+    const chunks = this.#replica.guard.whileSound(encodeSnapshot(clock, source, this.#replica.shard, options));
     try {
       while (this.#running.has(end)) {
         const next = await chunks.next();

@@ -39,7 +39,11 @@ function setup(end: 'installed' | 'refused' | 'lost') {
     state,
     confHistory: { lastIndex: 0 },
     log: { offerSnapshot: (snapshot: Snapshot | undefined) => offers.push(snapshot?.index) },
-    guard: { whileSound: (chunks: AsyncIterable<Uint8Array>) => chunks },
+    guard: {
+      async *whileSound(chunks: AsyncIterable<Uint8Array>) {
+        yield* chunks;
+      },
+    },
     notifyCore: (notify: (core: RawNode) => void) => notify(raw),
   } as unknown as SnapshotSource;
   const transport = {

@@ -8,7 +8,6 @@ import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
 import { encodeSnapshot, snapshotSendMsMax } from '../../storage/snapshots/snapshot-encoder.js';
-import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import { decodeConfState } from '../configuration/conf-state-codec.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
@@ -181,9 +180,6 @@ export class SnapshotSender {
       const chunks = this.#logged(message, guard.whileSound(encodeSnapshot(clock, source, shard, { sendMsMax })));
       const isPlaced = snapshotSlots !== undefined;
       return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal, isPlaced });
-    } catch (error) {
-      this.#failIfDamaged(error);
-      throw error;
     } finally {
       timer.cancel();
       this.#aborts.delete(tooSlow);
@@ -215,13 +211,6 @@ export class SnapshotSender {
     const { to, bytes } = transfer;
     const { shard } = this.#replica;
     this.#deps.log.info('the transfer of a snapshot has ended', { event: logEvents.snapshotEnded, shard, to, bytes });
-  }
-
-  /** A store whose records do not match their hash must not continue to serve. */
-  #failIfDamaged(error: unknown): void {
-    for (let cause = error; cause instanceof Error; cause = cause.cause) {
-      if (cause instanceof SnapshotError && cause.code === 'SNAPSHOT_DAMAGED') this.#deps.fail(cause);
-    }
   }
 
   /**

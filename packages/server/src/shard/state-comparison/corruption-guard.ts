@@ -1,9 +1,14 @@
 /**
  * Stops a corrupt replica from serving: it gets the results of comparisons and reads, stops the replica, and marks it
  * on disk, so that it also stops after a restart. The data stays as it is.
+ *
+ * A replica without which its shard has no majority could not be repaired. So a damaged value does not stop it: only
+ * the requests for that value fail.
  */
 import { logEvents } from '../log-events.js';
-import { CorruptError, DecodeError } from '@kvorum/core/kv/errors.js';
+import { CorruptError, DamagedValueError, DecodeError } from '@kvorum/core/kv/errors.js';
+import { isContentIntact } from '@kvorum/core/kv/record-checksums.js';
+import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Corruption } from '../../storage/stores/corruption-mark.js';
 import { StoreError } from '../../storage/revision-store.js';
 import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
@@ -12,7 +17,7 @@ import type { ReplicaDeps } from '../replica-deps.js';
 import type { ComparisonOutput } from './comparer.js';
 
 /** The replica to protect. */
-export type GuardedReplica = Pick<Replica, 'shard' | 'machine' | 'outbox' | 'stopServing'>;
+export type GuardedReplica = Pick<Replica, 'shard' | 'machine' | 'outbox' | 'raw' | 'isRemoved' | 'stopServing'>;
 
 /** Log and metrics, and the storage of the mark. */
 export type CorruptionGuardDeps = Pick<ReplicaDeps, 'log' | 'metrics' | 'store' | 'fail'>;
@@ -24,6 +29,22 @@ export function isStoreDamage(error: unknown): error is Error {
   return error instanceof StoreError && error.code === 'STORE_DAMAGED';
 }
 
+/** Whether the other voters are no majority. */
+export function isIndispensable({ voters, votersOutgoing }: ConfState, nodeId: number): boolean {
+  return [voters, votersOutgoing].some((ids) => ids.length < 3 && ids.includes(nodeId));
+}
+
+/** Damaged values that are remembered. Once they are gone, reads and checks find any further ones. */
+const DAMAGED_VALUES_MAX = 100;
+
+/** Adds a finding to a bounded list. False if it is known, or the list is full. */
+export function noteDamagedValue(known: DamagedValueError[], found: DamagedValueError): boolean {
+  const isNew =
+    known.length < DAMAGED_VALUES_MAX && !known.some(({ main, sub }) => main === found.main && sub === found.sub);
+  if (isNew) known.push(found);
+  return isNew;
+}
+
 /** One per replica. The first finding counts, for good. */
 export class CorruptionGuard {
   #found: Corruption | undefined;
@@ -31,8 +52,11 @@ export class CorruptionGuard {
   #marking: Promise<void> = Promise.resolve();
   readonly #replica: GuardedReplica;
   readonly #deps: CorruptionGuardDeps;
+  readonly #mayKeepDamage: boolean;
+  readonly #damagedValues: DamagedValueError[] = [];
 
-  constructor(replica: GuardedReplica, deps: CorruptionGuardDeps) {
+  constructor(replica: GuardedReplica, deps: CorruptionGuardDeps, mayKeepDamage: boolean) {
+    this.#mayKeepDamage = mayKeepDamage;
     this.#replica = replica;
     this.#deps = deps;
   }
@@ -42,10 +66,31 @@ export class CorruptionGuard {
     return this.#found;
   }
 
-  /** Stops a replica that was marked as corrupt before this start. */
-  start(): void {
+  /** Whether the replica would go on with a damaged value. */
+  get keepsDamagedValues(): boolean {
+    const { raw } = this.#replica;
+    return this.#mayKeepDamage && this.#found === undefined && isIndispensable(raw.confState(), raw.id);
+  }
+
+  /** The revisions of the damaged values with which it goes on. */
+  get damagedRevisions(): readonly number[] {
+    return this.#found === undefined ? this.#damagedValues.map(({ main }) => main) : [];
+  }
+
+  /** Forgets a damaged value that is gone, and starts the repair once the shard can do without this replica. */
+  tick(): void {
+    const [first] = this.#damagedValues;
+    if (first === undefined || this.#found !== undefined || this.#replica.machine === undefined) return;
+    const record = this.#deps.store.store.get(first.main, first.sub);
+    if (record === undefined || isContentIntact(first.main, first.sub, record)) this.#damagedValues.shift();
+    else this.contradicted(first);
+  }
+
+  /** Stops a replica that was marked as corrupt before this start, and takes what the start has found. */
+  start(damagedValues: readonly DamagedValueError[] = []): void {
     const { corruption } = this.#deps.store;
     if (corruption !== undefined) this.#stop(corruption, []);
+    for (const found of damagedValues) this.contradicted(found);
   }
 
   /** Carries out the results of a comparison. */
@@ -84,19 +129,36 @@ export class CorruptionGuard {
     }
   }
 
-  /** A read, a compaction or the background check found a contradiction in the replica's data. */
+  /** A read, a backup, a compaction or the background check found a contradiction in the replica's data. */
   contradicted(error: Error): void {
-    this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail: error.message }, []);
+    if (!(error instanceof DamagedValueError) || !this.keepsDamagedValues) this.stopFor(error.message);
+    else if (noteDamagedValue(this.#damagedValues, error))
+      this.#deps.log.error(
+        'a stored value is damaged, and there are too few replicas to repair it; kvorum health says what to do',
+        { event: logEvents.replicaCorrupt, shard: this.#replica.shard, revision: error.main },
+      );
+  }
+
+  /** Stops the replica, even if it is the only one. */
+  stopFor(detail: string): void {
+    if (this.#replica.isRemoved) return;
+    this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail }, []);
   }
 
   /**
    * Passes on the chunks of a snapshot; fails once the replica is found corrupt, so that corrupt data does not spread.
+   * Damage that the encoder finds starts the repair.
    */
-  async *whileSound(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks) {
-      if (this.#found !== undefined)
-        throw new Error("sending was stopped, because this node's data is corrupt; see kvorum health");
-      yield chunk;
+  async *whileSound(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+    try {
+      for await (const chunk of chunks) {
+        if (this.#found !== undefined)
+          throw new Error("sending was stopped, because this node's data is corrupt; see kvorum health");
+        yield chunk;
+      }
+    } catch (error) {
+      if (isStoreDamage(error)) this.contradicted(error.cause instanceof CorruptError ? error.cause : error);
+      throw error;
     }
   }
 

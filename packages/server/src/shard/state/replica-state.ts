@@ -96,7 +96,10 @@ export class ReplicaState {
   /** No flush may be running. Undefined while a snapshot is being installed. Throws like {@link StoreCheck}. */
   beginCheck(limits: StepLimits): StoreCheck | undefined {
     const { clock, store } = this.#deps;
-    if (this.#machine !== undefined) this.#check = new StoreCheck({ clock, store: store.store }, limits);
+    const { guard } = this.#replica;
+    const onDamagedValue = guard.keepsDamagedValues ? (error: Error) => guard.contradicted(error) : undefined;
+    if (this.#machine !== undefined)
+      this.#check = new StoreCheck({ clock, store: store.store, onDamagedValue }, limits);
     return this.#check;
   }
 

@@ -4,6 +4,9 @@ import { assert } from '@kvorum/core/base/assert.js';
 import { decodeMeta, encodeMeta } from '@kvorum/core/kv/meta.js';
 import { writeRevisionKey } from '@kvorum/core/kv/revision.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
+import { CorruptError } from '@kvorum/core/kv/errors.js';
+import { clearChecksums, RECORD_HEADER_BYTES } from '@kvorum/core/kv/record.js';
+import { addStored, hasChecksums, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
 import type { Clock } from '../../env/env.js';
 import { type BackupDetails, encodeBackupDetails } from './backup-details.js';
 import type { StoreSnapshot } from '../revision-store.js';
@@ -64,7 +67,7 @@ export async function* encodeSnapshot(
     else sections.addHeader(shard, backupMeta(meta), { ...details, rightsBytes: rights?.length });
     if (rights !== undefined) sections.addRights(rights);
     while (!from.isEnd) {
-      fillChunk(snapshot, sections, hash, from);
+      fillChunk(snapshot, sections, hash, from, details !== undefined);
       yield* sections.take();
       await new Promise<void>((resolve) => clock.defer(resolve));
       if (clock.nowMs() > endMs)
@@ -76,13 +79,12 @@ export async function* encodeSnapshot(
     const { low, high } = hash.value;
     const expected = decodeMeta(meta).contentHash;
     const isWhole = expected.low === low && expected.high === high;
-    if (!isWhole)
-      throw new SnapshotError(
-        'SNAPSHOT_DAMAGED',
-        'the store of this node is damaged: its data does not match its checksum',
-      );
+    if (!isWhole) throw new CorruptError('its data does not match its checksum');
     sections.addTrailer(from.rows, low, high);
     yield* sections.take();
+  } catch (error) {
+    if (!(error instanceof CorruptError)) throw error;
+    throw new SnapshotError('SNAPSHOT_DAMAGED', `the store of this node is damaged: ${error.message}`, error);
   } finally {
     snapshot.close();
   }
@@ -101,11 +103,18 @@ interface Position {
 }
 
 /** Adds rows until a chunk is full, or none are left. */
-function fillChunk(snapshot: StoreSnapshot, sections: SectionWriter, hash: ContentHash, from: Position): void {
+function fillChunk(
+  snapshot: StoreSnapshot,
+  sections: SectionWriter,
+  hash: ContentHash,
+  from: Position,
+  isBackup: boolean,
+): void {
   from.isEnd = true;
   snapshot.scan(from.main, from.sub, (main, sub, record) => {
-    hash.add(main, sub, record, 0, record.length);
-    sections.addRow(main, sub, record);
+    verifyOutline(main, sub, record);
+    addStored(hash, main, sub, record, refuse);
+    sections.addRow(main, sub, record, isBackup && hasChecksums(record));
     from.rows += 1;
     if (!sections.isFull) return true;
     from.main = main;
@@ -115,10 +124,15 @@ function fillChunk(snapshot: StoreSnapshot, sections: SectionWriter, hash: Conte
   });
 }
 
+function refuse(error: Error): never {
+  throw error;
+}
+
 /** Packs payload bytes into sections of equal size. */
 class SectionWriter {
   readonly #chunkBytes: number;
   readonly #rowHeader = new Uint8Array(ROW_HEADER_BYTES);
+  readonly #recordHeader = new Uint8Array(RECORD_HEADER_BYTES);
   #ready: Uint8Array[] = [];
   #rows: Uint8Array;
   #used = 0;
@@ -166,11 +180,16 @@ class SectionWriter {
     }
   }
 
-  addRow(main: number, sub: number, record: Uint8Array): void {
+  /** The formats of backups have no checksums in records. */
+  addRow(main: number, sub: number, record: Uint8Array, dropsChecksums: boolean): void {
     writeRevisionKey(this.#rowHeader, 0, main, sub);
     writeU32(this.#rowHeader, 12, record.length);
     this.#addBytes(this.#rowHeader);
-    this.#addBytes(record);
+    if (!dropsChecksums) return this.#addBytes(record);
+    this.#recordHeader.set(record.subarray(0, RECORD_HEADER_BYTES));
+    clearChecksums(this.#recordHeader, 0);
+    this.#addBytes(this.#recordHeader);
+    this.#addBytes(record.subarray(RECORD_HEADER_BYTES));
   }
 
   addTrailer(rows: number, low: number, high: number): void {

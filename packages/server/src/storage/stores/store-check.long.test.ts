@@ -13,7 +13,7 @@ import {
 } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
-import { RECORD_HEADER_BYTES } from '@kvorum/core/kv/record.js';
+import { clearChecksums, RECORD_HEADER_BYTES } from '@kvorum/core/kv/record.js';
 import { encodeRevisionKey } from '@kvorum/core/kv/revision.js';
 import { createStateMachine, type StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Random } from '../../env/env.js';
@@ -158,14 +158,16 @@ test('a changed bit is found under writes, also if its row is replaced or remove
 test('changed, missing and extra rows are found', async () => {
   const sum = 'the records do not match their checksum';
   const { currentRevision } = (await new Bench(1).fill()).machine;
+  const own = (sub: number) => `record ${currentRevision}.${sub} does not match its checksum`;
   const cases: readonly [string, (bench: Bench, side: Row, last: Row) => Promise<void>][] = [
-    [sum, (bench, _, last) => bench.damage([flipped(last, RECORD_HEADER_BYTES + 2, 7)])],
+    [own(0), (bench, _, last) => bench.damage([flipped(last, 8)])],
+    [own(0), (bench, _, last) => bench.damage([flipped(last, RECORD_HEADER_BYTES + 2, 7)])],
     [sum, (bench, side) => bench.damage([flipped(side, RECORD_HEADER_BYTES)])],
     [sum, (bench, _, last) => bench.damage([], [last.key])],
     [sum, (bench, side) => bench.damage([], [side.key])],
     [sum, (bench, side) => bench.damage([{ ...side, key: encodeRevisionKey(0, 99) }])],
-    [sum, (bench, _, last) => bench.damage([{ ...last, key: encodeRevisionKey(last.main, 99) }])],
-    [sum, (bench, _, last) => bench.damage([{ ...last, key: encodeRevisionKey(last.main, 99) }], [last.key])],
+    [own(99), (bench, _, last) => bench.damage([{ ...last, key: encodeRevisionKey(last.main, 99) }])],
+    [own(99), (bench, _, last) => bench.damage([{ ...last, key: encodeRevisionKey(last.main, 99) }], [last.key])],
     [
       `record ${currentRevision + 1}.0 is above the current revision ${currentRevision}`,
       (bench, _, last) => bench.damage([{ ...last, key: encodeRevisionKey(currentRevision + 1, 0) }]),
@@ -185,6 +187,8 @@ test('changed, missing and extra rows are found', async () => {
 test('a key that leads back to an earlier row ends the check', async () => {
   const bench = await new Bench(1).fill();
   const last = bench.rows().at(-1) ?? assert.fail();
+  // A checksum would show the wrong key first.
+  clearChecksums(last.record, 0);
   await bench.damage([{ ...last, key: encodeRevisionKey(last.main, 2 ** 32 - 1) }]);
   const { store, clock } = bench;
   // As in LMDB's keys, `sub` has 32 bits.

@@ -13,6 +13,7 @@ import { isRecordHeader } from '@kvorum/core/kv/record.js';
 import { revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
 import { isSideRow, SIDE_ROW_MAIN } from '@kvorum/core/kv/side-row.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
+import { addStored, type OnDamagedValue, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
 import type { Clock } from '../../env/env.js';
 import type { RevisionStore } from '../revision-store.js';
 
@@ -27,6 +28,8 @@ export interface StepLimits {
 export interface StoreCheckDeps {
   readonly store: Pick<RevisionStore, 'get' | 'scan' | 'readMeta'>;
   readonly clock: Pick<Clock, 'nowMs' | 'defer'>;
+  /** With it, a damaged value does not fail the check. */
+  readonly onDamagedValue?: OnDamagedValue | undefined;
 }
 
 /** One check of one store. */
@@ -114,7 +117,8 @@ export class StoreCheck {
 
   #count(main: number, sub: number, row: Uint8Array): void {
     if (!(main === SIDE_ROW_MAIN ? isSideRow(row) : isRecordHeader(row))) fail(main, sub, 'is malformed');
-    this.#sum.add(main, sub, row, 0, row.length);
+    verifyOutline(main, sub, row);
+    addStored(this.#sum, main, sub, row, this.#deps.onDamagedValue);
     this.bytes += row.length;
   }
 

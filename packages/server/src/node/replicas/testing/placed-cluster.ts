@@ -84,6 +84,7 @@ export class PlacedCluster extends PeerCluster {
   async settle(shard: number, count: number): Promise<void> {
     const isSettled = (): boolean => {
       const replicas = this.ids.flatMap((id) => this.replica(id, shard) ?? []);
+      if (replicas.some(({ machine }) => machine?.isApplying === true)) return false;
       const states = new Set(replicas.map(({ machine }) => JSON.stringify(machine?.stateHashes)));
       const isWhole = ({ isServing, leader, raw }: Replica): boolean => {
         const { voters, votersOutgoing, learners } = raw.confState();

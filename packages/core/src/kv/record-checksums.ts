@@ -1,0 +1,101 @@
+/**
+ * The two checksums that new records have from feature level 5 on. Older records pass every check here.
+ *
+ * - The content checksum is what the record adds to the content hash, so it covers all that a read returns.
+ * - The outline checksum covers everything but the value, also the links and the content checksum.
+ *
+ * If only the first fails, only the value is damaged. Such a record can still be indexed, expired and compacted, and
+ * the content hash stays right. So the only copy of a shard can go on with it.
+ */
+import { byteAt, readU32, writeU32 } from '../base/bytes.js';
+import { CorruptError, DamagedValueError } from './errors.js';
+import { KeyValueReader } from './key-value.js';
+import type { Hash64 } from './meta.js';
+import { CONTENT_CHECKSUM_AT, OUTLINE_CHECKSUM_AT, RECORD_FORMAT, RECORD_HEADER_BYTES } from './record.js';
+import { type ContentHash, Mixer } from './state-hash.js';
+
+const mixer = new Mixer();
+const fields = new KeyValueReader();
+
+/** Hears of a damaged value that is kept. */
+export type OnDamagedValue = (error: DamagedValueError) => void;
+
+/** Completes the record at `bytes[start, end)`, which has added `hash` to the content hash. */
+export function writeChecksums(sub: number, hash: Hash64, bytes: Uint8Array, start: number, end: number): void {
+  writeU32(bytes, start + CONTENT_CHECKSUM_AT, hash.low);
+  writeU32(bytes, start + CONTENT_CHECKSUM_AT + 4, hash.high);
+  const outline = outlineOf(sub, bytes, start, end);
+  bytes[start + OUTLINE_CHECKSUM_AT] = outline;
+  bytes[start + OUTLINE_CHECKSUM_AT + 1] = outline >>> 8;
+}
+
+/** False also for rows of side tables. */
+export function hasChecksums(record: Uint8Array): boolean {
+  if (record.length < RECORD_HEADER_BYTES || record[0] !== RECORD_FORMAT) return false;
+  return storedOutline(record) !== 0 || readU32(record, CONTENT_CHECKSUM_AT) !== 0;
+}
+
+export function isContentIntact(main: number, sub: number, record: Uint8Array): boolean {
+  if (!hasChecksums(record)) return record[0] === RECORD_FORMAT;
+  mixer.record(main, sub, record, 0, record.length);
+  return isStoredHash(record, mixer);
+}
+
+/** Call it before the value is used. @throws DamagedValueError */
+export function verifyContent(main: number, sub: number, record: Uint8Array): void {
+  if (!isContentIntact(main, sub, record)) throw new DamagedValueError(main, sub);
+}
+
+/** Call it before the links are used, or the key without the value. @throws CorruptError */
+export function verifyOutline(main: number, sub: number, record: Uint8Array): void {
+  if (!hasChecksums(record)) return;
+  if (outlineOf(sub, record, 0, record.length) !== storedOutline(record) || fields.modRevision !== main)
+    throw new CorruptError(`record ${main}.${sub} does not match its checksum`);
+}
+
+/**
+ * Adds a stored row to `sum`. With `onDamaged`, a damaged value counts as it was written; without, the sum gets wrong.
+ * @throws CorruptError
+ */
+export function addStored(
+  sum: ContentHash,
+  main: number,
+  sub: number,
+  row: Uint8Array,
+  onDamaged?: OnDamagedValue,
+): void {
+  const hash = sum.add(main, sub, row, 0, row.length);
+  if (onDamaged === undefined || !hasChecksums(row) || isStoredHash(row, hash)) return;
+  verifyOutline(main, sub, row);
+  sum.removeHash(hash);
+  sum.addHash(storedHash(row));
+  onDamaged(new DamagedValueError(main, sub));
+}
+
+/** Removes a record from `sum` as it was written. Its outline must be verified. */
+export function removeStored(sum: ContentHash, main: number, sub: number, record: Uint8Array): void {
+  if (hasChecksums(record)) sum.removeHash(storedHash(record));
+  else sum.remove(main, sub, record);
+}
+
+/** From 1 to 65535; -1 for a malformed record. */
+function outlineOf(sub: number, bytes: Uint8Array, start: number, end: number): number {
+  if (!fields.read(bytes, start + RECORD_HEADER_BYTES, end)) return -1;
+  mixer.start(sub, byteAt(bytes, start + 1));
+  mixer.bytes(bytes, start + OUTLINE_CHECKSUM_AT + 2, fields.valueStart);
+  mixer.bytes(bytes, fields.valueEnd, end);
+  mixer.finish();
+  return mixer.low >>> 16 || 1;
+}
+
+function storedOutline(record: Uint8Array): number {
+  return byteAt(record, OUTLINE_CHECKSUM_AT) | (byteAt(record, OUTLINE_CHECKSUM_AT + 1) << 8);
+}
+
+function storedHash(record: Uint8Array): Hash64 {
+  return { low: readU32(record, CONTENT_CHECKSUM_AT), high: readU32(record, CONTENT_CHECKSUM_AT + 4) };
+}
+
+function isStoredHash(record: Uint8Array, { low, high }: Hash64): boolean {
+  return readU32(record, CONTENT_CHECKSUM_AT) === low && readU32(record, CONTENT_CHECKSUM_AT + 4) === high;
+}
