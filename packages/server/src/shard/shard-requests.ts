@@ -135,7 +135,8 @@ export class ShardRequests {
    */
   async openBackup(cluster: ClusterContent, onEnded: () => void): Promise<ShardBackup | FailureReason> {
     if (this.#loop.endReason !== undefined) return this.#loop.endReason;
-    const { isServing, backups, machine } = this.#replica;
+    const { isServing, backups, guard, machine } = this.#replica;
+    if (guard.damagedRevisions.length > 0) return 'corrupt';
     const opened = isServing && machine?.isSealed !== true ? await backups.open(cluster, onEnded) : undefined;
     if (opened !== undefined) return opened;
     const found = this.machine();

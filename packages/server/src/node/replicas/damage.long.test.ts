@@ -87,7 +87,7 @@ for (const keyspace of ['default', 'orders']) {
     damage(1);
     for (const round of ['running', 'restarted']) {
       for (const use of uses) await assert.rejects(cluster.drive(use()), { code: 'CORRUPT' }, String(use));
-      await assert.rejects(cluster.drive(backUp(cluster.node(1), keyspace, shard)), /checksum/);
+      await assert.rejects(cluster.drive(backUp(cluster.node(1), keyspace, shard)), /data is corrupt/);
       // Long enough for a background check.
       await cluster.pass(1_500);
       assert.equal(await read(1, other), '1000', round);
@@ -120,9 +120,10 @@ for (const keyspace of ['default', 'orders']) {
 }
 
 test('one of two replicas goes on, and asks the other; a value that both have lost fails at once', async (t) => {
-  const { read, damage } = await setUp(t, 'orders', 2);
+  const { cluster, shard, read, damage } = await setUp(t, 'orders', 2);
   damage(1);
   assert.equal(await read(1), '1000');
+  assert.equal((await cluster.drive(backUp(cluster.node(1), 'orders', shard))).rows, 2);
   damage(2);
   await assert.rejects(read(1), { code: 'CORRUPT' });
   assert.equal(await read(1, other), '1000');
