@@ -3,20 +3,18 @@ import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Replica } from '../shard/replica.js';
 import { isJoint, membersOf } from '../shard/configuration/membership.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import type { ShardRequests } from '../shard/shard-requests.js';
-import { isPlaced } from '../registry/placement.js';
+import { passBarrier } from '../shard/shard-requests.js';
+import { isPlaced, SYSTEM_SHARD } from '../registry/placement.js';
 
 /** The node's open shards, and how to query them. */
 export type Shards = Pick<ShardLoop, 'all' | 'shard' | 'requests' | 'isStopping' | 'onAdded' | 'onRemoved'>;
 
 export class AllShards {
   readonly #loop: Shards;
-  readonly #systemShard: number;
   readonly #timeoutMs: number;
 
-  constructor(loop: Shards, options: { readonly systemShard: number; readonly timeoutMs: number }) {
+  constructor(loop: Shards, options: { readonly timeoutMs: number }) {
     this.#loop = loop;
-    this.#systemShard = options.systemShard;
     this.#timeoutMs = options.timeoutMs;
   }
 
@@ -51,7 +49,7 @@ export class AllShards {
    */
   preferredBy(shard: number): readonly number[] {
     const confState = this.#system()?.raw.confState();
-    return shard === this.#systemShard || confState === undefined || isJoint(confState) ? [] : confState.voters;
+    return shard === SYSTEM_SHARD || confState === undefined || isJoint(confState) ? [] : confState.voters;
   }
 
   /**
@@ -63,7 +61,7 @@ export class AllShards {
 
   /** Members of other shards, which the system shard must keep. Undefined if that cannot be determined now. */
   async heldBy(shard: number): Promise<readonly number[] | undefined> {
-    if (shard !== this.#systemShard) return [];
+    if (shard !== SYSTEM_SHARD) return [];
     if (!(await this.haveCaughtUp())) return undefined;
     const others = this.replicas.filter((other) => other.shard !== shard);
     return others.flatMap(({ raw }) => membersOf(raw.confState()));
@@ -76,11 +74,6 @@ export class AllShards {
   }
 
   #system(): Replica | undefined {
-    return this.#loop.shard(this.#systemShard);
+    return this.#loop.shard(SYSTEM_SHARD);
   }
-}
-
-/** Resolves with true when this node has applied everything that the shard had committed before the call. */
-export function passBarrier(requests: Pick<ShardRequests, 'readBarrier'>, timeoutMs: number): Promise<boolean> {
-  return new Promise((resolve) => requests.readBarrier(timeoutMs, (failure) => resolve(failure === undefined), false));
 }

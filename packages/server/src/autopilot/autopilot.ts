@@ -5,7 +5,7 @@
  */
 import type { Clock, Log } from '../env/env.js';
 import type { Replica } from '../shard/replica.js';
-import { isPlaced } from '../registry/placement.js';
+import { isPlaced, SYSTEM_SHARD } from '../registry/placement.js';
 import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
@@ -35,7 +35,6 @@ export interface AutopilotDeps {
 
 export interface AutopilotOptions extends Omit<ShardAutopilotOptions, 'lookMs'> {
   readonly electionTimeoutMs: number;
-  readonly systemShard: number;
 }
 
 /**
@@ -126,7 +125,7 @@ export class Autopilot {
 
   /** As the leader of the system shard sees the node. */
   #stateOf(nodeId: number, graceMs?: number): MemberState {
-    return this.#keepers.get(this.#options.systemShard)?.stateOf(nodeId, graceMs) ?? 'heard';
+    return this.#keepers.get(SYSTEM_SHARD)?.stateOf(nodeId, graceMs) ?? 'heard';
   }
 
   #lookAtPlaced(): void {

@@ -6,7 +6,7 @@
 import { isJoint } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import type { Placement } from '../registry/placement.js';
-import { passBarrier } from './all-shards.js';
+import { passBarrier } from '../shard/shard-requests.js';
 import { CoalescedTask } from './coalesced-task.js';
 import type { PlacedAutopilotDeps, PlacedAutopilotOptions } from './placed-autopilot.js';
 

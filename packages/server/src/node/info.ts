@@ -1,7 +1,7 @@
 /** What a running node reports: its status, whether it is ready, its health, its metrics. */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
-import { passBarrier } from '../autopilot/all-shards.js';
+import { passBarrier } from '../shard/shard-requests.js';
 import { voterSpaceWarnings } from '../cluster/health/voter-space.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import { RecentSyncs } from '../cluster/health/recent-syncs.js';

@@ -83,7 +83,7 @@ export class NodeMembership {
     const missingRegistry = () => (deps.knowsRights() ? registryToMake(deps, this.peers.rows()) : undefined);
     this.#autopilot = new Autopilot(
       { ...env, loop, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
-      { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs, systemShard: SYSTEM_SHARD },
+      { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs },
     );
     const named = () => namedPeers({ ...env, gossip }, { clusterId, targets });
     this.inquiry = new NodeInquiry(

@@ -180,3 +180,8 @@ export class ShardRequests {
     return this.#found;
   }
 }
+
+/** Resolves with true when this node has applied everything that the shard had committed before the call. */
+export function passBarrier(requests: Pick<ShardRequests, 'readBarrier'>, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => requests.readBarrier(timeoutMs, (failure) => resolve(failure === undefined), false));
+}
