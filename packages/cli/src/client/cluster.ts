@@ -24,6 +24,7 @@ const clusterMember = z.object({
 const clusterView = z.object({
   name: z.string(),
   wantedVoters: z.number(),
+  hasAutoVoters: z.boolean().optional(),
   members: z.array(clusterMember),
   removed: z.array(z.object({ nodeId: z.number(), why: z.string() })).default([]),
 });

@@ -20,7 +20,10 @@ export function votersOf({ pods, voters }: WantedPods): number {
 /**
  * Members whose pods are or will be deleted. Learners come first, so that they can't replace the voters that follow.
  */
-export function surplusMembers({ members }: SeenCluster, { name, pods }: WantedPods): readonly SeenMember[] {
+export function surplusMembers(
+  { members }: SeenCluster,
+  { name, pods }: Omit<WantedPods, 'voters'>,
+): readonly SeenMember[] {
   const surplus = members.filter((member) => (ordinalOf(member, name) ?? -1) >= pods);
   const isVoter = ({ membership }: SeenMember): boolean => membership === 'voter';
   return [...surplus.filter((member) => !isVoter(member)), ...surplus.filter(isVoter)];

@@ -1,4 +1,5 @@
 /** `kvorum members`: lists the members, and sets the number of voters. */
+import { voterChoices } from '@kvorum/server/options/voters.js';
 import { Command, Option } from 'commander';
 import { changeCluster, fetchMembers, type SeenCluster, type SeenMember } from '../client/cluster.js';
 import { formatTable, printJson, printLines } from '../output.js';
@@ -19,21 +20,19 @@ export function membersCommand(terminal: Terminal): Command {
   const command = new Command('members')
     .summary('list the members of the cluster')
     .description(
-      'Lists all nodes with their roles. The cluster keeps a fixed number of voters. All other nodes are learners: they serve reads and writes too, and replace voters that fail, unless they are pinned as learners.',
+      'Lists all nodes with their roles. The cluster keeps an odd number of voters. All other nodes are learners: they serve reads and writes too, and replace voters that fail, unless they are pinned as learners.',
     )
     .addOption(
-      new Option('--voters <n>', 'set the number of voters; the change runs in the background').choices([
-        '1',
-        '3',
-        '5',
-        '7',
-      ]),
+      new Option(
+        '--voters <n>',
+        'set the number of voters, which with auto rises with the replicas of keyspaces; the change runs in the background',
+      ).choices(voterChoices.map(String)),
     );
   return addClientFlags(command, 'time limit for the answer (default: 5s)')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: MembersFlags) => {
       const { voters, json } = flags;
-      if (voters !== undefined) await changeCluster(terminal, flags, 'wanted-voters', { voters: Number(voters) });
+      if (voters !== undefined) await changeCluster(terminal, flags, 'wanted-voters', { voters });
       const { shown, raw } = await fetchMembers(terminal, flags);
       if (json === true) {
         printJson(terminal.stdout, raw);

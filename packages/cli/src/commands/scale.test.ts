@@ -54,6 +54,22 @@ test('scale: new pods change nothing before they exist, and get votes afterwards
   assert.deepEqual(asked, [['setWantedVoters', 5]]);
 });
 
+test('scale keeps auto, also after a refusal, and changes it only when asked', async (t) => {
+  const { scale, asked, cluster } = await fivePods(t);
+  const votersSetBy = async (...args: string[]) => {
+    asked.length = 0;
+    await scale(...args);
+    return asked.flatMap(([name, value]) => (name === 'setWantedVoters' ? [value] : []));
+  };
+  assert.deepEqual(await votersSetBy('5', '--voters', 'auto'), []);
+  assert.deepEqual(await votersSetBy('5', '--voters', 'auto', '--gone'), [5, 'auto']);
+  assert.deepEqual(await votersSetBy('5', '--gone'), []);
+  assert.deepEqual(await votersSetBy('3'), [3, 'auto']);
+  cluster.demote = () => Promise.reject(new KvorumError('MEMBERSHIP_REFUSED', 'no'));
+  assert.deepEqual(await votersSetBy('1'), [1, 'auto']);
+  assert.deepEqual(await votersSetBy('5', '--voters', '1', '--gone'), [1]);
+});
+
 test('scale --gone removes members without pods, but none that is only down', async (t) => {
   const gone = { isConnected: false, gossip: 'dead', membership: 'learner' };
   const { scale, asked } = await fivePods(t, { 1: { isConnected: false }, 3: gone, 4: gone }, 3);

@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ordinalOf } from '@kvorum/server/internal/membership/pods.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
+import { AUTO_VOTERS_MIN, voterChoices } from '@kvorum/server/options/voters.js';
 import { Command, Option } from 'commander';
 import { changeCluster, fetchMembers, type SeenCluster, type SeenMember } from '../client/cluster.js';
 import { drainNode, hasKeyspaces } from '../client/drain.js';
@@ -17,7 +18,7 @@ import { addClientFlags, type ClientFlags, numberReader } from './client-flags.j
 
 interface ScaleFlags extends ClientFlags {
   readonly statefulset: string;
-  readonly voters: string;
+  readonly voters?: string;
   readonly gone?: boolean;
 }
 
@@ -29,6 +30,7 @@ interface Scaled {
 }
 
 const PODS_MAX = 256;
+const VOTERS_DEFAULT = 3;
 /** For each change, and for waiting until pods have stopped. */
 const CHANGE_MS = 60_000;
 const POLL_MS = 1_000;
@@ -51,10 +53,8 @@ export function scaleCommand(terminal: Terminal): Command {
     .addOption(
       new Option(
         '--voters <n>',
-        'number of voters to have afterwards, or fewer if there are too few pods; pass it each time if your cluster should not have 3',
-      )
-        .choices(['1', '3', '5', '7'])
-        .default('3'),
+        'number of voters to have afterwards, or fewer if there are too few pods; without it, auto stays auto, and any other cluster gets 3',
+      ).choices(voterChoices.map(String)),
     )
     .option(
       '--gone',
@@ -63,7 +63,6 @@ export function scaleCommand(terminal: Terminal): Command {
   return addClientFlags(command, 'time limit for each change (default: 1m, or as long as replicas move)')
     .addHelpText('after', EXAMPLES)
     .action(async (pods: number, flags: ScaleFlags) => {
-      const wanted = { name: flags.statefulset, pods, voters: Number(flags.voters) };
       if (pods === 0) {
         if (flags.json === true) printJson(terminal.stdout, { pods: 0 });
         else
@@ -73,7 +72,7 @@ export function scaleCommand(terminal: Terminal): Command {
           );
         return;
       }
-      const scaler = new Scaler(terminal, flags, wanted);
+      const scaler = new Scaler(terminal, flags, { name: flags.statefulset, pods });
       const scaled = flags.gone === true ? await scaler.tidyUp() : await scaler.prepare();
       if (flags.json === true) printJson(terminal.stdout, scaled);
       else printLines(terminal.stdout, describe(scaled));
@@ -87,11 +86,11 @@ function describe({ wantedVoters, demoted, removed }: Scaled): readonly string[]
 
 class Scaler {
   readonly #terminal: Terminal;
-  readonly #flags: ClientFlags;
+  readonly #flags: ScaleFlags;
   readonly #timeoutMs: number;
-  readonly #wanted: WantedPods;
+  readonly #wanted: Omit<WantedPods, 'voters'>;
 
-  constructor(terminal: Terminal, flags: ClientFlags, wanted: WantedPods) {
+  constructor(terminal: Terminal, flags: ScaleFlags, wanted: Omit<WantedPods, 'voters'>) {
     this.#terminal = terminal;
     this.#flags = flags;
     this.#timeoutMs = flags.timeout ?? CHANGE_MS;
@@ -101,11 +100,10 @@ class Scaler {
   /** Before pods are deleted. Never increases the number of voters, because new pods may not exist yet. */
   async prepare(): Promise<Scaled> {
     const cluster = await this.#members();
-    const wantedVoters = Math.min(cluster.wantedVoters, votersOf(this.#wanted));
-    await this.#want(cluster, wantedVoters);
+    const wantedVoters = Math.min(cluster.wantedVoters, this.#votersFor(cluster));
     const surplus = surplusMembers(cluster, this.#wanted);
     // Repeated even if it was requested before, because it may not have been completed.
-    await this.#changeAll('demote', surplus);
+    await this.#withVoters(cluster, wantedVoters, () => this.#changeAll('demote', surplus));
     const demoted = surplus.filter(({ pin }) => pin !== 'learner').map(({ nodeId }) => nodeId);
     return { wantedVoters, demoted, removed: [] };
   }
@@ -113,10 +111,9 @@ class Scaler {
   /** After pods were deleted or created. */
   async tidyUp(): Promise<Scaled> {
     const cluster = await this.#withoutSurplus();
-    const wantedVoters = votersOf(this.#wanted);
-    await this.#want(cluster, wantedVoters);
+    const wantedVoters = this.#votersFor(cluster);
     const surplus = surplusMembers(cluster, this.#wanted);
-    await this.#changeAll('remove', surplus);
+    await this.#withVoters(cluster, wantedVoters, () => this.#changeAll('remove', surplus));
     return { wantedVoters, demoted: [], removed: surplus.map(({ nodeId }) => nodeId) };
   }
 
@@ -167,11 +164,31 @@ class Scaler {
     );
   }
 
-  async #want(cluster: SeenCluster, voters: number): Promise<void> {
-    if (voters !== cluster.wantedVoters) await this.#change('wanted-voters', { voters });
+  #wantsAuto({ hasAutoVoters = false }: SeenCluster): boolean {
+    return this.#flags.voters === undefined ? hasAutoVoters : this.#flags.voters === 'auto';
   }
 
-  async #change(verb: string, query: Readonly<Record<string, number>>): Promise<void> {
+  #votersFor(cluster: SeenCluster): number {
+    const voters = this.#wantsAuto(cluster)
+      ? Math.max(cluster.wantedVoters, AUTO_VOTERS_MIN)
+      : Number(this.#flags.voters ?? VOTERS_DEFAULT);
+    return votersOf({ ...this.#wanted, voters });
+  }
+
+  /** A new number is fixed during `work`, because `auto` would raise it again while the surplus nodes can vote. */
+  async #withVoters(cluster: SeenCluster, voters: number, work: () => Promise<void>): Promise<void> {
+    // Only the last step turns `auto` on: the first may run before an upgrade, against nodes that do not know it.
+    const wantsAuto = this.#wantsAuto(cluster) && (cluster.hasAutoVoters === true || this.#flags.gone === true);
+    const isChanged = voters !== cluster.wantedVoters || wantsAuto !== (cluster.hasAutoVoters === true);
+    if (isChanged) await this.#change('wanted-voters', { voters });
+    try {
+      await work();
+    } finally {
+      if (isChanged && wantsAuto) await this.#change('wanted-voters', { voters: 'auto' });
+    }
+  }
+
+  async #change(verb: string, query: Readonly<Record<string, number | string>>): Promise<void> {
     await changeCluster(this.#terminal, { ...this.#flags, timeout: this.#timeoutMs }, verb, query);
   }
 }

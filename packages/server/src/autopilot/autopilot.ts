@@ -17,6 +17,7 @@ import { CoalescedTask } from './coalesced-task.js';
 import { PlacedAutopilot } from './placed-autopilot.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
+import { raiseVoters } from '../placement/voter-count.js';
 
 export interface AutopilotDeps {
   readonly clock: Clock;
@@ -158,6 +159,7 @@ export class Autopilot {
       return;
     }
     await this.#openForWrites(local.cluster);
+    if (raiseVoters(local) !== undefined) await registry.setCluster((now) => raiseVoters(now) ?? {});
     if (this.#taskIn(local) === undefined) return;
     const wanted = await registry.read(true);
     // Only a linearizable read shows for certain who is in another shard.

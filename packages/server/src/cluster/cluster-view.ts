@@ -29,6 +29,7 @@ export function viewOf({ self, shards, peers }: ClusterParts, registry: Registry
     name: cluster?.name ?? clusterName,
     epoch,
     wantedVoters: cluster?.wantedVoters ?? wantedVoters,
+    ...(cluster?.hasAutoVoters && { hasAutoVoters: true }),
     revision,
     members: members.sort((a, b) => a.nodeId - b.nodeId),
     removed: [...removed.values()].sort((a, b) => a.nodeId - b.nodeId),

@@ -6,7 +6,7 @@
  * the change waits for as long as they move.
  */
 import { KvorumError } from '@kvorum/protocol';
-import { wantedVotersAllowed } from '../options/voters.js';
+import { voterChoices } from '../options/voters.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../membership/cluster-service.js';
 import { DrainStoppedError } from '../membership/drain-error.js';
@@ -133,14 +133,16 @@ export class MemberChanges {
     }
   }
 
-  async setWantedVoters(wantedVoters: number): Promise<void> {
-    if (!wantedVotersAllowed.some((count) => count === wantedVoters)) {
-      const allowed = '1, 3, 5 or 7';
+  async setWantedVoters(wantedVoters: number | 'auto'): Promise<void> {
+    if (!voterChoices.some((count) => count === wantedVoters)) {
+      const allowed = 'auto, 1, 3, 5 or 7';
       const message = `the number of voters cannot be ${wantedVoters}; allowed: ${allowed}`;
       throw new KvorumError('INVALID_ARGUMENT', message, { field: 'voters', allowed, mayHaveHappened: false });
     }
     await this.#read();
-    await this.#parts.registry.setCluster({ wantedVoters });
+    await this.#parts.registry.setCluster(
+      wantedVoters === 'auto' ? { hasAutoVoters: true } : { wantedVoters, hasAutoVoters: undefined },
+    );
   }
 
   async #read(): Promise<Registry> {

@@ -154,7 +154,7 @@ test('invalid requests name the problem', async () => {
   for (const count of [0, 2, 4, 9]) {
     await assert.rejects(service.setWantedVoters(count), {
       code: 'INVALID_ARGUMENT',
-      message: /allowed: 1, 3, 5 or 7/,
+      message: /allowed: auto, 1, 3, 5 or 7/,
     });
   }
   const many = Array.from({ length: MEMBER_CHANGES_MAX + 1 }, () => service.promote(1, 100));

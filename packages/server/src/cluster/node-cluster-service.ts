@@ -35,6 +35,7 @@ import {
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
 import { fetchStats, fetchHistory } from './health/fetch-stats.js';
+import { suggestVoters } from '../placement/voter-count.js';
 
 export class NodeClusterService implements ClusterService {
   readonly gossipKeys: GossipKeyService;
@@ -131,7 +132,7 @@ export class NodeClusterService implements ClusterService {
     return to;
   }
 
-  setWantedVoters(wantedVoters: number): Promise<void> {
+  setWantedVoters(wantedVoters: number | 'auto'): Promise<void> {
     return this.#change(() => this.#changes.setWantedVoters(wantedVoters));
   }
 
@@ -170,7 +171,7 @@ export class NodeClusterService implements ClusterService {
     const placed = { keyspaces: this.keyspaces.describeAll(registry, reports), isRebalancePaused: isPaused };
     const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
     const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
-    const suggestions = [...suggestSettings(registry.cluster), ...(isWarned ? [] : resume)];
+    const suggestions = [...suggestSettings(registry.cluster), ...suggestVoters(registry), ...(isWarned ? [] : resume)];
     const shards = {
       votes: this.keyspaces.votes(registry, reports).serving,
       areRightsOn: this.#parts.self.areRightsOn(),

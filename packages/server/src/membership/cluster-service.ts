@@ -26,6 +26,8 @@ export interface ClusterView {
   readonly name: string;
   readonly epoch: number;
   readonly wantedVoters: number;
+  /** `wantedVoters` rises with the replicas of keyspaces. */
+  readonly hasAutoVoters?: true | undefined;
   readonly revision: number;
   readonly members: readonly ClusterMember[];
   readonly removed: readonly RemovedRow[];
@@ -164,8 +166,8 @@ export interface ClusterService {
   leave(nodeId: number, timeoutMs?: Timeout): Promise<void>;
   /** For all shards. Resolves with the new leader of the default keyspace. */
   transferLeader(to: number, timeoutMs?: Timeout): Promise<number>;
-  /** 1, 3, 5 or 7. */
-  setWantedVoters(wantedVoters: number): Promise<void>;
+  /** 1, 3, 5 or 7; or `auto`, which keeps the number, and raises it with the replicas of keyspaces. */
+  setWantedVoters(wantedVoters: number | 'auto'): Promise<void>;
   /** Settings of the whole cluster, as of the last acknowledged change. */
   settings(): Promise<ClusterSettings>;
   /** Changes the given settings; resolves with all. */

@@ -28,6 +28,7 @@ import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
 import { expectedNodesOf, firstSettings, ownChange, ownRoom, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
+import { firstCountOf } from '../options/voters.js';
 
 export interface NodeMembershipDeps
   extends Pick<
@@ -139,7 +140,8 @@ export class NodeMembership {
     const refusal = this.#restoredRivals?.refusal();
     if (refusal !== undefined) return refusal;
     const { cluster } = this.registry.local();
-    const minimum = cluster?.minimumVoters ?? minimumVotersOf(expectedNodesOf(this.#deps), this.#deps.options.voters);
+    const minimum =
+      cluster?.minimumVoters ?? minimumVotersOf(expectedNodesOf(this.#deps), firstCountOf(this.#deps.options.voters));
     if (minimum === 0) return undefined;
     const message = `this new cluster accepts no writes until it has ${minimum} running nodes in total. Start the missing nodes, then try again`;
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });

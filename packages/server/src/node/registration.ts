@@ -9,7 +9,7 @@ import { takeBackLeaveOnStop } from '../registry/leave-on-stop.js';
 import type { NodeRow } from '../registry/registry.js';
 import { newClusterSettings, type SettingFields } from '../registry/settings.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import { wantedVotersFor } from '../options/voters.js';
+import { firstCountOf, wantedVotersFor } from '../options/voters.js';
 
 /** The first feature level with a registry (core/kv/feature-level.ts). */
 const REGISTRY_LEVEL = 2;
@@ -44,7 +44,8 @@ export function registryToMake(
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
-  return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) } };
+  const hasAutoVoters = (data.directory.expectsOthers && options.voters === 'auto') || undefined;
+  return { ...registry, cluster: { ...registry.cluster, hasAutoVoters, ...firstSettings(data) } };
 }
 
 /** The settings that a cluster begins with. */
@@ -62,5 +63,5 @@ export function firstWantedVoters(
   { directory, firstVoters }: Pick<NodeData, 'directory' | 'firstVoters'>,
   { voters }: Pick<ResolvedNodeOptions, 'voters'>,
 ): number {
-  return directory.expectsOthers ? voters : wantedVotersFor(firstVoters.length);
+  return directory.expectsOthers ? firstCountOf(voters) : wantedVotersFor(firstVoters.length);
 }

@@ -62,8 +62,11 @@ export interface NodeOptions {
    * you start; otherwise there may be two clusters.
    */
   readonly bootstrapExpect?: number | undefined;
-  /** For a new cluster: number of voting nodes. Others are read replicas and replace voters that fail. Default 3. */
-  readonly voters?: 1 | 3 | 5 | 7 | undefined;
+  /**
+   * For a new cluster: number of voting nodes. Others are read replicas and replace voters that fail. Default `auto`:
+   * 3, and more when a keyspace has five or more replicas.
+   */
+  readonly voters?: 'auto' | 1 | 3 | 5 | 7 | undefined;
   /**
    * With `join`: `voter` (default) can become a voter; `learner` is a read replica and never votes, unless an operator
    * promotes it.

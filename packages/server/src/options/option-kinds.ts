@@ -138,8 +138,8 @@ export function oneOf<const T extends string>(
   };
 }
 
-/** One of a few numbers. */
-export function oneOfNumbers<const T extends number>(values: readonly T[]): OptionKind<T> {
+/** One of a few numbers, or a word in their place. */
+export function oneOfNumbers<const T extends number | string>(values: readonly T[]): OptionKind<T> {
   return {
     name: 'enum',
     allowed: values.join(' or '),

@@ -26,7 +26,7 @@ import {
   peerMap,
   timeOrOff,
 } from './option-kinds.js';
-import { wantedVotersAllowed } from './voters.js';
+import { voterChoices } from './voters.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -159,10 +159,10 @@ export const optionTable = {
   }),
   voters: option({
     group: 'Membership',
-    kind: oneOfNumbers(wantedVotersAllowed),
-    default: 3,
+    kind: oneOfNumbers(voterChoices),
+    default: 'auto',
     description:
-      'number of voters in a new cluster; any other nodes are learners, which copy the data, serve requests, and replace voters that fail',
+      'number of voters in a new cluster; auto is 3, and rises with the replicas of keyspaces; any other nodes are learners, which copy the data, serve requests, and replace voters that fail',
   }),
   role: option({
     group: 'Membership',

@@ -8,7 +8,7 @@ import { encodeRowWrite } from '../registry/registry-shard.js';
 
 /**
  * Nodes that join a new epoch become voters, even if the former cluster was a fixed one with a single voter, such as
- * `kvorum restore` creates. Same as the default of the option `voters`.
+ * `kvorum restore` creates. A new cluster begins with as many.
  */
 const FEWEST_WANTED = 3;
 

@@ -34,7 +34,12 @@ export type NodeChange = Partial<
 export type WantedNodeChange = NodeChange | ((row: NodeRow) => NodeChange);
 
 /** What can change for the whole cluster. */
-export type ClusterChange = Partial<Pick<ClusterRow, 'wantedVoters' | 'minimumVoters' | 'historyMs' | 'historyBytes'>>;
+export type ClusterChange = Partial<
+  Pick<ClusterRow, 'wantedVoters' | 'hasAutoVoters' | 'minimumVoters' | 'historyMs' | 'historyBytes'>
+>;
+
+/** A change, or a function that derives it from the present registry. */
+export type WantedClusterChange = ClusterChange | ((registry: Registry) => ClusterChange);
 
 /** Creates the registry. The cluster's own row comes last: while it is missing, the others do not count. */
 export function createStep(
@@ -54,8 +59,9 @@ export function createStep(
 }
 
 /** @throws RegistryError */
-export function clusterStep(built: BuiltRegistry, change: ClusterChange): Step<ClusterRow> {
+export function clusterStep(built: BuiltRegistry, wanted: WantedClusterChange): Step<ClusterRow> {
   const cluster = clusterOf(built);
+  const change = typeof wanted === 'function' ? wanted(built.registry) : wanted;
   if (!differs(cluster, change)) return { kind: 'done', value: cluster };
   return putCluster(built, change);
 }

@@ -11,7 +11,7 @@ import type { KeyspaceRow, ShardRow } from './placement.js';
 import { type AdmissionRequest, admissionStep } from './admission.js';
 import type { BuiltRegistry } from './build-registry.js';
 import {
-  type ClusterChange,
+  type WantedClusterChange,
   clusterStep,
   createStep,
   nodeStep,
@@ -120,7 +120,7 @@ export class RegistryStore {
     return this.#change((built) => nodeStep(built, nodeId, change));
   }
 
-  setCluster(change: ClusterChange): Promise<ClusterRow> {
+  setCluster(change: WantedClusterChange): Promise<ClusterRow> {
     return this.#change((built) => clusterStep(built, change));
   }
 

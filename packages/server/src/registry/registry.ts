@@ -48,6 +48,8 @@ export interface ClusterRow {
   readonly name: string;
   /** 1, 3, 5 or 7. */
   readonly wantedVoters: number;
+  /** The cluster raises `wantedVoters` with the replicas of its keyspaces. */
+  readonly hasAutoVoters?: true | undefined;
   /** Voters at the start of the first shards' logs. */
   readonly firstVoters: readonly number[];
   /** Clients cannot write until there were this many voters once. */

@@ -47,6 +47,7 @@ const clusterRow: Field<ClusterRow> = object({
   format: oneOf([1]),
   name: textOfBytes(1, CLUSTER_NAME_BYTES_MAX),
   wantedVoters: oneOf(wantedVotersAllowed),
+  hasAutoVoters: optional(oneOf([true])),
   firstVoters: where(nodeIds, (ids) => ids.length > 0),
   minimumVoters: count(0),
   historyMs: optional(count(0)),

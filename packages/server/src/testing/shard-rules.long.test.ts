@@ -281,6 +281,26 @@ for (const [name, rule] of Object.entries(rules)) {
   }
 }
 
+test('voters rise with the replicas and the nodes, never fall, and stay at a fixed number', async (t) => {
+  const rig = new Rig();
+  t.after(() => rig.end());
+  await rig.begin('default');
+  const { cluster } = rig.node(1);
+  const after = async (change: Promise<unknown>) => {
+    await rig.drive(change);
+    await rig.pass(2_000);
+    const { suggestions } = await rig.drive(cluster.health());
+    return [(await cluster.members()).wantedVoters, rig.voters.length, /--voters auto/.test(suggestions.join())];
+  };
+  await rig.join(4);
+  assert.deepEqual(await after(cluster.keyspaces.create('a', { replicas: 6 })), [3, 3, false]);
+  await rig.join(5);
+  await rig.untilVoters(4, 5);
+  assert.deepEqual(await after(cluster.setWantedVoters(3)), [3, 3, true]);
+  assert.deepEqual(await after(cluster.setWantedVoters('auto')), [5, 5, false]);
+  assert.deepEqual(await after(cluster.keyspaces.drop('a')), [5, 5, false]);
+});
+
 // Only shards 0 and 1 keep learners for long.
 test('a learner that went wrong after its last comparison gets no vote', async (t) => {
   const rig = new Rig();

@@ -16,6 +16,7 @@ const runActions = ['start', 'stop', 'kill', 'add', 'retire'] as const;
 type RunAction = (typeof runActions)[number];
 
 const parseNode = integerIn(1, nodeIdMax);
+const VOTERS_ALLOWED = 'auto, 1, 3, 5 or 7';
 const nodeParameters = { node: parseNode, timeout: parseTimeout };
 
 /**
@@ -89,8 +90,8 @@ export const clusterRoutes: readonly Route[] = [
   nodeChange('transfer-leader', async ({ cluster }, nodeId, timeoutMs) => ({
     leader: await cluster.transferLeader(nodeId, timeoutMs),
   })),
-  change('wanted-voters', { voters: parseNode }, async ({ cluster }, { voters }) => {
-    const wantedVoters = given(voters, 'voters', '1, 3, 5 or 7');
+  change('wanted-voters', { voters: parseVoters }, async ({ cluster }, { voters }) => {
+    const wantedVoters = given(voters, 'voters', VOTERS_ALLOWED);
     await cluster.setWantedVoters(wantedVoters);
     return { wantedVoters };
   }),
@@ -183,7 +184,14 @@ function parseNodes(text: string | undefined, field: string): readonly number[] 
     .map((id) => parseNode(id, field));
 }
 
-function given(value: number | undefined, field: string, allowed: string): number {
+/** The cluster checks the number. */
+function parseVoters(text: string | undefined, field: string): number | 'auto' {
+  if (text === 'auto') return text;
+  if (/^\d+$/.test(text ?? '')) return parseNode(text, field);
+  throw invalid(field, 'invalid number of voters', VOTERS_ALLOWED);
+}
+
+function given<T>(value: T | undefined, field: string, allowed: string): T {
   if (value !== undefined) return value;
   throw invalid(field, `missing query parameter ${field}`, allowed);
 }

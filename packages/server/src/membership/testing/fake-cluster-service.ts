@@ -98,10 +98,11 @@ export class FakeClusterService implements ClusterService {
     return to;
   }
 
-  async setWantedVoters(wantedVoters: number): Promise<void> {
+  async setWantedVoters(wantedVoters: number | 'auto'): Promise<void> {
     this.asked.push(['setWantedVoters', wantedVoters]);
     this.#fail();
-    this.view = { ...this.view, wantedVoters };
+    const { hasAutoVoters: _, ...view } = this.view;
+    this.view = wantedVoters === 'auto' ? { ...view, hasAutoVoters: true } : { ...view, wantedVoters };
   }
 
   settings(): Promise<ClusterSettings> {
