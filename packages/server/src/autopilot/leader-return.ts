@@ -9,6 +9,7 @@ import type { Placement } from '../registry/placement.js';
 import { passBarrier } from '../shard/shard-requests.js';
 import { CoalescedTask } from './coalesced-task.js';
 import type { PlacedAutopilotDeps, PlacedAutopilotOptions } from './placed-autopilot.js';
+import { isFull } from '../placement/node-choice.js';
 
 /** Election timeouts for which a node follows one leader before it asks to take over. */
 export const RETURN_TIMEOUTS_MIN = 4;
@@ -75,6 +76,7 @@ export class LeaderReturn {
     if (replica.isLeader || !replica.isServing || loop.isStopping || loop.shard(shard) !== replica) return false;
     const row = shards.get(shard);
     if (row?.wanted[0] !== raw.id || keyspaces.get(row.keyspace)?.state === 'dropping') return false;
+    if (isFull(this.#deps.registry.local().nodes.get(raw.id))) return false;
     const confState = raw.confState();
     // A new leader would start the snapshot for a learner again. And a leader with a full disk refuses all puts.
     return !isJoint(confState) && row.wanted.every((id) => confState.voters.includes(id)) && !replica.isOutOfSpace;

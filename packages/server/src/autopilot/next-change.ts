@@ -8,6 +8,7 @@ import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
 import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from '../registry/placement.js';
 import { isDraining, type PlanInput, replan } from '../placement/replan.js';
 import type { MemberState } from './member-views.js';
+import { isFull, lacksRoom } from '../placement/node-choice.js';
 
 /** Replicas that a node receives at a time. */
 export const INCOMING_MOVES_MAX = 2;
@@ -109,7 +110,8 @@ function startMoves(view: LeaderView): ShardRow[] {
   const count = (ids: readonly number[]): void => {
     for (const id of ids) incoming.set(id, (incoming.get(id) ?? 0) + 1);
   };
-  for (const row of movable) count(row.wanted.filter((id) => !row.voters.includes(id)));
+  for (const row of movable)
+    count(row.wanted.filter((id) => !row.voters.includes(id) && !lacksRoom(view.nodes.get(id), row.keyspace)));
   const waiting = movable.filter((row) => String(row.planned) !== String(row.wanted));
   const started: ShardRow[] = [];
   for (const reason of reasons) {
@@ -129,13 +131,15 @@ function startMoves(view: LeaderView): ShardRow[] {
 }
 
 function reasonOf(
-  { keyspace, planned, wanted, recovery }: ShardRow,
+  { keyspace, planned, wanted, voters, recovery }: ShardRow,
   { nodes, placement }: LeaderView,
 ): (typeof reasons)[number] {
   const leavers = wanted.filter((id) => !planned.includes(id));
   if (recovery !== undefined) return 'repair';
   if (leavers.some((id) => nodes.get(id)?.state === 'lost' || placement.deadNodes.includes(id))) return 'repair';
+  // The running move cannot end.
+  if (leavers.some((id) => !voters.includes(id) && lacksRoom(nodes.get(id), keyspace))) return 'repair';
   if (placement.keyspaces.get(keyspace)?.state === 'restoring') return 'restore';
   if (planned.length !== wanted.length) return 'resize';
-  return leavers.some((id) => isDraining(nodes.get(id), placement)) ? 'drain' : 'balance';
+  return leavers.some((id) => isDraining(nodes.get(id), placement) || isFull(nodes.get(id))) ? 'drain' : 'balance';
 }

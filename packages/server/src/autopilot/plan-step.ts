@@ -130,7 +130,7 @@ function followSystemShard(view: PlanView): MembershipStep | undefined {
 }
 
 /**
- * A learner replaces an unpinned voter if that takes a vote off a full disk, or spreads the votes over more zones. Only
+ * A learner replaces an unpinned voter if that gives the vote better storage, or spreads the votes over more zones. Only
  * the system shard decides this, and the default shard follows. It is no repair, so it waits until all voters are live.
  */
 function takeBetterNode(view: PlanView): MembershipStep | undefined {

@@ -10,6 +10,7 @@ import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { noSuchNode, refusedChange } from './member-errors.js';
 import { waitUntil } from '../env/wait-until.js';
+import { isFull } from '../placement/node-choice.js';
 
 /** Time limit of one attempt, in milliseconds: longer than an election. */
 const ATTEMPT_MS = 2_000;
@@ -32,6 +33,13 @@ export class LeaderTransfer {
       throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
     }
     if (this.#view().members.find(({ nodeId }) => nodeId === to)?.membership !== 'voter') throw notVoter(to);
+    if (
+      isFull(members.find(({ nodeId }) => nodeId === to)) &&
+      members.some((one) => one.membership === 'voter' && !isFull(one))
+    )
+      throw refusedChange(
+        `node ${to} cannot lead, because its disk is almost full; free some space, or choose another node`,
+      );
     let advice = 'check with kvorum health whether it has caught up';
     while (!this.#isLed(to)) {
       if (clock.nowMs() >= untilMs) {

@@ -28,8 +28,8 @@ export class LocalReplicas {
   serving(shard: number): LocalShard | undefined {
     const local = this.#find(shard);
     if (local === undefined) return undefined;
-    const { isLeader, isServing, machine, raw } = local.replica;
-    if (!isServing || machine === undefined) return undefined;
+    const { isLeader, isPaused, isServing, machine, raw } = local.replica;
+    if (!isServing || isPaused || machine === undefined) return undefined;
     return isLeader || memberKind(raw.confState(), this.nodeId) === 'voter' ? local : undefined;
   }
 

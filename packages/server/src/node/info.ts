@@ -39,6 +39,7 @@ import {
   undecidedWarning,
 } from './status.js';
 import { version } from './version.js';
+import type { DiskGuard } from './space/disk-guard.js';
 
 /** Every part has something to report. */
 export interface NodeInfoDeps extends NodeParts {
@@ -51,6 +52,7 @@ export interface NodeInfoDeps extends NodeParts {
   readonly placed: () => KeyspacesHealth;
   readonly catchUp: CatchUp;
   readonly repairWait: RepairWait;
+  readonly diskGuard: DiskGuard;
   readonly backupSchedule: BackupSchedule | undefined;
 }
 
@@ -236,10 +238,10 @@ export class RunningNodeInfo implements NodeInfo {
 
   isReady(): boolean {
     const { defaultShard, lifecycle, membership } = this.#deps;
-    const { leader, isMember } = defaultShard.replica;
+    const { leader, isMember, isPaused } = defaultShard.replica;
     const isRefusing =
       (membership.readyRefusal() ?? this.#waitReason()) !== undefined || this.#corruptionWarnings().length > 0;
-    return lifecycle.state === 'running' && leader !== undefined && isMember && !isRefusing;
+    return lifecycle.state === 'running' && leader !== undefined && isMember && !isPaused && !isRefusing;
   }
 
   /** Why the next node may not go yet, though this one may serve. */
@@ -273,6 +275,7 @@ export class RunningNodeInfo implements NodeInfo {
       undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) }))),
       ...disks,
       ownDisk,
+      ...this.#deps.diskGuard.warnings(),
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       ...security.warnings(),
       this.#deps.backupSchedule?.warning(),

@@ -205,6 +205,7 @@ async function findCluster(
     // With `peers`, no id is requested, because the configured id belongs to the node that this one replaces.
     nodeId: options.nodeId === 0 || peers.size > 0 ? undefined : options.nodeId,
     pin: role === 'learner' ? role : undefined,
+    isInMemory: options.storage === 'memory' || undefined,
     replaces: directory.replaces,
   };
   const ports = await search.openPorts();

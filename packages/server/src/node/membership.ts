@@ -26,9 +26,10 @@ import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
-import { expectedNodesOf, firstSettings, ownChange, ownRoom, registryToMake } from './registration.js';
+import { expectedNodesOf, firstSettings, ownChange, ownLimits, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
 import { firstCountOf } from '../options/voters.js';
+import type { NodeChange } from '../registry/changes.js';
 
 export interface NodeMembershipDeps
   extends Pick<
@@ -38,6 +39,8 @@ export interface NodeMembershipDeps
   readonly members: () => Promise<readonly ClusterMember[]>;
   /** Whether this node can tell if rights are on. */
   readonly knowsRights: () => boolean;
+  /** What this node's row should say about its disk. */
+  readonly ownSpace: (row: NodeRow) => NodeChange;
 }
 
 export class NodeMembership {
@@ -77,7 +80,8 @@ export class NodeMembership {
     this.gossipKeys = createGossipKeys({ ...deps, directory });
     const own = (row: NodeRow) => ({
       ...this.peers.self,
-      ...ownRoom(deps),
+      ...ownLimits(deps),
+      ...deps.ownSpace(row),
       ...ownChange(options, row, this.#isLeaving),
     });
     // Nodes can join only when there is a registry, so none of them sees a cluster that is not closed yet.

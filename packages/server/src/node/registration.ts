@@ -22,9 +22,8 @@ export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: Node
 }
 
 /** What the planners must know about this node. */
-export function ownRoom({ env, options, storage }: Pick<NodeParts, 'env' | 'options' | 'storage'>): NodeChange {
-  const isShortOfSpace = storage.nodeLog.isNoSpace ? true : undefined;
-  return { isShortOfSpace, replicasMax: options.storage === 'memory' ? undefined : replicasWithin(env, options) };
+export function ownLimits({ env, options }: Pick<NodeParts, 'env' | 'options'>): NodeChange {
+  return options.storage === 'memory' ? { isInMemory: true } : { replicasMax: replicasWithin(env, options) };
 }
 
 /**
@@ -43,7 +42,14 @@ export function registryToMake(
   if (nodes.length < firstVoters.length) return undefined;
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
-  const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
+  const withStorage = (row: NodeRow): NodeRow =>
+    row.nodeId === nodeId && options.storage === 'memory' ? { ...row, isInMemory: true } : row;
+  const registry = firstRegistry({
+    name,
+    wantedVoters: firstWantedVoters(data, options),
+    expectedNodes,
+    nodes: nodes.map(withStorage),
+  });
   const hasAutoVoters = (data.directory.expectsOthers && options.voters === 'auto') || undefined;
   return { ...registry, cluster: { ...registry.cluster, hasAutoVoters, ...firstSettings(data) } };
 }

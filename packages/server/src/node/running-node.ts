@@ -29,6 +29,7 @@ import { RepairWait } from './repair-wait.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 import type { Router } from '../forwarding/router.js';
+import { DiskGuard } from './space/disk-guard.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
@@ -74,7 +75,9 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
       onTick: () => {
         budget.tick();
         repairWait.tick();
+        diskGuard.tick();
       },
+      admitSnapshot: (snapshot, receive) => diskGuard.copies.admit(snapshot, receive),
       flushTransport: () => ports.transport?.flush(),
       onFailed: fail,
       onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
@@ -83,8 +86,10 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   );
   const parts = { ...opened, loop, ports, probe };
   const members = async () => (await cluster.members()).members;
-  const membership = new NodeMembership({ ...parts, members, knowsRights: () => rights.local().isKnown });
-  const { directory, removalWatch } = membership;
+  const ownSpace: DiskGuard['ownChange'] = (row) => diskGuard.ownChange(row);
+  const membership = new NodeMembership({ ...parts, members, ownSpace, knowsRights: () => rights.local().isKnown });
+  const { directory, registry, removalWatch } = membership;
+  const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry });
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
   const areRightsOn = (): boolean => rights.local().isEnabled;
@@ -92,11 +97,10 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
-  const base = { ...parts, membership, rights };
+  const base = { ...parts, membership, rights, diskGuard };
   const getAfterDamage: Router['getAfterDamage'] = (...get) => router.getAfterDamage(...get);
   const served = new ServedShards({ ...base, budget, nodeLog, fail, cluster: forCluster, members, getAfterDamage });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
-  const { registry } = membership;
   const { peers } = forCluster;
   const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
   const repairWait: RepairWait = new RepairWait({ ...parts, registry });

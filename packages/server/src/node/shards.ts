@@ -94,13 +94,15 @@ export function createReplica(
   const machine = machineOptions(parts, shard);
   const { featureLevelMax } = machine;
   const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
+  // The registry must record a full disk, and a node with a larger one may have to join.
+  const mayUseReserve = (): boolean => shard === SYSTEM_SHARD && directory.peers().size > 0;
   return new Replica(
     {
       ...{ clock: env.clock, log: env.log, failpoints: env.failpoints, store, loop },
       random: () => env.random.float(),
       nodeLog: storage.nodeLog,
-      // Membership changes continue: a node with a larger disk may have to join.
-      refusesPuts: () => served.ofShard(shard)?.voterSpace.refusesPuts() === true,
+      refusesPuts: () =>
+        (storage.nodeLog.isNoSpace && !mayUseReserve()) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       snapshotSlots,
       // A move can choose any node, and only the system shard knows the levels of all.
       featureLevelCap: isPlaced(shard) ? () => loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0 : undefined,

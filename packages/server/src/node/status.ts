@@ -41,7 +41,7 @@ const BEHIND_TIMEOUTS = 3;
 
 /** What other nodes need to describe the shard. */
 export function replicaReport(
-  { shard, leader, raw, machine, guard, snapshots, freshness, isServing }: Replica,
+  { shard, leader, raw, machine, guard, snapshots, freshness, isServing, isPaused }: Replica,
   { electionTimeoutMs, storage }: Pick<ResolvedNodeOptions, 'electionTimeoutMs' | 'storage'>,
   isStopping: boolean,
 ): ReplicaReport {
@@ -61,7 +61,7 @@ export function replicaReport(
     bytes,
     historyBytes,
     isCorrupt: guard.corruption !== undefined,
-    isBehind: isStopping || !isServing || isOld,
+    isBehind: isStopping || !isServing || isPaused || isOld,
     isInMemory: storage === 'memory' || undefined,
     sending: snapshots.progress(),
   };
@@ -115,12 +115,9 @@ function awayNames(members: readonly MemberStatus[]): string {
     .join(', ');
 }
 
-/** A follower with a full disk does not stop writes: the node stops when nothing is left. */
+/** A follower with a full disk does not stop writes. */
 export function noSpaceWarning(led: readonly { readonly name: string }[]): string {
-  const stops = 'the node stops when no space is left';
-  const where = inKeyspaces(led);
-  const effect =
-    led.length === 0 ? stops : where === '' ? 'writes are refused' : `writes are refused${where}, and ${stops}`;
+  const effect = led.length === 0 ? 'other nodes take over where they can' : `writes are refused${inKeyspaces(led)}`;
   return `the disk is almost full (free space is below diskReserveBytes); ${effect}. Free some space, enlarge the disk, or delete keys`;
 }
 

@@ -16,7 +16,7 @@ import {
   type ShardRow,
 } from '../registry/placement.js';
 import type { RestoredData } from '../storage/directory/restored-data.js';
-import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
+import { type PlanNode, type PlanShard, planPlacement, takesReplicas } from './planner.js';
 import { type PlanInput, planNodes, planShards } from './replan.js';
 
 /** `id` is random, and the same in each round of one change. */
@@ -41,8 +41,8 @@ export function createKeyspace(
     ...ids.map((shard) => ({ id: shard, keyspace: name, replicas, nodes: [] })),
   ];
   const withAll = planOrRefuse(nodes, shards, name);
-  const isAway = ({ status, nodeId }: PlanNode): boolean => status === 'usable' && !isReachable(nodeId);
-  const asFounder = (node: PlanNode): PlanNode => (isAway(node) ? { ...node, status: 'full' } : node);
+  const isAway = (node: PlanNode): boolean => takesReplicas(node) && !isReachable(node.nodeId);
+  const asFounder = (node: PlanNode): PlanNode => (isAway(node) ? { ...node, isAway: true } : node);
   const plan = nodes.some(isAway) ? planPlacement(nodes.map(asFounder), shards) : withAll;
   const width = slotCount / ids.length;
   const rows = ids.map((shard, at) =>
@@ -160,10 +160,17 @@ export function newShardRow(
 
 /** Too few nodes are no reason to refuse, because the keyspace grows later. Nodes that are at their limit are. */
 function planOrRefuse(nodes: readonly PlanNode[], shards: readonly PlanShard[], name: string): Map<number, number[]> {
-  const usable = nodes.filter(({ status }) => status === 'usable').length;
+  const usable = nodes.filter(takesReplicas);
   const plan = planPlacement(nodes, shards);
   const own = shards.filter(({ keyspace }) => keyspace === name);
-  if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return plan;
+  if (
+    own.every(
+      ({ id, replicas, tooLargeFor = [] }) =>
+        (plan.get(id)?.length ?? 0) >=
+        Math.min(replicas, usable.filter(({ nodeId }) => !tooLargeFor.includes(nodeId)).length),
+    )
+  )
+    return plan;
   const low = nodes.find(({ replicasMax }) => replicasMax !== undefined);
   const limit = low && ` (node ${low.nodeId} only ${low.replicasMax}, until you raise its open file limit)`;
   const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}${limit ?? ''}; add a node, drop a keyspace, or choose fewer replicas or shards`;

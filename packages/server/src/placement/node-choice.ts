@@ -1,13 +1,30 @@
 /**
- * Which nodes suit a shard, for the votes of shards 0 and 1 and for placed replicas alike: first those with room on
- * their disk, then those in the zone that has the fewest of the shard's voters. Pure.
+ * Which nodes suit a shard, for the votes of shards 0 and 1 and for placed replicas alike: first by their storage,
+ * then those in the zone that has the fewest of the shard's voters. Pure.
  */
 import type { NodeRow } from '../registry/registry.js';
 
 /** Lower is better. */
 export type Cost<T> = (item: T) => number;
 
-/** A full node gets no new replica, and votes in shards 0 and 1 only if no other node can. */
+/**
+ * The best first. A node holds a vote or a replica only while better nodes are too few. A full disk still has its data
+ * after a power failure, so it comes before memory.
+ */
+export const storageRanks = ['usable', 'full', 'memory'] as const;
+export type StorageRank = (typeof storageRanks)[number];
+
+export function storageRankOf(node: NodeRow | undefined): StorageRank {
+  if (node?.isInMemory === true) return 'memory';
+  return isFull(node) ? 'full' : 'usable';
+}
+
+/** Whether a new replica of the keyspace would not fit on the node's disk. */
+export function lacksRoom(node: NodeRow | undefined, keyspace: string): boolean {
+  return isFull(node) || node?.noRoomFor?.includes(keyspace) === true;
+}
+
+/** A full node gets no new replica, and leads only if no other voter can. */
 export function isFull(node: Pick<NodeRow, 'isShortOfSpace'> | undefined): boolean {
   return node?.isShortOfSpace === true;
 }
@@ -21,8 +38,8 @@ export function countInZone(voters: readonly Pick<NodeRow, 'zone'>[], zone: stri
 export function voteCost(nodes: ReadonlyMap<number, NodeRow>, nodeId: number, voters: readonly number[]): number {
   const node = nodes.get(nodeId);
   const others = voters.flatMap((id) => (id === nodeId ? [] : (nodes.get(id) ?? [])));
-  // A full disk outweighs any number of voters in the same zone.
-  return (isFull(node) ? nodes.size : 0) + countInZone(others, node?.zone ?? '');
+  // Storage outweighs any number of voters in the same zone.
+  return storageRanks.indexOf(storageRankOf(node)) * nodes.size + countInZone(others, node?.zone ?? '');
 }
 
 /** The first item with the lowest cost; each further cost decides between those that are equal so far. */

@@ -176,7 +176,7 @@ test('leaders are spread within one, and stay where they are if nothing changes'
   }
 });
 
-test('a draining node keeps only what no other node can take, and a full one gets nothing new', () => {
+test('full, in-memory and draining nodes hold only what no better node can take', () => {
   const cases: [PlanNode['status'][], number[], number[]][] = [
     [
       ['draining', 'usable', 'usable', 'usable'],
@@ -201,8 +201,28 @@ test('a draining node keeps only what no other node can take, and a full one get
     [['draining', 'usable', 'usable'], [2], [2, 3]],
     [
       ['full', 'usable', 'usable', 'usable'],
+      [2, 1, 3],
+      [2, 3, 4],
+    ],
+    [
+      ['full', 'usable', 'full', 'memory'],
       [1, 2, 3],
-      [1, 2, 3],
+      [2, 1, 3],
+    ],
+    [
+      ['memory', 'usable', 'usable', 'usable'],
+      [2, 1, 3],
+      [2, 3, 4],
+    ],
+    [
+      ['draining', 'usable', 'usable', 'memory'],
+      [2, 1, 3],
+      [2, 3, 4],
+    ],
+    [
+      ['memory', 'memory', 'memory', 'memory'],
+      [2, 1, 3],
+      [2, 1, 3],
     ],
     [
       ['usable', 'usable'],

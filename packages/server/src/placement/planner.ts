@@ -6,15 +6,17 @@
  * the result is one that copies the fewest replicas.
  */
 import { byZone, copies, DraftNode, type DraftShard } from './draft.js';
-import { countInZone, least } from './node-choice.js';
+import { countInZone, least, type StorageRank, storageRanks } from './node-choice.js';
 import { optimize } from './optimize.js';
 import { Ring } from './ring.js';
 
 export interface PlanNode {
   readonly nodeId: number;
   readonly zone: string;
-  /** `full`: keeps its replicas, but gets no more. `draining`: keeps only those that no other node can take. */
-  readonly status: 'usable' | 'full' | 'draining';
+  /** `full` and `draining` nodes get no new replicas. A draining one keeps only those that no other node can take. */
+  readonly status: StorageRank | 'draining';
+  /** It keeps its replicas, but gets no more. */
+  readonly isAway?: boolean;
   /** Default: the usual limit. */
   readonly replicasMax?: number | undefined;
 }
@@ -25,6 +27,8 @@ export interface PlanShard {
   readonly replicas: number;
   /** Where it is now, its leader first. Nodes that are not in the input lose their replica in any case. */
   readonly nodes: readonly number[];
+  /** Nodes that have no room for it. */
+  readonly tooLargeFor?: readonly number[];
 }
 
 /** The nodes of each shard, its leader first. The order of the input does not matter. */
@@ -33,11 +37,10 @@ export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanS
   const sorted = [...shards].sort((a, b) => a.id - b.id);
   const statuses = new Map(nodes.map(({ nodeId, status }) => [nodeId, status]));
   const staying = nodes.filter(({ status }) => status !== 'draining').sort((a, b) => a.nodeId - b.nodeId);
-  const mayHold = (shard: PlanShard, id: number): boolean => statuses.get(id) === 'usable' || shard.nodes.includes(id);
-  const replicas = assign(staying, sorted, mayHold, ring);
+  const replicas = assignByRank(staying, sorted, ring);
   // Leadership is placed like a single replica.
   const leaders = assign(
-    staying.map((node) => ({ ...node, zone: '' })),
+    staying.filter(({ status }) => status !== 'full').map((node) => ({ ...node, zone: '' })),
     sorted.map((shard) => ({ ...shard, replicas: 1, nodes: shard.nodes.slice(0, 1) })),
     ({ id }, nodeId) => replicas.get(id)?.includes(nodeId) === true,
     ring,
@@ -50,6 +53,27 @@ export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanS
     return all.sort((a, b) => Number(b === leader) - Number(a === leader) || a - b);
   };
   return new Map(sorted.map((shard) => [shard.id, nodesOf(shard)]));
+}
+
+/** The nodes of each rank get only the replicas that better ones could not take. */
+function assignByRank(nodes: readonly PlanNode[], shards: readonly PlanShard[], ring: Ring): Map<number, number[]> {
+  const takers = new Set(nodes.filter(takesReplicas).map(({ nodeId }) => nodeId));
+  const mayHold = (shard: PlanShard, id: number): boolean =>
+    shard.nodes.includes(id) || (takers.has(id) && shard.tooLargeFor?.includes(id) !== true);
+  const plan = new Map<number, number[]>(shards.map(({ id }) => [id, []]));
+  for (const rank of storageRanks) {
+    const ofRank = nodes.filter(({ status }) => status === rank);
+    if (ofRank.length === 0) continue;
+    const rest = shards
+      .map((shard) => ({ ...shard, replicas: shard.replicas - (plan.get(shard.id)?.length ?? 0) }))
+      .filter(({ replicas }) => replicas > 0);
+    for (const [id, chosen] of assign(ofRank, rest, mayHold, ring)) plan.get(id)?.push(...chosen);
+  }
+  return plan;
+}
+
+export function takesReplicas({ status, isAway }: PlanNode): boolean {
+  return (status === 'usable' || status === 'memory') && isAway !== true;
 }
 
 function assign(

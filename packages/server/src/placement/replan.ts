@@ -1,7 +1,7 @@
 /** Gives the planner its input from the registry, and turns its result into rows. */
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { knownVoters, type Placement, type ShardRow } from '../registry/placement.js';
-import { isFull } from './node-choice.js';
+import { isFull, lacksRoom, storageRankOf } from './node-choice.js';
 import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
 
 export type PlanInput = Pick<Registry, 'nodes' | 'placement'>;
@@ -52,11 +52,21 @@ export function planShards({ nodes, placement }: PlanInput, from: 'planned' | 'w
   return [...placement.shards.values()].flatMap((row) => {
     const keyspace = placement.keyspaces.get(row.keyspace);
     if (keyspace === undefined || keyspace.state === 'dropping' || row.isStopped === true) return [];
-    // A node that should be drained does not keep a replica that it has not got yet.
-    const present = row[from].filter((id) => !isDraining(nodes.get(id), placement) || knownVoters(row).includes(id));
+    const voters = knownVoters(row);
+    const tooLargeFor = [...nodes.keys()].filter(
+      (id) => lacksRoom(nodes.get(id), row.keyspace) && !voters.includes(id),
+    );
+    const isDrained = (id: number): boolean => isDraining(nodes.get(id), placement);
+    // A node that should be drained, or has no room, does not keep a replica that it has not got yet.
+    const present = row[from].filter((id) => voters.includes(id) || !(isDrained(id) || tooLargeFor.includes(id)));
     // If no other node can take over any more, a voter that was giving its replica away keeps it.
-    const givers = knownVoters(row).filter((id) => !present.includes(id) && isDraining(nodes.get(id), placement));
-    return [{ id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: [...present, ...givers] }];
+    const isRefused = row[from].some((id) => tooLargeFor.includes(id));
+    const givers = voters.filter(
+      (id) => !present.includes(id) && (isRefused || isDrained(id) || isFull(nodes.get(id))),
+    );
+    return [
+      { id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: [...present, ...givers], tooLargeFor },
+    ];
   });
 }
 
@@ -66,6 +76,5 @@ export function isDraining(row: NodeRow | undefined, { deadNodes }: Placement): 
 }
 
 function statusOf(row: NodeRow, placement: Placement): PlanNode['status'] {
-  if (isDraining(row, placement)) return 'draining';
-  return isFull(row) ? 'full' : 'usable';
+  return isDraining(row, placement) ? 'draining' : storageRankOf(row);
 }

@@ -26,6 +26,8 @@ export type NodeChange = Partial<
     | 'leaveOnStop'
     | 'pin'
     | 'isShortOfSpace'
+    | 'noRoomFor'
+    | 'isInMemory'
     | 'replicasMax'
   >
 >;
@@ -157,7 +159,7 @@ export function putNode(built: BuiltRegistry, nodeId: number, change: Partial<No
 export function differs<Row extends object>(row: Row, change: Partial<Row>): boolean {
   const fields: readonly (readonly [string, unknown])[] = Object.entries(row);
   const now = new Map(fields);
-  return Object.entries(change).some(([field, value]) => now.get(field) !== value);
+  return Object.entries(change).some(([field, value]) => JSON.stringify(now.get(field)) !== JSON.stringify(value));
 }
 
 function putCluster(built: BuiltRegistry, change: Partial<ClusterRow>): Step<never> {

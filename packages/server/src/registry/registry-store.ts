@@ -208,6 +208,7 @@ export const failureCauses: Record<FailureReason, string> = {
   noLeader: 'there is no leader',
   overloaded: 'too many requests are waiting',
   noSpace: 'a disk is full',
+  paused: 'a disk is full',
   stopping: 'the node is stopping',
   superseded: 'the leader changed',
   timeout: 'no quorum answered in time',

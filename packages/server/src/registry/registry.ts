@@ -29,8 +29,12 @@ export interface NodeRow {
   readonly pin?: 'voter' | 'learner' | undefined;
   /** The node whose data this machine has lost, or whose peer address it had when it joined. */
   readonly replaces?: number | undefined;
-  /** Its disk is almost full, so it gets no further replicas. */
+  /** Its disk is almost full, so it gives away what other nodes can take. */
   readonly isShortOfSpace?: true | undefined;
+  /** Keyspaces of which one more replica does not fit on its disk. */
+  readonly noRoomFor?: readonly string[] | undefined;
+  /** It has `storage: memory`. */
+  readonly isInMemory?: true | undefined;
   /** Set if its open file limit allows fewer placed replicas than usual. */
   readonly replicasMax?: number | undefined;
 }

@@ -72,6 +72,8 @@ export const nodeRow: Field<NodeRow> = object({
   replaces: optional(checked(isNodeId)),
   replicasMax: optional(count(0)),
   isShortOfSpace: optional(oneOf([true])),
+  noRoomFor: optional(list(text)),
+  isInMemory: optional(oneOf([true])),
 });
 
 const removedRow = object({ nodeId: count(1), incarnation: hexId, why: oneOf(['left', 'replaced', 'operator']) });

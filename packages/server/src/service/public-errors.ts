@@ -37,6 +37,11 @@ const failureTable: Record<FailureReason, FailureRow> = {
     code: 'NO_SPACE',
     problem: 'writes are refused, because a disk is almost full. Free some space; deletes and compaction still work',
   },
+  paused: {
+    code: 'UNAVAILABLE',
+    problem: 'this node has paused its copy of the data, because its disk is almost full',
+    elsewhere: 'another node',
+  },
   stopping: { code: 'STOPPED', problem: 'the node is stopping', elsewhere: 'another node' },
   superseded: {
     code: 'UNAVAILABLE',

@@ -9,6 +9,8 @@ export type FailureReason =
   | 'overloaded'
   /** The disk is full (`diskReserveBytes`). */
   | 'noSpace'
+  /** This replica takes no entries, because its disk is full. Other replicas may work. */
+  | 'paused'
   /** The node is stopping. */
   | 'stopping'
   /** Another leader's entry replaced the command's. */

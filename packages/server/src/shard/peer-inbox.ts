@@ -21,14 +21,17 @@ export interface PlacedInbox {
   receive(snapshot: IncomingSnapshot): Promise<boolean> | undefined;
 }
 
+/** Resolves with true when the snapshot is installed, with false if it was refused. */
+export type ReceiveSnapshot = (snapshot: IncomingSnapshot) => Promise<boolean>;
+
 /** One per node. */
 export class PeerInbox implements TransportHandler {
   /** Set when the node has started. */
   placed: PlacedInbox | undefined;
   readonly #loop: ShardLoop;
-  readonly #deps: Pick<ShardLoopDeps, 'log' | 'onRefusedBy'>;
+  readonly #deps: Pick<ShardLoopDeps, 'log' | 'onRefusedBy' | 'admitSnapshot'>;
 
-  constructor(loop: ShardLoop, deps: Pick<ShardLoopDeps, 'log' | 'onRefusedBy'>) {
+  constructor(loop: ShardLoop, deps: Pick<ShardLoopDeps, 'log' | 'onRefusedBy' | 'admitSnapshot'>) {
     this.#loop = loop;
     this.#deps = deps;
   }
@@ -100,7 +103,11 @@ export class PeerInbox implements TransportHandler {
     });
   }
 
-  async onSnapshot(snapshot: IncomingSnapshot): Promise<boolean> {
+  onSnapshot(snapshot: IncomingSnapshot): Promise<boolean> {
+    return this.#deps.admitSnapshot?.(snapshot, (admitted) => this.#receive(admitted)) ?? this.#receive(snapshot);
+  }
+
+  async #receive(snapshot: IncomingSnapshot): Promise<boolean> {
     const placed = this.#loop.state === 'active' ? this.placed?.receive(snapshot) : undefined;
     if (placed !== undefined) return placed;
     const replica = this.#active(snapshot.shard);

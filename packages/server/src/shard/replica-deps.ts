@@ -26,7 +26,7 @@ export interface ReplicaDeps {
   readonly transport: () => Transport | undefined;
   readonly metrics: ShardMetrics;
   readonly storeMetrics: StoreMetrics;
-  /** Whether puts are refused because of other voters' disks. Called while this replica leads. */
+  /** Whether puts are refused because of this disk, or those of other voters. Called while this replica leads. */
   readonly refusesPuts?: (() => boolean) | undefined;
   /** Only for a placed shard. */
   readonly snapshotSlots?: SnapshotSlots | undefined;

@@ -67,6 +67,11 @@ export class Replica {
   /** Incoming snapshots. */
   readonly installs: SnapshotReceiver;
   readonly backups: BackupSource;
+  /**
+   * Set while the disk has no room for more entries. The replica still votes and knows its leader, but serves no
+   * requests that need the leader. To Raft, this is a loss of messages.
+   */
+  isPaused = false;
   readonly #appliedMembership: AppliedMembership;
   readonly #applying: ApplyQueue;
   readonly #truncator: LogTruncator;
@@ -163,7 +168,7 @@ export class Replica {
 
   /** The disk is full: puts are refused, deletes and compaction still work. */
   get isOutOfSpace(): boolean {
-    return this.#deps.nodeLog.isNoSpace || this.#deps.refusesPuts?.() === true;
+    return this.#deps.refusesPuts?.() === true;
   }
 
   /** True if a turn would do something. */
@@ -194,6 +199,7 @@ export class Replica {
   /** A message from another node; its bytes belong to this replica. */
   step(message: Message): void {
     if (this.role.isSilent) return;
+    if (this.isPaused && (message.type === 'MsgApp' || message.type === 'MsgTimeoutNow')) return;
     if (this.#lostEntries.areShownBy(message)) this.guard.stopFor(LOST_ENTRIES);
     else if (!this.#rounds.answers(message)) this.raw.step(message);
   }
@@ -303,6 +309,8 @@ export class Replica {
   /** A message for a core, on this node or another; includes the responses of finished work. */
   deliver(message: Message): void {
     if (this.role.isSilent) return;
+    // The leader would count it as live, and send the same entries after each answer.
+    if (this.isPaused && message.type === 'MsgHeartbeatResp') return;
     this.#lostEntries.noteSent(message);
     if (message.type === 'MsgTimeoutNow') this.#rounds.lease?.offered();
     if (isLocalDelivery(message)) this.raw.step(message);

@@ -12,10 +12,11 @@ import type { ShardMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Refusal } from '../transport/handshake-codec.js';
 import type { NodeLog, ShardAppend } from './log/node-log.js';
-import { PeerInbox } from './peer-inbox.js';
+import { PeerInbox, type ReceiveSnapshot } from './peer-inbox.js';
 import type { Replica } from './replica.js';
 import { ShardRequests } from './shard-requests.js';
 import { StalledDisk } from './stalled-disk.js';
+import type { IncomingSnapshot } from '../transport/transport.js';
 
 /** What the loop needs from the node. */
 export interface ShardLoopDeps {
@@ -30,6 +31,8 @@ export interface ShardLoopDeps {
   /** Sends everything that is queued for other nodes. */
   readonly flushTransport: () => void;
   readonly onRefusedBy: (peer: number, refusal: Refusal) => void;
+  /** Refuses a snapshot, or passes it to `receive`. Default: all are received. */
+  readonly admitSnapshot?: (snapshot: IncomingSnapshot, receive: ReceiveSnapshot) => Promise<boolean>;
   /** The node has to stop because of `error`. Called at most once. */
   readonly onFailed: (error: unknown) => void;
 }

@@ -58,7 +58,8 @@ export class ShardRequests {
       if (result.kind === 'failure') metrics.failedProposals += 1;
       onResult(result);
     });
-    if (replica.isMember) replica.proposer.add(pending);
+    if (replica.isPaused) pending.settle(definite('paused'));
+    else if (replica.isMember) replica.proposer.add(pending);
     else pending.settle(definite('notMember'));
     replica.schedule();
   }
@@ -72,7 +73,8 @@ export class ShardRequests {
   readBarrier(timeoutMs: number, onReady: OnReadReady, mayUseLease: boolean, isCheck?: boolean): void {
     const replica = this.#replica;
     const read = new PendingRead(this.#deadlineMs(timeoutMs), onReady, mayUseLease, isCheck);
-    if (replica.isMember) replica.reads.add(read);
+    if (replica.isPaused) read.settle(definite('paused'));
+    else if (replica.isMember) replica.reads.add(read);
     else read.settle(definite('notMember'));
     replica.schedule();
   }
@@ -104,10 +106,10 @@ export class ShardRequests {
     return this.#replica.time.hasCaughtUp;
   }
 
-  /** Whether this replica is a member and has a leader. Otherwise its state may stay outdated indefinitely. */
+  /** Whether this replica is a member and follows a leader. Otherwise its state may stay outdated indefinitely. */
   isInTouch(): boolean {
-    const { isMember, leader } = this.#replica;
-    return isMember && leader !== undefined;
+    const { isMember, isPaused, leader } = this.#replica;
+    return isMember && !isPaused && leader !== undefined;
   }
 
   /**

@@ -12,7 +12,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
   const full = new Set<number>();
   const env = createRealEnv({ log: silentLog });
   const depsOf = (id: number) => {
-    const space = () => Promise.resolve({ freeBytes: full.has(id) ? 3 * MIB : 100 * MIB, totalBytes: 100 * MIB });
+    const space = () => Promise.resolve({ freeBytes: full.has(id) ? 5 * MIB : 100 * MIB, totalBytes: 100 * MIB });
     return { env: { ...env, disk: { ...env.disk, space } } };
   };
   const cluster = await startCluster(3, { diskReserveBytes: 8 * MIB, electionTimeoutMs: 1000 }, depsOf);
@@ -59,9 +59,9 @@ test('the leader refuses puts while too few voters have disk space, names the fu
 
     full.clear();
     full.add(leader.status().nodeId);
-    await until(async () => (await refusalOf(leader)) !== undefined);
-    await leader.cluster.transferLeader(second.status().nodeId);
+    await until(async () => (await cluster.leader()) !== leader);
     await until(async () => (await refusalOf(leader)) === undefined);
+    await assert.rejects(leader.cluster.transferLeader(leader.status().nodeId), /cannot lead, because its disk/);
   } finally {
     await cluster.close();
   }

@@ -1,4 +1,8 @@
-/** The rules that hold for every kind of shard, each on `default` and on a placed shard, in virtual time. */
+/**
+ * The rules that hold for every kind of shard, each on `default` and on a placed shard, in virtual time.
+ *
+ * Longer than 400 lines because the rules are one table.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KvorumNode } from '../node/kvorum-node.js';
@@ -45,8 +49,8 @@ class Rig extends JoiningWorld {
     await this.pass(1_000);
   }
 
-  join(id: number, zone = 'a'): Promise<KvorumNode> {
-    return this.start(id, { ...options, zone, join: ['10.0.0.1', '10.0.0.2', '10.0.0.3'] });
+  join(id: number, zone = 'a', storage: 'disk' | 'memory' = 'disk'): Promise<KvorumNode> {
+    return this.start(id, { ...options, zone, storage, join: ['10.0.0.1', '10.0.0.2', '10.0.0.3'] });
   }
 
   node(id: number): KvorumNode {
@@ -86,9 +90,13 @@ class Rig extends JoiningWorld {
     await this.drive(Promise.all(Array.from({ length: count }, put)));
   }
 
-  async leaveFree(id: number, bytes: number): Promise<void> {
+  async setFree(id: number, bytes: number): Promise<void> {
     const { disk } = this.machine(id);
     disk.capacityBytes -= (await disk.space('data')).freeBytes - bytes;
+  }
+
+  async leaveFree(id: number, bytes: number): Promise<void> {
+    await this.setFree(id, bytes);
     await this.until(() => /almost full/.test(this.node(id).status().warnings.join()), 'a full disk');
   }
 
@@ -171,6 +179,77 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     rig.machine(3).kill();
     await rig.until(() => rig.voters.length > 0 && !rig.voters.includes(3), 'a new voter');
     assert.deepEqual(rig.voters, [1, 2, 5]);
+  },
+
+  async 'a node in memory votes only while nodes with disks are too few'(rig) {
+    await rig.join(4, 'b', 'memory');
+    await rig.pass(3_000);
+    assert.deepEqual([rig.voters, await rig.warnings()], [[1, 2, 3], '']);
+    rig.machine(3).kill();
+    await rig.untilVoters(1, 2, 4);
+    assert.match(await rig.warnings(), new RegExp(`node 4 .* votes in .*${rig.keyspace}.*, but has storage: memory`));
+    await rig.join(5);
+    await rig.untilVoters(1, 2, 5);
+    assert.equal(rig.voters.length, 3);
+  },
+
+  async 'a full leader gives away its leadership and its vote'(rig) {
+    await rig.join(4);
+    await rig.pass(1_000);
+    const [leader, second, third] = rig.roles;
+    await rig.leaveFree(leader, MIB);
+    await rig.untilVoters(second, third, 4);
+    await rig.put(1);
+    if (rig.keyspace !== 'default')
+      await rig.until(() => rig.machine(leader).life?.shards?.shard(rig.shard) === undefined, 'a deleted replica');
+  },
+
+  async 'a vote returns to a full node only well above the reserve'(rig) {
+    await rig.join(4, 'b');
+    await rig.untilVoters(4);
+    await rig.leaveFree(4, 7 * MIB);
+    await rig.untilVoters(1, 2, 3);
+    await rig.setFree(4, 9.5 * MIB);
+    await rig.pass(4_000);
+    assert.deepEqual(rig.voters, [1, 2, 3]);
+    assert.match(await rig.warnings(), /^node 4 .*still close to diskReserveBytes.*free another 1 MiB$/);
+    await rig.setFree(4, 20 * MIB);
+    await rig.untilVoters(4);
+  },
+
+  async 'a full node that nobody can replace pauses its copy, and catches up when it has room'(rig) {
+    const [full, other] = rig.roles;
+    await rig.leaveFree(full, MIB);
+    await rig.until(() => rig.replica(full).isPaused, 'a pause');
+    await rig.pass(1_000);
+    for (let round = 0; round < 4; round += 1) await rig.put(1, MIB / 2);
+    assert.equal(rig.replica(full).machine?.keyCount, 0);
+    assert.equal(rig.node(full).status().isReady, false);
+    assert.match(await rig.warnings(), /has paused \d replicas? for lack of disk space/);
+    assert.equal((await rig.drive(rig.node(other).cluster.canStop({ nodes: [other] }))).canStop, false);
+    const written = rig.drive(rig.node(full).keyspace(rig.keyspace).put(Buffer.from('key-0'), new Uint8Array(1)));
+    if (rig.keyspace === 'default') await assert.rejects(written, { code: 'UNAVAILABLE', message: /has paused/ });
+    else await written;
+    await rig.setFree(full, 20 * MIB);
+    await rig.until(() => rig.replica(full).machine?.keyCount === 4, 'the missed keys');
+  },
+
+  async 'a paused copy resumes when its shard needs it for deletes'(rig) {
+    const [leader, full, lost] = rig.roles;
+    await rig.put(1);
+    await rig.leaveFree(full, MIB);
+    await rig.until(() => rig.replica(full).isPaused, 'a pause');
+    rig.machine(lost).kill();
+    await rig.drive(rig.node(leader).keyspace(rig.keyspace).delete(Buffer.from('key-0')));
+  },
+
+  async 'a snapshot that does not fit waits for room'(rig) {
+    const [, behind] = rig.roles;
+    await rig.setFree(behind, 8.2 * MIB);
+    await rig.restartBehind(behind);
+    await rig.until(() => /no room for a copy/.test(rig.node(behind).status().warnings.join()), 'a refusal');
+    await rig.setFree(behind, 20 * MIB);
+    await rig.until(() => rig.replica(behind).machine?.keyCount === 100, 'the snapshot');
   },
 
   async 'health says that full disks of voters stop writes'(rig) {
@@ -318,15 +397,45 @@ test('a learner that went wrong after its last comparison gets no vote', async (
   assert.ok(rig.alarms.some((line) => /^10.0.0.4: .* is corrupt/.test(line)));
 });
 
-test('a full leader gives its votes away after a transfer of its leadership', async (t) => {
+test('a move that does not fit stores nothing, waits longer each time, and goes on when there is room', async (t) => {
   const rig = new Rig();
   t.after(() => rig.end());
-  await rig.begin('default');
+  await rig.begin('placed');
+  await rig.put(3, MIB / 2);
+  const { keyspaces } = rig.node(1).cluster;
   await rig.join(4);
   await rig.pass(1_000);
-  const [leader, second, third] = rig.roles;
-  await rig.leaveFree(leader, 3 * MIB);
-  await rig.drive(rig.node(leader).cluster.transferLeader(second));
-  await rig.untilVoters(second, third, 4);
-  await rig.put(1);
+  await rig.setFree(4, 13 * MIB);
+  await rig.drive(keyspaces.alter('placed', { replicas: 4 }));
+  const refusals = () => rig.lines.filter((line) => line.includes('has no room for a copy')).length;
+  const timesMs = [];
+  for (const count of [1, 2, 3]) {
+    for (let seconds = 0; refusals() < count; seconds += 1) {
+      assert.ok(seconds < 200, 'another attempt');
+      await rig.pass(1_000);
+    }
+    timesMs.push(rig.clock.nowMs());
+  }
+  const [first = 0, second = 0, third = 0] = timesMs;
+  assert.ok(third - second > 1.5 * (second - first), timesMs.join());
+  await rig.pass(2_000);
+  assert.match(await rig.warnings(), /node 4 .*no room for a copy of a shard of keyspace placed \(2 MiB\); free 1 MiB/);
+  assert.equal((await rig.drive(keyspaces.describe('placed'))).movesLeft, 0);
+  assert.ok(!rig.lines.some((line) => line.includes('copied a keyspace')));
+  await rig.setFree(4, 20 * MIB);
+  await rig.pass(6_000);
+  assert.deepEqual([rig.voters, await rig.warnings()], [[1, 2, 3, 4], '']);
+});
+
+test('a repair goes to another node if the planned one has no room', async (t) => {
+  const rig = new Rig();
+  t.after(() => rig.end());
+  await rig.begin('placed');
+  await rig.put(3, MIB / 2);
+  rig.machine(4).disk.capacityBytes = 13 * MIB;
+  await rig.join(4, 'b');
+  await rig.join(5);
+  rig.machine(3).kill();
+  await rig.untilVoters(1, 2, 5);
+  assert.match(await rig.warnings(), /node 4 .*no room for a copy/);
 });

@@ -18,6 +18,7 @@ import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.j
 import { keyspaceWarnings } from './keyspace-warnings.js';
 import { hasMajority, neededZones, type ShardVotes, survivalOf } from './survival.js';
 import { counted, listed, nameOf } from './words.js';
+import { memoryWarnings } from './memory-warnings.js';
 
 /** A node's answer, or why there is none. */
 export type NodeAnswer =
@@ -96,6 +97,7 @@ export function diagnose(
   const warnings = [
     ...rules.flatMap((rule) => rule(situation)),
     ...(hasDefault && stoppedSystem !== undefined ? [systemWarning(stoppedSystem, areRightsOn)] : []),
+    ...memoryWarnings(nodes, placed.keyspaces),
     ...keyspaceWarnings(others, holding, placed.isRebalancePaused, alive >= quorum),
   ];
   const active = others.filter(({ state }) => state === 'active');

@@ -111,7 +111,7 @@ export class FakeCluster {
         local: () => this.registry,
         read: () => this.beforeRead().then(() => this.registry),
         update: (id, change) => this.#update(id, change),
-        setCluster: (change) => this.#setCluster(change),
+        setCluster: (change) => this.#setCluster(typeof change === 'function' ? change(this.registry) : change),
         changePlacement: () => Promise.reject(new Error('use real nodes to test keyspaces')),
       },
       shards: {

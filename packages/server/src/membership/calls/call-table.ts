@@ -65,6 +65,7 @@ const joinRequest = {
   nodeId: optional(count(1)),
   /** Set on a node that should never vote. Voters are chosen by the cluster. */
   pin: optional(oneOf(['learner'])),
+  isInMemory: optional(oneOf([true])),
   /** The node whose data this machine has lost. */
   replaces: optional(object(node)),
 };

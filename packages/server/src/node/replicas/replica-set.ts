@@ -24,7 +24,6 @@ import { isEnded, isPlaced, type Placement, type ShardRecovery, type ShardRow } 
 import { beginSuccessor } from '../../recovery/new-epoch.js';
 import { RegistryError } from '../../registry/registry-error.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
-import type { NodeLog } from '../../shard/log/node-log.js';
 import { logEvents } from '../../shard/log-events.js';
 import type { PlacedInbox } from '../../shard/peer-inbox.js';
 import type { Replica } from '../../shard/replica.js';
@@ -188,14 +187,14 @@ export class ReplicaSet implements PlacedInbox {
   /** The sender of a refused snapshot tries again later. */
   async #receive(incoming: IncomingSnapshot): Promise<boolean> {
     if (this.#receiving >= PLACED_SNAPSHOTS_MAX) return false;
-    const { data, loop, storage } = this.#deps;
+    const { data, loop } = this.#deps;
     const { shard, message } = incoming;
     this.#receiving += 1;
     try {
       const replica = loop.shard(shard);
       if (replica !== undefined) return replica.isServing && (await replica.installs.receive(incoming));
       const row = this.#rowToReceive(shard);
-      if (row === undefined || message.snapshot === null || storage.nodeLog.isNoSpace) return false;
+      if (row === undefined || message.snapshot === null) return false;
       if (!mayBeginFrom(message.snapshot, data.nodeId, this.#tombstones.get(shard))) return false;
       const begun = this.#beginFrom(row, incoming, message.snapshot);
       this.#takeForCaller(shard, begun);
@@ -408,12 +407,12 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #beginFrom(row: ShardRow, { chunks, message }: IncomingSnapshot, { index, term }: Snapshot): Promise<boolean> {
-    const { env, storage } = this.#deps;
+    const { env } = this.#deps;
     const { id: shard, keyspace } = row;
     const { isSharded } = this.#deps.registry.local().placement.keyspaces.get(keyspace) ?? {};
     const restored = await this.#storage.begin(shard, this.#tombstones.get(shard), async (store) => {
       await store.saveIdentity({ ...row, isSharded });
-      const { meta } = await installSnapshot(whileRoom(chunks, storage.nodeLog), shard, store.store, env.failpoints);
+      const { meta } = await installSnapshot(chunks, shard, store.store, env.failpoints);
       assert(meta.appliedIndex === index && meta.appliedTerm === term, 'a snapshot is at the position that it names');
     });
     env.log.info('copied a keyspace from another node', { event: logEvents.snapshotInstalled, keyspace, shard, index });
@@ -507,15 +506,6 @@ function endOf(held: Held): Tombstone {
 function endOfLog({ terms, logStart, hardState }: RecoveredShard): Tombstone {
   const position = { index: logStart.index + terms.length, term: terms[terms.length - 1] ?? logStart.term };
   return { position, term: hardState.term, vote: hardState.vote };
-}
-
-/** A new replica must not take the space that the log needs. */
-async function* whileRoom(chunks: AsyncIterable<Uint8Array>, nodeLog: NodeLog): AsyncGenerator<Uint8Array> {
-  for await (const chunk of chunks) {
-    if (nodeLog.isNoSpace)
-      throw new Error('the disk is almost full (free space is below diskReserveBytes); free some space');
-    yield chunk;
-  }
 }
 
 /** A full disk has not failed. */

@@ -11,6 +11,7 @@ import { encodeSnapshot, snapshotSendMsMax } from '../../storage/snapshots/snaps
 import { decodeConfState } from '../configuration/conf-state-codec.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
+import { encodeSnapshotSize } from './snapshot-size.js';
 
 /** The replica whose snapshots are sent. */
 export interface SnapshotSource extends Pick<Replica, 'shard' | 'notifyCore'> {
@@ -37,8 +38,6 @@ const IDLE_TICKS_MAX = 100;
  * those for others. If the core heard at once, it would open and send the next one immediately, again and again.
  */
 const REFUSED_TICKS = 10;
-
-const noData = new Uint8Array(0);
 
 /** One per replica. Every MsgSnap gets exactly one report. */
 export class SnapshotSender {
@@ -144,7 +143,12 @@ export class SnapshotSender {
       return;
     }
     this.#open = { source, storeBytes, index, idleTicks: 0 };
-    this.#replica.log.offerSnapshot({ index, term, confState: decodeConfState(confState), data: noData });
+    this.#replica.log.offerSnapshot({
+      index,
+      term,
+      confState: decodeConfState(confState),
+      data: encodeSnapshotSize(storeBytes),
+    });
     this.#wakeCore();
   }
 

@@ -85,7 +85,8 @@ export class ReplicaState {
   openSnapshot(): { readonly source: StoreSnapshot; readonly storeBytes: number } | undefined {
     if (this.#machine === undefined) return undefined;
     const { store } = this.#deps.store;
-    return { source: store.openSnapshot(), storeBytes: store.sizeBytes() };
+    const storeBytes = Math.max(0, store.sizeBytes() - store.unusedBytes());
+    return { source: store.openSnapshot(), storeBytes };
   }
 
   /** The running check of the store. A snapshot that replaces the store ends it. */

@@ -226,7 +226,7 @@ export class Segments {
     const { reserveBytes } = this.#options;
     if (isNoSpace)
       this.#deps.log.warn(
-        'the disk is almost full (free space is below diskReserveBytes), so writes are refused. Free some space; deletes still work',
+        'the disk is almost full (free space is below diskReserveBytes), so writes are refused where this node leads. Free some space; deletes still work',
         {
           reserveBytes,
         },

@@ -1,0 +1,16 @@
+/** A leader with a full disk refuses all puts, so it transfers its leadership, in every kind of shard. */
+import { isFull } from '../placement/node-choice.js';
+import type { Registry } from '../registry/registry.js';
+import type { Replica } from '../shard/replica.js';
+import { memberViews } from './member-views.js';
+
+/** Only to a voter that has room and has caught up, because writes wait during a transfer. Call it regularly. */
+export function handOverIfFull(replica: Replica, nodes: Registry['nodes']): void {
+  const { raw } = replica;
+  if (!replica.isLeader || !replica.isServing || !isFull(nodes.get(raw.id))) return;
+  const status = replica.membershipStatus();
+  if (!raw.isLeader || status.transferringTo !== undefined) return;
+  const members = memberViews({ ...status, leader: raw.id, lastIndex: raw.basicStatus().lastIndex });
+  const unfit = [...members].flatMap(([id, { isCaughtUp }]) => (isCaughtUp && !isFull(nodes.get(id)) ? [] : id));
+  replica.notifyCore(() => replica.membership.handOver(status.confState, unfit));
+}

@@ -1,0 +1,181 @@
+/**
+ * Decides which snapshots a node takes. It refuses one that does not fit before it stores any data, and waits longer after
+ * each move that fails. The shards of a keyspace have about the same size, so it waits by keyspace.
+ */
+import { isDiskFull } from '../../env/disk.js';
+import { isPlaced, knownVoters, SYSTEM_SHARD } from '../../registry/placement.js';
+import type { RegistryStore } from '../../registry/registry-store.js';
+import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import type { ReceiveSnapshot } from '../../shard/peer-inbox.js';
+import { snapshotSizeOf } from '../../shard/snapshots/snapshot-size.js';
+import { StoreError } from '../../storage/revision-store.js';
+import type { IncomingSnapshot } from '../../transport/transport.js';
+import type { NodeParts } from '../node-parts.js';
+import { type FreeSpace, inMiB, type SpaceLevel } from './free-space.js';
+
+export interface IncomingCopiesDeps extends Pick<NodeParts, 'data' | 'env' | 'loop' | 'options' | 'storage'> {
+  readonly registry: Pick<RegistryStore, 'local'>;
+}
+
+/**
+ * The first and the longest wait, in election timeouts; it doubles with each failure. `tooLarge`: refused by its size.
+ * `filled`: the disk became full meanwhile. `broken`: anything else, usually a sender that has stopped.
+ */
+const waits = { tooLarge: [60, 3_600], filled: [10, 3_600], broken: [0.25, 60] } as const;
+
+/**
+ * Election timeouts before a sender hears that there is no room. It repeats its offer a moment later, so the planner
+ * needs this time to cancel the move.
+ */
+const REFUSAL_TIMEOUTS = 3;
+
+/** Further keyspaces show when these are solved. */
+const WARNINGS_MAX = 3;
+
+interface Copy {
+  readonly keyspace: string;
+  readonly bytes: number;
+  readonly level: SpaceLevel;
+}
+
+interface FailedCopy extends Copy {
+  readonly cause: keyof typeof waits;
+  /** In a row, with this cause. */
+  readonly count: number;
+  readonly untilMs: number;
+}
+
+/** One per node. */
+export class IncomingCopies {
+  readonly #deps: IncomingCopiesDeps;
+  readonly #space: FreeSpace;
+  readonly #running = new Set<Copy>();
+  /** By keyspace, until a copy succeeds or the keyspace is dropped. */
+  readonly #failed = new Map<string, FailedCopy>();
+  /** The oldest first. */
+  readonly #refusals: { readonly atMs: number; readonly send: () => void }[] = [];
+
+  constructor(deps: IncomingCopiesDeps, space: FreeSpace) {
+    this.#deps = deps;
+    this.#space = space;
+  }
+
+  /** Whether something depends on the free space now. */
+  get isActive(): boolean {
+    return this.#running.size > 0 || this.#waiting().length > 0;
+  }
+
+  /** The sender of a refused snapshot offers it again. */
+  async admit(incoming: IncomingSnapshot, receive: ReceiveSnapshot): Promise<boolean> {
+    const { loop, registry } = this.#deps;
+    const { shard, message, chunks } = incoming;
+    const keyspace = isPlaced(shard) ? registry.local().placement.shards.get(shard)?.keyspace : DEFAULT_KEYSPACE;
+    if (shard === SYSTEM_SHARD || keyspace === undefined) return receive(incoming);
+    if (this.#space.isLimited) await this.#space.measure();
+    const replica = loop.shard(shard);
+    const isNew = isPlaced(shard) && replica === undefined;
+    const copy: Copy = { keyspace, bytes: snapshotSizeOf(message.snapshot), level: isNew ? 'newReplica' : 'catchUp' };
+    if (replica?.isPaused === true || !this.#fits(copy)) return this.#refuseLater();
+    if (isNew && this.#isWaiting(keyspace)) return false;
+    this.#running.add(copy);
+    try {
+      const isInstalled = await receive({ ...incoming, chunks: this.#whileRoom(copy, chunks) });
+      if (isInstalled) this.#failed.delete(keyspace);
+      return isInstalled;
+    } catch (error) {
+      const isFull = isDiskFull(error) || (error instanceof StoreError && error.code === 'STORE_FULL');
+      if (isNew) this.#noteFailure(copy, isFull || this.#isOutOfRoom(copy) ? 'filled' : 'broken');
+      throw error;
+    } finally {
+      this.#running.delete(copy);
+    }
+  }
+
+  tick(nowMs: number): void {
+    while (this.#refusals[0] !== undefined && this.#refusals[0].atMs <= nowMs) this.#refusals.shift()?.send();
+  }
+
+  /** Keyspaces for which the planner should choose other nodes. */
+  tooLarge(): readonly string[] {
+    return this.#waiting().flatMap(({ keyspace, cause }) => (cause === 'broken' ? [] : keyspace));
+  }
+
+  warnings(): string[] {
+    return this.#waiting()
+      .slice(0, WARNINGS_MAX)
+      .map((failed) => this.#describe(failed));
+  }
+
+  #refuseLater(): Promise<false> {
+    const { env, options } = this.#deps;
+    const atMs = env.clock.nowMs() + REFUSAL_TIMEOUTS * options.electionTimeoutMs;
+    return new Promise((resolve) => this.#refusals.push({ atMs, send: () => resolve(false) }));
+  }
+
+  #isWaiting(keyspace: string): boolean {
+    return this.#waiting().some((failed) => failed.keyspace === keyspace);
+  }
+
+  #fits(copy: Copy): boolean {
+    const bytes = [...this.#running].reduce((sum, other) => sum + other.bytes, copy.bytes);
+    if (!this.#space.isBelow(copy.level, bytes)) return !this.#isOutOfRoom(copy);
+    const isKnown = this.#isWaiting(copy.keyspace);
+    // The planner would also cancel the moves that fit, so those end first.
+    if (!isKnown && this.#running.size === 0 && !this.#awaitsVote(copy.keyspace)) this.#noteFailure(copy, 'tooLarge');
+    return false;
+  }
+
+  #awaitsVote(keyspace: string): boolean {
+    const { data, loop, registry } = this.#deps;
+    return [...registry.local().placement.shards.values()].some(
+      (row) =>
+        row.keyspace === keyspace &&
+        row.wanted.includes(data.nodeId) &&
+        !knownVoters(row).includes(data.nodeId) &&
+        loop.shard(row.id)?.leader !== undefined,
+    );
+  }
+
+  /** Other writers take space, too, and an older sender names no size. */
+  async *#whileRoom(copy: Copy, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      if (this.#isOutOfRoom(copy))
+        throw new Error('the disk is almost full (free space is below diskReserveBytes); free some space');
+      yield chunk;
+    }
+  }
+
+  #isOutOfRoom({ level }: Copy): boolean {
+    return this.#space.isBelow('catchUp') || (level === 'newReplica' && this.#deps.storage.nodeLog.isNoSpace);
+  }
+
+  #noteFailure(copy: Copy, cause: FailedCopy['cause']): void {
+    const { env, options } = this.#deps;
+    const last = this.#failed.get(copy.keyspace);
+    const count = last?.cause === cause ? last.count + 1 : 1;
+    const [first, longest] = waits[cause];
+    const waitMs = Math.min(first * 2 ** (count - 1), longest) * options.electionTimeoutMs;
+    const failed = { ...copy, cause, count, untilMs: env.clock.nowMs() + waitMs };
+    this.#failed.set(copy.keyspace, failed);
+    // The transport logs a transfer that has failed.
+    if (cause === 'tooLarge') env.log.warn(this.#describe(failed), { keyspace: copy.keyspace, waitMs });
+  }
+
+  /** The wait for a copy that was too large ends as soon as it fits. */
+  #waiting(): readonly FailedCopy[] {
+    const { env, registry } = this.#deps;
+    for (const { keyspace, cause, level, bytes } of this.#failed.values()) {
+      const isDropped = keyspace !== DEFAULT_KEYSPACE && !registry.local().placement.keyspaces.has(keyspace);
+      if (isDropped || (cause === 'tooLarge' && !this.#space.isBelow(level, bytes))) this.#failed.delete(keyspace);
+    }
+    return [...this.#failed.values()].filter(({ untilMs }) => env.clock.nowMs() < untilMs);
+  }
+
+  #describe({ keyspace, cause, count, level, bytes }: FailedCopy): string {
+    if (cause === 'tooLarge')
+      return `the disk has no room for a copy of a shard of keyspace ${keyspace} (${inMiB(bytes)}); free ${inMiB(this.#space.missingBytes(level, bytes) ?? 0)} or more, or enlarge the disk`;
+    const advice =
+      cause === 'filled' ? 'the disk became full, so free some space' : "if this repeats, read the node's log";
+    return `a copy of a shard of keyspace ${keyspace} failed in attempt ${count}, and is tried again later; ${advice}`;
+  }
+}
