@@ -118,8 +118,8 @@ export class Story {
     return {
       finish: async () => {
         await load.finish();
-        assert.ok(problems.isClean, problems.lines.join('\n'));
         const keys = await load.requireData(client);
+        assert.ok(problems.isClean, [`all ${keys} keys are there, but:`, ...problems.lines].join('\n'));
         await client.close();
         for (const name of names) await this.shell(`kubectl exec kvorum-0 -- kvorum keyspace drop ${name} --yes`);
         return { calls: load.calls, keys };
