@@ -46,6 +46,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   idleMinutes: whole(0, 10),
   recipePrograms: whole(0, 20),
   rightsEveryMs: whole(0, MINUTES_MS),
+  operatorActions: whole(0, 10_000),
   replacements: whole(0, 100),
   keyspaces: whole(0, 20),
   keys: whole(1, 10_000),

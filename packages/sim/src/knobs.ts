@@ -141,6 +141,8 @@ export interface Knobs extends FoundingKnobs {
   readonly progressShare: number;
   /** If above 0, the run is of another kind: it has this many keyspaces besides `default`. Never drawn. */
   readonly keyspaces: number;
+  /** If above 0, the run is of another kind: an operator takes this many actions. Never drawn. */
+  readonly operatorActions: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */
   readonly shards: 0 | 1 | 2 | 4 | 8;
   readonly keys: number;
@@ -233,6 +235,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
       progressShare: fixed.clients === undefined ? pick(stream(seed, 'progress'), [0, 0, 0.05, 0.5]) : 0,
       replacements: 0,
       keyspaces: 0,
+      operatorActions: 0,
       shards: 0,
       recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
       ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),

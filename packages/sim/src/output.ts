@@ -1,6 +1,7 @@
 /** Prints the results: failed seeds with their last log lines, and totals. */
 import { faultKinds } from './knobs.js';
 import { membershipKinds } from './membership/draw-change.js';
+import { operatorActions } from './operator/operator.js';
 import type { Answer } from './order.js';
 import type { RunReport } from './run-report.js';
 import { workloads } from './workload/requests.js';
@@ -65,6 +66,7 @@ export class Totals {
   #runs = 0;
   #restoreRuns = 0;
   #keyspaceRuns = 0;
+  #operatorRuns = 0;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -97,6 +99,11 @@ export class Totals {
       this.#last ??= report;
       return;
     }
+    if (report.knobs.operatorActions > 0) {
+      this.#operatorRuns += 1;
+      this.#last ??= report;
+      return;
+    }
     // A run with keyspaces has minimums of its own.
     if (report.knobs.keyspaces > 0) {
       this.#keyspaceRuns += 1;
@@ -124,11 +131,14 @@ export class Totals {
    * them.
    */
   missing(): readonly string[] {
-    if (Math.max(this.#runs, this.#keyspaceRuns) < SEEDS_FOR_ALL) return [];
+    const actions = this.#operatorRuns < SEEDS_FOR_ALL ? [] : operatorActions.map((action) => `operator: ${action}`);
+    const notTaken = actions.filter((action) => this.#faults.count(action) === 0);
+    if (Math.max(this.#runs, this.#keyspaceRuns) < SEEDS_FOR_ALL) return notTaken;
     const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);
     const ofKeyspaces = this.#keyspaceRuns === 0 ? [] : KEYSPACE_FAULTS;
     return [
       ...(this.#runs < SEEDS_FOR_ALL ? [] : this.#missingInUsualRuns()),
+      ...notTaken,
       ...ofKeyspaces.filter((kind) => this.#faults.count(kind) === 0),
       ...(this.#counts.count('sharded keyspaces') === 0 ? [] : SHARDED_WORK).filter(
         (work) => this.#counts.count(work) === 0,
@@ -152,7 +162,7 @@ export class Totals {
 
   print(): void {
     const seconds = (performance.now() - this.#startedMs) / 1000;
-    const seeds = Math.max(this.#runs, this.#restoreRuns, this.#keyspaceRuns);
+    const seeds = Math.max(this.#runs, this.#restoreRuns, this.#keyspaceRuns, this.#operatorRuns);
     console.log(`\nfaults: ${list(this.#faults)}`);
     const failpoints = this.#failpointCuts
       .entries()
@@ -169,6 +179,7 @@ export class Totals {
     if (this.#groups > 0) console.log(`${this.#groups} groups, ${this.#failedGroups.length} failed`);
     if (this.#restoreRuns > 0) console.log(`${this.#restoreRuns} runs with restores`);
     if (this.#keyspaceRuns > 0) console.log(`${this.#keyspaceRuns} runs with keyspaces`);
+    if (this.#operatorRuns > 0) console.log(`${this.#operatorRuns} runs with an operator`);
     if (this.failed > 0) console.log(`failed: ${this.#failedSeeds.join('; ')}`);
     console.log(`${seeds} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
   }

@@ -15,6 +15,7 @@ import type {
   KvService,
   Listing,
   ListOptions,
+  NodeInfo,
   NodeStatus,
   PutResult,
   ReadOptions,
@@ -84,9 +85,16 @@ export function executeOf(node: KvorumNode): Execute {
   return node.execute;
 }
 
+/** What the routes for operators use, such as `/readyz`. */
+export function infoOf(node: KvorumNode): NodeInfo {
+  assert(node instanceof LocalNode, 'the node was not made by startNode');
+  return node.info;
+}
+
 /** Accepts text where the service needs bytes, and hides the parts of the node. */
 export class LocalNode implements KvorumNode {
   readonly execute: Execute;
+  readonly info: NodeInfo;
   readonly kv: KvService;
   readonly cluster: ClusterService;
   readonly closed: Promise<void>;
@@ -98,6 +106,7 @@ export class LocalNode implements KvorumNode {
   constructor(node: RunningNode) {
     this.#node = node;
     this.execute = node.execute;
+    this.info = node.info;
     this.kv = { ...createKv(node.execute), backup: (options) => node.backups.open(options ?? {}, 'local') };
     this.cluster = node.cluster;
     this.closed = node.lifecycle.closed;

@@ -120,6 +120,8 @@ export class Machine {
   isFailureExpected = false;
   /** Its node was last started with `bootstrap`, so its options name no other node. */
   hasBootstrap = false;
+  /** These replace the options that follow from the knobs. */
+  moreOptions: StartOptions = {};
   /** Where the newest appends to the log are, in order. */
   appends: AppendPlace[] = [];
   /** Applies one entry incorrectly, once armed. */
@@ -310,7 +312,7 @@ export class Machine {
     const { name, id, starts } = this;
     const ip = this.#deps.addresses.ipOf(name);
     const now = { id, name, ip, starts, isFormed: this.#wasFormed, isReplacement: this.#directories > 1 };
-    const options = nodeOptionsOf(now, this.#deps.knobs);
+    const options = { ...nodeOptionsOf(now, this.#deps.knobs), ...this.moreOptions };
     this.hasBootstrap = options.bootstrap === true;
     return options;
   }

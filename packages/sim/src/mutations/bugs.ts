@@ -6,6 +6,7 @@ import type { Bug } from './bug.js';
 import { historyBugs } from './history-bugs.js';
 import { indexBugs } from './index-bugs.js';
 import { keyspaceBugs } from './keyspace-bugs.js';
+import { operatorBugs } from './operator-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
 import { rightsBugs } from './rights-bugs.js';
@@ -389,4 +390,5 @@ export const bugs = {
   ...historyBugs,
   ...keyspaceBugs,
   ...rightsBugs,
+  ...operatorBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

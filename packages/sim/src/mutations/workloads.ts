@@ -1,7 +1,9 @@
 /** Knobs for planted bugs that random runs find rarely or never. They choose load and faults; checkers stay the same. */
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
+import { operatorKnobs } from '../operator/operator-knobs.js';
 import { restoreKnobs } from '../restores/restore-seeds.js';
+import { operatorBugs } from './operator-bugs.js';
 import type { Mutation } from './plant.js';
 
 const three: FixedKnobs = { nodes: 3, founding: 'static', firstVoters: 3, membershipEveryMs: 0, failpoints: [] };
@@ -127,5 +129,5 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 
 /** Empty for most bugs: the seed chooses everything. */
 export function knobsFor(mutation: Mutation): FixedKnobs {
-  return workloads[mutation] ?? {};
+  return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : {});
 }

@@ -1,7 +1,7 @@
 /** Calls of users and operators at the nodes, whose processes may pause or end at any time. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { executeOf } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { Caller } from '@kvorum/server/internal/rights/caller.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import { createKv } from '@kvorum/server/internal/service/kv-facade.js';
@@ -19,6 +19,8 @@ const LOOK_EVERY_MS = 500;
 export interface Answered<Value> extends Use {
   /** Undefined unless the code is `ok`. */
   readonly value: Value | undefined;
+  /** The call and its error; undefined if the code is `ok`. */
+  readonly problem: string | undefined;
   /** How much more time has passed on the node's clock than in the simulation. */
   readonly gainedMs: number;
 }
@@ -31,6 +33,7 @@ export interface NodeCallsDeps {
 
 /** What a call can use of its node. */
 export interface AtNode {
+  readonly node: KvorumNode;
   readonly rights: RightsStore;
   readonly as: (caller: Caller) => KvService;
 }
@@ -62,7 +65,15 @@ export class NodeCalls {
     const { queue, log } = cluster;
     const { node, processor, rights } = at ?? {};
     const [what, begunMs] = [`${name} at ${at?.name}`, queue.nowMs];
-    const unanswered = { what, begunMs, answeredMs: begunMs, code: 'NONE', value: undefined, gainedMs: 0 };
+    const unanswered = {
+      what,
+      begunMs,
+      answeredMs: begunMs,
+      code: 'NONE',
+      value: undefined,
+      problem: `${what}: no answer`,
+      gainedMs: 0,
+    };
     if (node === undefined || processor === undefined || rights === undefined || this.isStopped)
       return Promise.resolve(unanswered);
     const aheadMs = processor.shownMs - begunMs;
@@ -73,20 +84,28 @@ export class NodeCalls {
         else looking = queue.after(LOOK_EVERY_MS, look);
       };
       let looking = queue.after(LOOK_EVERY_MS, look);
-      const answer = (code: string, value?: Value): void => {
+      const answer = (code: string, value?: Value, problem?: string): void => {
         if (processor.isDead) return;
         looking.cancel();
         log.add('users', `told ${what}: ${code}`);
         const answeredMs = queue.nowMs;
-        resolve({ what, begunMs, answeredMs, code, value, gainedMs: processor.shownMs - answeredMs - aheadMs });
+        resolve({
+          what,
+          begunMs,
+          answeredMs,
+          code,
+          value,
+          problem,
+          gainedMs: processor.shownMs - answeredMs - aheadMs,
+        });
       };
       const fail = (error: unknown): void => {
         if (!(error instanceof KvorumError) && !processor.isDead) violate('typed errors', `${what}: ${textOf(error)}`);
-        answer(error instanceof KvorumError ? error.code : 'BUG');
+        answer(error instanceof KvorumError ? error.code : 'BUG', undefined, `${what}: ${String(error)}`);
       };
       const as = (caller: Caller): KvService =>
         createKv((operation, request, call) => executeOf(node)(operation, request, { ...call, caller }));
-      processor.input(() => void work({ rights, as }).then((value) => answer('ok', value), fail));
+      processor.input(() => void work({ node, rights, as }).then((value) => answer('ok', value), fail));
     });
   }
 

@@ -1,0 +1,41 @@
+/** The knobs of a run with an operator, and the cluster with which it begins. */
+import { definedOf, drawKnobs, type FixedKnobs, type Knobs } from '../knobs.js';
+import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
+
+export const operatorKnobs: FixedKnobs = { operatorActions: 8 };
+
+export const RESERVE_BYTES = 16 * 1024 * 1024;
+/** Time for the cluster to reach a state. */
+export const WAIT_MS_MAX = 120_000;
+
+export interface Layout {
+  /** The other machines are spare. */
+  readonly firstNodes: number;
+  readonly hasRights: boolean;
+  readonly keyspaces: readonly { readonly name: string; readonly replicas: number; readonly shards?: number }[];
+}
+
+/** In some runs the grace time never passes, so a replaced disk must be recognized without it. */
+export function drawOperatorKnobs(seed: number, fixed: FixedKnobs): Knobs {
+  const random = stream(seed, 'knobs of the operator');
+  const heartbeatMs = integerIn(random, 150, 300);
+  return {
+    ...drawKnobs(seed, { nodes: 7 }),
+    ...{ founding: 'bootstrap', gossipPreset: pick(random, ['lan', 'local'] as const) },
+    ...{ heartbeatMs, electionTimeoutMs: Math.round(heartbeatMs * spread(random, 4, 8)), requestTimeoutMs: 5000 },
+    ...{ zones: pick(random, [0, 3, 4]), shards: pick(random, [2, 2, 4] as const) },
+    deadNodeGraceMs: chance(random, 0.3) ? 100 * WAIT_MS_MAX : Math.round(spread(random, 2000, 20_000)),
+    ...{ quietAfterTicks: integerIn(random, 1, 20), compareMs: 10_000, storeCheckMs: 0, thinkMs: 500 },
+    ...{ faults: [], sureFaults: [], failpoints: [], splitProbability: 0, datagramLoss: 0, apiClients: 0 },
+    ...definedOf(fixed),
+  };
+}
+
+export function drawLayout(seed: number, { nodes, shards }: Knobs): Layout {
+  const random = stream(seed, 'layout');
+  const firstNodes = Math.min(nodes, pick(random, [3, 3, 3, 4, 5, 5, 6]));
+  const replicas = firstNodes >= 5 ? pick(random, [3, 5, 5]) : 3;
+  const small = chance(random, 0.15) ? [{ name: 'small', replicas: integerIn(random, 1, 2) }] : [];
+  const keyspaces = [{ name: 'orders', replicas, ...(shards > 0 && { shards }) }, ...small];
+  return { firstNodes, hasRights: chance(random, 0.4), keyspaces };
+}

@@ -1,0 +1,171 @@
+/**
+ * A run whose only faults are the actions of an operator. No acknowledged write may be lost, no shard may lose its
+ * majority, and the cluster must settle.
+ */
+import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
+import { Majorities } from '../checkers/majorities.js';
+import { InsideChecks } from '../inside-checks.js';
+import { tagIn } from '../keyspaces/one-slot.js';
+import { ShardObserver } from '../keyspaces/shard-observer.js';
+import { unplaced } from '../keyspaces/unplaced.js';
+import type { Knobs } from '../knobs.js';
+import { type AtNode, NodeCalls } from '../rights/node-calls.js';
+import type { RunOptions, RunReport, Violate } from '../run-report.js';
+import { Script } from '../script.js';
+import { type ClusterEvents, SimCluster } from '../sim-cluster.js';
+import { codeOf, textOf } from '../words.js';
+import { stream } from '../world/chance.js';
+import { Tally } from '../world/tally.js';
+import { Operator } from './operator.js';
+import { drawLayout, drawOperatorKnobs, type Layout, RESERVE_BYTES, WAIT_MS_MAX } from './operator-knobs.js';
+import { Signals, warningsOf } from './signals.js';
+import { Writes } from './writes.js';
+
+const LOOK_EVERY_MS = 200;
+const RESTART_MS = 1_000;
+const ignore = (): void => undefined;
+
+export class OperatorRun {
+  readonly #seed: number;
+  readonly #knobs: Knobs;
+  readonly #layout: Layout;
+  readonly #cluster: SimCluster;
+  readonly #script: Script;
+  readonly #calls: NodeCalls;
+  readonly #signals: Signals;
+  readonly #writes: Writes;
+  readonly #operator: Operator;
+  readonly #observer: ShardObserver;
+  readonly #faults = new Tally();
+  readonly #counts = new Tally();
+  readonly #majorities = new Majorities();
+  readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
+  readonly #checks = new InsideChecks(this.#violate);
+
+  constructor(seed: number, options: RunOptions) {
+    const knobs = drawOperatorKnobs(seed, options.fixed ?? {});
+    const cluster = new SimCluster({ seed, knobs, print: options.print }, this.#clusterEvents());
+    const violate = this.#violate;
+    for (const machine of cluster.machines)
+      machine.moreOptions = { voters: undefined, diskReserveBytes: RESERVE_BYTES };
+    this.#seed = seed;
+    this.#knobs = knobs;
+    this.#layout = drawLayout(seed, knobs);
+    this.#cluster = cluster;
+    this.#script = new Script(cluster, options);
+    this.#calls = new NodeCalls({ cluster, violate, random: stream(seed, 'calls') });
+    this.#signals = new Signals(this.#calls, cluster.queue, this.#script);
+    this.#writes = new Writes(this.#calls);
+    this.#observer = new ShardObserver({ counts: this.#counts, violate, onRegistry: ignore, onSealed: ignore });
+    this.#operator = new Operator({
+      ...{ cluster, knobs, layout: this.#layout, calls: this.#calls, signals: this.#signals, faults: this.#faults },
+      ...{ random: stream(seed, 'operator'), checkServing: () => this.#checkServing() },
+    });
+  }
+
+  async run(): Promise<RunReport> {
+    const script = this.#script;
+    await script.run(async () => {
+      let isDone = false;
+      const steps = this.#steps().finally(() => (isDone = true));
+      const passTime = async (): Promise<void> => {
+        if (!(await script.until(() => isDone, (this.#knobs.operatorActions + 4) * WAIT_MS_MAX)))
+          script.end('enough happens', 'the signals allow too few actions');
+      };
+      await Promise.all([steps, passTime()]);
+    });
+    this.#calls.isStopped = true;
+    this.#cluster.abandon();
+    return {
+      ...{ ...script.report(), seed: this.#seed, knobs: this.#knobs, endedByBug: 0, failpoints: [] },
+      ...{ operations: this.#writes.sent, acknowledged: this.#writes.acknowledged.length },
+      ...{ counts: this.#counts.entries(), faults: this.#faults.entries() },
+    };
+  }
+
+  async #steps(): Promise<void> {
+    const writes = this.#writes;
+    await this.#begin();
+    void writes.keepWriting(stream(this.#seed, 'writes'), this.#knobs.thinkMs);
+    await this.#operator.run();
+    await this.#signals.reach('the cluster settles', () => this.#unsettled());
+    const onLost = (message: string): void => this.#violate('acknowledged writes', message);
+    for (const place of writes.places) await this.#signals.reach('shards serve', () => writes.check(place, onLost));
+  }
+
+  async #begin(): Promise<void> {
+    const { members } = this.#operator;
+    const { places } = this.#writes;
+    this.#cluster.log.add('--', JSON.stringify({ seed: this.#seed, ...this.#knobs, layout: this.#layout }));
+    for (const machine of members) machine.start();
+    this.#lookEvery();
+    await this.#signals.reach('nodes become ready', () => this.#signals.whyNotReady(members));
+    places.push({ keyspace: 'default', prefix: 'k' });
+    for (const { name, ...options } of this.#layout.keyspaces) {
+      await this.#repeat('liveness', `create ${name}`, async ({ node: { cluster } }) => {
+        const known = (await cluster.keyspaces.list()).find((keyspace) => keyspace.name === name);
+        const { shards } = known ?? (await cluster.keyspaces.create(name, options));
+        places.push(
+          ...shards.map(({ firstSlot, endSlot }) => ({ keyspace: name, prefix: tagIn([firstSlot, endSlot]) })),
+        );
+      });
+    }
+    const enabling = { passwordHash: 'none', trustNetwork: true };
+    if (this.#layout.hasRights) await this.#repeat('liveness', 'enable', ({ rights }) => rights.enable(enabling));
+  }
+
+  async #checkServing(): Promise<void> {
+    const writes = this.#writes;
+    await Promise.all([
+      ...writes.places.map((place) => this.#signals.reach('shards serve', () => writes.write(place))),
+      this.#repeat('shards serve', 'read the system shard', ({ rights }) => rights.read()),
+    ]);
+  }
+
+  /** In the end, the cluster survives as many failures as the replicas of its keyspaces allow. */
+  async #unsettled(): Promise<string | undefined> {
+    const { members } = this.#operator;
+    await this.#operator.removeLostNodes();
+    const why = unplaced(this.#observer.registry, members) ?? (await this.#signals.whyNotReady(members));
+    if (why !== undefined) return why;
+    const health = await this.#signals.health();
+    const due = Math.floor((Math.min(...this.#layout.keyspaces.map(({ replicas }) => replicas)) - 1) / 2);
+    if (health === undefined) return 'health gives no answer';
+    if (warningsOf(health).length === 0 && health.toleratedFailures === due) return undefined;
+    return `health should be ok and tolerate ${due} failures: ${health.summary} ${warningsOf(health).join('; ')}`;
+  }
+
+  #repeat(checker: string, name: string, work: (at: AtNode) => Promise<unknown>): Promise<void> {
+    return this.#signals.reach(checker, async () => (await this.#calls.call(name, work)).problem);
+  }
+
+  #lookEvery(): void {
+    const { machines, queue } = this.#cluster;
+    for (const machine of machines) {
+      this.#checks.look(machine);
+      machine.noteFormed();
+      for (const { shard, raw, machine: state } of machine.shards?.all ?? [])
+        this.#majorities.applied(shard, state?.appliedIndex ?? 0, raw.confState());
+    }
+    this.#observer.look();
+    const lost = this.#majorities.lost(machines.filter(({ shards }) => shards).map(({ nodeId }) => nodeId));
+    if (lost !== undefined) this.#violate('majorities', lost);
+    queue.after(LOOK_EVERY_MS, () => this.#lookEvery());
+  }
+
+  #clusterEvents(): ClusterEvents {
+    return {
+      ...{ onLogged: ignore, onUp: ignore, onFailpoint: ignore, onReadBack: ignore, onCut: ignore },
+      // A node that was replaced while it was away ends, and joins as a new one when it is started again.
+      onFailed: (machine, error) => {
+        const kind = error instanceof NodeFailedError ? error.kind : codeOf(error);
+        if (kind !== 'removed') this.#violate('nodes run', `${machine.name} ended: ${kind}: ${textOf(error)}`);
+        this.#cluster.queue.after(RESTART_MS, () => this.#operator.members.includes(machine) && machine.start());
+      },
+      onRole: (machine, shard, role, term) => {
+        if (role === 'leader') this.#checks.leads(machine, shard, term);
+      },
+      onReplica: (machine, replica, isAdded) => this.#observer[isAdded ? 'added' : 'removed'](machine, replica),
+    };
+  }
+}
