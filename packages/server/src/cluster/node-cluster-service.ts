@@ -21,8 +21,8 @@ import { readTimeout, type Timeout } from '../options/timeout.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { answerStop, askedNodes } from './health/can-stop.js';
-import { diagnose } from './health/diagnose.js';
-import { reportsOf } from './keyspaces/keyspace-view.js';
+import { diagnose, withoutTolerance } from './health/diagnose.js';
+import { lacksShards, reportsOf } from './keyspaces/keyspace-view.js';
 import { NodeKeyspaceService } from './keyspaces/node-keyspace-service.js';
 import { LeaderTransfer } from './leader-transfer.js';
 import {
@@ -176,7 +176,9 @@ export class NodeClusterService implements ClusterService {
       votes: this.keyspaces.votes(registry, reports).serving,
       areRightsOn: this.#parts.self.areRightsOn(),
     };
-    return { ...diagnose(view, answers, placed, shards), suggestions };
+    const diagnosis = diagnose(view, answers, placed, shards);
+    const isOld = lacksShards(this.#parts.self.nodeId, registry.placement, reports);
+    return { ...(isOld ? withoutTolerance(diagnosis) : diagnosis), suggestions };
   }
 
   /** A new cluster serves keys a moment before it has a registry. Readiness cannot wait for that: an upgrade may take days. */

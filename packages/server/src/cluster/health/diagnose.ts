@@ -114,6 +114,15 @@ export function diagnose(
   return { ...health, toleratedFailures, toleratesZoneFailure: zones.length === 0, summary, warnings, ...placed };
 }
 
+/** For a node whose registry may be old: shards that it does not know may tolerate no failure. */
+export function withoutTolerance(diagnosis: Diagnosis): Diagnosis {
+  if (diagnosis.toleratedFailures === 0 || diagnosis.status === 'down') return diagnosis;
+  const summary = 'The cluster works, but this node cannot tell which failures it survives.';
+  const warning = 'this node cannot read the current list of shards; try again in a moment, or ask another node';
+  const tolerance = { toleratedFailures: 0, toleratesZoneFailure: false };
+  return { ...diagnosis, ...tolerance, status: 'degraded', summary, warnings: [...diagnosis.warnings, warning] };
+}
+
 /** Its voters are usually those of `default`, whose warning then says it all. */
 function systemWarning({ voters }: ShardVotes, areRightsOn: boolean): string {
   const effect = areRightsOn ? 'rights cannot be checked' : 'members and keyspaces cannot change';

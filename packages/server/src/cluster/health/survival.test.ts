@@ -48,3 +48,9 @@ test('a zone is needed if one shard needs it, and nodes without a zone fail toge
   assert.deepEqual(neededZones([shardOn([1, 3, 4]), shardOn([1, 2, 3, 5, 6])], nodes), []);
   assert.deepEqual(neededZones([shardOn([1, 3, 4]), shardOn([1, 2, 3]), shardOn([4, 5, 6])], nodes), ['', 'a']);
 });
+
+test('a running move counts, also if the plan has changed since it began', () => {
+  const shard = shardOn([1, 2, 3], { votersBetween: [1, 2, 4], votersNext: [1, 2, 5] });
+  const stops = (other: number): boolean => survivalOf([shard], [2, other]).stopped.length > 0;
+  assert.deepEqual([3, 4, 5, 6].map(stops), [true, true, true, false]);
+});

@@ -17,6 +17,8 @@ export interface ShardVotes {
   readonly votersOutgoing: readonly number[];
   /** The voters after the moves that can happen at any moment. */
   readonly votersNext: readonly number[];
+  /** The voters after the move that runs now, if the plan has changed since it began. */
+  readonly votersBetween?: readonly number[];
   readonly faults: ReadonlyMap<number, VoterFault>;
 }
 
@@ -39,7 +41,7 @@ export function survivalOf(shards: readonly ShardVotes[], without: readonly numb
 /** Whether a shard can elect a leader as it is. A voter that is behind still votes, so nothing has to be recovered. */
 export function hasMajority(shard: ShardVotes): boolean {
   const faults = new Map([...shard.faults].filter(([, fault]) => fault !== 'behind'));
-  return spareVoters({ ...shard, faults, votersNext: shard.voters }, []) >= 0;
+  return spareVoters({ ...shard, faults, votersBetween: shard.voters, votersNext: shard.voters }, []) >= 0;
 }
 
 /** The zones whose failure stops a shard. Nodes without a zone count as the zone `''`. */
@@ -56,14 +58,16 @@ export function nodesIn(zone: string, nodes: readonly Pick<NodeRow, 'nodeId' | '
 }
 
 /** Working voters beyond a majority, in the worst configuration; negative without a majority. */
-function spareVoters({ voters, votersOutgoing, votersNext, faults }: ShardVotes, without: readonly number[]): number {
+function spareVoters(shard: ShardVotes, without: readonly number[]): number {
+  const { voters, votersOutgoing, votersNext, votersBetween = voters, faults } = shard;
   const failing = (ids: readonly number[]): number => ids.filter((id) => faults.has(id) || without.includes(id)).length;
   const spare = (size: number, failed: number): number => size - failed - quorumOf(size);
   // A move goes on after the answer. It changes one voter at a time, in an order that is not known here.
-  const staying = voters.filter((id) => votersNext.includes(id));
-  const moving = [...voters, ...votersNext].filter((id) => !staying.includes(id));
-  const smallest = Math.min(voters.length, votersNext.length);
-  const sizes = Array.from({ length: Math.abs(voters.length - votersNext.length) + 1 }, (_, more) => smallest + more);
+  const staying = voters.filter((id) => votersNext.includes(id) && votersBetween.includes(id));
+  const moving = [...new Set([...voters, ...votersBetween, ...votersNext])].filter((id) => !staying.includes(id));
+  const lengths = [voters.length, votersBetween.length, votersNext.length];
+  const smallest = Math.min(...lengths);
+  const sizes = Array.from({ length: Math.max(...lengths) - smallest + 1 }, (_, more) => smallest + more);
   return Math.min(
     ...sizes.map((size) => spare(size, failing(staying) + Math.min(size - staying.length, failing(moving)))),
     ...(votersOutgoing.length === 0 ? [] : [spare(votersOutgoing.length, failing(votersOutgoing))]),

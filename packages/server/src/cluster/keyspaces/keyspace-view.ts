@@ -3,6 +3,7 @@ import { slotCount } from '@kvorum/protocol';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import {
+  isPlaced,
   type KeyspaceRow,
   knownVoters,
   type Placement,
@@ -90,6 +91,12 @@ export function placedVotes({ keyspaces, shards, isPaused }: Placement, reports:
   return { serving: inState('active'), loading: inState('restoring') };
 }
 
+/** Whether the node has not caught up in the system shard, and others have shards that it does not know. */
+export function lacksShards(nodeId: number, { shards }: Pick<Placement, 'shards'>, reports: Reports): boolean {
+  if (reports.get(nodeId)?.get(SYSTEM_SHARD)?.isBehind === false) return false;
+  return [...reports.values()].some((own) => [...(own?.keys() ?? [])].some((id) => isPlaced(id) && !shards.has(id)));
+}
+
 export function shardsOf(row: KeyspaceRow, placement: Placement): readonly ShardRow[] {
   return row.shards.flatMap((id) => placement.shards.get(id) ?? []);
 }
@@ -148,8 +155,11 @@ function seeShard(
     else if (isBehind(nodeId, reportOf(nodeId), sound)) faults.set(nodeId, 'behind');
   }
   const target = ascending(isPaused ? row.wanted : row.planned);
-  const canMove = target.length > 0 && target.every((nodeId) => voters.includes(nodeId) || reports.has(nodeId));
-  const votes = { shard: id, keyspace, voters, votersOutgoing, votersNext: canMove ? target : voters, faults };
+  const canMoveTo = (ids: readonly number[]): boolean =>
+    ids.length > 0 && ids.every((nodeId) => voters.includes(nodeId) || reports.has(nodeId));
+  const votersBetween = canMoveTo(row.wanted) ? ascending(row.wanted) : voters;
+  const votersNext = canMoveTo(target) ? target : votersBetween;
+  const votes = { shard: id, keyspace, voters, votersOutgoing, votersBetween, votersNext, faults };
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: hasMajority(votes) };
   return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes };

@@ -153,3 +153,13 @@ test('a shard that cannot be repaired does not keep a new node waiting, and heal
     assert.deepEqual(votersOf(node), [1, 2, 4]);
     assert.match((await world.drive(node.cluster.health())).summary, /keyspace orders is partly down/);
   }));
+
+test('a new node that does not know the keyspaces yet claims no tolerance', () =>
+  inWorld(async (world) => {
+    await filledCluster(world, 3, 1);
+    const node = await world.start(4, patient);
+    for (let round = 0; round < 30; round += 1) {
+      assert.equal((await world.drive(node.cluster.health())).toleratedFailures, 0);
+      await world.pass(5);
+    }
+  }));
