@@ -27,7 +27,11 @@ export function cleanupTask(
     const { nodeId, state } = row;
     if (state !== 'active' && !isAnywhere(nodeId, ['voter', 'learner'])) {
       if (isHolder(nodeId)) continue;
-      const isReplaced = [...nodes.values()].some(({ replaces }) => replaces === nodeId);
+      // A node that has moved to another address, and leaves later, must not join again.
+      const isReplaced =
+        state === 'leaving'
+          ? successorsOf({ nodes }, nodeId).length > 0
+          : [...nodes.values()].some(({ replaces }) => replaces === nodeId);
       return { kind: 'retire', nodeId, why: isReplaced ? 'replaced' : state === 'leaving' ? 'left' : 'operator' };
     }
     if (state === 'active' && isAnywhere(nodeId, ['learner']) && !isAnywhere(nodeId, ['voter']) && isLongDead(row)) {

@@ -2,7 +2,8 @@
  * Keeps a new node from being ready until the shards have the voters back that they lacked when it came. Whoever
  * replaces nodes one by one takes the next when this one is ready, so repairs that go to other nodes count too.
  *
- * The wait ends once. Otherwise the failure of one node would take others out of their load balancer.
+ * A later failure never renews the wait, because it would take healthy nodes out of their load balancer. But a repair
+ * that was only blocked counts again when it can go on.
  */
 import { type OpenRepair, openRepairs } from '../autopilot/open-repairs.js';
 import { successorsOf } from '../autopilot/registry-cleanup.js';
@@ -25,6 +26,8 @@ export class RepairWait {
   readonly #deps: RepairWaitDeps;
   #isOver: boolean;
   #blockedSinceMs: number | undefined;
+  /** Once the node was ready beside blocked repairs: their lost voters. Only these can make it wait again. */
+  #onlyFor: readonly number[] | undefined;
   /** The last result, because planning is expensive. */
   #known: { readonly registry: Registry; readonly input: string; readonly repairs: readonly OpenRepair[] } | undefined;
 
@@ -41,7 +44,7 @@ export class RepairWait {
     if (this.#unplaced().filter(isCurrent).length === 2) this.refusal();
   }
 
-  /** Why the node is not ready. Call it only when shards 0 and 1 have caught up, because undefined is final. */
+  /** Why the node is not ready. Call it only when shards 0 and 1 have caught up, because that can end the wait. */
   refusal(): string | undefined {
     if (this.#isOver) return undefined;
     const { data, env, isNew, options } = this.#deps;
@@ -50,13 +53,16 @@ export class RepairWait {
     if (!isIn && isNew && registry.cluster !== undefined)
       return 'this new node is not a member of all shards yet; wait a moment';
     if (!isIn) return undefined;
-    const repairs = isNew || mayHaveWaited(registry, data.nodeId) ? this.#repairs(registry) : [];
+    const all = isNew || mayHaveWaited(registry, data.nodeId) ? this.#repairs(registry) : [];
+    const repairs = all.filter(({ gone }) => this.#onlyFor?.some((id) => gone.includes(id)) ?? true);
     const nowMs = env.clock.nowMs();
     this.#blockedSinceMs = repairs.every(({ isBlocked }) => isBlocked) ? (this.#blockedSinceMs ?? nowMs) : undefined;
     const blockedMs = nowMs - (this.#blockedSinceMs ?? nowMs);
-    this.#isOver = repairs.length === 0 || blockedMs >= BLOCKED_TIMEOUTS * options.electionTimeoutMs;
+    this.#isOver = repairs.length === 0;
     if (this.#isOver) this.#known = undefined;
-    return this.#isOver ? undefined : describe(repairs, registry);
+    else if (blockedMs < BLOCKED_TIMEOUTS * options.electionTimeoutMs) return describe(repairs, registry);
+    this.#onlyFor ??= repairs.flatMap(({ gone }) => gone);
+    return undefined;
   }
 
   #repairs(registry: Registry): readonly OpenRepair[] {

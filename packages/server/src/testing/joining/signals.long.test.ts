@@ -163,3 +163,18 @@ test('a new node that does not know the keyspaces yet claims no tolerance', () =
       await world.pass(5);
     }
   }));
+
+test('a repair that was blocked for a while keeps the new node waiting again', () =>
+  inWorld(async (world) => {
+    await filledCluster(world, 3);
+    world.machine(3).wipe();
+    const node = await world.start(4, patient);
+    await world.drive(node.ready());
+    await world.pass(1_000);
+    world.machine(2).kill();
+    await world.pass(6_000);
+    await world.start(2, patient);
+    await ready(world, 1, 2);
+    await world.pass(3_000);
+    assert.match(node.status().warnings.join(), /waits for the repair/);
+  }));
