@@ -34,7 +34,7 @@ test('the leader answers for a replica that waits for a snapshot, in every kind 
     text((await cluster.drive(cluster.node(3).keyspace(name).get(key, options))).kv?.value);
   for (const name of names) {
     const kv = cluster.node(3).keyspace(name);
-    assert.deepEqual([await get(name, quick), await get(name, local)], ['new', name === 'default' ? 'old' : 'new']);
+    assert.deepEqual([await get(name, quick), await get(name, local)], ['new', 'old']);
     assert.equal((await cluster.drive(kv.count(quick))).count, 1);
     if (name !== 'default') assert.equal(text((await cluster.drive(kv.list(quick).then(rowsOf)))[0]?.value), 'new');
   }

@@ -57,7 +57,8 @@ export class LocalReplicas {
     if (local.replica.leader === undefined && isWrite(operation))
       throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);
     const ahead = isWrite(operation) ? undefined : this.leaderAhead(shard);
-    if (ahead !== undefined) throw new ReplicaFailure('wrongShard', 'its replica is catching up', false, ahead);
+    if (ahead !== undefined && operation.acceptsOldData?.(request) !== true)
+      throw new ReplicaFailure('wrongShard', 'its replica is catching up', false, ahead);
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
     const { streaming } = operation;
     const result = operation.run(local.service, request, timeoutMs, owner);
