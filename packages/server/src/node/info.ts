@@ -237,10 +237,16 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   isReady(): boolean {
+    return this.hasCaughtUp() && this.#waitReason() === undefined;
+  }
+
+  /** As {@link RunningNodeInfo.isReady}, but the node may still wait for repairs. */
+  hasCaughtUp(): boolean {
     const { defaultShard, lifecycle, membership } = this.#deps;
     const { leader, isMember, isPaused } = defaultShard.replica;
     const isRefusing =
-      (membership.readyRefusal() ?? this.#waitReason()) !== undefined || this.#corruptionWarnings().length > 0;
+      (membership.readyRefusal() ?? this.#deps.catchUp.refusal()) !== undefined ||
+      this.#corruptionWarnings().length > 0;
     return lifecycle.state === 'running' && leader !== undefined && isMember && !isPaused && !isRefusing;
   }
 

@@ -111,7 +111,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const { execute: route, readElsewhere } = router;
   const execute = createExecute({ findService, route, readElsewhere, guard, tracer });
   const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
-  const upkeep = createUpkeep(serving, forCluster, () => info.isReady());
+  const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
   const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep });
   return { ...serving, ...upkeep, info, passwords: new Passwords(env) };
 }

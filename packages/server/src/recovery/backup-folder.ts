@@ -95,7 +95,7 @@ export class BackupFolder {
     let bytes = 0;
     for await (const chunk of chunks) {
       signal.throwIfAborted();
-      await this.#requireRoom(chunk.length);
+      await this.#requireRoom(chunk.length, bytes + chunk.length);
       await file.write(bytes, chunk);
       bytes += chunk.length;
       if (bytes % SYNC_BYTES < chunk.length) await file.sync();
@@ -104,11 +104,14 @@ export class BackupFolder {
     await verifyBackup(chunksOfFile(file, bytes, signal));
   }
 
-  /** Two file systems can share their space. But while either has room, they don't, or there is enough. */
-  async #requireRoom(bytes: number): Promise<void> {
+  /**
+   * The data must be able to grow by the size of the backup. Two file systems can share their space; but while either
+   * has room, they don't, or there is enough.
+   */
+  async #requireRoom(bytes: number, fileBytes: number): Promise<void> {
     const { disk, options } = this.#deps;
     if (options.storage === 'memory') return;
-    const leftBytes = bytesToLeave(options);
+    const leftBytes = bytesToLeave(options) + fileBytes;
     for (const path of [options.dataDir, this.#path])
       if ((await disk.space(path)).freeBytes - bytes >= leftBytes) return;
     const problem = `it would leave the data less than ${Math.ceil(leftBytes / 2 ** 20)} MiB of free disk space`;

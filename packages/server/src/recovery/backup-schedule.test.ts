@@ -102,8 +102,8 @@ test('a failed backup deletes nothing, leaves nothing, is reported, and is tried
   const faults: Record<string, (rig: Rig) => void> = {
     'the end is missing': (rig) => (rig.rest = () => whole.subarray(100, -1)),
     [down]: (rig) => (rig.rest = () => assert.fail(`${down}. To save the others without it, add --skip-unavailable`)),
-    'it would leave the data less than 512 MiB of free disk space; free some space, or move backupDir to another disk':
-      ({ disk }) => (disk.capacityBytes = 512 * MIB + 2 * whole.length - 1),
+    'it would leave the data less than 513 MiB of free disk space; free some space, or move backupDir to another disk':
+      ({ disk }) => (disk.capacityBytes = 512 * MIB + 3 * whole.length - 1),
   };
   for (const operation of ['open', 'write', 'sync', 'read', 'rename'] as const) {
     const advice = "check that backupDir is a folder with free space that the node's user may change";
@@ -188,4 +188,14 @@ test('options that make no backups, or none that outlast the data, get a warning
   assert.match(warned({ backupEvery: '1h' }), /set the option backupDir$/);
   assert.match(warned({ backupDir: './data/backups' }), /^backupDir is inside dataDir/);
   assert.equal(warned({ backupDir: 'data-backups', backupEvery: '1d' }), '');
+});
+
+test('a lower backupKeep makes room for the next backup', async () => {
+  const rig = new Rig();
+  rig.disk.capacityBytes = 512 * MIB + 4 * whole.length;
+  const schedule = await rig.start({ backupKeep: 7 });
+  assert.equal(await rig.after(40), '1 2 3');
+  await schedule.close();
+  await rig.start({ backupKeep: 2 });
+  assert.equal(await rig.after(1), '3 4');
 });

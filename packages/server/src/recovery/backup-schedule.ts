@@ -116,7 +116,9 @@ export class BackupSchedule {
   }
 
   async #save(saved: readonly SavedBackup[]): Promise<void> {
-    const { clock, disk, log, open, options } = this.#deps;
+    const { clock, log, open, options } = this.#deps;
+    // After `backupKeep` was lowered, the new file may need their space.
+    await this.#delete(saved.slice(options.backupKeep));
     const beganMs = clock.nowMs();
     const next = { number: (saved[0]?.number ?? 0) + 1, wallMs: clock.wallMs() };
     const backup = await open();
@@ -124,8 +126,13 @@ export class BackupSchedule {
     this.#newest = await this.#folder.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
     this.#dueMs = beganMs + options.backupEvery;
     log.info('backup written and verified', { file: this.#newest.path, ms: Math.round(clock.nowMs() - beganMs) });
+    await this.#delete(saved.slice(options.backupKeep - 1));
+  }
+
+  async #delete(files: readonly SavedBackup[]): Promise<void> {
+    const { disk, log } = this.#deps;
     this.#deleteProblem = undefined;
-    for (const { path } of saved.slice(options.backupKeep - 1)) {
+    for (const { path } of files) {
       await disk.remove(path).catch((error: unknown) => {
         this.#deleteProblem = problemOf(error);
         log.warn('cannot delete an old backup', { file: path, cause: this.#deleteProblem });
