@@ -14,6 +14,9 @@ test('a script starts a service only with nohup in the background', () => {
     ['(cd app && nohup a >log; b) &', []],
     ['nohup a | b &', []],
     ['# nohup a >log &\na >log & # nohup a &', []],
+    ['nohup a >log-$(date +%F) 2>"my log" &', ['a']],
+    ['if true; then nohup env A=1 a >log & fi', ['a']],
+    ['echo "use: nohup a >log &"; a >log &', []],
     ['no-nohup a >log &', []],
   ] as const) {
     const found = nohupCalls(['sh', '-c', script]).map(({ words, endsList }) => (endsList ? `&& ${words}` : words));

@@ -15,6 +15,11 @@ export interface NohupCall {
   readonly endsList: boolean;
 }
 
+/** Such as `2>&1`, `> "my log"` or `>log-$(date +%F)`. */
+const REDIRECTION = /(?: \d|&)?[<>]{1,2}&? ?(?:"[^"\n]{0,999}"|'[^'\n]{0,999}'|\$\([^)\n]{0,999}\)|[^\s;&|])+/g;
+/** Only keywords, variables or a shell with `-c` come before `nohup`. `env` leaves no trace in the arguments. */
+const CALL = /^(?:(?:then|else|do|exec|env|\w+=\S*|\w*sh -c) )*(?:\S*\/)?nohup (?:env (?:\w+=\S* )*)?(.+)/;
+
 const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** A script is the program, or follows a shell and its flags. */
 const SCRIPT_WORDS_MAX = 4;
@@ -27,13 +32,14 @@ export function isNohup(path = ''): boolean {
 export function nohupCalls(command: readonly string[]): readonly NohupCall[] {
   const text = [...command, ...command.slice(0, SCRIPT_WORDS_MAX).map(scriptAt)].join('\n');
   const bare = text
-    .replace(/\\\n|["']|(?<!\S)#.*/g, '')
+    .replace(/\\\n|(?<!\S)#.*/g, '')
     .replace(/[ \t]+/g, ' ')
-    .replace(/(?: \d|&)?[<>]{1,2}&? ?[^\s;&|]+/g, '');
+    .replace(REDIRECTION, '')
+    .replace(/["']/g, '');
   // Commands and the operators between them take turns.
   const parts = bare.split(/(&&\s*|[;&|(){}\n])/).map((part) => part.trim());
   return parts.flatMap((part, at) => {
-    const words = /(?:^|[ /])nohup (.+)/.exec(part)?.[1];
+    const words = CALL.exec(part)?.[1];
     if (words === undefined || parts[at + 1] !== '&') return [];
     return { words: plain(words), endsList: parts[at - 1] === '&&' };
   });
