@@ -1,5 +1,7 @@
 /** Opens the shards of a node and hands them to its loop; closes them. */
 import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import { isMajority } from '../shard/configuration/membership.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
@@ -25,6 +27,8 @@ export interface ShardsDeps
   > {
   readonly directory: NodeDirectory;
   readonly served: ServedShards;
+  /** Only for placed shards. */
+  readonly registry?: Pick<RegistryStore, 'local'>;
 }
 
 /**
@@ -104,6 +108,7 @@ export function createReplica(
       refusesPuts: () =>
         (storage.nodeLog.isNoSpace && !mayUseReserve()) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       snapshotSlots,
+      isRepairHarmful: () => isRepairHarmful(parts, shard),
       // A move can choose any node, and only the system shard knows the levels of all.
       featureLevelCap: isPlaced(shard) ? () => loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0 : undefined,
       gate: storage.gate,
@@ -167,4 +172,16 @@ export function repairOf(shard: number, opened: OpenedShard): ShardAppend {
 
 async function appendAll(nodeLog: NodeLog, updates: readonly ShardAppend[]): Promise<void> {
   if (updates.length > 0) await new Promise<void>((resolve) => nodeLog.append(updates, resolve));
+}
+
+/** To repair `default`, the node joins anew and gives up all its replicas. */
+function isRepairHarmful({ loop, ports, registry }: ShardsDeps, damaged: number): boolean {
+  return [...loop.all].some(({ shard, raw }) => {
+    if (isPlaced(damaged) && shard !== damaged) return false;
+    const { corrupt = [] } = registry?.local().placement.shards.get(shard) ?? {};
+    const stays = (id: number): boolean =>
+      id !== raw.id && ports.transport?.isConnected(id) === true && !corrupt.includes(id);
+    const { voters, votersOutgoing } = raw.confState();
+    return [voters, votersOutgoing].some((ids) => ids.includes(raw.id) && !isMajority(ids, stays));
+  });
 }

@@ -28,6 +28,8 @@ export interface ReplicaDeps {
   readonly storeMetrics: StoreMetrics;
   /** Whether puts are refused because of this disk, or those of other voters. Called while this replica leads. */
   readonly refusesPuts?: (() => boolean) | undefined;
+  /** Whether a repair of this replica would take the majority from a shard now. */
+  readonly isRepairHarmful?: (() => boolean) | undefined;
   /** Only for a placed shard. */
   readonly snapshotSlots?: SnapshotSlots | undefined;
   /** The feature level that the shard must not exceed. Default: none. */

@@ -103,6 +103,21 @@ for (const keyspace of ['default', 'orders']) {
     store.scan(0, 0, (_main, _sub, record) => !hasChecksums(record) || assert.fail('a checksum in a backup'));
   });
 
+  test(`${keyspace}: while another voter is down, the repair waits`, async (t) => {
+    const { cluster, shard, replica, read, damage } = await setUp(t, keyspace, 3);
+    await cluster.machine(3).stop();
+    await cluster.pass(1_000);
+    const { guard } = replica(1);
+    damage(1);
+    assert.equal(await read(1), '1000');
+    await cluster.pass(1_500);
+    assert.deepEqual([guard.corruption, await read(1, other)], [undefined, '1000']);
+    await cluster.restart(3);
+    await cluster.until(() => guard.corruption !== undefined, 'the repair');
+    await (keyspace === 'default' ? joinsAnew(cluster, 1) : cluster.settle(shard, 3));
+    assert.equal(await read(1), '1000');
+  });
+
   test(`${keyspace}: a node whose disk is put back copies the data again`, async (t) => {
     const { cluster, shard, kv, read } = await setUp(t, keyspace, 3);
     const leader = await cluster.leader(shard);
@@ -127,4 +142,13 @@ test('one of two replicas goes on, and asks the other; a value that both have lo
   damage(2);
   await assert.rejects(read(1), { code: 'CORRUPT' });
   assert.equal(await read(1, other), '1000');
+});
+
+test('a damaged value in default does not cost the only copy of another keyspace', async (t) => {
+  const { cluster, replica, read, damage } = await setUp(t, 'default', 3);
+  const id = await cluster.leader(await cluster.create('single', 1));
+  damage(id);
+  assert.equal(await read(id), '1000');
+  await cluster.pass(1_500);
+  assert.deepEqual([replica(id).guard.corruption, cluster.machine(id).life?.failure], [undefined, undefined]);
 });

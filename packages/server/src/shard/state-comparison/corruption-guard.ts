@@ -20,7 +20,7 @@ import type { ComparisonOutput } from './comparer.js';
 export type GuardedReplica = Pick<Replica, 'shard' | 'machine' | 'outbox' | 'raw' | 'isRemoved' | 'stopServing'>;
 
 /** Log and metrics, and the storage of the mark. */
-export type CorruptionGuardDeps = Pick<ReplicaDeps, 'log' | 'metrics' | 'store' | 'fail'>;
+export type CorruptionGuardDeps = Pick<ReplicaDeps, 'log' | 'metrics' | 'store' | 'fail' | 'isRepairHarmful'>;
 
 /** Whether the error shows that the store of one replica is damaged, rather than the disk or the shared log. */
 export function isStoreDamage(error: unknown): error is Error {
@@ -69,7 +69,8 @@ export class CorruptionGuard {
   /** Whether the replica would go on with a damaged value. */
   get keepsDamagedValues(): boolean {
     const { raw } = this.#replica;
-    return this.#mayKeepDamage && this.#found === undefined && isIndispensable(raw.confState(), raw.id);
+    if (!this.#mayKeepDamage || this.#found !== undefined) return false;
+    return isIndispensable(raw.confState(), raw.id) || this.#deps.isRepairHarmful?.() === true;
   }
 
   /** The revisions of the damaged values with which it goes on. */
@@ -134,7 +135,7 @@ export class CorruptionGuard {
     if (!(error instanceof DamagedValueError) || !this.keepsDamagedValues) this.stopFor(error.message);
     else if (noteDamagedValue(this.#damagedValues, error))
       this.#deps.log.error(
-        'a stored value is damaged, and there are too few replicas to repair it; kvorum health says what to do',
+        'a stored value is damaged, and there are too few working replicas to repair it; kvorum health says what to do',
         { event: logEvents.replicaCorrupt, shard: this.#replica.shard, revision: error.main },
       );
   }
