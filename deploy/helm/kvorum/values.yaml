@@ -4,7 +4,8 @@
 replicas: 3
 # Maximum number of voters: 1, 3, 5 or 7; or auto, which is 3, and rises with the replicas of keyspaces.
 # Further nodes are learners: they serve reads and replace failed voters.
-voters: auto
+# Empty: auto for a new cluster, while an existing one keeps what it has.
+voters: ""
 # If this many pods find no cluster, they create one. Must be more than half of the pods. A change restarts the pods one
 # by one.
 bootstrapExpect: 3

@@ -36,11 +36,17 @@ app.kubernetes.io/component: node
 
 {{/* The number of voters of a new cluster. It is never changed later, because that would restart all pods. A job changes the running cluster instead (scale-jobs.yaml). */}}
 {{- define "kvorum.firstVoters" -}}
-{{- $voters := toString .Values.voters }}
+{{- $voters := toString (.Values.voters | default "auto") }}
 {{- range dig "spec" "template" "spec" "containers" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvorum.name" .)) }}
 {{- range .env }}{{ if eq .name "KVORUM_VOTERS" }}{{ $voters = .value }}{{ end }}{{ end }}
 {{- end }}
 {{- $voters }}
+{{- end }}
+
+{{/* The voters that the cluster should have. Without a value, an existing cluster keeps its number. */}}
+{{- define "kvorum.voters" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvorum.name" .) }}
+{{- .Values.voters | default (dig "metadata" "annotations" "kvorum/voters" (include "kvorum.firstVoters" .) $set) }}
 {{- end }}
 
 {{/* The name of the Secret with root's password, or nothing. With --reuse-values, the values of an older chart have no auth. */}}

@@ -2,7 +2,7 @@
 {{- $name := include "kvorum.name" . }}
 {{- $pods := int .Values.replicas }}
 {{- $mode := .Values.scaleJobs }}
-{{- $voters := toString .Values.voters }}
+{{- $voters := include "kvorum.voters" . }}
 {{- $before := $pods }}
 {{- $votersBefore := $voters }}
 {{- if and (eq $mode "auto") .Release.IsUpgrade }}
@@ -21,7 +21,7 @@
 
 {{- define "kvorum.scaleJob" -}}
 {{- $values := .root.Values }}
-{{- $args := concat (list "scale" (toString $values.replicas) "--statefulset" (include "kvorum.name" .root) "--voters" (toString $values.voters)) .flags }}
+{{- $args := concat (list "scale" (toString $values.replicas) "--statefulset" (include "kvorum.name" .root) "--voters" (include "kvorum.voters" .root)) .flags }}
 apiVersion: batch/v1
 kind: Job
 metadata:

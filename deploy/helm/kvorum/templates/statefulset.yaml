@@ -20,7 +20,7 @@ metadata:
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
   annotations:
-    kvorum/voters: {{ .Values.voters | quote }}
+    kvorum/voters: {{ include "kvorum.voters" . | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
