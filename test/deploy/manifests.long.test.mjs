@@ -40,7 +40,8 @@ test("the values' schema accepts the chart's own and tested values, and refuses 
   const schema = z.fromJSONSchema(JSON.parse(read(`${chart}/values.schema.json`)));
   const values = parse(read(`${chart}/values.yaml`));
   assert.deepEqual(schema.safeParse(values).error?.issues ?? [], []);
-  for (const release of JSON.parse(read('test/oracles/kubernetes/releases.json')))
+  // Helm deletes a value that is null before it checks the schema.
+  for (const release of JSON.parse(read('test/oracles/kubernetes/releases.json'), (_, value) => value ?? undefined))
     assert.deepEqual(schema.safeParse({ ...values, ...release.values }).error?.issues ?? [], [], release.name);
   for (const wrong of [{ replicas: -1 }, { voters: 4 }, { replica: 3 }, { tls: { client: { secret: 'a' } } }])
     assert.equal(schema.safeParse({ ...values, ...wrong }).success, false, JSON.stringify(wrong));
