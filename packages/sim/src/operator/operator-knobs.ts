@@ -12,6 +12,8 @@ export interface Layout {
   /** The other machines are spare. */
   readonly firstNodes: number;
   readonly hasRights: boolean;
+  /** A number stands for a cluster from before `auto`. */
+  readonly voters: 3 | 'auto';
   readonly keyspaces: readonly { readonly name: string; readonly replicas: number; readonly shards?: number }[];
 }
 
@@ -37,5 +39,5 @@ export function drawLayout(seed: number, { nodes, shards }: Knobs): Layout {
   const replicas = firstNodes >= 5 ? pick(random, [3, 5, 5]) : 3;
   const small = chance(random, 0.15) ? [{ name: 'small', replicas: integerIn(random, 1, 2) }] : [];
   const keyspaces = [{ name: 'orders', replicas, ...(shards > 0 && { shards }) }, ...small];
-  return { firstNodes, hasRights: chance(random, 0.4), keyspaces };
+  return { firstNodes, hasRights: chance(random, 0.4), voters: chance(random, 0.3) ? 3 : 'auto', keyspaces };
 }

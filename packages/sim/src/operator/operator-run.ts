@@ -46,11 +46,12 @@ export class OperatorRun {
     const knobs = drawOperatorKnobs(seed, options.fixed ?? {});
     const cluster = new SimCluster({ seed, knobs, print: options.print }, this.#clusterEvents());
     const violate = this.#violate;
+    const layout = drawLayout(seed, knobs);
     for (const machine of cluster.machines)
-      machine.moreOptions = { voters: undefined, diskReserveBytes: RESERVE_BYTES };
+      machine.moreOptions = { voters: layout.voters, diskReserveBytes: RESERVE_BYTES };
     this.#seed = seed;
     this.#knobs = knobs;
-    this.#layout = drawLayout(seed, knobs);
+    this.#layout = layout;
     this.#cluster = cluster;
     this.#script = new Script(cluster, options);
     this.#calls = new NodeCalls({ cluster, violate, random: stream(seed, 'calls') });
@@ -58,7 +59,7 @@ export class OperatorRun {
     this.#writes = new Writes(this.#calls);
     this.#observer = new ShardObserver({ counts: this.#counts, violate, onRegistry: ignore, onSealed: ignore });
     this.#operator = new Operator({
-      ...{ cluster, knobs, layout: this.#layout, calls: this.#calls, signals: this.#signals, faults: this.#faults },
+      ...{ cluster, knobs, layout, calls: this.#calls, signals: this.#signals, faults: this.#faults },
       ...{ random: stream(seed, 'operator'), checkServing: () => this.#checkServing() },
     });
   }
@@ -122,14 +123,16 @@ export class OperatorRun {
     ]);
   }
 
-  /** In the end, the cluster survives as many failures as the replicas of its keyspaces allow. */
+  /** In the end, the cluster survives as many failures as its voters and replicas allow. */
   async #unsettled(): Promise<string | undefined> {
     const { members } = this.#operator;
     await this.#operator.removeLostNodes();
     const why = unplaced(this.#observer.registry, members) ?? (await this.#signals.whyNotReady(members));
     if (why !== undefined) return why;
     const health = await this.#signals.health();
-    const due = Math.floor((Math.min(...this.#layout.keyspaces.map(({ replicas }) => replicas)) - 1) / 2);
+    const { keyspaces, voters } = this.#layout;
+    const fewest = Math.min(...keyspaces.map(({ replicas }) => replicas), ...(voters === 'auto' ? [] : [voters]));
+    const due = Math.floor((fewest - 1) / 2);
     if (health === undefined) return 'health gives no answer';
     if (warningsOf(health).length === 0 && health.toleratedFailures === due) return undefined;
     return `health should be ok and tolerate ${due} failures: ${health.summary} ${warningsOf(health).join('; ')}`;
