@@ -23,7 +23,9 @@ export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: Node
 
 /** What the planners must know about this node. */
 export function ownLimits({ env, options }: Pick<NodeParts, 'env' | 'options'>): NodeChange {
-  return options.storage === 'memory' ? { isInMemory: true } : { replicasMax: replicasWithin(env, options) };
+  return options.storage === 'memory'
+    ? { isInMemory: true }
+    : { isInMemory: undefined, replicasMax: replicasWithin(env, options) };
 }
 
 /**
@@ -42,8 +44,8 @@ export function registryToMake(
   if (nodes.length < firstVoters.length) return undefined;
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
-  const withStorage = (row: NodeRow): NodeRow =>
-    row.nodeId === nodeId && options.storage === 'memory' ? { ...row, isInMemory: true } : row;
+  // The others correct their rows soon. Until then, a cluster that is all in memory must not look mixed.
+  const withStorage = (row: NodeRow): NodeRow => (options.storage === 'memory' ? { ...row, isInMemory: true } : row);
   const registry = firstRegistry({
     name,
     wantedVoters: firstWantedVoters(data, options),
