@@ -25,17 +25,16 @@ const NOT_HERE = [
 ];
 
 const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
-/** For all scenes of a test file. It ends before the limit of a test file, so that a scene that hangs shows its output. */
+/** For each scene. It ends before the limit of a test, so that a scene that hangs shows its output. */
 const LIMIT_MS = 170_000;
 const SHOWN_CHARACTERS = 12_000;
 
 /** Resolves with the names of the lines that the scene ran. */
 async function play(scene) {
   const folder = makeScratch();
-  const timeout = Math.max(1, Math.round(LIMIT_MS - performance.now()));
   const args = [...NAMESPACES, process.execPath, INSIDE, scene, folder];
   try {
-    const { stdout } = await promisify(execFile)('unshare', args, { timeout, killSignal: 'SIGKILL' });
+    const { stdout } = await promisify(execFile)('unshare', args, { timeout: LIMIT_MS, killSignal: 'SIGKILL' });
     return stdout.trim().split('\n');
   } catch ({ stderr, killed }) {
     throw new Error(`${killed ? 'it did not end' : 'it failed'}; its last output:\n${stderr.slice(-SHOWN_CHARACTERS)}`);

@@ -55,8 +55,10 @@ export const scenes = {
     await three.node.stop();
     await one.machine.until(docs.line('cli: kvorum health'), like(docs.shown('cli: kvorum health')), { code: 1 });
     const addresses = '--client-address 10.0.0.4:2379 --peer-address 10.0.0.4:2380';
-    const spare = await serve(fourth, `kvorum serve --data-dir /data/4 ${addresses} --join ${one.machine.host}`);
+    const spare = await fourth.open(`kvorum serve --data-dir /data/4 ${addresses} --join ${one.machine.host}`, STARTED);
+    await fourth.until('curl -sS 10.0.0.4:2379/readyz', /waits for the repair.*kvorum remove/);
     await one.machine.until(docs.line('operations: kvorum remove'));
+    await fourth.until('curl -fsS 10.0.0.4:2379/readyz');
     await hasThreeVoters(fourth);
 
     await two.node.stop();
