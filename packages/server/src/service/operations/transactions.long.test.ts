@@ -16,7 +16,11 @@ import { failureError } from '../public-errors.js';
 import type { ShardKvService } from '../shard-kv-service.js';
 
 function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
-  const service = { propose, reader, pool: new BytePool() } as unknown as ShardKvService;
+  const service = {
+    propose,
+    reader: { ...reader, requireIntact: () => undefined },
+    pool: new BytePool(),
+  } as unknown as ShardKvService;
   return createKv(createExecute({ guard: noChecks, findService: () => service }));
 }
 
