@@ -1,7 +1,7 @@
 /** Which node gets the next request for a shard, and the connections to those nodes. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock } from '../env/env.js';
-import { DEFAULT_SHARD, type ShardRow } from '../registry/placement.js';
+import type { ShardRow } from '../registry/placement.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { ForwardClient } from './forward-client.js';
 import type { LocalReplicas } from './local-replicas.js';
@@ -12,9 +12,6 @@ const PAUSE_MS_MAX = 100;
 
 /** With less time, another attempt would mostly turn a certain failure of a write into an unknown result. */
 const ATTEMPT_MS_MIN = 20;
-
-/** The first peer protocol with forwarding. */
-const FORWARDING_PROTOCOL = 5;
 
 /**
  * What this node has learned about a shard. All its requests share it, so the writes of a batch go to the same node,
@@ -32,7 +29,7 @@ export interface HoldersDeps {
   readonly clock: Clock;
   readonly replicas: LocalReplicas;
   /** Undefined while there is none. */
-  readonly transport: () => Pick<PeerTransport, 'dialForwarding' | 'isConnected' | 'introductionOf'> | undefined;
+  readonly transport: () => Pick<PeerTransport, 'dialForwarding' | 'isConnected'> | undefined;
 }
 
 /** One per node. */
@@ -65,14 +62,6 @@ export class Holders {
     if (this.#isUsable(row, route.leader)) return route.leader;
     if (!this.#isUsable(row, route.target)) route.target = this.#after(row, route.target);
     return route.target;
-  }
-
-  /** The leader of `default`, if this node's replica is catching up with it, and it takes forwarded requests. */
-  aheadInDefault(): number | undefined {
-    const { replicas, transport } = this.#deps;
-    const leader = replicas.leaderAhead(DEFAULT_SHARD);
-    if (leader === undefined || !this.#answers(leader)) return undefined;
-    return (transport()?.introductionOf(leader)?.protocolMax ?? 0) >= FORWARDING_PROTOCOL ? leader : undefined;
   }
 
   /** Requests that fail together move the route on by one node. */
@@ -121,13 +110,9 @@ export class Holders {
   }
 
   #isUsable(row: ShardRow, nodeId: number | undefined): boolean {
-    const { replicas } = this.#deps;
+    const { replicas, transport } = this.#deps;
     if (nodeId === undefined) return false;
-    return nodeId === replicas.nodeId ? replicas.serving(row.id) !== undefined : this.#answers(nodeId);
-  }
-
-  #answers(nodeId: number): boolean {
-    const { transport } = this.#deps;
+    if (nodeId === replicas.nodeId) return replicas.serving(row.id) !== undefined;
     const client = this.#clients.get(nodeId);
     return transport()?.isConnected(nodeId) === true && (client === undefined || client.isClosed || !client.isSilent);
   }

@@ -40,7 +40,7 @@ export class LocalReplicas {
   }
 
   /** The shard's leader, if the local replica is catching up with it. */
-  leaderAhead(shard: number): number | undefined {
+  #leaderAhead(shard: number): number | undefined {
     const replica = this.#find(shard)?.replica;
     return replica?.freshness.isBehind === true && !replica.isLeader ? this.leaderOf(shard) : undefined;
   }
@@ -56,7 +56,7 @@ export class LocalReplicas {
     // A write would wait here until its deadline, even if the shard has gone on without this replica.
     if (local.replica.leader === undefined && isWrite(operation))
       throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);
-    const ahead = isWrite(operation) ? undefined : this.leaderAhead(shard);
+    const ahead = isWrite(operation) ? undefined : this.#leaderAhead(shard);
     if (ahead !== undefined && operation.acceptsOldData?.(request) !== true)
       throw new ReplicaFailure('wrongShard', 'its replica is catching up', false, ahead);
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));

@@ -13,9 +13,9 @@
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
-import { DEFAULT_SHARD, type KeyspaceRow, type Placement } from '../registry/placement.js';
+import type { KeyspaceRow, Placement } from '../registry/placement.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
-import type { Call, ReadElsewhere } from '../service/execute.js';
+import type { Call } from '../service/execute.js';
 import type { Start } from '../service/guard.js';
 import type { GetResult } from '../service/kv-service.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
@@ -127,23 +127,6 @@ export class Router {
       ? this.#dispatchLater(routed, request)
       : this.#dispatch(keyspace, routed, request, request);
   }) as Start;
-
-  /** While `default` catches up here, its leader answers linearizable gets and counts. If it fails, they wait here. */
-  readonly readElsewhere = ((service, operation: AnyOperation, request: unknown, call, owner) => {
-    if (operation.name !== operations.get.name && operation.name !== operations.count.name) return undefined;
-    const nodeId = this.#holders.aheadInDefault();
-    if (nodeId === undefined || operation.acceptsOldData?.(request) === true) return undefined;
-    service.reader.requireServing();
-    const routed = { ...this.#prepare(operation, request, call, owner), nodeId };
-    this.#admit(DEFAULT_SHARD, routed);
-    return this.#attempt(routed, DEFAULT_SHARD, { leader: nodeId, target: nodeId, pause: undefined }, undefined)
-      .finally(() => this.#count(DEFAULT_SHARD, -bytesOf(routed)))
-      .catch((error: unknown) => {
-        if (!(error instanceof ReplicaFailure)) throw error;
-        const leftMs = Math.max(1, routed.untilMs - this.#deps.clock.nowMs());
-        return operation.run(service, withBudget(operation, decode(routed.encoded), routed.budget), leftMs, owner);
-      });
-  }) as ReadElsewhere;
 
   /** A get that has found its value damaged asks the other voters, also in `default`. Undefined if none answers in time. */
   async getAfterDamage({ shard, raw }: Replica, request: GetRequest, untilMs: number): Promise<GetResult | undefined> {

@@ -108,8 +108,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const { execute: route, readElsewhere } = router;
-  const execute = createExecute({ findService, route, readElsewhere, guard, tracer });
+  const execute = createExecute({ findService, route: router.execute, guard, tracer });
   const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
   const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
   const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep });

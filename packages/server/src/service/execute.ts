@@ -7,7 +7,6 @@ import type { Caller } from '../rights/caller.js';
 import type { WriteOrder } from './batch.js';
 import type { Checks, Start } from './guard.js';
 import type { Operation } from './operation.js';
-import type { Owner } from './owner.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
@@ -40,21 +39,11 @@ export type Execute = <Request, Result>(
   call: Call,
 ) => Promise<Result>;
 
-/** Sends a checked request for `default` to another node. Undefined if `service` should run it. It may throw. */
-export type ReadElsewhere = <Request, Result>(
-  service: ShardKvService,
-  operation: Operation<Request, Result>,
-  request: Request,
-  call: Call,
-  owner: Owner | undefined,
-) => Promise<Result> | undefined;
-
 export interface ExecuteDeps {
   /** The service of `default`; undefined for other names. */
   readonly findService: (keyspace: string) => ShardKvService | undefined;
   /** Checks and runs requests to other keyspaces, here or on another node. It may throw. Default: there are none. */
   readonly route?: Start | undefined;
-  readonly readElsewhere?: ReadElsewhere | undefined;
   /** Decides who may send a request. */
   readonly guard: Checks;
   /** Why the node serves no request yet; undefined if it does. */
@@ -64,7 +53,7 @@ export interface ExecuteDeps {
 }
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
-export function createExecute({ findService, route, readElsewhere, guard, refusal, tracer }: ExecuteDeps): Execute {
+export function createExecute({ findService, route, guard, refusal, tracer }: ExecuteDeps): Execute {
   const start: Start = (operation, request, call, owner) => {
     const { keyspace, timeoutMs } = call;
     const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
@@ -73,8 +62,7 @@ export function createExecute({ findService, route, readElsewhere, guard, refusa
       return route(operation, request, call, owner);
     }
     if (owner === undefined) operation.check?.(request);
-    const elsewhere = readElsewhere?.(service, operation, request, call, owner);
-    return elsewhere ?? operation.run(service, request, checkTimeout(timeoutMs), owner);
+    return operation.run(service, request, checkTimeout(timeoutMs), owner);
   };
   const execute: Execute = (operation, request, call) => {
     try {
