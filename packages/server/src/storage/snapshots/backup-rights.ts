@@ -8,6 +8,7 @@ import { SnapshotError } from './snapshot-format.js';
 
 /** Above what the limits of `rights/rights.ts` allow. */
 export const STORED_RIGHTS_BYTES_MAX = 128 * 1024 * 1024;
+const LEVEL_4_TOKEN_FIELDS: readonly string[] = ['name', 'createdMs'];
 const ROW_CHARS_MAX = 4_096;
 const ROW_KEY = /^(users|roles|members|grants|tokens)\/[!-~]{1,300}$/;
 
@@ -35,6 +36,15 @@ export function decodeStoredRights(bytes: Uint8Array): StoredRights {
   }
   if (isStoredRights(content)) return content;
   throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid users and rights');
+}
+
+/**
+ * The feature level that a backup with these rights names at least. Versions below level 5 would skip the end of a
+ * token, and so make it permanent: they must refuse the backup, and a directory that was restored from it.
+ */
+export function levelOfRights({ rows }: StoredRights): number {
+  const isNewer = ([field, value]: [string, unknown]) => value !== undefined && !LEVEL_4_TOKEN_FIELDS.includes(field);
+  return rows.some(([key, row]) => key.startsWith('tokens/') && Object.entries(row).some(isNewer)) ? 5 : 0;
 }
 
 export function isStoredRights(value: unknown): value is StoredRights {

@@ -9,6 +9,7 @@ import { clearChecksums, RECORD_HEADER_BYTES } from '@kvorum/core/kv/record.js';
 import { addStored, hasChecksums, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
 import type { Clock } from '../../env/env.js';
 import { type BackupDetails, encodeBackupDetails } from './backup-details.js';
+import { decodeStoredRights, levelOfRights } from './backup-rights.js';
 import type { StoreSnapshot } from '../revision-store.js';
 import {
   BACKUP_FORMAT,
@@ -64,7 +65,7 @@ export async function* encodeSnapshot(
     const from = { main: 0, sub: 0, rows: 0, isEnd: false };
     const { details, rights } = options;
     if (details === undefined) sections.addHeader(shard, meta, undefined);
-    else sections.addHeader(shard, backupMeta(meta), { ...details, rightsBytes: rights?.length });
+    else sections.addHeader(shard, backupMeta(meta, rights), { ...details, rightsBytes: rights?.length });
     if (rights !== undefined) sections.addRights(rights);
     while (!from.isEnd) {
       fillChunk(snapshot, sections, hash, from, details !== undefined);
@@ -90,9 +91,10 @@ export async function* encodeSnapshot(
   }
 }
 
-function backupMeta(stored: Uint8Array): Uint8Array {
+function backupMeta(stored: Uint8Array, rights: Uint8Array | undefined): Uint8Array {
   const meta = decodeMeta(stored);
-  return encodeMeta({ ...meta, featureLevel: Math.min(meta.featureLevel, BACKUP_LEVEL_MAX) });
+  const needed = rights === undefined ? 0 : levelOfRights(decodeStoredRights(rights));
+  return encodeMeta({ ...meta, featureLevel: Math.max(needed, Math.min(meta.featureLevel, BACKUP_LEVEL_MAX)) });
 }
 
 interface Position {

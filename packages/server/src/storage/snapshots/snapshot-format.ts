@@ -24,7 +24,7 @@ import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 export const SNAPSHOT_FORMAT = 1;
 /** The format of backups, and the newest that this version reads. */
 export const BACKUP_FORMAT = 2;
-/** The highest feature level in a backup of format 2, so that all its readers accept it. It has nothing of later ones. */
+/** The highest feature level that a backup names, so that all readers of format 2 accept it, unless its rights need more. */
 export const BACKUP_LEVEL_MAX = 4;
 
 export const SNAPSHOT_MAGIC: Uint8Array = new TextEncoder().encode('kvsnap\r\n');
