@@ -7,7 +7,7 @@ import { isFull } from '../../placement/node-choice.js';
 import type { NodeChange } from '../../registry/changes.js';
 import { SYSTEM_SHARD } from '../../registry/placement.js';
 import type { NodeRow } from '../../registry/registry.js';
-import { isMajority } from '../../shard/configuration/membership.js';
+import { hasMajorityWithout } from '../../shard/configuration/membership.js';
 import type { Replica } from '../../shard/replica.js';
 import type { NodeParts } from '../node-parts.js';
 import { FreeSpace, inMiB } from './free-space.js';
@@ -98,9 +98,9 @@ export class DiskGuard {
     const { nodes, placement } = registry.local();
     const { corrupt = [] } = placement.shards.get(shard) ?? {};
     const takesWrites = (id: number): boolean =>
-      id !== raw.id && ports.transport?.isConnected(id) === true && !isFull(nodes.get(id)) && !corrupt.includes(id);
-    const { voters, votersOutgoing } = raw.confState();
-    if (leader === undefined && voters.includes(raw.id)) return false;
-    return isMajority(voters, takesWrites) && (votersOutgoing.length === 0 || isMajority(votersOutgoing, takesWrites));
+      ports.transport?.isConnected(id) === true && !isFull(nodes.get(id)) && !corrupt.includes(id);
+    const confState = raw.confState();
+    if (leader === undefined && confState.voters.includes(raw.id)) return false;
+    return hasMajorityWithout(confState, raw.id, takesWrites);
   }
 }

@@ -29,6 +29,16 @@ export function isMajority(voters: readonly number[], counts: (nodeId: number) =
   return voters.filter(counts).length * 2 > voters.length;
 }
 
+/** Whether the other voters for which `counts` holds are a majority; in a joint configuration, of both halves. */
+export function hasMajorityWithout(
+  { voters, votersOutgoing }: Pick<ConfState, 'voters' | 'votersOutgoing'>,
+  nodeId: number,
+  counts: (nodeId: number) => boolean,
+): boolean {
+  const stays = (id: number): boolean => id !== nodeId && counts(id);
+  return isMajority(voters, stays) && (votersOutgoing.length === 0 || isMajority(votersOutgoing, stays));
+}
+
 /** Every node in `change`. */
 export function nodesOf(change: ConfChange): readonly number[] {
   return asV2(change).changes.map(({ nodeId }) => nodeId);
