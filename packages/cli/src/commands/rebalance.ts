@@ -72,7 +72,7 @@ function table({ moves }: SeenRebalance): readonly string[] {
     .slice(0, ROWS_MAX)
     .map(({ keyspace, shard, from, to, state, bytes, copiedBytes }) => [
       ...[keyspace, String(shard), node(from), node(to), state],
-      to === null ? '-' : `${showBytes(copiedBytes)} of ${showBytes(bytes)}`,
+      to === null || bytes === 0 ? '-' : `${showBytes(copiedBytes)} of ${showBytes(bytes)}`,
     ]);
   const more = moves.length > ROWS_MAX ? [`and ${moves.length - ROWS_MAX} more; --json lists all`] : [];
   return [...formatTable(['KEYSPACE', 'SHARD', 'FROM', 'TO', 'STATE', 'COPIED'], rows), ...more, ''];

@@ -118,7 +118,7 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
       const lock = rig[place](`sh -c '${LOCK} -- ./job; echo "code $?"; ./worker shell'`);
       assert.deepEqual(await rig.runningBesideNext(services, () => lock.printed('code 7')), services);
       await lock.printed(
-        `kvorum: process ${await rig.pidOf('service')} was started with nohup, and runs on without a;`,
+        `kvorum: process ${await rig.pidOf('service')} was started with nohup, and runs on without the lock a;`,
       );
     });
   }

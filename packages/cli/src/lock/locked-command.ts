@@ -197,7 +197,7 @@ class LockedCommand {
     const hasEndedByItself = this.#code !== undefined && !this.#isStopping && !this.#hasSentTerm;
     const onService = (pid: number): void =>
       this.#report(
-        `process ${pid} was started with nohup, and runs on without ${this.#name}; to wait for it: --wait-for-all`,
+        `process ${pid} was started with nohup, and runs on without the lock ${this.#name}; to wait for it: --wait-for-all`,
       );
     try {
       return this.#processes.look(hasEndedByItself && !waitsForAll ? onService : undefined);
