@@ -6,7 +6,7 @@ import { bytes, rowsOf, text } from './testing/sharded-rig.js';
 
 const key = bytes('k');
 
-test('the leader answers for a replica that waits for a snapshot, except in default', async (t) => {
+test('the leader answers for a replica that waits for a snapshot; default sends the client elsewhere', async (t) => {
   const node = { logRetainBytes: 4096, snapshotBytesPerSecond: 64 * 1024, walSegmentBytes: 1 << 20 };
   const cluster = await PlacedCluster.of(t, { node });
   await cluster.create('a', 3);
@@ -28,7 +28,8 @@ test('the leader answers for a replica that waits for a snapshot, except in defa
   const get = async (name: string, options: object) =>
     text((await cluster.drive(cluster.node(3).keyspace(name).get(key, options))).kv?.value);
   // There, the revisions that one node shows never go back.
-  await assert.rejects(get('default', quick), { code: 'TIMEOUT' });
+  await assert.rejects(get('default', { timeoutMs: 1_500 }), { code: 'TIMEOUT' });
+  await assert.rejects(get('default', { timeoutMs: 1_500 }), { code: 'UNAVAILABLE', message: /still copying/ });
   for (const name of ['a', 's']) {
     const kv = cluster.node(3).keyspace(name);
     assert.deepEqual([await get(name, quick), await get(name, local)], ['new', 'old']);
@@ -38,6 +39,7 @@ test('the leader answers for a replica that waits for a snapshot, except in defa
   assert.equal(behind(), 3);
 
   for (const id of [1, 2]) cluster.machine(id).kill();
+  await cluster.pass(1_100);
   await assert.rejects(get('default', quick), { code: 'TIMEOUT' });
   for (const name of names) assert.equal(await get(name, local), 'old');
 });

@@ -65,15 +65,18 @@ export class ShardRequests {
   }
 
   /**
-   * Calls `onReady` when this replica's state has every write acknowledged before the call. With `mayUseLease`, the
-   * read may rely on the leader's lease: then `onReady` gets a hold, and the result is valid only if the lease is still
-   * held after the read. With `isCheck`, it only checks whether the replica serves, and works even if other reads are
-   * refused.
+   * Calls `onReady` when this replica's state has every write acknowledged before the call. A client's read has
+   * `mayUseLease`: if it relies on the leader's lease, `onReady` gets a hold, and the result is valid only if the lease
+   * is still held after the read. With `isCheck`, it only checks whether the replica serves, and works even if other
+   * reads are refused.
    */
   readBarrier(timeoutMs: number, onReady: OnReadReady, mayUseLease: boolean, isCheck?: boolean): void {
     const replica = this.#replica;
     const read = new PendingRead(this.#deadlineMs(timeoutMs), onReady, mayUseLease, isCheck);
     if (replica.isPaused) read.settle(definite('paused'));
+    // It would most likely time out, and its client can ask another node meanwhile.
+    else if (mayUseLease && !replica.isLeader && replica.freshness.isBehindBy(timeoutMs))
+      read.settle(definite('catchingUp'));
     else if (replica.isMember) replica.reads.add(read);
     else read.settle(definite('notMember'));
     replica.schedule();

@@ -8,7 +8,7 @@
  * Paused processes and delayed messages only make the state look older, because each time is taken early rather than
  * late. A random number per process start tells apart messages to different runs.
  *
- * It never waits, and decides nothing except whether such a read is answered, and whether reads go to the leader.
+ * It never waits, and decides nothing except whether such a read is answered, and whether reads go elsewhere.
  */
 import { jointCommittedIndex } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
@@ -96,8 +96,14 @@ export class Freshness {
 
   /** Whether this replica is catching up with a leader that it hears. Only a hint. */
   get isBehind(): boolean {
+    return this.isBehindBy(BEHIND_MS);
+  }
+
+  /** Whether it is behind, and lacks what its leader had committed `ms` ago. */
+  isBehindBy(ms: number): boolean {
     const { index, sinceMs, lastMs } = this.#awaited;
-    return lastMs - sinceMs >= BEHIND_MS && this.#deps.appliedIndex() < index && this.#nowMs() - lastMs <= PROOF_MS_MAX;
+    if (lastMs - sinceMs < Math.max(ms, BEHIND_MS)) return false;
+    return this.#deps.appliedIndex() < index && this.#nowMs() - lastMs <= PROOF_MS_MAX;
   }
 
   /** On a leader: when the newest round began that a quorum has answered, 0 if none. It rises while there is one. */
