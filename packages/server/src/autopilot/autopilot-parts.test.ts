@@ -94,6 +94,14 @@ test('a row is removed when no shard has its node; a learner that has been dead 
   assert.deepEqual(cleanupTask(leaving, gone, none), { kind: 'retire', nodeId: 2, why: 'left' });
   assert.deepEqual(cleanupTask(lost, gone, none), { kind: 'retire', nodeId: 2, why: 'operator' });
   assert.deepEqual(cleanupTask(replaced, gone, none), { kind: 'retire', nodeId: 2, why: 'replaced' });
+  const leaver = { nodeId: 2, state: 'leaving', peerAddress: 'a:1' } as const;
+  for (const [peerAddress, why] of [
+    ['a:1', 'replaced'],
+    ['b:1', 'left'],
+  ] as const) {
+    const rows = registry({ nodeId: 1 }, leaver, { nodeId: 3, replaces: 2, peerAddress });
+    assert.deepEqual(cleanupTask(rows, gone, none), { kind: 'retire', nodeId: 2, why });
+  }
   for (const still of [confState([1, 2], []), confState([1], [2]), confState([1], [], [2])]) {
     assert.equal(cleanupTask(leaving, [confState([1], []), still], none), undefined);
   }

@@ -6,6 +6,7 @@
  * only when another node takes it, or when fewer voters are wanted.
  */
 import type { ConfChangeSingle } from '@kvorum/core/raft/confchange/conf-change.js';
+import { EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import { voteCost } from '../placement/node-choice.js';
 import { isMajority } from '../shard/configuration/membership.js';
 import { candidates, chooseLeavers, chooseNewcomers } from './choose-nodes.js';
@@ -57,6 +58,20 @@ export function planStep(view: PlanView): MembershipStep | undefined {
     if (step !== undefined && isCarried(view, step)) return step;
   }
   return undefined;
+}
+
+/** The voters after all steps that are possible with these members. */
+export function finalVoters(view: Omit<PlanView, 'confState' | 'held'>, present: readonly number[]): readonly number[] {
+  const nodeIds = [...view.registry.nodes.keys()];
+  let voters = present;
+  // A node gets and loses its vote at most once.
+  for (let steps = 0; steps < 2 * nodeIds.length; steps += 1) {
+    const learners = nodeIds.filter((id) => !voters.includes(id));
+    const step = planStep({ ...view, confState: { ...EMPTY_CONF_STATE, voters, learners }, held: learners });
+    if (step === undefined) break;
+    voters = votersAfter(voters, step);
+  }
+  return voters;
 }
 
 /** Removes a learner that is no longer wanted. */

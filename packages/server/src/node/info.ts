@@ -237,7 +237,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   isReady(): boolean {
-    return this.hasCaughtUp() && this.#waitReason() === undefined;
+    return this.hasCaughtUp() && this.#deps.repairWait.refusal() === undefined;
   }
 
   /** As {@link RunningNodeInfo.isReady}, but the node may still wait for repairs. */

@@ -206,6 +206,8 @@ async function findCluster(
     nodeId: options.nodeId === 0 || peers.size > 0 ? undefined : options.nodeId,
     pin: role === 'learner' ? role : undefined,
     isInMemory: options.storage === 'memory' || undefined,
+    // Older versions leave it out, because they would never clear it.
+    isNew: true,
     replaces: directory.replaces,
   };
   const ports = await search.openPorts();

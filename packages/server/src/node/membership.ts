@@ -39,8 +39,8 @@ export interface NodeMembershipDeps
   readonly members: () => Promise<readonly ClusterMember[]>;
   /** Whether this node can tell if rights are on. */
   readonly knowsRights: () => boolean;
-  /** What this node's row should say about its disk. */
-  readonly ownSpace: (row: NodeRow) => NodeChange;
+  /** What this node's row should say about its disk and its readiness. */
+  readonly ownState: (row: NodeRow) => NodeChange;
 }
 
 export class NodeMembership {
@@ -81,7 +81,7 @@ export class NodeMembership {
     const own = (row: NodeRow) => ({
       ...this.peers.self,
       ...ownLimits(deps),
-      ...deps.ownSpace(row),
+      ...deps.ownState(row),
       ...ownChange(options, row, this.#isLeaving),
     });
     // Nodes can join only when there is a registry, so none of them sees a cluster that is not closed yet.

@@ -8,6 +8,7 @@
 import { type OpenRepair, openRepairs } from '../autopilot/open-repairs.js';
 import { successorsOf } from '../autopilot/registry-cleanup.js';
 import { counted, listed } from '../cluster/health/words.js';
+import type { NodeChange } from '../registry/changes.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
@@ -47,13 +48,14 @@ export class RepairWait {
   /** Why the node is not ready. Call it only when shards 0 and 1 have caught up, because that can end the wait. */
   refusal(): string | undefined {
     if (this.#isOver) return undefined;
-    const { data, env, isNew, options } = this.#deps;
+    const { data, env, options } = this.#deps;
     const registry = this.#deps.registry.local();
+    const isNew = this.#deps.isNew || registry.nodes.get(data.nodeId)?.isNew === true;
     const isIn = registry.nodes.has(data.nodeId) && this.#unplaced().every(({ isMember }) => isMember);
     if (!isIn && isNew && registry.cluster !== undefined)
       return 'this new node is not a member of all shards yet; wait a moment';
     if (!isIn) return undefined;
-    const all = isNew || mayHaveWaited(registry, data.nodeId) ? this.#repairs(registry) : [];
+    const all = isNew || this.#onlyFor !== undefined ? this.#repairs(registry) : [];
     const repairs = all.filter(({ gone }) => this.#onlyFor?.some((id) => gone.includes(id)) ?? true);
     const nowMs = env.clock.nowMs();
     this.#blockedSinceMs = repairs.every(({ isBlocked }) => isBlocked) ? (this.#blockedSinceMs ?? nowMs) : undefined;
@@ -65,13 +67,18 @@ export class RepairWait {
     return undefined;
   }
 
+  /** The mark in the node's row makes the wait outlast a restart. */
+  ownChange(): NodeChange {
+    return this.#isOver || this.#onlyFor !== undefined ? { isNew: undefined } : {};
+  }
+
   #repairs(registry: Registry): readonly OpenRepair[] {
-    const { data, isNew, ports } = this.#deps;
+    const { data, ports } = this.#deps;
     const isConnected = (id: number): boolean => id === data.nodeId || ports.transport?.isConnected(id) === true;
     const connected = [...registry.nodes.keys()].filter(isConnected);
     // A node that this one has met, or that came later, has not failed before this one came.
     const wasDown = ({ nodeId }: NodeRow): boolean =>
-      isNew && nodeId < data.nodeId && ports.transport?.introductionOf(nodeId) === undefined;
+      nodeId < data.nodeId && ports.transport?.introductionOf(nodeId) === undefined;
     const isGone = (row: NodeRow): boolean =>
       row.state === 'lost' || (!isConnected(row.nodeId) && (isGivenUp(registry, row) || wasDown(row)));
     const gone = [...registry.nodes.values()].filter(isGone).map(({ nodeId }) => nodeId);
@@ -85,14 +92,6 @@ export class RepairWait {
   #unplaced(): readonly Replica[] {
     return [SYSTEM_SHARD, DEFAULT_SHARD].flatMap((shard) => this.#deps.loop.shard(shard) ?? []);
   }
-}
-
-/**
- * Whether a restart may have interrupted the node's wait: it came last, or its predecessor is still a member. If all
- * nodes waited, none would get requests after a restart of the cluster during a long repair.
- */
-function mayHaveWaited({ nodes }: Registry, nodeId: number): boolean {
-  return nodeId === Math.max(...nodes.keys()) || nodes.has(nodes.get(nodeId)?.replaces ?? 0);
 }
 
 /** Whether the cluster replaces the node without further grace. */

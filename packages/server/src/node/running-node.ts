@@ -86,8 +86,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   );
   const parts = { ...opened, loop, ports, probe };
   const members = async () => (await cluster.members()).members;
-  const ownSpace: DiskGuard['ownChange'] = (row) => diskGuard.ownChange(row);
-  const membership = new NodeMembership({ ...parts, members, ownSpace, knowsRights: () => rights.local().isKnown });
+  const ownState: DiskGuard['ownChange'] = (row) => ({ ...diskGuard.ownChange(row), ...repairWait.ownChange() });
+  const membership = new NodeMembership({ ...parts, members, ownState, knowsRights: () => rights.local().isKnown });
   const { directory, registry, removalWatch } = membership;
   const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry });
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });

@@ -42,7 +42,7 @@ const BEHIND_TIMEOUTS = 3;
 /** What other nodes need to describe the shard. */
 export function replicaReport(
   { shard, leader, raw, machine, guard, snapshots, freshness, isServing, isPaused }: Replica,
-  { electionTimeoutMs, storage }: Pick<ResolvedNodeOptions, 'electionTimeoutMs' | 'storage'>,
+  { electionTimeoutMs }: Pick<ResolvedNodeOptions, 'electionTimeoutMs'>,
   isStopping: boolean,
 ): ReplicaReport {
   const ageMs = freshness.stalenessMs(machine?.appliedIndex ?? 0);
@@ -62,7 +62,6 @@ export function replicaReport(
     historyBytes,
     isCorrupt: guard.corruption !== undefined,
     isBehind: isStopping || !isServing || isPaused || isOld,
-    isInMemory: storage === 'memory' || undefined,
     sending: snapshots.progress(),
   };
 }

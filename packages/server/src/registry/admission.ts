@@ -16,7 +16,10 @@ export const NODES_MAX = 256;
 
 /** The node that wants to join. */
 export interface AdmissionRequest
-  extends Pick<NodeRow, 'incarnation' | 'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'pin' | 'isInMemory'> {
+  extends Pick<
+    NodeRow,
+    'incarnation' | 'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'pin' | 'isInMemory' | 'isNew'
+  > {
   /** The id it wants; default: the next free one. */
   readonly nodeId?: number | undefined;
   /** The node whose data this machine has lost. Its incarnation proves that this is the same machine. */
@@ -42,7 +45,7 @@ export function admissionStep(built: BuiltRegistry, request: AdmissionRequest): 
   // The same address is no proof, because the old node may have moved. So that node only loses its grace time.
   const predecessor = replaces ?? [...registry.nodes.values()].find((other) => other.peerAddress === peerAddress);
   const row: NodeRow = { nodeId, incarnation, ...introduction, state: 'active', pin, replaces: predecessor?.nodeId };
-  return putNode(built, nodeId, { ...row, isInMemory: request.isInMemory });
+  return putNode(built, nodeId, { ...row, isInMemory: request.isInMemory, isNew: request.isNew });
 }
 
 function findByIncarnation({ nodes, removed }: Registry, incarnation: string): NodeRow | undefined {

@@ -28,6 +28,7 @@ export type NodeChange = Partial<
     | 'isShortOfSpace'
     | 'noRoomFor'
     | 'isInMemory'
+    | 'isNew'
     | 'replicasMax'
   >
 >;

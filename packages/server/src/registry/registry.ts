@@ -29,6 +29,8 @@ export interface NodeRow {
   readonly pin?: 'voter' | 'learner' | undefined;
   /** The node whose data this machine has lost, or whose peer address it had when it joined. */
   readonly replaces?: number | undefined;
+  /** It has joined, and has not been ready yet. */
+  readonly isNew?: true | undefined;
   /** Its disk is almost full, so it gives away what other nodes can take. */
   readonly isShortOfSpace?: true | undefined;
   /** Keyspaces of which one more replica does not fit on its disk. */

@@ -74,6 +74,7 @@ export const nodeRow: Field<NodeRow> = object({
   isShortOfSpace: optional(oneOf([true])),
   noRoomFor: optional(list(text)),
   isInMemory: optional(oneOf([true])),
+  isNew: optional(oneOf([true])),
 });
 
 const removedRow = object({ nodeId: count(1), incarnation: hexId, why: oneOf(['left', 'replaced', 'operator']) });

@@ -150,6 +150,8 @@ export class Operator {
     const withRoom = staying.filter((machine) => machine !== this.#full);
     if (layout.keyspaces.some(({ replicas }) => replicas > withRoom.length)) return false;
     if (!(await this.#mayStop(machines, true))) return false;
+    // As the manual says: only that node may have reported a repair.
+    if (machines.some(({ node }) => node?.status().isReady !== true)) this.#trustsReady = false;
     this.#log('removes', machines);
     this.members = staying;
     for (const machine of machines) {

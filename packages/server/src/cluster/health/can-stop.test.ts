@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
-import { placedVotes } from '../keyspaces/keyspace-view.js';
+import { placedVotes, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { type FakeKeyspace, fakeKeyspaces } from '../testing/fake-keyspaces.js';
 import { RegistryError } from '../../registry/registry-error.js';
@@ -10,6 +10,7 @@ import { answerStop, askedNodes } from './can-stop.js';
 const on = [1, 2, 3];
 const ONE_LEFT = '1 of 3 voters would work, and 2 are needed';
 const BEHIND = `${ONE_LEFT}; node 3 has not caught up with a leader`;
+const full = { isFull: true };
 const inMemory = { isInMemory: true };
 
 /** Nodes 1 to 4 answer. The question is about nodes 1 and 4. */
@@ -22,6 +23,9 @@ const cases: readonly (readonly [what: string, given: FakeKeyspace, stop?: strin
   ['a replica is missing', { on, reports: { 3: null } }, `${ONE_LEFT}; node 3 has no running replica`],
   ['a replica is corrupt', { on, row: { corrupt: [3] } }, `${ONE_LEFT}; node 3 has a corrupt replica`],
   ['the corrupt replica itself', { on, row: { corrupt: [1] } }],
+  ['another disk is full', { on, reports: { 3: full } }, `${ONE_LEFT}; node 3 has no room for more data`],
+  ['the full node itself', { on, reports: { 1: full } }],
+  ['puts are refused already', { on, reports: { 2: full, 3: full } }],
   ['a state is old', { on, reports: { 3: { isBehind: true } } }, BEHIND],
   ['a snapshot is on its way', { on, reports: { 1: { sending: [{ to: 3, bytes: 1, ms: 1 }] } } }, BEHIND],
   ['no age and no leader', { on, reports: { 3: { leader: undefined } } }, BEHIND],
@@ -54,6 +58,25 @@ for (const [what, given, stop, erase = stop] of cases) {
     }
   });
 }
+
+test('votes that are about to move count before and after the move', () => {
+  const all = [1, 2, 3, 4, 5];
+  const reports = new Map(all.map((id) => [id, undefined]));
+  const local = new FakeCluster(all).partsOf(1).registry.local();
+  for (const [voters, wantedVoters, ofThird, next, stopped, canStop] of [
+    [on, 3, {}, on, [1, 4], true],
+    [on, 3, { state: 'leaving' }, [1, 2, 4], [1, 4], false],
+    [on, 3, { isInMemory: true }, [1, 2, 4], [1, 5], true],
+    [on, 5, {}, all, [1, 4, 5], false],
+    [all, 3, {}, on, [1, 2], false],
+  ] as const) {
+    const nodes = new Map([...local.nodes].map(([id, row]) => [id, id === 3 ? { ...row, ...ofThird } : row]));
+    const cluster = { ...(local.cluster ?? assert.fail()), wantedVoters };
+    const serving = unplacedVotes({ ...local, nodes, cluster }, reports, () => voters);
+    for (const { votersNext } of serving) assert.deepEqual(votersNext, next);
+    assert.equal(answerStop({ serving, loading: [] }, reports, stopped, false).canStop, canStop);
+  }
+});
 
 test('a question names nodes and a zone that exist', () => {
   const members = [fakeMember(1, { zone: 'a' }), fakeMember(2, { zone: 'b' }), fakeMember(3, { zone: 'a' })];

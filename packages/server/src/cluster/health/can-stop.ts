@@ -2,7 +2,7 @@
 import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { ClusterMember, StopAnswer, StopObstacle, StopQuestion } from '../../membership/cluster-service.js';
-import { SYSTEM_SHARD } from '../../registry/placement.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '../../registry/placement.js';
 import type { ClusterVotes, Reports } from '../keyspaces/keyspace-view.js';
 import { noSuchNode } from '../member-errors.js';
 import { nodesIn, type ShardVotes, survivalOf, type VoterFault } from './survival.js';
@@ -13,6 +13,7 @@ const faultWords: Readonly<Record<VoterFault, string>> = {
   noReplica: 'has no running replica',
   corrupt: 'has a corrupt replica',
   behind: 'has not caught up with a leader',
+  full: 'has no room for more data',
 };
 
 /** The ids of the nodes that a question is about, ascending. A mistyped node or zone must not get a yes. */
@@ -40,7 +41,7 @@ export function answerStop(
   const { stopped, toleratedFailures } = survivalOf(serving, nodes);
   const blocked = new Map(stopped.map((shard) => [shard, noMajority(shard, nodes)]));
   // A stop only delays a restore, unless the node's data is in memory.
-  const erased = nodes.filter((id) => erase || reports.get(id)?.get(SYSTEM_SHARD)?.isInMemory === true);
+  const erased = nodes.filter((id) => erase || reports.get(id)?.get(DEFAULT_SHARD)?.isInMemory === true);
   for (const shard of survivalOf(loading, erased).stopped) {
     const needed = shard.voters.filter((id) => erased.includes(id));
     if (needed.length > 0) blocked.set(shard, `a restore or recovery still needs the data of ${nodeNames(needed)}`);
@@ -71,7 +72,9 @@ function noMajority({ voters, votersOutgoing, votersNext, faults }: ShardVotes, 
 }
 
 function losesLastDisk({ shard, voters, faults }: ShardVotes, reports: Reports, erased: readonly number[]): boolean {
-  const onDisk = voters.filter((id) => !faults.has(id) && reports.get(id)?.get(shard)?.isInMemory !== true);
+  const onDisk = voters.filter(
+    (id) => (faults.get(id) ?? 'full') === 'full' && reports.get(id)?.get(shard)?.isInMemory !== true,
+  );
   return onDisk.length > 0 && onDisk.every((id) => erased.includes(id));
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterMember, ClusterView } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
+import { EMPTY_REGISTRY } from '../../registry/registry.js';
 import { reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
@@ -315,7 +316,7 @@ for (const { what, view: seen, answers, status, tolerated, warnings } of cases) 
   test(`health: ${what}`, () => {
     const byNode = new Map(answers.map((answer, at) => [at + 1, answer]));
     const voters = seen.members.flatMap(({ nodeId, membership }) => (membership === 'voter' ? nodeId : []));
-    const votes = [unplacedVotes(1, voters, reportsOf(byNode))];
+    const votes = unplacedVotes(EMPTY_REGISTRY, reportsOf(byNode), () => voters);
     const health = diagnose(seen, byNode, undefined, { votes, areRightsOn: false });
     assert.deepEqual(health.warnings, warnings);
     assert.deepEqual([health.status, health.toleratedFailures], [status, tolerated]);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
+import { EMPTY_REGISTRY } from '../../registry/registry.js';
 import { describeKeyspace, placedVotes, reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { type FakeKeyspace, fakeKeyspaces } from '../testing/fake-keyspaces.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
@@ -34,7 +35,9 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
   const keyspaces = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
   const voterIds = members.slice(0, voters).map(({ nodeId }) => nodeId);
   const { systemVoters = voterIds, areRightsOn = false } = situation;
-  const unplaced = [systemVoters, voterIds].map((ids, shard) => unplacedVotes(shard, ids, reportsOf(answers)));
+  const unplaced = unplacedVotes(EMPTY_REGISTRY, reportsOf(answers), (shard) =>
+    shard === 0 ? systemVoters : voterIds,
+  );
   const votes = [...unplaced, ...placedVotes(placement, reports).serving];
   const health = diagnose(view, answers, { keyspaces, isRebalancePaused: isPaused }, { votes, areRightsOn });
   return { ...health, warnings: health.warnings.slice(diagnose(view, answers).warnings.length) };

@@ -5,8 +5,8 @@
 import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import type { NodeRow } from '../../registry/registry.js';
 
-/** Why a voter does not help its shard. `behind`: it is catching up, or hears no leader. */
-export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'behind';
+/** Why a voter does not help its shard. `behind`: it is catching up, or hears no leader. `full`: it takes no puts. */
+export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'behind' | 'full';
 
 /** The voters of a shard of any kind. */
 export interface ShardVotes {
@@ -38,9 +38,9 @@ export function survivalOf(shards: readonly ShardVotes[], without: readonly numb
   };
 }
 
-/** Whether a shard can elect a leader as it is. A voter that is behind still votes, so nothing has to be recovered. */
+/** Whether a shard can elect a leader as it is. A voter that is behind or full still votes. */
 export function hasMajority(shard: ShardVotes): boolean {
-  const faults = new Map([...shard.faults].filter(([, fault]) => fault !== 'behind'));
+  const faults = new Map([...shard.faults].filter(([, fault]) => fault !== 'behind' && fault !== 'full'));
   return spareVoters({ ...shard, faults, votersBetween: shard.voters, votersNext: shard.voters }, []) >= 0;
 }
 

@@ -1,8 +1,10 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
 import { slotCount } from '@kvorum/protocol';
+import { finalVoters } from '../../autopilot/plan-step.js';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import {
+  DEFAULT_SHARD,
   isPlaced,
   type KeyspaceRow,
   knownVoters,
@@ -11,14 +13,19 @@ import {
   SYSTEM_KEYSPACE,
   SYSTEM_SHARD,
 } from '../../registry/placement.js';
+import type { Registry } from '../../registry/registry.js';
+import { isMajority } from '../../shard/configuration/membership.js';
 import type { NodeAnswer } from '../health/diagnose.js';
 import { hasMajority, type ShardVotes, survivalOf, type VoterFault } from '../health/survival.js';
 
 /** For a replica that does not know the age of its state. The reports are from slightly different moments. */
 const BEHIND_ENTRIES = 100;
 
+/** With what its node says about its storage. */
+export type SeenReplica = ReplicaReport & { readonly isFull?: boolean | undefined; readonly isInMemory?: boolean };
+
 /** The replicas of each node that has answered, by shard. Undefined if they are not known: then none is missing. */
-export type Reports = ReadonlyMap<number, ReadonlyMap<number, ReplicaReport> | undefined>;
+export type Reports = ReadonlyMap<number, ReadonlyMap<number, SeenReplica> | undefined>;
 
 /** The keyspace `default`, as far as the answering node knows it by itself. */
 export interface DefaultKeyspace {
@@ -38,8 +45,10 @@ export function reportsOf(answers: ReadonlyMap<number, NodeAnswer>): Reports {
   return new Map(
     [...answers].flatMap(([nodeId, answer]) => {
       if ('error' in answer) return [];
-      const { replicas, systemReplica = [] } = answer.stats;
-      return [[nodeId, replicas && new Map(replicas.concat(systemReplica).map((replica) => [replica.shard, replica]))]];
+      const { replicas, systemReplica, dataDir, isNoSpace } = answer.stats;
+      const ofNode = { isFull: isNoSpace, isInMemory: dataDir === undefined };
+      const seen = replicas?.map((replica): SeenReplica => ({ ...replica, ...ofNode })).concat(systemReplica ?? []);
+      return [[nodeId, seen && new Map(seen.map((replica) => [replica.shard, replica]))]];
     }),
   );
 }
@@ -79,9 +88,22 @@ export function describeKeyspace(
   return summed(row, shards, needed);
 }
 
-/** Of shard 0 or 1. @param voters as the answering node knows them */
-export function unplacedVotes(shard: number, voters: readonly number[], reports: Reports): ShardVotes {
-  return seeUnplaced(shard, voters, reports).votes;
+/** Of shards 0 and 1, with the voters that they are about to get. @param votersOf as the answering node knows them */
+export function unplacedVotes(
+  registry: Registry,
+  reports: Reports,
+  votersOf: (shard: number) => readonly number[],
+): readonly [ShardVotes, ShardVotes] {
+  const members = new Map(
+    [...reports.keys()].map((id) => [id, { state: 'heard', isLive: true, isCaughtUp: true } as const]),
+  );
+  const foresee = (id: number, preferred: readonly number[]): ShardVotes => {
+    const { shard, votes } = seeUnplaced(id, votersOf(id), reports);
+    const view = { isSystemShard: id === SYSTEM_SHARD, leader: shard.leader ?? 0, registry, members, preferred };
+    return { ...votes, votersNext: ascending(finalVoters(view, votes.voters)) };
+  };
+  const system = foresee(SYSTEM_SHARD, []);
+  return [system, foresee(DEFAULT_SHARD, system.votersNext)];
 }
 
 export function placedVotes({ keyspaces, shards, isPaused }: Placement, reports: Reports): ClusterVotes {
@@ -154,6 +176,10 @@ function seeShard(
     else if (missing.includes(nodeId)) faults.set(nodeId, reports.has(nodeId) ? 'noReplica' : 'away');
     else if (isBehind(nodeId, reportOf(nodeId), sound)) faults.set(nodeId, 'behind');
   }
+  const full = replicas.filter((nodeId) => !faults.has(nodeId) && reportOf(nodeId)?.isFull === true);
+  // Where puts are refused already, a stop makes nothing worse, and the operator may need it to enlarge a disk.
+  if (isMajority(voters, (nodeId) => !faults.has(nodeId) && !full.includes(nodeId)))
+    for (const nodeId of full) faults.set(nodeId, 'full');
   const target = ascending(isPaused ? row.wanted : row.planned);
   const canMoveTo = (ids: readonly number[]): boolean =>
     ids.length > 0 && ids.every((nodeId) => voters.includes(nodeId) || reports.has(nodeId));

@@ -108,7 +108,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     const registry = await this.#read(name);
     if (name !== 'default') return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
     const reports = await this.askAll(registry);
-    return describeDefault(this.#default(registry), reports, this.#needed(reports));
+    return describeDefault(this.#default(registry), reports, this.#needed(registry, reports));
   }
 
   async locate(name: string, key: string | Uint8Array): Promise<KeyLocation> {
@@ -162,17 +162,13 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   /** As {@link NodeKeyspaceService.list}, from reports that the caller has. */
   describeAll(registry: Registry, reports: Reports): readonly KeyspaceInfo[] {
-    return describeAll(this.#default(registry), this.#planOf(registry), reports, this.#needed(reports));
+    return describeAll(this.#default(registry), this.#planOf(registry), reports, this.#needed(registry, reports));
   }
 
   /** The voters of all shards, from reports that the caller has. */
   votes(registry: Registry, reports: Reports): ClusterVotes {
-    const { systemShard, defaultShard } = this.#parts.shards;
     const { serving, loading } = placedVotes(this.#planOf(registry), reports);
-    return {
-      serving: [this.#votesOf(systemShard, reports), this.#votesOf(defaultShard, reports), ...serving],
-      loading,
-    };
+    return { serving: [...this.#unplaced(registry, reports), ...serving], loading };
   }
 
   /** For metrics, which ask no other node: by this node's registry and connections, so without leaders and sizes. */
@@ -217,17 +213,16 @@ export class NodeKeyspaceService implements KeyspaceService {
     const { voters, votersOutgoing } = shards.membership(shards.systemShard).confState;
     if (self.areRightsOn()) for (const nodeId of [...voters, ...votersOutgoing]) nodeIds.add(nodeId);
     const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => nodes.get(nodeId) ?? []));
-    return { info: describeKeyspace(row, placement, reports, this.#needed(reports)), reports };
+    return { info: describeKeyspace(row, placement, reports, this.#needed(registry, reports)), reports };
   }
 
   /** What a request needs beside the shard of its key. */
-  #needed(reports: Reports): readonly ShardVotes[] {
-    const { self, shards } = this.#parts;
-    return self.areRightsOn() ? [this.#votesOf(shards.systemShard, reports)] : [];
+  #needed(registry: Registry, reports: Reports): readonly ShardVotes[] {
+    return this.#parts.self.areRightsOn() ? this.#unplaced(registry, reports).slice(0, 1) : [];
   }
 
-  #votesOf(shard: number, reports: Reports): ShardVotes {
-    return unplacedVotes(shard, this.#parts.shards.membership(shard).confState.voters, reports);
+  #unplaced(registry: Registry, reports: Reports): readonly ShardVotes[] {
+    return unplacedVotes(registry, reports, (shard) => this.#parts.shards.membership(shard).confState.voters);
   }
 
   /** No report is older than the call. */

@@ -9,7 +9,7 @@ import {
   type Placement,
   type ShardRow,
 } from '../../registry/placement.js';
-import type { Reports } from '../keyspaces/keyspace-view.js';
+import type { Reports, SeenReplica } from '../keyspaces/keyspace-view.js';
 
 export interface FakeKeyspace extends Partial<Pick<KeyspaceRow, 'replicas' | 'state'>> {
   /** The voters of its shard; without them it has none. */
@@ -18,7 +18,7 @@ export interface FakeKeyspace extends Partial<Pick<KeyspaceRow, 'replicas' | 'st
   readonly shards?: readonly (readonly number[])[];
   readonly row?: Partial<ShardRow>;
   /** Where a node's report differs from the row; `null`: the node has no replica. */
-  readonly reports?: Readonly<Record<number, Partial<ReplicaReport> | null>>;
+  readonly reports?: Readonly<Record<number, Partial<SeenReplica> | null>>;
 }
 
 /** The first keyspace has shard 2. @param up the nodes that answer */

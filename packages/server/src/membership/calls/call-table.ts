@@ -66,6 +66,7 @@ const joinRequest = {
   /** Set on a node that should never vote. Voters are chosen by the cluster. */
   pin: optional(oneOf(['learner'])),
   isInMemory: optional(oneOf([true])),
+  isNew: optional(oneOf([true])),
   /** The node whose data this machine has lost. */
   replaces: optional(object(node)),
 };
@@ -207,7 +208,6 @@ const replica = {
   isCorrupt: boolean,
   /** Its state is old, or its node is stopping. Undefined if it does not know the age yet, or has an older version. */
   isBehind: optional(boolean),
-  isInMemory: optional(boolean),
   /** Snapshots on their way: how much has been sent, and in what time. */
   sending: list(object({ to: count(1), bytes: count(0), ms: number })),
 };

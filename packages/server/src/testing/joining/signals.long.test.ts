@@ -111,10 +111,12 @@ for (const size of [3, 5]) {
     }));
 }
 
-test('at another address, a new node serves, but is not ready until the dead one is replaced', () =>
+test('at another address, a new node serves, but is not ready until the dead one is replaced, also after a restart', () =>
   inWorld(async (world) => {
     await filledCluster(world, 3);
     world.machine(3).wipe();
+    await world.drive((await world.start(4, patient)).ready());
+    world.machine(4).kill();
     const node = await world.start(4, patient);
     await world.pass(2_000);
     await requireKeys(world, node);
@@ -177,4 +179,26 @@ test('a repair that was blocked for a while keeps the new node waiting again', (
     await ready(world, 1, 2);
     await world.pass(3_000);
     assert.match(node.status().warnings.join(), /waits for the repair/);
+  }));
+
+test("the manual's steps replace a running zone and a lost one", () =>
+  inWorld(async (world) => {
+    const first = await world.start(1, { bootstrap: true, zone: 'a', deadNodeGraceMs: patient.deadNodeGraceMs });
+    await world.start(2, { ...patient, zone: 'b' });
+    await world.start(3, { ...patient, zone: 'c' });
+    await ready(world, 1, 2, 3);
+    await world.drive(first.cluster.keyspaces.create('orders', { shards: 2 }));
+    await write(world, first);
+    for (const [old, zone, verb] of [
+      [2, 'd', 'leave'],
+      [3, 'e', 'remove'],
+    ] as const) {
+      if (verb === 'remove') world.machine(old).wipe();
+      await world.drive((await world.start(old + 2, { ...patient, zone })).ready());
+      await world.drive(first.cluster[verb](old));
+      await ready(world, old + 2);
+      assert.equal((await world.drive(first.cluster.health())).toleratesZoneFailure, true);
+    }
+    world.machine(1).kill();
+    await requireKeys(world, nodeOn(world, 5));
   }));
