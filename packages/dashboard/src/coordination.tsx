@@ -340,6 +340,7 @@ interface Lease {
   readonly id: string;
   readonly ttlMs: number;
   readonly remainingMs: number;
+  readonly owner?: string;
 }
 
 async function readLeases(keyspace: string, limit: number): Promise<readonly Lease[]> {
@@ -354,12 +355,13 @@ function Leases({ keyspace }: InKeyspace): JSX.Element {
   return (
     <Section title="Leases" read={read}>
       {(leases) => (
-        <Table label="Leases" columns={['ID', 'Time to live', 'Left']}>
-          {leases.map(({ id, ttlMs, remainingMs }) => (
+        <Table label="Leases" columns={['ID', 'Time to live', 'Left', 'Owner']}>
+          {leases.map(({ id, ttlMs, remainingMs, owner }) => (
             <tr key={id}>
               <td>{id}</td>
               <td>{duration(ttlMs)}</td>
               <td>{duration(remainingMs)}</td>
+              <td>{owner ?? '–'}</td>
             </tr>
           ))}
         </Table>

@@ -5,6 +5,7 @@ import { Command, Option } from 'commander';
 import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
 import { askKeys, askList } from '../client/ask-keys.js';
+import { withQuery } from '../client/cluster.js';
 import type { ListPiece } from '../client/json-list.js';
 import { CommandError, usageError } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
@@ -12,12 +13,13 @@ import { formatTable, printJson, printLine, printLines, printPaced } from '../ou
 import type { Terminal } from '../terminal.js';
 import { addDataFlags, type ClientFlags, readLease, readTtl, sameKeyspace } from './client-flags.js';
 
-const lease = z.object({ id: z.string(), ttlMs: z.number(), remainingMs: z.number() });
+const lease = z.object({ id: z.string(), ttlMs: z.number(), remainingMs: z.number(), owner: z.string().optional() });
 const leases = z.object({ leases: z.array(lease) });
 const leaseWithKeys = lease.extend({
   keys: z.array(z.object({ key: z.string().optional(), keyBase64: z.string().optional() })),
 });
 const revoked = z.object({ deleted: z.number(), revision: z.number() });
+const revokedStep = z.object({ revoked: z.number(), deleted: z.number(), cursor: z.number().optional() });
 
 type Lease = z.infer<typeof lease>;
 
@@ -130,13 +132,33 @@ function keepAliveCommand(terminal: Terminal): Command {
 }
 
 function revokeCommand(terminal: Terminal): Command {
-  return addDataFlags(terminal, idCommand('revoke', 'revoke a lease and delete its keys'))
-    .addHelpText('after', '\nExample:\n  kvorum lease revoke 7')
-    .action(async (id: bigint, flags: ClientFlags) => {
+  const command = new Command('revoke')
+    .summary('revoke a lease and delete its keys')
+    .argument('[id]', 'id of the lease', readLease)
+    .option('--owner <user>', 'instead of one lease, all of this owner; needs root');
+  return addDataFlags(terminal, command)
+    .addHelpText('after', '\nExamples:\n  kvorum lease revoke 7\n  kvorum lease revoke --owner shop')
+    .action(async (id: bigint | undefined, flags: ClientFlags & { readonly owner?: string }) => {
+      if ((id === undefined) === (flags.owner === undefined))
+        throw usageError('give either the id of a lease or --owner', `To see both: ${sameKeyspace('lease ls', flags)}`);
+      if (flags.owner !== undefined) return revokeOfOwner(terminal, flags, flags.owner);
       const { shown, raw } = await askKeys(terminal, flags, { method: 'DELETE', target: `/leases/${id}` }, revoked);
       if (flags.json === true) printJson(terminal.stdout, raw);
       else printLine(terminal.stdout, `lease revoked, keys deleted: ${shown.deleted}, revision ${shown.revision}`);
     });
+}
+
+async function revokeOfOwner(terminal: Terminal, flags: ClientFlags, owner: string): Promise<void> {
+  const sum = { revoked: 0, deleted: 0 };
+  for (let cursor: number | undefined = 0; cursor !== undefined; ) {
+    const target: string = withQuery('/leases', { owner, cursor: String(cursor) });
+    const { shown } = await askKeys(terminal, flags, { method: 'DELETE', target }, revokedStep);
+    sum.revoked += shown.revoked;
+    sum.deleted += shown.deleted;
+    ({ cursor } = shown);
+  }
+  if (flags.json === true) printJson(terminal.stdout, sum);
+  else printLine(terminal.stdout, `leases of ${owner} revoked: ${sum.revoked}, keys deleted: ${sum.deleted}`);
 }
 
 function idCommand(name: string, summary: string): Command {
@@ -214,8 +236,11 @@ function linesOf(lines: readonly string[]): string {
 }
 
 function tableOf(shown: readonly Lease[]): readonly string[] {
-  const rows = shown.map(({ id, ttlMs, remainingMs }) => [id, showQuantity(ttlMs, 'ms'), showLeft(remainingMs)]);
-  return formatTable(['LEASE', 'TTL', 'LEFT'], rows);
+  const columns = shown.some(({ owner }) => owner !== undefined) ? 4 : 3;
+  const rows = shown.map(({ id, ttlMs, remainingMs, owner = '-' }) =>
+    [id, showQuantity(ttlMs, 'ms'), showLeft(remainingMs), owner].slice(0, columns),
+  );
+  return formatTable(['LEASE', 'TTL', 'LEFT', 'OWNER'].slice(0, columns), rows);
 }
 
 /** Whole seconds, except below one second. */

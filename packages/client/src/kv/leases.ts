@@ -49,6 +49,8 @@ export interface LeaseInfo {
   readonly ttlMs: number;
   /** The time until the lease expires, unless it is renewed. */
   readonly remainingMs: number;
+  /** The user who created it; missing while rights are off. */
+  readonly owner?: string;
 }
 
 const names: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl', 'key']);
@@ -127,12 +129,13 @@ export class Leases {
     const all: LeaseInfo[] = [];
     let cursor = 0;
     do {
-      const page = { cursor, limit: LIST_PAGE_LEASES };
+      const page = { cursor, limit: LIST_PAGE_LEASES, owners: true };
       const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, ...page });
       const answer = response.decode(
         await singleCall(verbs, { path, lane: Lane.lease, encode, target: undefined }, options),
       );
-      for (const { lease, ttlMs, remainingMs } of answer.leases) all.push(leaseInfo(lease, ttlMs, remainingMs));
+      for (const { lease, ttlMs, remainingMs, owner } of answer.leases)
+        all.push(leaseInfo(lease, ttlMs, remainingMs, owner));
       cursor = answer.cursor;
     } while (cursor !== 0);
     return all;
@@ -367,9 +370,10 @@ class KeptLease implements Lease {
 }
 
 /** `toJSON` is not enumerable, so that the result still equals a plain object. */
-function leaseInfo(id: bigint, ttlMs: number, remainingMs: number): LeaseInfo {
-  const toJSON = (): object => ({ id: String(id), ttlMs, remainingMs });
-  return Object.defineProperty({ id, ttlMs, remainingMs }, 'toJSON', { value: toJSON });
+function leaseInfo(id: bigint, ttlMs: number, remainingMs: number, owner: string): LeaseInfo {
+  const info = { id, ttlMs, remainingMs, ...(owner === '' ? {} : { owner }) };
+  const toJSON = (): object => ({ ...info, id: String(id) });
+  return Object.defineProperty(info, 'toJSON', { value: toJSON });
 }
 
 /** Whether the servers no longer have the lease. */

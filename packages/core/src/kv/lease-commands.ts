@@ -3,7 +3,7 @@ import { compareBytes, readU32, TWO_POW_32 } from '../base/bytes.js';
 import { COMMAND_GRANT_LEASE, COMMAND_KEEP_LEASE, COMMAND_REVOKE_LEASE, FLAG_EXPIRED, limitOf } from './command.js';
 import { decodeGrantLease, decodeLeaseId, decodeRevokeLease } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
-import { LEASES_MAX } from './leases.js';
+import { LEASE_RESERVE_LEVEL } from './feature-level.js';
 import type { Outcome } from './outcome.js';
 import { mayUse } from './owners.js';
 import { leaseOf } from './row-reader.js';
@@ -47,7 +47,8 @@ function runGrantLease(execution: Execution): Outcome {
   const { leaseLow, leaseHigh } = execution.fields;
   const { lifetimes, currentRevision: revision } = execution.state;
   const { leases } = lifetimes;
-  if (leases.size >= LEASES_MAX) return { kind: 'leaseRefused', reason: 'tooManyLeases', revision };
+  const caller = execution.state.featureLevel >= LEASE_RESERVE_LEVEL ? execution.fields.caller : undefined;
+  if (!leases.shares.hasRoom(caller)) return { kind: 'leaseRefused', reason: 'tooManyLeases', revision };
   if ((leaseLow | leaseHigh) === 0) {
     // Only older versions leave the id to the state machine. A client may have chosen the same one.
     let id = execution.idFromIndex();

@@ -14,6 +14,7 @@ import { type Deadlines, grown } from './deadlines.js';
 import { NO_OWNER } from './owners.js';
 import type { Lease, LeaseSlice } from './read-types.js';
 import { leaseOf } from './row-reader.js';
+import { reserveOf, Shares } from './shares.js';
 import {
   isSideRow,
   LEASE_ROWS_START,
@@ -24,8 +25,9 @@ import {
 } from './side-row.js';
 import type { ContentHash } from './state-hash.js';
 
-/** Most leases at the same time; further ones are refused. */
+/** Most leases at the same time; only the reserve of `shares.ts` comes on top. */
 export const LEASES_MAX = 1_000_000;
+const PLACES_MAX = LEASES_MAX + 2 * reserveOf(LEASES_MAX);
 
 const BODY_BYTES = 24;
 const OWNED_BODY_BYTES = 32;
@@ -33,9 +35,9 @@ const FIRST_CAPACITY = 1 << 10;
 
 /** All leases of a shard. Ids are unsigned 32-bit halves; an existing lease is identified by its place. */
 export class Leases {
+  readonly shares = new Shares(LEASES_MAX);
   readonly #content: ContentHash;
   readonly #deadlines: Deadlines;
-  #size = 0;
   #idsLow = new Uint32Array(FIRST_CAPACITY);
   #idsHigh = new Uint32Array(FIRST_CAPACITY);
   #ttls = new Float64Array(FIRST_CAPACITY);
@@ -58,7 +60,7 @@ export class Leases {
   }
 
   get size(): number {
-    return this.#size;
+    return this.shares.total;
   }
 
   /** Memory in use, in bytes. */
@@ -123,7 +125,7 @@ export class Leases {
     const word = place >>> 5;
     this.#taken[word] = (this.#taken[word] ?? 0) & ~(1 << (place & 31));
     this.#firstFree = Math.min(this.#firstFree, word);
-    this.#size -= 1;
+    this.shares.add(this.ownerAt(place), -1);
   }
 
   /** Reads a row from a store or snapshot. False when it is invalid or contradicts earlier rows. */
@@ -132,7 +134,7 @@ export class Leases {
     const place = sub - LEASE_ROWS_START;
     const isOwned = row.length === body + OWNED_BODY_BYTES && isSafeU64(row, body + BODY_BYTES);
     const owner = isOwned ? readU64(row, body + BODY_BYTES) : NO_OWNER;
-    if (row.length !== body + bodyBytesOf(owner) || !isSideRow(row) || place < 0 || place >= LEASES_MAX) return false;
+    if (row.length !== body + bodyBytesOf(owner) || !isSideRow(row) || place < 0 || place >= PLACES_MAX) return false;
     const low = readU32(row, body);
     const high = readU32(row, body + 4);
     if ((low | high) === 0 || this.find(low, high) !== undefined) return false;
@@ -159,7 +161,7 @@ export class Leases {
   #take(place: number, low: number, high: number, ttlMs: number, deadlineMs: number, owner: number): void {
     while (place >= this.#ttls.length) this.#grow();
     this.#taken[place >>> 5] = (this.#taken[place >>> 5] ?? 0) | (1 << (place & 31));
-    this.#size += 1;
+    this.shares.add(owner, 1);
     this.#idsLow[place] = low;
     this.#idsHigh[place] = high;
     this.#ttls[place] = ttlMs;

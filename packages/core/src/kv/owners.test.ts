@@ -18,7 +18,7 @@ import { DecodeError } from './errors.js';
 import { withCaller } from './owners.js';
 import { decodeSession, encodeSession } from './session-codec.js';
 import { SIDE_ROW_HEADER_BYTES } from './side-row.js';
-import type { StateMachine } from './state-machine.js';
+import { createStateMachine, type StateMachine } from './state-machine.js';
 import { MemoryStore } from './testing/memory-store.js';
 import { encodeTransaction } from './transaction-codec.js';
 
@@ -133,4 +133,14 @@ test('a changed or cut revocation is refused, or can be applied', () => {
       assert.equal(apply(machine, encodeGrantLease(1n, 9), encodePut(key, key, { lease: 1n }), changed).length, 3);
     }
   }
+});
+
+test('the reserve of leases begins with feature level 5, because older replicas would refuse them', () => {
+  const machine = createStateMachine({ store: new MemoryStore() });
+  machine.leaseShares.limit = 1;
+  const grants = [ann, ann, bob].map((caller) => withCaller(encodeGrantLease(0n, 1_000), caller));
+  apply(machine, encodeSetFeatureLevel(4));
+  assert.deepEqual(apply(machine, ...grants), ['lease', 'leaseRefused', 'leaseRefused']);
+  apply(machine, encodeSetFeatureLevel(5));
+  assert.deepEqual(apply(machine, ...grants), ['leaseRefused', 'leaseRefused', 'lease']);
 });

@@ -32,6 +32,7 @@ import type {
 import { Reader, SLICE_COST_MAX, SLICE_ROWS_MAX } from './reader.js';
 import type { Revision } from './revision.js';
 import { ShardState } from './shard-state.js';
+import type { Shares } from './shares.js';
 
 /** Defaults of {@link StateMachineOptions}. */
 export const RING_BYTES_MAX = 64 << 20;
@@ -339,6 +340,11 @@ export class StateMachine {
    */
   due(now: ShardTimes, max: number, keyBytesMax = Number.POSITIVE_INFINITY): Due {
     return this.#reader.due(now, max, keyBytesMax);
+  }
+
+  /** Only for reading. */
+  get leaseShares(): Shares {
+    return this.#state.lifetimes.leases.shares;
   }
 
   lease(id: bigint): Lease | undefined {

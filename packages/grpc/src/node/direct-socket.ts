@@ -36,6 +36,7 @@ export class DirectSocket extends Socket {
     if (unread !== null) direct.unshift(unread);
     // A server counts its connections by the sockets that it made.
     direct.once('close', () => socket.destroy());
+    socket.once('close', () => direct.destroy());
     return direct;
   }
 

@@ -30,7 +30,12 @@ export interface GrpcListenerDeps {
    * client as "it". For the log.
    */
   onUnfit?(reason: string, remoteHost: string): void;
-  /** A connection was closed because of `connectionsMax` or `handshakesMax`. For metrics. */
+  /**
+   * Decides about a new connection, whose `peer` is that of its calls. Returns a function that is called when it has
+   * closed, or undefined to refuse it. `close` ends it at any later time.
+   */
+  accept?(peer: string, close: () => void): (() => void) | undefined;
+  /** A connection was closed because of `accept`, `connectionsMax` or `handshakesMax`. For metrics. */
   onRefused?(): void;
   /**
    * The number of open connections has changed. It includes those of HTTP/1.1 and those that have not sent anything
@@ -83,6 +88,7 @@ export class GrpcListener {
     this.#options = { ...defaults, ...options };
     this.#gate = options.tls === undefined ? undefined : this.#createGate(options.tls);
     this.#server = createServer(socketOptions, (socket) => {
+      if (!this.#accept(socket)) return;
       this.#count(socket);
       if (this.#gate === undefined) this.#sniff(socket);
       else this.#gate.take(socket);
@@ -99,11 +105,6 @@ export class GrpcListener {
     this.#server.on('error', (error) => this.#deps.onError?.(error));
     if (this.#closing !== undefined) listening.close();
     return { host: listening.host, port: listening.port };
-  }
-
-  /** Changes `connectionsMax`. Open connections stay. */
-  limitConnections(connectionsMax: number): void {
-    this.#server.maxConnections = connectionsMax;
   }
 
   /**
@@ -146,6 +147,18 @@ export class GrpcListener {
       },
       { tls: { ALPNProtocols: protocols, ...tls }, handshakesMax, handshakeTimeoutMs: sniffTimeoutMs },
     );
+  }
+
+  #accept(socket: Socket): boolean {
+    if (this.#deps.accept === undefined) return true;
+    // Without an error, Node's TLS socket above would not notice.
+    const close = (): void => void socket.destroy(this.#gate && new Error('the server closed the connection'));
+    const onClose = this.#deps.accept(`${socket.remoteAddress ?? ''}:${socket.remotePort ?? 0}`, close);
+    if (onClose === undefined) {
+      socket.destroy();
+      this.#deps.onRefused?.();
+    } else socket.once('close', onClose);
+    return onClose !== undefined;
   }
 
   #count(socket: Socket): void {

@@ -10,6 +10,11 @@ export function hostOf(connection: object): string {
   return 'remoteAddress' in connection && typeof connection.remoteAddress === 'string' ? connection.remoteAddress : '';
 }
 
+/** The client's `address:port`, as the listener has it. */
+export function peerOf(connection: { peer?: string; remoteAddress?: string; remotePort?: number }): string {
+  return connection.peer ?? `${connection.remoteAddress}:${connection.remotePort}`;
+}
+
 /**
  * The common name of its verified certificate. Undefined without one, with several names, and for a node's certificate:
  * whoever can name a node must not become a user by that.

@@ -8,6 +8,7 @@ import type { Address } from '../env/network.js';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
+import { ConnectionLimit } from './connection-limit.js';
 import { GrpcApi } from './grpc/grpc-api.js';
 import type { PortServices } from './grpc/method-row.js';
 import { listenError } from './listen-error.js';
@@ -27,6 +28,7 @@ export interface PortCertificates {
 }
 
 export class ClientPort {
+  readonly connections: ConnectionLimit;
   readonly #http: HttpApi;
   readonly #grpc: GrpcApi;
   readonly #listener: GrpcListener;
@@ -43,11 +45,13 @@ export class ClientPort {
     const services = { ...deps, isSecure: options.isSecure };
     this.#http = new HttpApi({ ...deps, metrics: metrics.http, grpcMethod }, options);
     this.#grpc = new GrpcApi({ ...deps, metrics: metrics.grpc, services, onRequest: this.#http.onRequest }, options);
+    this.connections = new ConnectionLimit({ ...deps, metrics: metrics.http }, connectionsMax);
     this.#listener = new GrpcListener(
       {
         runtime: this.#grpc.runtime,
         server: this.#grpc.server,
         http: this.#http.server,
+        accept: this.connections.accept,
         onError: (error) =>
           log.error('error on the client port; if clients cannot connect, restart this node', { cause: error.message }),
         onUnfit: (cause, host) => {
@@ -64,7 +68,7 @@ export class ClientPort {
       {
         host,
         port,
-        connectionsMax,
+        connectionsMax: Number.POSITIVE_INFINITY,
         sniffTimeoutMs: headersTimeoutMs,
         tls: certificates && tlsOf(certificates.material),
       },
@@ -89,9 +93,9 @@ export class ClientPort {
     }
   }
 
-  /** Open connections stay. */
-  limitConnections(connectionsMax: number): void {
-    this.#listener.limitConnections(connectionsMax);
+  /** Who has the open streams of HTTP. */
+  get streamShares(): HttpApi['shares'] {
+    return this.#http.shares;
   }
 
   /**

@@ -26,6 +26,7 @@ import { checkTimeout } from '../service/request-checks.js';
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
+import { createWatchTotals } from '../service/watch/watch-hub.js';
 import { definite, type FailureReason } from '../shard/outcome.js';
 import type { Replica } from '../shard/replica.js';
 import { ByteReader } from '../transport/wire.js';
@@ -94,7 +95,8 @@ export class Router {
   /** By shard, or by keyspace while the shard is unknown. */
   readonly #bytesByAccount = new Map<number | string, number>();
   #bytes = 0;
-  readonly #watchTotals = { watches: 0, keptBytes: 0 };
+  /** Of the watches of several slots. */
+  readonly watchTotals = createWatchTotals();
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
@@ -178,7 +180,7 @@ export class Router {
     const run = async (slot: number, request: unknown) =>
       this.execute(operation, request, { ...call, slot }, routed.owner);
     const slots = rows.map((row) => row.slots);
-    const shards = { clock, keyspaceId: keyspace.id, slots, watchTotals: this.#watchTotals, run };
+    const shards = { clock, keyspaceId: keyspace.id, slots, watchTotals: this.watchTotals, owner: routed.owner, run };
     return operation.merge(shards, decode(routed.encoded), original);
   }
 

@@ -38,7 +38,7 @@ export function createBudget({ env, loop, options, ports, settings, storage }: B
       // The system shard needs next to nothing, so `default` alone need not share.
       if (placed <= 0 && budget.share === undefined) return;
       budget.divide(replicas);
-      ports.clientPort?.limitConnections(connectionsBeside(placed, env, options));
+      ports.clientPort?.connections.limitSockets(connectionsBeside(placed, env, options));
     },
     historyBytes: () => budget.share?.history ?? Number.POSITIVE_INFINITY,
   };

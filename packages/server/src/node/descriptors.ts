@@ -59,15 +59,15 @@ export function replicasWithin({ descriptors }: Descriptors, options: ResolvedNo
   return replicas < REPLICAS_PER_NODE_MAX ? replicas : undefined;
 }
 
-/** The clients that can connect while the node holds this many placed replicas. */
+/** The file descriptors for clients while the node holds this many placed replicas. */
 export function connectionsBeside(
   replicas: number,
   { descriptors }: Descriptors,
   options: ResolvedNodeOptions,
 ): number {
-  if (descriptors === undefined || replicas === 0) return options.maxConnections;
-  const left = descriptors.limit - ownDescriptors(descriptors, options) - (replicas + INCOMING_REPLICAS) * PER_REPLICA;
-  return Math.min(options.maxConnections, Math.max(1, left));
+  if (descriptors === undefined) return Number.POSITIVE_INFINITY;
+  const forReplicas = replicas <= 0 ? 0 : (replicas + INCOMING_REPLICAS) * PER_REPLICA;
+  return Math.max(1, descriptors.limit - ownDescriptors(descriptors, options) - forReplicas);
 }
 
 function ownDescriptors({ open }: NonNullable<Env['descriptors']>, options: ResolvedNodeOptions): number {

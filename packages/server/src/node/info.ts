@@ -8,6 +8,7 @@ import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import type { Router } from '../forwarding/router.js';
 import type { BackupSchedule } from '../recovery/backup-schedule.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
@@ -23,7 +24,7 @@ import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
 import type { ServedShard, ServedShards } from './served-shard.js';
 import type { NodeMembership } from './membership.js';
-import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
+import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
 import type { NodeParts } from './node-parts.js';
 import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
 import type { RepairWait } from './repair-wait.js';
@@ -46,6 +47,7 @@ export interface NodeInfoDeps extends NodeParts {
   readonly rights: Pick<RightsStore, 'local' | 'warning'>;
   readonly membership: NodeMembership;
   readonly served: ServedShards;
+  readonly router: Pick<Router, 'watchTotals'>;
   /** The keyspace that leader, members and readiness refer to. */
   readonly defaultShard: ServedShard;
   /** The other keyspaces of the cluster, for metrics. */
@@ -260,7 +262,7 @@ export class RunningNodeInfo implements NodeInfo {
    * missing nodes: the node that collects the reports finds them, and names them once.
    */
   #warnings(reader: 'status' | 'health', members: readonly MemberStatus[]): readonly string[] {
-    const { defaultShard, served, lifecycle, membership, metrics, options, security, storage } = this.#deps;
+    const { defaultShard, served, lifecycle, membership, security, storage } = this.#deps;
     const { leader } = defaultShard.replica;
     // What is the same on all replicas of a shard, only its leader reports.
     const led = served.all.filter(({ replica }) => replica.isLeader);
@@ -269,8 +271,7 @@ export class RunningNodeInfo implements NodeInfo {
     const isHealth = reader === 'health';
     const ownDisk =
       storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined ? noSpaceWarning(led) : undefined;
-    const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
-    const watches = served.all.reduce((sum, { service }) => sum + service.watchCount, 0);
+    const rights = this.#deps.rights.local();
     return [
       isHealth ? membership.readRefusal()?.message : undefined,
       ...this.#corruptionWarnings(),
@@ -285,9 +286,26 @@ export class RunningNodeInfo implements NodeInfo {
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       ...security.warnings(),
       this.#deps.backupSchedule?.warning(),
-      ...fullShardWarnings(led.map(({ name, replica }) => ({ name, machine: replica.machine }))),
-      ...nearlyFullWarnings({ connections, watches, httpWatches, dashboards }, options.maxConnections),
+      ...fullShardWarnings(
+        led.map(({ name, replica }) => ({ name, machine: replica.machine })),
+        rights,
+      ),
+      ...nearlyFullWarnings(this.#usage(), rights),
     ].filter((warning) => warning !== undefined);
+  }
+
+  #usage(): Usage {
+    const { metrics, ports, router, served } = this.#deps;
+    const [own, merged] = [served.watchTotals.watches, router.watchTotals.watches];
+    const watches = { shares: merged.total > own.total ? merged : own };
+    if (ports.clientPort === undefined) return { watches };
+    const { connections, streamShares } = ports.clientPort;
+    return {
+      connections: { shares: connections.shares, count: metrics.http.openConnections, max: connections.limit },
+      watches,
+      httpWatches: { shares: streamShares.httpWatches },
+      dashboards: { shares: streamShares.dashboards, count: metrics.http.openDashboards },
+    };
   }
 
   /** Without placed replicas: a corrupt one is copied again while the node goes on. */

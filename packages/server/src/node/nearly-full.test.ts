@@ -1,18 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
+import { Shares } from '@kvorum/core/kv/shares.js';
+import { NO_RIGHTS } from '../rights/rights.js';
 import { waitFor } from '../testing/cluster.js';
-import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
+import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
 import { startNode } from './start.js';
 
 const memory = { storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' } as const;
 
 test('each resource is reported from nine tenths of its limit on', () => {
-  const from: Usage = { connections: 45, watches: 9e4, httpWatches: 4_500, dashboards: 90 };
+  const from = { connections: 45, watches: 9e4, httpWatches: 4_500, dashboards: 90 };
   for (const [name, count] of Object.entries(from)) {
-    assert.deepEqual(nearlyFullWarnings({ [name]: count - 1 }, 50), []);
+    const shares = new Shares((count / 9) * 10);
+    shares.add(undefined, count - 1);
+    assert.deepEqual(nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS), []);
+    shares.add(undefined, 1);
     assert.match(
-      nearlyFullWarnings({ [name]: count }, 50).join('\n'),
+      nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS).join('\n'),
       new RegExp(`^${count} of \\d+ .* in use\\. [^\n]+$`),
     );
   }
@@ -21,9 +26,9 @@ test('each resource is reported from nine tenths of its limit on', () => {
 test('shards are reported from nine tenths of a limit on, in one sentence for each limit', () => {
   const shard = (name: string, sessionCount: number, leaseCount: number) => ({
     name,
-    machine: { sessionCount, leaseCount },
+    machine: { sessionCount, leaseCount, leaseShares: new Shares(1_000_000) },
   });
-  const said = (...shards: ReturnType<typeof shard>[]) => fullShardWarnings(shards).join('\n');
+  const said = (...shards: ReturnType<typeof shard>[]) => fullShardWarnings(shards, NO_RIGHTS).join('\n');
   assert.equal(said(shard('default', 8_999, 899_999), shard('a', 8_999, 899_999)), '');
   assert.match(said(shard('default', 9_000, 0)), /^9000 of 10000 client sessions are in use\. .*$/);
   assert.match(said(shard('default', 0, 900_000)), /^900000 of 1000000 leases are in use\. .* lease ls$/);

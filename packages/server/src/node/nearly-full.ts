@@ -1,81 +1,90 @@
 /** Warnings for the bounded resources that clients can fill, also after they have died. Pure. */
-import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
-import { LIVE_STREAMS_MAX, WATCH_STREAMS_MAX } from '../api/http/limits.js';
+import type { Shares } from '@kvorum/core/kv/shares.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { inKeyspaces } from '../cluster/health/words.js';
-import { WATCHES_MAX } from '../service/watch/limits.js';
+import type { Rights } from '../rights/rights.js';
+import { largestUser } from './largest-user.js';
 
 /** A resource is nearly full from this part of its limit on. */
 const NEARLY_FULL = 0.9;
 
-/** How many of each are in use. */
-export type Usage = Readonly<Record<keyof ReturnType<typeof resourcesOf>, number>>;
+interface Used {
+  readonly shares: Shares;
+  /** Default for both: those of `shares`. */
+  readonly count?: number;
+  readonly max?: number;
+}
 
-/** @param connectionsMax the node's option `maxConnections` */
-export function nearlyFullWarnings(usage: Partial<Usage>, connectionsMax: number): readonly string[] {
-  const used: Readonly<Partial<Record<string, number>>> = usage;
-  return Object.entries(resourcesOf(connectionsMax)).flatMap(([key, { name, max, advice }]) => {
-    const count = used[key] ?? 0;
-    return count >= max * NEARLY_FULL ? [`${count} of ${max} ${name} are in use. At the limit, ${advice}`] : [];
+export type Usage = Readonly<Partial<Record<keyof typeof resources, Used>>>;
+
+export function nearlyFullWarnings(usage: Usage, rights: Rights): readonly string[] {
+  const byKey: Readonly<Partial<Record<string, Used>>> = usage;
+  return Object.entries(resources).flatMap(([key, { name, advice }]) => {
+    const used = byKey[key];
+    if (used === undefined) return [];
+    const { shares, count = shares.total, max = shares.limit } = used;
+    if (count < max * NEARLY_FULL) return [];
+    // Most connections may have no user.
+    const largest = shares.total > count / 2 ? largestUser(rights, shares) : '';
+    return `${count} of ${max} ${name} are in use. At the limit, ${advice}${largest}`;
   });
 }
+
+type Counts = Pick<StateMachine, 'sessionCount' | 'leaseCount' | 'leaseShares'>;
 
 interface CountedShard {
   /** Of its keyspace. */
   readonly name: string;
-  readonly machine: { readonly sessionCount: number; readonly leaseCount: number } | undefined;
+  readonly machine: Counts | undefined;
 }
 
 /** The same for what each shard has a limit of: one sentence for each resource, with the count of the fullest shard. */
-export function fullShardWarnings(shards: readonly CountedShard[]): readonly string[] {
-  return shardResources.flatMap(({ field, name, max, advice }) => {
-    const countOf = ({ machine }: CountedShard): number => machine?.[field] ?? 0;
-    const full = shards.filter((shard) => countOf(shard) >= max * NEARLY_FULL).sort((a, b) => countOf(b) - countOf(a));
+export function fullShardWarnings(shards: readonly CountedShard[], rights: Rights): readonly string[] {
+  return shardResources.flatMap(({ usedIn, name, advice }) => {
+    const full = shards
+      .flatMap(({ name, machine }) => (machine === undefined ? [] : { name, ...usedIn(machine) }))
+      .filter(({ count, max }) => count >= max * NEARLY_FULL)
+      .sort((a, b) => b.count - a.count);
     const [fullest] = full;
     if (fullest === undefined) return [];
     const flag = fullest.name === 'default' ? '' : ` --keyspace ${fullest.name}`;
-    return `${countOf(fullest)} of ${max} ${name} are in use${inKeyspaces(full)}. At the limit, ${advice(flag)}`;
+    const { count, max, shares } = fullest;
+    const largest = shares && largestUser(rights, shares, (owner) => `kvorum lease revoke --owner ${owner}${flag}`);
+    return `${count} of ${max} ${name} are in use${inKeyspaces(full)}. At the limit, ${advice(flag)}${largest ?? ''}`;
   });
 }
 
 const shardResources = [
   {
-    field: 'sessionCount',
+    usedIn: ({ sessionCount }: Counts) => ({ count: sessionCount, max: SESSIONS_MAX, shares: undefined }),
     name: 'client sessions',
-    max: SESSIONS_MAX,
     advice: () =>
       'each new client ends the session that was idle longest. Use one client for many requests, and call close() before a program ends',
   },
   {
-    field: 'leaseCount',
+    usedIn: ({ leaseCount, leaseShares: shares }: Counts) => ({ count: leaseCount, max: shares.limit, shares }),
     name: 'leases',
-    max: LEASES_MAX,
     advice: (flag: string) =>
       `new leases and locks are refused. Revoke those that are not needed; to see them: kvorum lease ls${flag}`,
   },
 ] as const;
 
-function resourcesOf(connectionsMax: number) {
-  return {
-    connections: {
-      name: 'client connections',
-      max: connectionsMax,
-      advice: 'new connections are closed. Close clients that are not needed, or raise maxConnections',
-    },
-    watches: {
-      name: 'watches',
-      max: WATCHES_MAX,
-      advice: 'new watches are refused. Close those that are not needed, or watch a prefix instead of many keys',
-    },
-    httpWatches: {
-      name: 'watches over HTTP',
-      max: WATCH_STREAMS_MAX,
-      advice: 'new ones are refused. Close those that are not needed, or watch over gRPC',
-    },
-    dashboards: {
-      name: 'dashboard connections',
-      max: LIVE_STREAMS_MAX,
-      advice: 'further dashboards stay empty. Close browser tabs that are not needed',
-    },
-  };
-}
+const resources = {
+  connections: {
+    name: 'client connections',
+    advice: 'new connections are closed. Close clients that are not needed, or raise maxConnections',
+  },
+  watches: {
+    name: 'watches',
+    advice: 'new watches are refused. Close those that are not needed, or watch a prefix instead of many keys',
+  },
+  httpWatches: {
+    name: 'watches over HTTP',
+    advice: 'new ones are refused. Close those that are not needed, or watch over gRPC',
+  },
+  dashboards: {
+    name: 'dashboard connections',
+    advice: 'further dashboards stay empty. Close browser tabs that are not needed',
+  },
+};

@@ -70,16 +70,17 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
   });
 }
 
-interface SignInDeps extends Pick<NodeParts, 'env' | 'options'> {
+interface SignInDeps extends Pick<NodeParts, 'env' | 'options' | 'ports'> {
   readonly rights: RightsStore;
   readonly guard: Guard;
   readonly passwords: Passwords;
 }
 
 /** What the client port needs to know its callers, and to let them manage rights. */
-export function signInParts({ env, options, rights: store, guard, passwords }: SignInDeps) {
+export function signInParts({ env, options, ports, rights: store, guard, passwords }: SignInDeps) {
   const auth = new Authenticator({
     ...{ env, store, passwords, hostOf, timeoutMs: options.requestTimeoutMs },
+    admit: (connection, caller) => ports.clientPort?.connections.admit(connection, caller),
     certificateName: (connection) => certificateName(connection, { names: options.peerTlsNames }),
   });
   return { auth, identify: auth.identify, admin: new RightsAdmin({ store, guard, passwords, random: env.random }) };

@@ -111,7 +111,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const execute = createExecute({ findService, route: router.execute, guard, tracer });
   const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
   const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep });
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep, router });
   return { ...serving, ...upkeep, info, passwords: new Passwords(env) };
 }
 

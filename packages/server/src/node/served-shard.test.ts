@@ -55,11 +55,11 @@ test('closing a keyspace cancels its timers and ends its watches', async (t) => 
   await kv.list();
   assert.equal(clock.timerCount, 3, 'the limit of a list that is not read');
   const { batches } = await kv.watch({ key });
-  assert.equal(keyspace.service.watchCount, 1);
+  assert.equal(keyspace.service.hub.size, 1);
 
   served.close(DEFAULT_SHARD);
   await assert.rejects(batches[Symbol.asyncIterator]().next(), { code: 'STOPPED' });
-  assert.equal(keyspace.service.watchCount, 0);
+  assert.equal(keyspace.service.hub.size, 0);
   assert.equal(clock.timerCount, 0);
 });
 

@@ -11,7 +11,7 @@ import { DEFAULT_SHARD } from '../registry/placement.js';
 import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
-import type { WatchTotals } from '../service/watch/watch-hub.js';
+import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import type { Budget } from './budget.js';
@@ -131,7 +131,7 @@ export class ServedShards {
   readonly #deps: ServedShardDeps;
   readonly #byShard = new Map<number, ServedShard>();
   readonly #answers: SharedAnswers;
-  readonly #watchTotals: WatchTotals = { watches: 0, keptBytes: 0 };
+  readonly watchTotals = createWatchTotals();
 
   constructor(deps: ServedShardDeps) {
     this.#deps = deps;
@@ -142,7 +142,7 @@ export class ServedShards {
   open(name: string, shard: number, replica?: Replica): ServedShard {
     assert(!this.#byShard.has(shard), 'a shard is opened once');
     const placed = replica && { replica, answers: this.#answers };
-    const served = new ServedShard(name, shard, this.#deps, this.#watchTotals, placed);
+    const served = new ServedShard(name, shard, this.#deps, this.watchTotals, placed);
     this.#byShard.set(shard, served);
     return served;
   }

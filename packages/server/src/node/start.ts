@@ -12,7 +12,7 @@ import { ownKubernetes } from '../env/kubernetes-api.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { withinDescriptors } from './descriptors.js';
+import { connectionsBeside, withinDescriptors } from './descriptors.js';
 import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
 import { type KvorumNode, LocalNode } from './kvorum-node.js';
@@ -205,6 +205,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
       hostNames: hostNamesOf(node.options),
     },
   );
+  ports.clientPort.connections.limitSockets(connectionsBeside(0, node.env, node.options));
   ports.clientAddress = formatAddress(await ports.clientPort.start());
 }
 

@@ -487,7 +487,8 @@ export const optionTable = {
     group: 'Limits',
     kind: integer(1, 1_000_000, 'count'),
     default: 10_000,
-    description: 'maximum number of client connections; further connections are closed at once',
+    description:
+      'maximum number of client connections; further connections are closed, except for a reserve while rights are on',
   }),
   snapshotBytesPerSecond: option({
     group: 'Limits',

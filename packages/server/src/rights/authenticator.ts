@@ -29,6 +29,8 @@ export interface AuthenticatorDeps {
   readonly hostOf: (connection: object) => string;
   /** The common name of the connection's client certificate, unless that is a node's. */
   readonly certificateName: (connection: object) => string | undefined;
+  /** Gets each new caller of a connection, and throws if they have too many. */
+  readonly admit?: (connection: object, caller: Caller) => void;
   /** How long to wait for this node's copy of the rights before refusing what it does not know. */
   readonly timeoutMs: number;
 }
@@ -94,7 +96,12 @@ export class Authenticator {
 
   #identifyAnew(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
     const { authorization, cookie, connection } = credentials;
-    const caller = this.#find(credentials, rights);
+    const admit = (known: Caller): Caller => {
+      this.#deps.admit?.(connection, known);
+      return known;
+    };
+    const found = this.#find(credentials, rights);
+    const caller = found instanceof Promise ? found.then(admit) : admit(found);
     const remembered = { authorization, cookie, rights, caller };
     this.#connections.set(connection, remembered);
     if (!(caller instanceof Promise)) return caller;

@@ -164,11 +164,11 @@ async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   return found;
 }
 
-/** Without revisions and times. */
+/** Without revisions, times and the random ids of users. */
 function shown(answer: unknown): string {
   const plain = answer instanceof KvorumError ? [answer.code, answer.message, answer.details] : answer;
   return JSON.stringify(plain, (name, value: unknown) => {
-    if (/revision$|^(remaining|ttl)Ms$/i.test(name)) return value === 0 ? 0 : 1;
+    if (/revision$|^(remaining|ttl)Ms$|^ownerId$/i.test(name)) return value === 0 ? 0 : 1;
     if (name === 'pages') return keyValuesOf(value as Uint8Array[]);
     if (name === 'previous') return (value as Uint8Array[]).length;
     if (value instanceof Uint8Array) return new TextDecoder().decode(value);

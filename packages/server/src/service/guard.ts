@@ -24,7 +24,7 @@ import type { Access } from './access.js';
 import type { Call } from './execute.js';
 import { GuardedStreams } from './guarded-streams.js';
 import type { Operation } from './operation.js';
-import { LOCAL_OWNER, type Owner } from './owner.js';
+import { LOCAL_OWNER, type Owner, ownerName } from './owner.js';
 import { failureError } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
 
@@ -49,7 +49,8 @@ export type Start = <Request, Result>(
 ) => Promise<Result>;
 
 /** What `execute` and the ports ask of a guard. */
-export interface Checks extends Pick<Guard, 'isOn' | 'isKnown' | 'admit' | 'refusal' | 'run'> {
+export interface Checks
+  extends Pick<Guard, 'isOn' | 'isKnown' | 'admit' | 'refusal' | 'ownerOf' | 'ownerName' | 'run'> {
   readonly streams: Pick<GuardedStreams, 'onChange'>;
 }
 
@@ -59,6 +60,8 @@ export const noChecks: Checks = {
   isKnown: true,
   admit: () => undefined,
   refusal: () => undefined,
+  ownerOf: () => undefined,
+  ownerName: () => undefined,
   run: (operation, request, call, start) => start(operation, request, call, undefined),
   streams: { onChange: () => () => undefined },
 };
@@ -123,6 +126,19 @@ export class Guard {
     if (!rights.isEnabled || access === 'open' || caller === 'local') return undefined;
     const known = this.#lookUp(rights, caller);
     return known === undefined ? credentialsEnded() : this.#refusalOf(known, access);
+  }
+
+  /** For whom the caller's connections and streams count. Undefined while rights are off. */
+  ownerOf(caller: Caller): CommandCaller | undefined {
+    const rights = this.#deps.rights.local();
+    if (!rights.isEnabled) return undefined;
+    if (caller === 'local') return LOCAL_OWNER;
+    const known = this.#lookUp(rights, caller);
+    return { id: known?.user?.id ?? NO_OWNER, isRoot: known?.permissions.isRoot === true };
+  }
+
+  ownerName(id: number | undefined): string | undefined {
+    return id === undefined ? undefined : ownerName(this.#deps.rights.local(), id);
   }
 
   /** The step of `execute`. May throw. */

@@ -151,6 +151,8 @@ export interface LeaseInfo {
   readonly ttlMs: number;
   /** Time until the lease expires. */
   readonly remainingMs: number;
+  /** Only from reads, while rights are on, and not from a replica with an older version. */
+  readonly ownerId?: number;
 }
 
 export interface LeaseListOptions {

@@ -1,6 +1,7 @@
 /** What an operation knows about its caller: enough to decide about leases and sessions, whose ids anybody can name. */
-import type { CommandCaller } from '@kvorum/core/kv/owners.js';
+import { type CommandCaller, NO_OWNER } from '@kvorum/core/kv/owners.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import { ANONYMOUS, type Rights } from '../rights/rights.js';
 
 /** A caller in one keyspace, while rights are on. */
 export interface Owner extends CommandCaller {
@@ -12,3 +13,9 @@ export interface Owner extends CommandCaller {
 
 /** The program that embeds a node. No user has its id. */
 export const LOCAL_OWNER: Owner = { id: Number.MAX_SAFE_INTEGER, isRoot: true, granted: () => undefined };
+
+/** No user's name has a colon. */
+export function ownerName({ usersById }: Rights, id: number): string {
+  if (id === NO_OWNER) return ANONYMOUS;
+  return id === LOCAL_OWNER.id ? 'node:embedded' : (usersById.get(id)?.name ?? `deleted:${id}`);
+}

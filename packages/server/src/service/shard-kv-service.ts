@@ -149,11 +149,6 @@ export class ShardKvService {
     this.reader.machine();
   }
 
-  /** Open watches, over all interfaces. */
-  get watchCount(): number {
-    return this.hub.size;
-  }
-
   /** Releases running lists and ends all watches; call it when the shard has stopped. */
   close(): void {
     this.held.close();

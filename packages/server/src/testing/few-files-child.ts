@@ -7,7 +7,12 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import process from 'node:process';
 import { silentLog } from '../env/silent-log.js';
-import { startNode } from '../node/start.js';
+
+// Node.js opens the modules of one import together, and unlike those of the package, these are not bundled.
+await import('../service/operations/operations.js');
+await import('../api/client-port.js');
+await import('../node/membership.js');
+const { startNode } = await import('../node/start.js');
 
 const KIB = 1024;
 const warnings: string[] = [];

@@ -315,6 +315,8 @@ export interface GetLeaseResponse {
   readonly keys: readonly LeaseKey[];
   /** The remaining time. */
   readonly remainingMs: number;
+  /** The name of the user who created it; empty while rights are off. */
+  readonly owner: string;
 }
 
 const emptyGetLeaseResponse: GetLeaseResponse = {
@@ -323,6 +325,7 @@ const emptyGetLeaseResponse: GetLeaseResponse = {
   lease: 0n,
   keys: [],
   remainingMs: 0,
+  owner: '',
 };
 
 export function encodeGetLeaseResponse(message: Init<GetLeaseResponse>): Uint8Array {
@@ -331,6 +334,7 @@ export function encodeGetLeaseResponse(message: Init<GetLeaseResponse>): Uint8Ar
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetLeaseResponse(writer: ProtoWriter, message: Init<GetLeaseResponse>): void {
+  if (message.owner) writer.string(194, message.owner);
   if (message.remainingMs) writer.uint64Number(128, message.remainingMs);
   if (message.keys) writer.messages(122, message.keys, writeLeaseKey);
   if (message.lease) writer.uint64(112, message.lease);
@@ -348,6 +352,7 @@ export function readGetLeaseResponse(reader: ProtoReader, base: GetLeaseResponse
   let lease = base.lease;
   const keys: LeaseKey[] = base === emptyGetLeaseResponse ? [] : (base.keys as LeaseKey[]);
   let remainingMs = base.remainingMs;
+  let owner = base.owner;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -356,10 +361,11 @@ export function readGetLeaseResponse(reader: ProtoReader, base: GetLeaseResponse
       case 112: lease = reader.uint64(); break;
       case 122: keys.push(reader.item().message(readLeaseKey)); break;
       case 128: remainingMs = reader.uint64Number(); break;
+      case 194: owner = reader.string(); break;
       default: reader.skip(tag);
     }
   }
-  return { more, ttlMs, lease, keys, remainingMs };
+  return { more, ttlMs, lease, keys, remainingMs, owner };
 }
 
 export interface LeaseKey {
@@ -401,12 +407,15 @@ export interface ListLeasesRequest {
   readonly limit: number;
   /** Continues a list, on any node: the cursor of the last answer. */
   readonly cursor: number;
+  /** Whether to return their owners. Then fewer leases fit into an answer. */
+  readonly owners: boolean;
 }
 
 const emptyListLeasesRequest: ListLeasesRequest = {
   keyspace: '',
   limit: 0,
   cursor: 0,
+  owners: false,
 };
 
 export function encodeListLeasesRequest(message: Init<ListLeasesRequest>): Uint8Array {
@@ -415,6 +424,7 @@ export function encodeListLeasesRequest(message: Init<ListLeasesRequest>): Uint8
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListLeasesRequest(writer: ProtoWriter, message: Init<ListLeasesRequest>): void {
+  if (message.owners) writer.bool(200, message.owners);
   if (message.cursor) writer.uint64Number(88, message.cursor);
   if (message.limit) writer.uint64Number(80, message.limit);
   if (message.keyspace) writer.string(26, message.keyspace);
@@ -428,16 +438,18 @@ export function readListLeasesRequest(reader: ProtoReader, base: ListLeasesReque
   let keyspace = base.keyspace;
   let limit = base.limit;
   let cursor = base.cursor;
+  let owners = base.owners;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 26: keyspace = reader.string(); break;
       case 80: limit = reader.uint64Number(); break;
       case 88: cursor = reader.uint64Number(); break;
+      case 200: owners = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, limit, cursor };
+  return { keyspace, limit, cursor, owners };
 }
 
 /** Without keys. */

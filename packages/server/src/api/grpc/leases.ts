@@ -11,14 +11,19 @@ import { LEASE_KEYS_BYTES_MAX, LEASE_KEYS_PAGE_BYTES } from './limits.js';
 import type { MethodCall } from './method-row.js';
 
 export async function listLeases(
-  { keyspace, cursor, limit }: ListLeasesRequest,
+  { keyspace, cursor, limit, owners }: ListLeasesRequest,
   call: MethodCall,
 ): Promise<Uint8Array> {
   const { response } = kvMethods.listLeases;
   const parts: Uint8Array[] = [];
   let next: number | undefined;
   for await (const page of await call.execute(operations.listLeases, keyspace, { cursor, limit })) {
-    const leases = page.leases.map(({ id, ttlMs, remainingMs }) => ({ lease: id, ttlMs, remainingMs }));
+    const leases = page.leases.map(({ id, ttlMs, remainingMs, ownerId }) => ({
+      lease: id,
+      ttlMs,
+      remainingMs,
+      owner: owners ? call.ownerName(ownerId) : undefined,
+    }));
     parts.push(response.encode({ leases }));
     next = page.cursor;
   }
@@ -29,7 +34,8 @@ export async function getLease(request: GetLeaseRequest, call: MethodCall): Prom
   const { response } = kvMethods.getLease;
   const wanted = { id: request.lease, start: Uint8Array.from(request.start) };
   const { lease, pages } = await call.execute(operations.listLeaseKeys, request.keyspace, wanted);
-  const parts = [response.encode({ lease: lease.id, ttlMs: lease.ttlMs, remainingMs: lease.remainingMs })];
+  const owner = call.ownerName(lease.ownerId);
+  const parts = [response.encode({ lease: lease.id, ttlMs: lease.ttlMs, remainingMs: lease.remainingMs, owner })];
   if (!request.keys) return Buffer.concat(parts);
   const isPaged = request.limit > 0;
   let left = isPaged ? request.limit : Number.POSITIVE_INFINITY;

@@ -39,6 +39,8 @@ export interface MethodCall {
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
   /** For an answer that says more to some callers. */
   has(access: Access): boolean;
+  /** For the `ownerId` of a lease. */
+  ownerName(id: number | undefined): string | undefined;
   /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */
   publicError(cause: unknown): KvorumError;
   /**

@@ -162,6 +162,10 @@ class ServedCall implements MethodCall {
     return this.#calls.deps.guard.refusal(this.caller, access) === undefined;
   }
 
+  ownerName(id: number | undefined): string | undefined {
+    return this.#calls.deps.guard.ownerName(id);
+  }
+
   publicError(cause: unknown): KvorumError {
     return publicError(cause, this.#calls.deps.log);
   }

@@ -23,6 +23,8 @@ export interface HttpRequest
     readonly remoteAddress?: string | undefined;
     readonly remotePort?: number | undefined;
     readonly localAddress?: string | undefined;
+    /** Only with HTTP/2: see `peerOf`. */
+    readonly peer?: string;
     /** Set on a TLS socket. */
     readonly encrypted?: boolean;
     /** Only with HTTP/1. */

@@ -4,6 +4,7 @@
  */
 import { createServer, type Server } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Shares } from '@kvorum/core/kv/shares.js';
 import type { OnRequest } from '@kvorum/grpc';
 import { waitUntil } from '../../env/wait-until.js';
 import { noChecks } from '../../service/guard.js';
@@ -55,8 +56,9 @@ export class HttpApi {
     let socket = this.#sockets.get(client);
     if (socket === undefined) {
       const { peerAddress, peerPort } = splitPeer(client.peer);
-      const { certificate } = client;
-      socket = { remoteAddress: peerAddress, remotePort: peerPort, encrypted: this.#options.isSecure, certificate };
+      const { certificate, peer } = client;
+      const encrypted = this.#options.isSecure;
+      socket = { remoteAddress: peerAddress, remotePort: peerPort, encrypted, certificate, peer };
       this.#sockets.set(client, socket);
     }
     const { clock, metrics } = this.#deps;
@@ -68,6 +70,10 @@ export class HttpApi {
     const context = { clock, socket, receiveTimeoutMs: this.#options.receiveTimeoutMs, onTooSlow };
     return takeStream(context, stream, headers, isEnd, this.#handle);
   };
+
+  get shares(): Readonly<Record<'httpWatches' | 'dashboards', Shares>> {
+    return { httpWatches: this.#deps.watches.shares, dashboards: this.#deps.live.shares };
+  }
 
   /** Starts the timeouts of connections. */
   open(): void {

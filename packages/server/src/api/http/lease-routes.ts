@@ -1,35 +1,55 @@
 /** `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires. */
+import { KvorumError } from '@kvorum/protocol';
+import type { Checks } from '../../service/guard.js';
 import type { LeaseInfo } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
-import { parseBytes, parseFlag, parseLease, parseLimit, parseTimeout, parseTtlOrKeep } from './query.js';
-import { type Route, route } from './route.js';
+import {
+  integerIn,
+  parseBytes,
+  parseFlag,
+  parseLease,
+  parseLimit,
+  parseText,
+  parseTimeout,
+  parseTtlOrKeep,
+  type QueryOf,
+} from './query.js';
+import { type Route, type RouteDeps, route } from './route.js';
 
 const all = { group: 'lease', path: '/leases', access: 'user', ports: 'client' } as const;
 const one = { ...all, path: '/leases/{id}', parameters: { timeout: parseTimeout } };
 const grantParameters = { ttl: parseTtlOrKeep, id: parseLease, key: parseBytes, timeout: parseTimeout };
+const ownerParameters = { owner: parseText, cursor: integerIn(0, Number.MAX_SAFE_INTEGER), timeout: parseTimeout };
+
+/** Leases that one `DELETE /leases` looks at. */
+const REVOKE_STEP = 1_000;
 
 export const leaseRoutes: readonly Route[] = [
-  route({ ...all, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } }, async (exchange, { limit }) => {
-    const pages = await exchange.execute(operations.listLeases, { limit });
-    await send(
-      exchange,
-      withList('{"leases":', pages, ({ leases }) => leases.map(leaseFields)),
-    );
-  }),
+  route(
+    { ...all, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } },
+    async (exchange, { limit }, { guard }) => {
+      const pages = await exchange.execute(operations.listLeases, { limit });
+      await send(
+        exchange,
+        withList('{"leases":', pages, ({ leases }) => leases.map((lease) => leaseFields(lease, guard))),
+      );
+    },
+  ),
   route({ ...all, methods: ['POST'], parameters: grantParameters, hint: all.path }, async (exchange, query) => {
     const { ttl, id = 0n, key, timeout } = query;
     if (typeof ttl !== 'number') throw refused('ttl', 'missing ttl', 'a duration with a unit: ttl=30s');
     sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id, key }, timeout));
   }),
-  route({ ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } }, async (exchange, query) => {
+  route({ ...all, methods: ['DELETE'], access: 'root', parameters: ownerParameters }, revokeOfOwner),
+  route({ ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } }, async (exchange, query, { guard }) => {
     const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));
     const keyFields = (keys: readonly Uint8Array[]) => keys.map((key) => byteField('key', key));
-    if (query.keys === true) await send(exchange, withList(`{${leaseFields(lease)},"keys":`, pages, keyFields));
-    else sendLease(exchange, lease);
+    if (query.keys === true) await send(exchange, withList(`{${leaseFields(lease, guard)},"keys":`, pages, keyFields));
+    else sendLease(exchange, lease, guard);
   }),
   route({ ...one, methods: ['DELETE'] }, async (exchange, { timeout }) => {
     const { deleted, revision } = await exchange.execute(operations.revokeLease, leaseOf(exchange), timeout);
@@ -40,12 +60,46 @@ export const leaseRoutes: readonly Route[] = [
   }),
 ];
 
+/** One step; the client goes on while the answer has a cursor. */
+async function revokeOfOwner(
+  exchange: Exchange,
+  { owner, cursor, timeout }: QueryOf<typeof ownerParameters>,
+  { guard }: RouteDeps,
+): Promise<void> {
+  if (owner === undefined) throw refused('owner', 'missing owner', 'an owner from GET /leases');
+  if (!guard.isOn) throw refused('owner', 'leases show no owner while rights are off', 'the id of a lease instead');
+  const answer = { revoked: 0, deleted: 0, cursor };
+  const revoke = async ({ id }: LeaseInfo): Promise<void> => {
+    try {
+      const { deleted } = await exchange.execute(operations.revokeLease, { id }, timeout);
+      answer.revoked += 1;
+      answer.deleted += deleted;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      // Others of this step may be revoked.
+      const details = { ...error.details, mayHaveHappened: true };
+      if (error.code !== 'LEASE_NOT_FOUND') throw new KvorumError(error.code, error.message, details, error);
+    }
+  };
+  const leases: LeaseInfo[] = [];
+  for await (const page of await exchange.execute(operations.listLeases, { cursor, limit: REVOKE_STEP }, timeout)) {
+    leases.push(...page.leases);
+    answer.cursor = page.cursor;
+  }
+  if (leases.some(({ ownerId }) => ownerId === undefined)) {
+    const message = 'a node with an older version does not say who owns its leases; upgrade all nodes first';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+  await Promise.all(leases.filter(({ ownerId }) => guard.ownerName(ownerId) === owner).map(revoke));
+  exchange.sendJson(200, answer, ['Cache-Control', 'no-store']);
+}
+
 function leaseOf({ pathPart }: Exchange): { readonly id: bigint } {
   return { id: parseLease(pathPart, 'id') };
 }
 
-function sendLease(exchange: Exchange, lease: LeaseInfo): void {
-  exchange.sendJsonText(200, `{${leaseFields(lease)}}`, ['Cache-Control', 'no-store']);
+function sendLease(exchange: Exchange, lease: LeaseInfo, guard?: Checks): void {
+  exchange.sendJsonText(200, `{${leaseFields(lease, guard)}}`, ['Cache-Control', 'no-store']);
 }
 
 /** A short answer is sent whole, a long one as fast as the client reads. */
@@ -81,6 +135,8 @@ async function* withList<Page>(
 }
 
 /** The id is text, because many languages cannot represent JSON numbers above 2^53 exactly. */
-function leaseFields({ id, ttlMs, remainingMs }: LeaseInfo): string {
-  return `"id":"${id}","ttlMs":${ttlMs},"remainingMs":${remainingMs}`;
+function leaseFields({ id, ttlMs, remainingMs, ownerId }: LeaseInfo, guard: Checks | undefined): string {
+  const name = guard?.ownerName(ownerId);
+  const owner = name === undefined ? '' : `,"owner":${JSON.stringify(name)}`;
+  return `"id":"${id}","ttlMs":${ttlMs},"remainingMs":${remainingMs}${owner}`;
 }

@@ -2,6 +2,7 @@
  * `GET /cluster/live`: the cluster's members and health as server-sent events, once a second. All viewers share one
  * request to the nodes.
  */
+import { Shares } from '@kvorum/core/kv/shares.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
@@ -19,6 +20,7 @@ export interface LiveStreamsDeps {
 }
 
 export class LiveStreams {
+  readonly shares = new Shares(LIVE_STREAMS_MAX);
   readonly #deps: LiveStreamsDeps;
   readonly #open = new Set<Exchange>();
   #timer: Timer | undefined;
@@ -30,21 +32,25 @@ export class LiveStreams {
 
   serve(exchange: Exchange): void {
     if (this.#isStopped) throw new KvorumError('STOPPED', 'the node is stopping');
-    if (this.#open.size >= LIVE_STREAMS_MAX) {
+    const { guard } = this.#deps;
+    const owner = guard.ownerOf(exchange.caller);
+    if (!this.shares.hasRoom(owner)) {
       throw new KvorumError('TOO_MANY_REQUESTS', `too many open dashboards on this node; allowed: ${LIVE_STREAMS_MAX}`);
     }
     exchange.begin(200, [...eventStreamHeaders]);
     exchange.response.write(RETRY_LINE);
     this.#open.add(exchange);
     this.#deps.metrics.openDashboards += 1;
-    const { guard } = this.#deps;
+    this.shares.add(owner?.id, 1);
     const unsubscribe = guard.streams.onChange(() => {
       const refusal = guard.refusal(exchange.caller, 'observe');
       if (refusal !== undefined && !exchange.isGone) exchange.response.end(failureText(refusal));
     });
     exchange.response.on('close', () => {
       unsubscribe();
-      if (this.#open.delete(exchange)) this.#deps.metrics.openDashboards -= 1;
+      if (!this.#open.delete(exchange)) return;
+      this.shares.add(owner?.id, -1);
+      this.#deps.metrics.openDashboards -= 1;
     });
     if (this.#timer === undefined) void this.#report();
   }

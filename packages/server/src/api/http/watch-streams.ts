@@ -2,9 +2,12 @@
  * The open watches of an HTTP server. The next batch is read only after the client has received the previous one, so
  * the node keeps just one chunk of text and a cursor for a slow client.
  */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
+import { Shares } from '@kvorum/core/kv/shares.js';
 import { errorTable, keyAfter, KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
+import type { Checks } from '../../service/guard.js';
 import { historyChanged } from '../../service/history-id.js';
 import type { Watch, WatchBatch, WatchOptions } from '../../service/kv-service.js';
 import { createShortener } from '../../service/merged/cursor.js';
@@ -41,13 +44,14 @@ interface Asked {
 
 export interface WatchStreamsDeps {
   readonly clock: Clock;
+  readonly guard: Pick<Checks, 'ownerOf'>;
   readonly metrics: Pick<HttpMetrics, 'openWatches'>;
 }
 
 /** All watches of an HTTP server. */
 export class HttpWatches {
+  readonly shares: Shares;
   readonly #deps: WatchStreamsDeps;
-  readonly #watchStreamsMax: number;
   readonly #open = new Set<WatchStream>();
   #isStopping = false;
   #heartbeats: Timer | undefined;
@@ -55,17 +59,18 @@ export class HttpWatches {
 
   constructor(deps: WatchStreamsDeps, { watchStreamsMax }: { readonly watchStreamsMax: number }) {
     this.#deps = deps;
-    this.#watchStreamsMax = watchStreamsMax;
+    this.shares = new Shares(watchStreamsMax);
   }
 
   serve(exchange: Exchange, asked: Asked): void {
     const stream = new WatchStream(exchange, asked);
-    const room = this.#refusal();
+    const owner = this.#deps.guard.ownerOf(exchange.caller);
+    const room = this.#refusal(owner);
     if (room !== undefined) {
       stream.fail(room);
       return;
     }
-    this.#add(stream, exchange);
+    this.#add(stream, exchange, owner?.id);
     void stream.run();
   }
 
@@ -79,21 +84,24 @@ export class HttpWatches {
     });
   }
 
-  #refusal(): KvorumError | undefined {
+  #refusal(owner: CommandCaller | undefined): KvorumError | undefined {
     if (this.#isStopping) return stopped();
-    if (this.#open.size < this.#watchStreamsMax) return undefined;
-    const allowed = `${this.#watchStreamsMax} at a time`;
+    if (this.shares.hasRoom(owner)) return undefined;
+    const allowed = `${this.shares.limit} at a time`;
     return new KvorumError('TOO_MANY_REQUESTS', `too many HTTP watches on this node; allowed: ${allowed}`);
   }
 
-  #add(stream: WatchStream, { response }: Exchange): void {
+  #add(stream: WatchStream, { response }: Exchange, owner: number | undefined): void {
+    this.shares.add(owner, 1);
     this.#open.add(stream);
     this.#deps.metrics.openWatches += 1;
     this.#heartbeats ??= this.#deps.clock.setInterval(WATCH_HEARTBEAT_MS, () => {
       for (const each of this.#open) each.beat();
     });
     response.on('close', () => {
-      if (this.#open.delete(stream)) this.#deps.metrics.openWatches -= 1;
+      if (!this.#open.delete(stream)) return;
+      this.shares.add(owner, -1);
+      this.#deps.metrics.openWatches -= 1;
       stream.leave();
       if (this.#open.size > 0) return;
       this.#heartbeats?.cancel();

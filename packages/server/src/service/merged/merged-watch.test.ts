@@ -6,6 +6,7 @@ import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
 import type { WatchOptions } from '../kv-service.js';
 import { READ_AHEAD_BYTES_MAX, WATCHES_MAX } from '../watch/limits.js';
 import { openWatch } from '../watch/open-watch.js';
+import { createWatchTotals } from '../watch/watch-hub.js';
 import { bytes, put, show, TestReader, WatchRig } from '../watch/testing/watch-rig.js';
 import { mergedWatch } from './merged-watch.js';
 
@@ -16,7 +17,7 @@ const WIDTH = slotCount / SHARDS;
 async function setUp(roomBytes: number, options: WatchOptions = {}) {
   const rigs = Array.from({ length: SHARDS }, () => new WatchRig());
   const rigAt = (at: number): WatchRig => rigs[at] ?? assert.fail('no shard');
-  const watchTotals = { watches: 0, keptBytes: READ_AHEAD_BYTES_MAX - roomBytes };
+  const watchTotals = { ...createWatchTotals(), keptBytes: READ_AHEAD_BYTES_MAX - roomBytes };
   const shards = {
     clock: rigAt(0).clock,
     keyspaceId: 1,
@@ -79,11 +80,28 @@ test('without room to read ahead, every change still comes once and in order', a
 test("a watch that would exceed the node's limit is refused before it asks a shard, and leaves no count", async () => {
   const { shards, rigAt, reader } = await setUp(0);
   const others = WATCHES_MAX - 2 * SHARDS + 1;
-  shards.watchTotals.watches += others;
+  shards.watchTotals.watches.add(undefined, others);
   const unasked = { ...shards, run: () => assert.fail('a shard was asked') };
   await assert.rejects(mergedWatch(unasked, {}, {}), { code: 'TOO_MANY_REQUESTS', message: /each of its 4 shards/ });
   reader.watch.close();
   rigAt(2).isInTouch = false;
   await assert.rejects(mergedWatch(shards, {}, {}), { code: 'UNAVAILABLE' });
-  assert.equal(shards.watchTotals.watches, others);
+  assert.equal(shards.watchTotals.watches.total, others);
+});
+
+test('when one user has all watches, another gets some, of one shard and of several', async () => {
+  const { shards, reader } = await setUp(0);
+  reader.watch.close();
+  const { watches } = shards.watchTotals;
+  const { hub } = new WatchRig(shards.watchTotals);
+  watches.add(1, WATCHES_MAX);
+  for (const open of [
+    async (id: number) => openWatch(hub, {}, { id, isRoot: false }),
+    (id: number) => mergedWatch({ ...shards, owner: { id, isRoot: false } }, {}, {}),
+  ]) {
+    await assert.rejects(open(1), { code: 'TOO_MANY_REQUESTS' });
+    (await open(2)).close();
+  }
+  watches.add(1, -WATCHES_MAX);
+  assert.deepEqual([watches.total, watches.largest().count], [0, 0]);
 });

@@ -10,7 +10,7 @@ import type { Clock, Timer } from '../../env/env.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../kv-service.js';
 import type { Untimed } from '../operation.js';
 import { eventBytes } from '../watch/change.js';
-import { READ_AHEAD_BYTES_MAX, WATCHES_MAX } from '../watch/limits.js';
+import { READ_AHEAD_BYTES_MAX } from '../watch/limits.js';
 import type { WatchTotals } from '../watch/watch-hub.js';
 import { Cursor, type Position, type Slots } from './cursor.js';
 import { errorOfShard, fromAllShards, type Shards, startOf } from './shards.js';
@@ -33,6 +33,7 @@ interface Part {
 interface MergerDeps {
   readonly clock: Clock;
   readonly totals: WatchTotals;
+  readonly ownerId: number | undefined;
   readonly watchAfter: (slot: number, known: Position) => Promise<Watch>;
 }
 
@@ -52,22 +53,22 @@ export async function mergedWatch(
     const batches = watch.batches[Symbol.asyncIterator]();
     return { at, slots: shards.slots[at] ?? [slot, slot + 1], watch, batches, position, repeated: position.delivered };
   };
-  const { clock, slots, watchTotals: totals } = shards;
+  const { clock, slots, owner, watchTotals: totals } = shards;
   // All at once: watches that start together would each get some of their shards, and all fail.
-  if (totals.watches + slots.length > WATCHES_MAX) throw tooManyWatches(slots.length);
-  totals.watches += slots.length;
+  if (!totals.watches.hasRoom(owner, slots.length)) throw tooManyWatches(totals.watches.limit, slots.length);
+  totals.watches.add(owner?.id, slots.length);
   let parts: Part[];
   try {
     parts = await fromAllShards(slots, open, ({ watch }) => watch.close());
   } catch (error) {
-    totals.watches -= slots.length;
+    totals.watches.add(owner?.id, -slots.length);
     throw error;
   }
   const first = new Cursor(
     shards,
     parts.map(({ position }) => position),
   );
-  const merger = new Merger({ clock, totals, watchAfter }, parts, first);
+  const merger = new Merger({ clock, totals, ownerId: owner?.id, watchAfter }, parts, first);
   const { requestProgress, close } = merger;
   const historyId = shards.keyspaceId;
   return { fromRevision: 1, cursor: first.text, historyId, batches: merger.batches(), requestProgress, close };
@@ -128,7 +129,7 @@ class Merger {
     this.#timer?.cancel();
     this.#ready.clear();
     this.#count(-this.#readyBytes);
-    this.#deps.totals.watches -= this.#parts.length;
+    this.#deps.totals.watches.add(this.#deps.ownerId, -this.#parts.length);
     for (const { watch } of this.#parts) watch.close();
     this.#wake?.();
   }
@@ -245,8 +246,8 @@ class Merger {
   }
 }
 
-function tooManyWatches(shards: number): KvorumError {
-  const message = `too many watches on this node; allowed: ${WATCHES_MAX}, and this one counts once for each of its ${shards} shards. Watch a key, or a prefix with a complete tag such as "{tag}", or use one watch for several prefixes`;
+function tooManyWatches(limit: number, shards: number): KvorumError {
+  const message = `too many watches on this node; allowed: ${limit}, and this one counts once for each of its ${shards} shards. Watch a key, or a prefix with a complete tag such as "{tag}", or use one watch for several prefixes`;
   return new KvorumError('TOO_MANY_REQUESTS', message);
 }
 

@@ -1,4 +1,5 @@
 /** What a request for several slots gets from the router, and how it asks all shards. None is ever left out. */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import { refusedWith } from '../refused.js';
@@ -12,6 +13,8 @@ export interface Shards<Request, Result> {
   readonly slots: readonly Slots[];
   /** Of all watches of several slots that this node merges: their watches of shards, and what they have read ahead. */
   readonly watchTotals: WatchTotals;
+  /** Undefined while rights are off. */
+  readonly owner?: CommandCaller | undefined;
   /** Runs the same operation on the shard of a slot. Streams go on when their replica moves. */
   run(slot: number, request: Request): Promise<Result>;
 }

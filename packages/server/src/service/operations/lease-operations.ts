@@ -5,6 +5,7 @@
 import { encodeGrantLease, encodeKeepLease, LEASE_TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import { mayUse } from '@kvorum/core/kv/owners.js';
+import type { Lease } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, keyBytesMax, slotCount, slotOf } from '@kvorum/protocol';
 import type { Random } from '../../env/env.js';
@@ -145,7 +146,7 @@ async function* leasePages(
     const nowMs = reader.time().shardMs;
     const leases = slice.leases
       .filter(({ deadlineMs }) => deadlineMs > nowMs)
-      .map(({ id, ttlMs, deadlineMs }) => ({ id, ttlMs, remainingMs: deadlineMs - nowMs }));
+      .map((lease) => shownLease(lease, lease.deadlineMs - nowMs, owner));
     left -= leases.length;
     yield { leases, cursor: slice.next };
     if (slice.next === undefined || left === 0) return;
@@ -177,7 +178,11 @@ function requireLease(reader: ShardReader, machine: StateMachine, id: bigint, ow
   const remainingMs = lease === undefined ? 0 : lease.deadlineMs - reader.time().shardMs;
   if (lease === undefined || remainingMs <= 0) throw leaseNotFound();
   if (owner !== undefined && !mayUse(owner, lease.owner)) throw deniedError('lease', owner.id);
-  return { id, ttlMs: lease.ttlMs, remainingMs };
+  return shownLease(lease, remainingMs, owner);
+}
+
+function shownLease({ id, ttlMs, owner: ownerId }: Lease, remainingMs: number, reader: Owner | undefined): LeaseInfo {
+  return reader === undefined ? { id, ttlMs, remainingMs } : { id, ttlMs, remainingMs, ownerId };
 }
 
 function keyPage(

@@ -69,11 +69,11 @@ export const operations = {
     check: checkWatchOptions,
     streaming: watchStreaming,
     merge: mergedWatch,
-    async run({ reader, hub }, options, timeoutMs) {
+    async run({ reader, hub }, options, timeoutMs, owner) {
       if (options.cursor !== undefined) throw cursorNotNeeded();
       if ((options.fromRevision ?? 0) === 0) await reader.barrier(timeoutMs);
       reader.requireServing();
-      return openWatch(hub, options);
+      return openWatch(hub, options, owner);
     },
   }),
 

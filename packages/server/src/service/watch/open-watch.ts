@@ -1,11 +1,12 @@
 /** Connects a watch of the hub to the service's interface. */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import type { Watch, WatchBatch, WatchOptions } from '../kv-service.js';
 import type { WatchHub } from './watch-hub.js';
 import type { Watcher } from './watcher.js';
 import type { WatchedKeys } from './watcher-index.js';
 
 /** Opens a watch on this replica's present state. Fails like {@link WatchHub.open}. */
-export function openWatch(hub: WatchHub, options: WatchOptions): Watch {
+export function openWatch(hub: WatchHub, options: WatchOptions, owner?: CommandCaller): Watch {
   const watcher = hub.open({
     keys: keysOf(options),
     fromRevision: options.fromRevision ?? 0,
@@ -14,6 +15,7 @@ export function openWatch(hub: WatchHub, options: WatchOptions): Watch {
     wantsProgress: options.progress === true,
     mayFragment: options.fragment === true,
     connection: options.connection,
+    owner: owner && { id: owner.id, isRoot: owner.isRoot },
   });
   return {
     fromRevision: watcher.options.fromRevision,

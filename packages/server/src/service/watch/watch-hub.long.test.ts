@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Shares } from '@kvorum/core/kv/shares.js';
 import { encodeCompact, encodeDelete, RANGE_END_OPEN } from '@kvorum/core/kv/command.js';
 import type { WatchOptions } from '../kv-service.js';
 import {
@@ -340,7 +341,8 @@ test('watches of one node: the limit and one more', () => {
 
 test('the shards of a node share the limits of watches and of their memory', async () => {
   const others = { watches: WATCHES_MAX - 1, keptBytes: WATCHES_BYTES_KEPT };
-  const totals = { ...others };
+  const totals = { ...others, watches: new Shares(WATCHES_MAX) };
+  totals.watches.add(undefined, others.watches);
   const [one, two] = [new WatchRig(totals), new WatchRig(totals)];
   const reader = one.open();
   assert.throws(() => two.open(), { code: 'TOO_MANY_REQUESTS' });
@@ -350,7 +352,7 @@ test('the shards of a node share the limits of watches and of their memory', asy
   await readAll(one, reader);
   assert.equal(reader.events.length, 1);
   one.hub.close();
-  assert.deepEqual(totals, others);
+  assert.deepEqual({ ...totals, watches: totals.watches.total }, others);
 });
 
 test('a watch from a revision that this replica has not reached never goes back behind it', async () => {

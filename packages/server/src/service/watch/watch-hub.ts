@@ -16,6 +16,7 @@ import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { HistoryOptions, HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Pin } from '@kvorum/core/kv/read-types.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
+import { Shares } from '@kvorum/core/kv/shares.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
 import { HELD_MS_MAX } from '../../compaction/limits.js';
@@ -62,9 +63,13 @@ export interface WatchHubDeps {
 
 /** What all hubs of a node have together, because the limits are per node. */
 export interface WatchTotals {
-  watches: number;
+  readonly watches: Shares;
   /** Of events that readers have not taken. */
   keptBytes: number;
+}
+
+export function createWatchTotals(): WatchTotals {
+  return { watches: new Shares(WATCHES_MAX), keptBytes: 0 };
 }
 
 /** One per shard that is watched. */
@@ -102,7 +107,7 @@ export class WatchHub {
 
   constructor(deps: WatchHubDeps) {
     this.#deps = deps;
-    this.#totals = deps.watchTotals ?? { watches: 0, keptBytes: 0 };
+    this.#totals = deps.watchTotals ?? createWatchTotals();
   }
 
   /** Bytes of events kept for readers that have not taken them, in all hubs of the node. */
@@ -117,7 +122,7 @@ export class WatchHub {
 
   /** Opens a watch; `fromRevision` 0 means everything after this replica's current revision. */
   open(options: WatcherOptions): Watcher {
-    this.#checkRoom(options.connection);
+    this.#checkRoom(options);
     const machine = this.#deps.shard.machine();
     if (typeof machine === 'string') throw failureError(definite(machine), false);
     if (!this.#deps.shard.isInTouch()) throw outOfTouch();
@@ -421,12 +426,12 @@ export class WatchHub {
     }
   }
 
-  #checkRoom(connection: object | undefined): void {
-    const isFull = this.#totals.watches >= WATCHES_MAX;
+  #checkRoom({ connection, owner }: WatcherOptions): void {
+    const isFull = !this.#totals.watches.hasRoom(owner);
     const ofConnection = connection === undefined ? 0 : (this.#perConnection.get(connection) ?? 0);
     if (!isFull && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
     const where = isFull
-      ? `this node; allowed: ${WATCHES_MAX}`
+      ? `this node; allowed: ${this.#totals.watches.limit}`
       : `one connection; allowed: ${WATCHES_PER_CONNECTION_MAX}`;
     throw new KvorumError('TOO_MANY_REQUESTS', `too many watches on ${where}`);
   }
@@ -442,7 +447,7 @@ export class WatchHub {
 
   #add(watcher: Watcher): void {
     this.#watchers.add(watcher);
-    this.#totals.watches += 1;
+    this.#totals.watches.add(watcher.options.owner?.id, 1);
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
@@ -451,7 +456,7 @@ export class WatchHub {
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {
     if (!this.#watchers.delete(watcher)) return;
-    this.#totals.watches -= 1;
+    this.#totals.watches.add(watcher.options.owner?.id, -1);
     const { connection } = watcher.options;
     if (connection !== undefined) {
       const left = (this.#perConnection.get(connection) ?? 1) - 1;

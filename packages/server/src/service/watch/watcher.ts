@@ -2,6 +2,7 @@
  * One watch inside the hub: a cursor on the shared history, a few events that its reader has not taken yet, and the
  * waiting reader. The hub decides where events come from.
  */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import type { HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { KvorumError } from '@kvorum/protocol';
@@ -19,6 +20,8 @@ export interface WatcherOptions {
   readonly wantsProgress: boolean;
   readonly mayFragment: boolean;
   readonly connection: object | undefined;
+  /** Undefined while rights are off. */
+  readonly owner?: CommandCaller | undefined;
 }
 
 interface Waiting {
