@@ -11,6 +11,8 @@ test('a key is located, edited and watched, and a new node gets its share', { sk
   await overview.getByRole('link', { name: 'users', exact: true }).click();
   await overview.getByText('8 shards with 3 replicas each. 1 node may still fail.').waitFor();
   assert.equal(await overview.locator('.ring .shard').count(), 8);
+  await fetch(url('/keyspaces/users?maxBytes=8MiB'), { method: 'POST' });
+  await overview.getByText(/It uses .* of 8(\.0+)? MiB \(\d %\)\. When full, it refuses writes\./).waitFor();
   await fetch(url('/cluster/rebalance/pause'), { method: 'POST' });
   await press(overview, 'Add a node');
   await overview.getByRole('dialog').getByRole('button', { name: 'Add a node' }).click();

@@ -1,5 +1,5 @@
 /** Keyspaces and their shards as lines for people. They stay short with hundreds of shards or nodes. */
-import { counted, listed, slotRange, slotsOf } from '@kvorum/server/internal/cluster/health/words.js';
+import { counted, listed, quotaText, slotRange, slotsOf } from '@kvorum/server/internal/cluster/health/words.js';
 import type { SeenKeyspace } from './client/cluster.js';
 import type { SeenLocation } from './client/keyspaces.js';
 import { formatTable } from './output.js';
@@ -20,7 +20,7 @@ export function keyspaceTable(keyspaces: readonly SeenKeyspace[]): readonly stri
     String(keyspace.wantedReplicas),
     keyspace.name === 'default' ? 'all' : cell(nodesOf(keyspace.shards, 'replicas')),
     keyspace.keys.toLocaleString('en-US'),
-    showBytes(keyspace.bytes),
+    `${showBytes(keyspace.bytes)}${keyspace.quota === undefined ? '' : ` of ${showBytes(keyspace.quota.maxBytes)}`}`,
   ]);
   return formatTable(['KEYSPACE', 'STATE', 'SHARDS', 'REPLICAS', 'NODES', 'KEYS', 'SIZE'], rows);
 }
@@ -35,20 +35,30 @@ export function stateOf(keyspace: SeenKeyspace): string {
   return movesLeft > 0 ? 'moving' : 'ok';
 }
 
-/** `askedShards` is the value of `--shards`, which a keyspace that existed before need not have. */
-export function createdLines(keyspace: SeenKeyspace, askedShards?: string): readonly string[] {
+/** `askedShards` and `asked` are the values of flags, which a keyspace that existed before need not have. */
+export function createdLines(
+  keyspace: SeenKeyspace,
+  askedShards?: string,
+  asked: { readonly maxBytes?: number; readonly whenFull?: string } = {},
+): readonly string[] {
   const { name, isSharded, shards } = keyspace;
   const divided = isSharded ? `, with ${counted(shards.length, 'shard')}` : '';
   const ready = `keyspace ${name} is ready on ${nodesText(nodesOf(shards, 'replicas'))}${divided}`;
   const differs = askedShards !== undefined && !(isSharded && shards.length === Number(askedShards));
   const kept = `It existed before${isSharded ? '' : ' and is not sharded'}: --shards ${askedShards} had no effect.`;
-  return [ready, ...(differs ? [kept] : []), ...shortage(keyspace)];
+  const { maxBytes = 0, whenFull = 'refuse' } = keyspace.quota ?? {};
+  const isAsAsked = (asked.maxBytes ?? maxBytes) === maxBytes && (asked.whenFull ?? whenFull) === whenFull;
+  const keptQuota = isAsAsked
+    ? []
+    : [`It existed before, so its quota was not set. To set it: kvorum keyspace alter ${name}`];
+  return [ready, ...(differs ? [kept] : []), ...keptQuota, ...quotaText(keyspace, showBytes), ...shortage(keyspace)];
 }
 
-export function alteredLines(keyspace: SeenKeyspace): readonly string[] {
+export function alteredLines(keyspace: SeenKeyspace, isQuotaRemoved: boolean): readonly string[] {
   const { name, wantedReplicas } = keyspace;
   return [
     `keyspace ${name} is set to ${counted(wantedReplicas, 'replica')}`,
+    ...(isQuotaRemoved ? ['It has no quota.'] : quotaText(keyspace, showBytes)),
     ...shortage(keyspace),
     ...moves(keyspace),
   ];
@@ -62,6 +72,7 @@ export function describeLines(keyspace: SeenKeyspace, showsAll: boolean): readon
   const rowsMax = showsAll ? Number.POSITIVE_INFINITY : ROWS_MAX;
   const stopped = shards.filter(({ hasMajority }) => !hasMajority);
   const notes = [
+    ...quotaText(keyspace, showBytes),
     ...(name === 'default' ? ['Every node holds it; the nodes above are its voters.'] : []),
     ...(isSharded && stopped.length > 0 ? [`There is no majority for ${slotsOf(stopped)}.`] : []),
     ...problems(shards),

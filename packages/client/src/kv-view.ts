@@ -35,7 +35,7 @@ import {
 import { lock, type Lock, type LockOptions, withLock } from './recipes/lock.js';
 import { Queue, type QueueOptions } from './recipes/queue/queue.js';
 import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipes/rate-limit.js';
-import type { RecipeDeps } from './recipes/recipe.js';
+import { type RecipeDeps, refuseCache } from './recipes/recipe.js';
 import type { History } from './servers/history.js';
 import type { Watch } from './watch/watch.js';
 import type { WatchBatch, WatchOptions } from './watch/watch-types.js';
@@ -79,12 +79,18 @@ export class KvView extends KeyCalls implements Kv {
       keyspace,
       prefix,
       isSharded,
+      isCache: () => parts.servers.isCache,
       clock,
       random,
       aborts,
       history,
       historyEnded,
     };
+  }
+
+  /** For adapters: throws INVALID_ARGUMENT if an earlier call of `kv` has shown that its keyspace is a cache. */
+  static refuseCache(kv: Kv, recipes: string): void {
+    if (#recipes in kv) refuseCache(kv.#recipes, recipes);
   }
 
   prefix(prefix: Bytes): Kv {

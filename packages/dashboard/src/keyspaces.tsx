@@ -70,7 +70,10 @@ function KeyspaceTable({ keyspaces, hasLinks = true }: Props): JSX.Element {
             <td>{isSharded ? shards.length : '–'}</td>
             <td>{name === 'default' ? 'every node' : keyspace.wantedReplicas}</td>
             <td>{count(keyspace.keys)}</td>
-            <td>{bytes(keyspace.bytes)}</td>
+            <td>
+              {bytes(keyspace.bytes)}
+              {keyspace.quota && ` of ${bytes(keyspace.quota.maxBytes)}`}
+            </td>
           </tr>
         );
       })}

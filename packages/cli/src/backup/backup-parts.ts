@@ -10,7 +10,8 @@ export interface CheckedBackup extends BackupContent {
   readonly file: string;
 }
 
-export interface FoundKeyspace extends Pick<BackedUpKeyspace, 'name' | 'replicas' | 'isSharded' | 'missingSlots'> {
+export interface FoundKeyspace
+  extends Pick<BackedUpKeyspace, 'name' | 'replicas' | 'isSharded' | 'quota' | 'missingSlots'> {
   readonly shards: readonly (BackedUpShard & { readonly file: string })[];
 }
 
@@ -38,12 +39,13 @@ export function findKeyspace(backups: readonly CheckedBackup[], name: string): F
       const known = best.get(shard.slots[0]);
       if (known === undefined || isNewer(shard, known)) best.set(shard.slots[0], { ...shard, file });
     }
-  const { replicas, isSharded } = first;
+  const { replicas, isSharded, quota } = first;
   const shards = [...best.values()].sort((a, b) => a.slots[0] - b.slots[0]);
   return {
     name,
     replicas,
     isSharded,
+    quota,
     shards,
     missingSlots: first.missingSlots.filter(({ slots }) => !best.has(slots[0])),
   };

@@ -53,6 +53,7 @@ export const keyspaceInfo = z.object({
   state: z.string(),
   isSharded: z.boolean(),
   wantedReplicas: z.number(),
+  quota: z.object({ maxBytes: z.number(), whenFull: z.string() }).optional(),
   movesLeft: z.number(),
   ...dataSize,
   shards: z.array(shardInfo),

@@ -1,6 +1,7 @@
 /** `kvorum keyspace`: creates, shows, changes and drops keyspaces. */
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { shardsAreFixed } from '@kvorum/server/internal/placement/keyspace-changes.js';
+import { maxBytesKind } from '@kvorum/server/internal/placement/quotas.js';
 import { REPLICAS_MAX, SHARDS_MAX } from '@kvorum/server/internal/registry/placement.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
@@ -25,6 +26,13 @@ const WAIT = 'how long to wait for the result; after that, the change continues 
 const SHARDS = 'spread its keys over this many shards; it cannot be changed later. Without it, the keyspace is plain';
 const SHARD_COUNTS = Array.from({ length: Math.log2(SHARDS_MAX) + 1 }, (_, power) => String(2 ** power));
 const ANSWER = 'time limit for the answer (default: 5s)';
+
+interface SettingFlags extends ClientFlags {
+  readonly replicas?: number;
+  /** 0 for none. */
+  readonly maxBytes?: number;
+  readonly whenFull?: string;
+}
 
 export function keyspaceCommand(terminal: Terminal): Command {
   return new Command('keyspace')
@@ -52,15 +60,20 @@ function createCommand(terminal: Terminal): Command {
     .addOption(replicasOption(' (default: 3)'))
     .addOption(new Option('--shards <count>', SHARDS).choices(SHARD_COUNTS))
     .option('--if-missing', 'if the keyspace exists, leave it as it is, and succeed');
-  return addClientFlags(command, WAIT)
+  return addClientFlags(addQuotaFlags(command), WAIT)
     .addHelpText(
       'after',
-      '\nExamples:\n  kvorum keyspace create orders\n  kvorum keyspace create sessions --shards 16\n  kvorum keyspace create cache --replicas 1 --if-missing',
+      '\nExamples:\n  kvorum keyspace create orders\n  kvorum keyspace create sessions --shards 16\n  kvorum keyspace create cache --max-bytes 2GiB --when-full evict --if-missing',
     )
-    .action(async (name: string, flags: ClientFlags & { replicas?: number; shards?: string; ifMissing?: true }) => {
-      const { replicas, shards, ifMissing, timeout } = flags;
-      const answer = await askKeyspace(terminal, flags, 'PUT', name, { replicas, shards, ifMissing, timeout });
-      print(terminal, flags, answer, (keyspace) => createdLines(keyspace, shards));
+    .action(async (name: string, flags: SettingFlags & { shards?: string; ifMissing?: true }) => {
+      const { shards, ifMissing, timeout } = flags;
+      const answer = await askKeyspace(terminal, flags, 'PUT', name, {
+        ...settingsOf(flags),
+        shards,
+        ifMissing,
+        timeout,
+      });
+      print(terminal, flags, answer, (keyspace) => createdLines(keyspace, shards, flags));
     });
 }
 
@@ -105,20 +118,27 @@ function locateCommand(terminal: Terminal): Command {
 
 function alterCommand(terminal: Terminal): Command {
   const command = new Command('alter')
-    .summary('change the number of replicas')
-    .description('Changes the number of replicas. The cluster then adds or removes them while the keyspace serves.')
+    .summary('change the number of replicas, or the quota')
+    .description(
+      'Changes the settings that you name, while the keyspace serves. The cluster then adds or removes replicas. Only a cache deletes keys to fit a lower quota.',
+    )
     .argument('<name>', 'from kvorum keyspace list')
-    .addOption(replicasOption('').makeOptionMandatory())
+    .addOption(replicasOption(''))
     .addOption(
       new Option('--shards <count>').hideHelp().argParser(() => {
         throw usageError(shardsAreFixed().message);
       }),
     );
-  return addClientFlags(command, 'time limit for the answer (default: 30s)')
-    .addHelpText('after', '\nExample:\n  kvorum keyspace alter orders --replicas 5')
-    .action(async (name: string, flags: ClientFlags & { replicas: number }) => {
-      const answer = await askKeyspace(terminal, flags, 'POST', name, { replicas: flags.replicas });
-      print(terminal, flags, answer, alteredLines);
+  return addClientFlags(addQuotaFlags(command), 'time limit for the answer (default: 30s)')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum keyspace alter orders --replicas 5\n  kvorum keyspace alter orders --max-bytes 2GiB',
+    )
+    .action(async (name: string, flags: SettingFlags) => {
+      if ((flags.replicas ?? flags.maxBytes ?? flags.whenFull) === undefined)
+        throw usageError('name a setting to change: --replicas, --max-bytes or --when-full');
+      const answer = await askKeyspace(terminal, flags, 'POST', name, settingsOf(flags));
+      print(terminal, flags, answer, (keyspace) => alteredLines(keyspace, flags.maxBytes === 0));
     });
 }
 
@@ -151,6 +171,18 @@ async function confirm(terminal: Terminal, flags: ClientFlags, name: string): Pr
 function replicasOption(more: string): Option {
   const description = `how many nodes hold it, 1 to ${REPLICAS_MAX}; 3 survive one failure, 5 survive two${more}`;
   return numberOption('--replicas <count>', description, integer(1, REPLICAS_MAX, 'count'));
+}
+
+function addQuotaFlags(command: Command): Command {
+  const maxBytes = 'a quota on its live keys and values, such as 2GiB, or "none"; each shard gets an equal part';
+  const whenFull = 'at the quota, refuse writes (as a new keyspace does), or evict the keys whose ttl ends soonest';
+  return command
+    .addOption(numberOption('--max-bytes <size>', maxBytes, maxBytesKind))
+    .addOption(new Option('--when-full <action>', whenFull).choices(['refuse', 'evict']));
+}
+
+function settingsOf({ replicas, maxBytes, whenFull }: SettingFlags) {
+  return { replicas, maxBytes: maxBytes === 0 ? 'none' : maxBytes, whenFull };
 }
 
 function print<T>(

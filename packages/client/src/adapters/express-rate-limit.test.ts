@@ -6,6 +6,7 @@ import express from 'express';
 import { type Options, rateLimit } from 'express-rate-limit';
 import { failure } from '../testing/client-error.js';
 import { programsOnNode, untilCount } from '../testing/programs.js';
+import { memoryNode } from '../testing/suite-node.js';
 import { KvorumRateLimitStore } from './express-rate-limit.js';
 
 const HOUR_MS = 3_600_000;
@@ -85,4 +86,12 @@ test('a store needs exactly one window, and leaves open a client that it was giv
   assert.throws(() => store.init({ windowMs: 2_000 }), /create a store for each limiter/);
   await store.close();
   assert.equal(await kv.count(), 0);
+});
+
+test('it refuses a cache, which would evict its counters', async (t) => {
+  const node = await memoryNode(t);
+  await node.cluster.keyspaces.create('pages', { maxBytes: '1MiB', whenFull: 'evict' });
+  const store = new KvorumRateLimitStore(node.keyspace('pages'));
+  store.init({ windowMs: 60_000 });
+  await assert.rejects(store.increment('ann'), { code: 'INVALID_ARGUMENT', message: /pages is a cache/ });
 });

@@ -3,6 +3,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { durationMs } from '../kv/call-options.js';
+import { KvView } from '../kv-view.js';
 import { keysOf, type KvOrTarget, type OwnedKv } from './keys-of.js';
 
 export interface KvorumRateLimitStoreOptions {
@@ -60,6 +61,7 @@ export class KvorumRateLimitStore {
     const key = this.#keyOf(visitor);
     // The read may come before or after the write. If it finds no key, the window has just begun.
     const [{ value }, row] = await Promise.all([kv.increment(key, { ttl: this.#requireWindow() }), kv.get(key)]);
+    KvView.refuseCache(kv, 'rate limits');
     return { totalHits: value, resetTime: this.#resetTime(row) };
   }
 

@@ -16,7 +16,7 @@ import type { KeyValue } from '../base/key-value.js';
 import { LinkedSet } from '../base/linked-set.js';
 import { type CallOptions, type Duration, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
-import { checkCount, checkName, type RecipeDeps } from './recipe.js';
+import { checkCount, checkName, type RecipeDeps, refuseCache } from './recipe.js';
 
 export interface RateLimitOptions extends CallOptions {
   readonly limit: number;
@@ -132,11 +132,13 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
 }
 
 /** Finds the counter of this period. If `limits/NAME` is free, reserves it. */
-async function readWindow({ kv, clock, history, isSharded }: RecipeDeps, limit: Limit): Promise<Window> {
+async function readWindow(deps: RecipeDeps, limit: Limit): Promise<Window> {
+  const { kv, clock, history, isSharded } = deps;
   const { name, perMs, call } = limit;
   const { firstKey, periodKey, ownKey } = rateLimitKeys(name, perMs);
   for (;;) {
     const isOwnOnly = await isSharded(call());
+    refuseCache(deps, 'rate limits');
     const seen = { id: idOf(limit), history: history() };
     const askedMs = clock.nowMs();
     const windowOf = (key: string, row: KeyValue | undefined): Window => {

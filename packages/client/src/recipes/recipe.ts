@@ -15,6 +15,8 @@ export interface RecipeDeps {
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
   readonly isSharded: VerbDeps['isSharded'];
+  /** Known once `isSharded` has answered. */
+  readonly isCache: () => boolean;
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;
@@ -32,6 +34,18 @@ export function needsNewRead(error: unknown): boolean {
 /** Whether a call has failed because its keys had no tag, and the keyspace was created again with shards since `before`. */
 export function needsNewKeys(error: unknown, { history }: Pick<RecipeDeps, 'history'>, before: History): boolean {
   return error instanceof ClientError && error.code === 'CROSS_SLOT' && history() !== before;
+}
+
+/** For recipes that rely on a key staying until its time to live ends. Call `isSharded` first. */
+export function refuseCache({ isCache, keyspace }: RecipeDeps, recipes: string): void {
+  if (!isCache()) return;
+  const message = `the keyspace ${keyspace} is a cache, which may evict the keys that ${recipes} need; use a keyspace without --when-full evict`;
+  throw invalidArgument('keyspace', message);
+}
+
+/** Whether it is the error of {@link refuseCache}. */
+export function isCacheRefusal(error: unknown): error is ClientError {
+  return error instanceof ClientError && error.code === 'INVALID_ARGUMENT' && error.field === 'keyspace';
 }
 
 /** Throws INVALID_ARGUMENT unless `name` is a non-empty string. The limit for keys also limits its length. */

@@ -289,6 +289,7 @@ export class Resolver {
       const list = serverListOf(answer);
       if (!servers.update(list, endpoint)) return { kind: 'other', answer: { endpoint, list } };
       servers.featureLevel = Math.max(servers.featureLevel, answer.featureLevel);
+      servers.isCache = answer.isCache;
       return { kind: 'ours', hasLeader: hasLeader(list) };
     } catch (cause) {
       const failure = naming(failureOf(cause), endpoint.address);

@@ -59,6 +59,7 @@ test('a leader named in an error counts only if it is on the list', () => {
 test('servers without an address are left out; unmet ones may have one', () => {
   const server = { id: '1', isLeader: false, role: 3, zone: 'z', version: '', isConnected: true };
   const { servers, unmet } = serverListOf({
+    isCache: false,
     servers: [
       { ...server, rpcAddr: '' },
       { ...server, id: '2', rpcAddr: '', isConnected: false },

@@ -59,6 +59,8 @@ export class Servers {
   featureLevel = 0;
   /** Undefined unless the keyspace is known to be sharded. That is known together with the feature level. */
   shards: ShardMap | undefined = undefined;
+  /** Whether the keyspace evicts keys, by the last answer. Known together with the feature level, too. */
+  isCache = false;
   /** Whether any request for the list of servers has ended, with or without success. */
   hasAsked = false;
   /** Called when the client has moved to another history. */
@@ -266,6 +268,7 @@ export class Servers {
   #beginHistory(id: number, notFound: KvorumError | undefined): void {
     this.history = { id };
     this.featureLevel = 0;
+    this.isCache = false;
     this.shards = undefined;
     this.#notFound = notFound;
     this.#onlyOthersSinceMs = undefined;

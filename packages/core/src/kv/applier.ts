@@ -33,6 +33,9 @@ export class Applier {
   #outcomes: Outcome[] = [];
   /** The running command, if it needs more than one slice. */
   #task: Task | undefined;
+  /** In a cache, this follows the last command. */
+  #eviction: Generator<void, undefined> | undefined;
+  #liveBytesBefore = 0;
 
   constructor(state: ShardState, options: ApplierOptions) {
     this.#state = state;
@@ -71,11 +74,13 @@ export class Applier {
     this.#execution.entryIndex = index;
     this.#execution.entryTerm = term;
     this.#outcomes = [];
+    this.#liveBytesBefore = this.#state.index.liveBytes;
     this.#state.isApplying = true;
   }
 
   #run(): ApplyResult {
     this.#execution.budget.left = this.#sliceKeysMax;
+    if (this.#eviction !== undefined) return this.#evict();
     if (this.#task !== undefined && !this.#resume(this.#task)) return MORE;
     for (let row = this.#cursor.next(); row !== undefined; row = this.#cursor.next()) {
       // Checked here, because a command that was proposed before the seal was applied can follow it in the log.
@@ -87,6 +92,13 @@ export class Applier {
       if (result.kind !== undefined) this.#outcomes.push(result);
       else if (!this.#resume(result)) return MORE;
     }
+    return this.#state.mustEvict ? this.#evict() : this.#finish();
+  }
+
+  #evict(): ApplyResult {
+    this.#eviction ??= this.#execution.quota.evict(this.#liveBytesBefore);
+    if (this.#eviction.next().done !== true) return MORE;
+    this.#eviction = undefined;
     return this.#finish();
   }
 

@@ -23,6 +23,7 @@
  * - setHistoryId: id u64
  * - advanceKeyTime: how far key time is ahead of shard time, in ms u64
  * - seal: empty
+ * - setQuota: u64: twice the bytes, plus 1 to evict; 0 for no quota
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
  * - expire: [session stamp] [ttl ms u64] key length u32, key
  * - transaction: [session stamp], then as in `transaction-codec.ts`
@@ -38,6 +39,7 @@
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
 import { copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
+import type { Quota } from './meta.js';
 import type { KeyRange } from './read-types.js';
 
 export const COMMAND_PUT = 1;
@@ -59,6 +61,7 @@ export const COMMAND_SET_HISTORY_ID = 16;
 export const COMMAND_ADVANCE_KEY_TIME = 17;
 export const COMMAND_EXPIRE = 18;
 export const COMMAND_SEAL = 19;
+export const COMMAND_SET_QUOTA = 20;
 
 /** Only these can be encoded, and each must have a row in `command-table.ts`. */
 export type CommandType =
@@ -80,7 +83,8 @@ export type CommandType =
   | typeof COMMAND_SET_HISTORY_ID
   | typeof COMMAND_ADVANCE_KEY_TIME
   | typeof COMMAND_EXPIRE
-  | typeof COMMAND_SEAL;
+  | typeof COMMAND_SEAL
+  | typeof COMMAND_SET_QUOTA;
 
 export const FLAG_LEASE = 1;
 export const FLAG_IF_MOD_REVISION = 2;
@@ -319,6 +323,14 @@ export function encodeAdvanceKeyTime(aheadMs: number): Uint8Array {
 /** Encodes the end of the shard: all later commands are refused. Only its leader proposes it. */
 export function encodeSeal(): Uint8Array {
   return startCommand(COMMAND_SEAL, 0, 0);
+}
+
+/** Encodes the shard's new quota. Only its leader proposes it, and only if all nodes support quotas. */
+export function encodeSetQuota(quota: Quota | undefined): Uint8Array {
+  return encodeNumber(
+    COMMAND_SET_QUOTA,
+    quota === undefined ? 0 : 2 * quota.maxBytes + Number(quota.whenFull === 'evict'),
+  );
 }
 
 /** Encodes an increment of the counter `key`, which starts at 0. */

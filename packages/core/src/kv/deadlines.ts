@@ -22,6 +22,7 @@ export class Deadlines {
   /** The highest slot that was ever used. */
   #lastSlot = 0;
   #freeSlot = 0;
+  #areTiesOrdered = false;
 
   get size(): number {
     return this.#count;
@@ -30,6 +31,23 @@ export class Deadlines {
   /** The earliest deadline; Infinity without one. */
   get firstMs(): number {
     return this.#count === 0 ? Number.POSITIVE_INFINITY : this.#timeAt(0);
+  }
+
+  /** The row with the earliest deadline, which must exist. The same on all replicas only after {@link orderTies}. */
+  get first(): Revision {
+    const slot = this.#heap[0] ?? 0;
+    return { main: this.#mains[slot] ?? 0, sub: this.#subs[slot] ?? 0 };
+  }
+
+  /** From now on, of equal deadlines that of the older row comes first, in whatever order they were added. */
+  orderTies(): void {
+    if (this.#areTiesOrdered) return;
+    this.#areTiesOrdered = true;
+    const count = this.#count;
+    for (let at = 0; at < count; at += 1) {
+      this.#count = at + 1;
+      this.#settle(this.#heap[at] ?? 0);
+    }
   }
 
   /** Memory in use, in bytes. */
@@ -103,21 +121,28 @@ export class Deadlines {
 
   /** Restores the heap order after a slot's deadline has changed. */
   #settle(slot: number): void {
-    const time = this.#times[slot] ?? 0;
+    const heap = this.#heap;
     let at = this.#positions[slot] ?? 0;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
-      if (this.#timeAt(parent) <= time) break;
-      this.#place(this.#heap[parent] ?? 0, at);
+      if (!this.#isBefore(slot, heap[parent] ?? 0)) break;
+      this.#place(heap[parent] ?? 0, at);
       at = parent;
     }
     for (let child = 2 * at + 1; child < this.#count; child = 2 * at + 1) {
-      if (child + 1 < this.#count && this.#timeAt(child + 1) < this.#timeAt(child)) child += 1;
-      if (this.#timeAt(child) >= time) break;
-      this.#place(this.#heap[child] ?? 0, at);
+      if (child + 1 < this.#count && this.#isBefore(heap[child + 1] ?? 0, heap[child] ?? 0)) child += 1;
+      if (!this.#isBefore(heap[child] ?? 0, slot)) break;
+      this.#place(heap[child] ?? 0, at);
       at = child;
     }
     this.#place(slot, at);
+  }
+
+  #isBefore(slot: number, other: number): boolean {
+    const byTime = this.timeOf(slot) - this.timeOf(other);
+    if (byTime !== 0 || !this.#areTiesOrdered) return byTime < 0;
+    const byMain = (this.#mains[slot] ?? 0) - (this.#mains[other] ?? 0);
+    return (byMain || (this.#subs[slot] ?? 0) - (this.#subs[other] ?? 0)) < 0;
   }
 
   #place(slot: number, position: number): void {

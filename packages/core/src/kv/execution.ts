@@ -4,6 +4,7 @@ import { Counter } from './counter.js';
 import { KeyBudget, KeyWriter } from './key-writer.js';
 import type { DeniedOutcome, Outcome } from './outcome.js';
 import { NO_OWNER } from './owners.js';
+import { QuotaKeeper } from './quota.js';
 import { RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
 import { TransactionDecoder } from './transaction-codec.js';
@@ -48,6 +49,7 @@ export class Execution {
   readonly decoder = new TransactionDecoder();
   readonly writer: KeyWriter;
   readonly counter: Counter;
+  readonly quota: QuotaKeeper;
   readonly transactions: TransactionRunner;
   /** The entry that has the command. */
   entryIndex = 0;
@@ -62,6 +64,7 @@ export class Execution {
     this.featureLevelMax = featureLevelMax;
     this.writer = new KeyWriter(state, this.budget);
     this.counter = new Counter(state, this.writer);
+    this.quota = new QuotaKeeper(state, this.writer, this.budget);
     this.transactions = new TransactionRunner(this);
   }
 

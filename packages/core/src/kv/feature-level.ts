@@ -9,7 +9,7 @@
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
- * | 5 | records with a checksum; a reserve of leases |
+ * | 5 | records with a checksum; a reserve of leases; command 20 and quotas in the meta row |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -42,6 +42,9 @@ export const LEASE_RESERVE_LEVEL = 5;
 
 /** The first level at which new records have checksums. */
 export const CHECKSUMS_LEVEL = 5;
+
+/** The first level with quotas. Keyspaces get one only when the system shard has this level. */
+export const QUOTAS_LEVEL = 5;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -24,9 +24,10 @@ import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.j
 import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL } from './feature-level.js';
 import { isForeignLease, namesForeignLease } from './lease-commands.js';
-import type { DeniedOutcome, Outcome, WriteOutcome } from './outcome.js';
+import type { Outcome, WriteOutcome } from './outcome.js';
 import { bodyStartOf } from './owners.js';
-import { runOnce } from './session-commands.js';
+import { leaseOf } from './row-reader.js';
+import { runOnce, type WriteResult } from './session-commands.js';
 import { storesData } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
@@ -100,7 +101,7 @@ function decodePut(fields: CommandFields): void {
   decodeKeyed(fields);
 }
 
-function runPut(execution: Execution): WriteOutcome | DeniedOutcome {
+function runPut(execution: Execution): WriteResult {
   const { state, fields, writer } = execution;
   const { index, currentRevision: revision } = state;
   const { source } = writer;
@@ -109,6 +110,14 @@ function runPut(execution: Execution): WriteOutcome | DeniedOutcome {
   const isKnown = index.locate(fields.bytes, fields.keyStart, fields.keyEnd);
   const modRevision = isKnown && !index.state.isTombstone ? index.state.main : 0;
   if (!conditionHolds(fields, modRevision)) return { kind: 'conditionFailed', revision, modRevision };
+  if (state.quota !== undefined) {
+    const lease = (fields.flags & FLAG_KEEP_LIFETIME) === 0 ? leaseOf(fields.leaseLow, fields.leaseHigh) : 'keep';
+    const { quota } = execution;
+    const refusal = quota.refusal(
+      quota.growth(isKnown, fields.keyEnd - fields.keyStart, fields.restEnd - fields.restStart, lease),
+    );
+    if (refusal !== undefined) return refusal;
+  }
   source.setKey(fields.bytes, fields.keyStart, fields.keyEnd);
   source.setValue(fields.bytes, fields.restStart, fields.restEnd);
   source.setLease(fields.leaseLow, fields.leaseHigh);
@@ -137,12 +146,14 @@ function decodeIncrement(fields: CommandFields): void {
     fields.check(Number.isSafeInteger(readI64(fields.bytes, at)), 'number out of range');
 }
 
-function runIncrement({ state, fields, writer, counter }: Execution): WriteOutcome {
+function runIncrement({ state, fields, writer, counter, quota }: Execution): WriteResult {
   const { index, currentRevision: revision } = state;
   const { bytes, keyStart, keyEnd, restStart: at } = fields;
   const isKnown = index.locate(bytes, keyStart, keyEnd);
   const value = counter.add(isKnown, readI64(bytes, at), readI64(bytes, at + 8), readI64(bytes, at + 16));
   if (typeof value !== 'number') return { kind: 'incrementRefused', revision, ...value };
+  const refusal = state.quota && quota.refusal(quota.growth(isKnown, keyEnd - keyStart, String(value).length, 'keep'));
+  if (refusal !== undefined) return refusal;
   writer.source.setKey(bytes, keyStart, keyEnd);
   counter.write(isKnown, revision + 1, 0, value, fields.ttlMs);
   state.currentRevision = revision + 1;
@@ -161,9 +172,9 @@ function runExpire(execution: Execution): Outcome | Task {
 }
 
 /** Writes the key again, with its value and a new deadline. */
-function* changeDeadline(execution: Execution): Task<WriteOutcome> {
+function* changeDeadline(execution: Execution): Task<WriteResult> {
   if (execution.budget.left === 0) yield;
-  const { state, fields, writer } = execution;
+  const { state, fields, writer, quota } = execution;
   const { index, currentRevision: revision } = state;
   const { bytes, keyStart, keyEnd } = fields;
   if (!index.locate(bytes, keyStart, keyEnd) || index.state.isTombstone)
@@ -176,6 +187,10 @@ function* changeDeadline(execution: Execution): Task<WriteOutcome> {
   // An expired key is deleted here instead of by the leader, so that no later write sees a key that was reported missing.
   if (isPast) writer.writeTombstone(revision + 1, 0, bytes, keyStart, keyEnd, true);
   else {
+    // Without its deadline, a cache can no longer evict the key.
+    const refusal =
+      state.quota && quota.refusal(fields.ttlMs === 0 ? index.state.recordBytes - quota.keptBytes(index.state) : 0);
+    if (refusal !== undefined) return refusal;
     // A copy, because the ring may give the old record's memory to the new one.
     const value = cloneBytes(locatedValue(execution));
     execution.countCopy(value.length);
@@ -188,7 +203,7 @@ function* changeDeadline(execution: Execution): Task<WriteOutcome> {
   return { kind: 'expire', result: isPast ? 'missing' : 'changed', revision: revision + 1 };
 }
 
-function runTransaction(execution: Execution): WriteOutcome | DeniedOutcome | Task<WriteOutcome> {
+function runTransaction(execution: Execution): WriteResult | Task<WriteResult> {
   const { fields, decoder, transactions } = execution;
   const transaction = decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY');
   if (fields.caller !== undefined && namesForeignLease(execution, transaction)) return execution.denied('lease');

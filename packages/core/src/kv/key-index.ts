@@ -73,6 +73,7 @@ export class KeyIndex {
   #rootLevel = 0;
   #liveKeys = 0;
   #liveBytes = 0;
+  #expiringBytes = 0;
   #keys = 0;
 
   constructor() {
@@ -87,6 +88,11 @@ export class KeyIndex {
   /** Size of the newest records of live keys, to within 2 %. */
   get liveBytes(): number {
     return this.#liveBytes;
+  }
+
+  /** The part of `liveBytes` in keys with a deadline. */
+  get expiringBytes(): number {
+    return this.#expiringBytes;
   }
 
   /** Number of keys, including tombstones. */
@@ -177,7 +183,7 @@ export class KeyIndex {
   update(): void {
     const page = this.#page(0);
     const wasLive = this.#liveBelow(page, this.#slot(0)) === 1;
-    if (wasLive) this.#liveBytes -= this.#recordBytes(page, this.#slot(0));
+    if (wasLive) this.#subtractBytes(page, this.#slot(0));
     const changedAt = this.#changedAt(page, this.#slot(0));
     this.#store(page, this.#slot(0));
     this.#adjustLive((this.state.isTombstone ? 0 : 1) - (wasLive ? 1 : 0));
@@ -231,7 +237,7 @@ export class KeyIndex {
     const slot = this.#slot(0);
     const isLive = this.#pages.wordAt(page, this.#pages.entry(page, slot) + 4) < TOMBSTONE_BIT;
     if (isLive) {
-      this.#liveBytes -= this.#recordBytes(page, slot);
+      this.#subtractBytes(page, slot);
       this.#adjustLive(-1);
     }
     this.#pages.remove(page, slot);
@@ -350,9 +356,13 @@ export class KeyIndex {
     }
   }
 
-  /** Size of a live entry's record. */
-  #recordBytes(page: number, slot: number): number {
-    return sizeOfClass((this.#pages.words(page)[this.#pages.entryWord(page, slot) + 6] ?? 0) >>> SIZE_CLASS_SHIFT);
+  /** Takes a live entry's record out of the sizes. */
+  #subtractBytes(page: number, slot: number): void {
+    const words = this.#pages.words(page);
+    const at = this.#pages.entryWord(page, slot);
+    const bytes = sizeOfClass((words[at + 6] ?? 0) >>> SIZE_CLASS_SHIFT);
+    this.#liveBytes -= bytes;
+    if (((words[at + 1] ?? 0) & DEADLINE_BIT) !== 0) this.#expiringBytes -= bytes;
   }
 
   /** Writes `state` to an entry and updates the counts. */
@@ -363,6 +373,7 @@ export class KeyIndex {
     const words = this.#pages.words(page);
     const at = this.#pages.entryWord(page, slot);
     const hasDeadline = state.deadlineSlot !== 0;
+    if (hasDeadline) this.#expiringBytes += sizeOfClass(sizeClass);
     const flags = (state.isTombstone ? TOMBSTONE_BIT : 0) + (hasDeadline ? DEADLINE_BIT : 0);
     words[at] = state.main >>> 0;
     words[at + 1] = ((state.main / TWO_POW_32) >>> 0) + flags;

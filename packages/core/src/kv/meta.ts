@@ -6,7 +6,7 @@
  * | offset | field (little-endian) |
  * |---|---|
  * | 0 | format u8: 1 at feature level 1, 2 at levels 2 and 3, else 3. Older programs refuse newer formats |
- * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1); reserved 1 byte |
+ * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1); 3: quota u8 (0; from level 5 on also 1 refuse, 2 evict) |
  * | 4 | ConfState length u32 |
  * | 8 | applied index u64, 16: applied term u64 |
  * | 24 | currentRevision u64, 32: compactRevision u64 |
@@ -14,11 +14,12 @@
  * | 56 | chain hash low u32, high u32, 64: content hash low u32, high u32 |
  * | 72 | shardTime ms u64 |
  * | 80 | only in format 3: history id u64, 88: number of gaps u64, 96: key time ahead ms u64, 104: the gaps, each as start u64, end u64 |
+ * | then | only with a quota: its bytes u64 |
  * | then | ConfState, opaque |
  */
 import { byteAt, cloneBytes, EMPTY_BYTES, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { DecodeError } from './errors.js';
-import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL } from './feature-level.js';
+import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL, QUOTAS_LEVEL } from './feature-level.js';
 
 const META_FIXED_BYTES = 80;
 /** Where the gaps begin in format 3. All fields from offset 80 to the ConfState are u64. */
@@ -36,6 +37,17 @@ export interface Hash64 {
 export interface RevisionGap {
   readonly start: number;
   readonly end: number;
+}
+
+/** Stored by position, so never change the order. */
+export const WHEN_FULL = ['refuse', 'evict'] as const;
+
+export const QUOTA_BYTES_MAX = 2 ** 50;
+
+/** A limit on the size of live keys (`quota.ts`). With `evict`, the keys are a cache. */
+export interface Quota {
+  readonly maxBytes: number;
+  readonly whenFull: (typeof WHEN_FULL)[number];
 }
 
 /** State of a shard apart from its records. */
@@ -66,6 +78,7 @@ export interface ShardMeta {
   readonly historyId: number;
   /** The shard has ended, and refuses every command. */
   readonly isSealed: boolean;
+  readonly quota?: Quota | undefined;
   /** In ascending order. */
   readonly gaps: readonly RevisionGap[];
   /** The Raft configuration at the applied index, as the host encodes it. */
@@ -104,7 +117,9 @@ export function keyTimeOf({ shardTimeMs, keyTimeAheadMs }: Pick<ShardMeta, 'shar
 
 export function encodeMeta(meta: ShardMeta): Uint8Array {
   const format = formatOf(meta.featureLevel);
-  const confStateAt = format === 3 ? GAPS_AT + meta.gaps.length * GAP_BYTES : META_FIXED_BYTES;
+  const quota = meta.featureLevel >= QUOTAS_LEVEL ? meta.quota : undefined;
+  const quotaAt = format === 3 ? GAPS_AT + meta.gaps.length * GAP_BYTES : META_FIXED_BYTES;
+  const confStateAt = quotaAt + (quota === undefined ? 0 : 8);
   const bytes = new Uint8Array(confStateAt + meta.confState.length);
   bytes[0] = format;
   bytes[1] = format === 1 ? 0 : meta.featureLevel;
@@ -131,6 +146,10 @@ export function encodeMeta(meta: ShardMeta): Uint8Array {
       writeU64(bytes, GAPS_AT + index * GAP_BYTES + 8, end);
     }
   }
+  if (quota !== undefined) {
+    bytes[3] = 1 + WHEN_FULL.indexOf(quota.whenFull);
+    writeU64(bytes, quotaAt, quota.maxBytes);
+  }
   bytes.set(meta.confState, confStateAt);
   return bytes;
 }
@@ -143,14 +162,19 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
   const featureLevel = format === 1 ? FEATURE_LEVEL_MIN : byteAt(bytes, 1);
   check(format === 1 ? byteAt(bytes, 1) === 0 : formatOf(featureLevel) === format, 'bad feature level');
   const isSealed = format === 3 && byteAt(bytes, 2) === 1;
-  check((isSealed || byteAt(bytes, 2) === 0) && byteAt(bytes, 3) === 0, 'reserved bytes are not zero');
+  const whenFull = featureLevel >= QUOTAS_LEVEL ? WHEN_FULL[byteAt(bytes, 3) - 1] : undefined;
+  check(
+    (isSealed || byteAt(bytes, 2) === 0) && (whenFull !== undefined || byteAt(bytes, 3) === 0),
+    'reserved bytes are not zero',
+  );
   const confStateAt = bytes.length - readU32(bytes, 4);
+  const quotaAt = confStateAt - (whenFull === undefined ? 0 : 8);
   const isLong = format === 3;
   check(!isLong || bytes.length >= GAPS_AT, 'cut short');
-  check(confStateAt === (isLong ? GAPS_AT + readU64(bytes, 88) * GAP_BYTES : META_FIXED_BYTES), 'wrong length');
+  check(quotaAt === (isLong ? GAPS_AT + readU64(bytes, 88) * GAP_BYTES : META_FIXED_BYTES), 'wrong length');
   for (let at = META_FIXED_BYTES; at < confStateAt; at += 8) check(isSafeU64(bytes, at), 'number out of range');
   const gaps: RevisionGap[] = [];
-  for (let at = GAPS_AT; at < confStateAt; at += GAP_BYTES)
+  for (let at = GAPS_AT; at < quotaAt; at += GAP_BYTES)
     gaps.push({ start: readU64(bytes, at), end: readU64(bytes, at + 8) });
   check(readU32(bytes, 52) <= 1, 'bad isCompacting');
   for (const offset of SAFE_U64_OFFSETS) check(isSafeU64(bytes, offset), 'number out of range');
@@ -168,6 +192,7 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
     featureLevel,
     historyId: isLong ? readU64(bytes, 80) : 0,
     isSealed,
+    ...(whenFull && { quota: { maxBytes: readU64(bytes, quotaAt), whenFull } }),
     gaps,
     confState: cloneBytes(bytes, confStateAt),
   };

@@ -3,6 +3,7 @@
  * the end says how a session stores the result of a write.
  */
 import { assert } from '../base/assert.js';
+import type { Quota } from './meta.js';
 
 /** The key was written. `createRevision` and `version` are the new ones. */
 export interface PutOutcome {
@@ -137,6 +138,13 @@ export interface DeniedOutcome {
   readonly revision: number;
 }
 
+/** Nothing changed, because the write does not fit. No session stores this, so the write can be sent again. */
+export interface OverQuotaOutcome {
+  readonly kind: 'overQuota';
+  readonly revision: number;
+  readonly quota: Quota;
+}
+
 /** Revisions below `compactRevision` can no longer be read. */
 export interface CompactOutcome {
   readonly kind: 'compact';
@@ -247,6 +255,7 @@ export type Outcome =
   | WriteOutcome
   | DeniedOutcome
   | EntryFullOutcome
+  | OverQuotaOutcome
   | CompactOutcome
   | CompareOutcome
   | FeatureLevelOutcome

@@ -9,7 +9,7 @@ import {
 } from './command.js';
 import { decodeNumber, decodeOpenSession, decodeSessionId, decodeStartSession } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
-import type { DeniedOutcome, Outcome, WriteOutcome } from './outcome.js';
+import type { DeniedOutcome, Outcome, OverQuotaOutcome, WriteOutcome } from './outcome.js';
 
 export const sessionCommands = {
   [COMMAND_OPEN_SESSION]: { level: 1, needsRoom: false, decode: decodeOpenSession, run: runOpenSession },
@@ -72,10 +72,13 @@ function runExpireSessions({ state, fields }: Execution): Outcome {
   return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
 }
 
+/** How a write can end. */
+export type WriteResult = WriteOutcome | DeniedOutcome | OverQuotaOutcome;
+
 /** Runs `write`, unless the command has a stamp that its session has already answered, or refuses. */
 export function runOnce(
   execution: Execution,
-  write: (execution: Execution) => WriteOutcome | DeniedOutcome | Task<WriteOutcome>,
+  write: (execution: Execution) => WriteResult | Task<WriteResult>,
 ): Outcome | Task {
   const { flags, session, sequence, firstUnacknowledged } = execution.fields;
   if ((flags & FLAG_SESSION) === 0) return write(execution);
@@ -86,7 +89,7 @@ export function runOnce(
   if (verdict.kind === 'refuse') return { kind: 'sessionRefused', reason: verdict.reason, revision };
   const result = write(execution);
   if (result.kind === undefined) return storeWhenDone(execution, result);
-  if (result.kind !== 'denied') sessions.end(session, sequence, result);
+  if (isStored(result)) sessions.end(session, sequence, result);
   return result;
 }
 
@@ -94,8 +97,12 @@ function claimSession({ state, fields: { session, caller } }: Execution): boolea
   return caller === undefined || state.sessions.claim(session, caller);
 }
 
-function* storeWhenDone({ state, fields }: Execution, task: Task<WriteOutcome>): Task {
+function* storeWhenDone({ state, fields }: Execution, task: Task<WriteResult>): Task {
   const outcome = yield* task;
-  state.sessions.end(fields.session, fields.sequence, outcome);
+  if (isStored(outcome)) state.sessions.end(fields.session, fields.sequence, outcome);
   return outcome;
+}
+
+function isStored(result: WriteResult): result is WriteOutcome {
+  return result.kind !== 'denied' && result.kind !== 'overQuota';
 }

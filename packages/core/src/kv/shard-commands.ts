@@ -6,11 +6,12 @@ import {
   COMMAND_SEAL,
   COMMAND_SET_FEATURE_LEVEL,
   COMMAND_SET_HISTORY_ID,
+  COMMAND_SET_QUOTA,
 } from './command.js';
 import { decodeEmpty, decodeFeatureLevel, decodeNumber } from './command-fields.js';
 import { noteCompaction } from './compactor.js';
 import type { CommandRow, Execution } from './execution.js';
-import { requireFeatureLevel, SEAL_LEVEL } from './feature-level.js';
+import { QUOTAS_LEVEL, requireFeatureLevel, SEAL_LEVEL } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
 import type { Outcome } from './outcome.js';
 
@@ -39,6 +40,7 @@ export const shardCommands = {
     run: runAdvanceKeyTime,
   },
   [COMMAND_SEAL]: { level: 4, needsRoom: false, isLeaderOnly: true, decode: decodeEmpty, run: runSeal },
+  [COMMAND_SET_QUOTA]: { level: 5, needsRoom: false, isLeaderOnly: true, decode: decodeNumber, run: runSetQuota },
 } satisfies Record<number, CommandRow>;
 
 function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
@@ -75,6 +77,15 @@ function runSeal({ state }: Execution): Outcome {
   // Older formats of the meta row have no place for the flag.
   state.featureLevel = Math.max(state.featureLevel, SEAL_LEVEL);
   return { kind: 'sealed', revision: state.currentRevision };
+}
+
+function runSetQuota({ state, fields: { number }, featureLevelMax }: Execution): Outcome {
+  // A shard raises its level only while all its members are connected, and a quota must not wait for that.
+  requireFeatureLevel(QUOTAS_LEVEL, featureLevelMax);
+  state.featureLevel = Math.max(state.featureLevel, QUOTAS_LEVEL);
+  const maxBytes = Math.floor(number / 2);
+  state.setQuota(maxBytes === 0 ? undefined : { maxBytes, whenFull: number % 2 === 1 ? 'evict' : 'refuse' });
+  return { kind: 'featureLevel', revision: state.currentRevision, featureLevel: state.featureLevel };
 }
 
 /** Brings the end of all keys with a time to live nearer at once, and of no lease or session. */

@@ -3,7 +3,7 @@ import { assert } from '../base/assert.js';
 import { CorruptError } from './errors.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
-import { type Hash64, keyTimeOf, type RevisionGap, type ShardMeta } from './meta.js';
+import { type Hash64, keyTimeOf, type Quota, type RevisionGap, type ShardMeta } from './meta.js';
 import type { RecordStore } from './ports.js';
 import { Pins } from './pins.js';
 import { RecordRing } from './record-ring.js';
@@ -33,6 +33,9 @@ export class ShardState {
   historyId: number;
   isSealed: boolean;
   confState: Uint8Array;
+  quota: Quota | undefined = undefined;
+  /** Since this state was opened. */
+  evictedKeys = 0;
   /** An entry is partly applied: the index is ahead of `currentRevision`. */
   isApplying = false;
   /** Written by compaction: the last record it has handled, and the store keys to delete with the next flush. */
@@ -70,6 +73,18 @@ export class ShardState {
     this.compactedMain = meta.compactedTo.main;
     this.compactedSub = meta.compactedTo.sub;
     this.isCompacting = meta.isCompacting;
+    this.setQuota(meta.quota);
+  }
+
+  setQuota(quota: Quota | undefined): void {
+    this.quota = quota;
+    if (quota?.whenFull === 'evict') this.lifetimes.deadlines.orderTies();
+  }
+
+  /** Whether it is a cache above its quota, with keys that can be evicted. */
+  get mustEvict(): boolean {
+    const { quota, index } = this;
+    return quota?.whenFull === 'evict' && index.liveBytes > quota.maxBytes && index.expiringBytes > 0 && !this.isSealed;
   }
 
   get keyTimeMs(): number {
@@ -116,6 +131,7 @@ export class ShardState {
       featureLevel: this.featureLevel,
       historyId: this.historyId,
       isSealed: this.isSealed,
+      ...(this.quota && { quota: this.quota }),
       gaps: this.gaps,
       confState: this.confState,
     };

@@ -14,7 +14,7 @@ import { type FlushBatch, FlushBatcher } from './flush-batch.js';
 import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type IndexPart, indexPart } from './index-items.js';
-import { type Hash64, INITIAL_META, type ShardMeta, type StateHashes } from './meta.js';
+import { type Hash64, INITIAL_META, type Quota, type ShardMeta, type StateHashes } from './meta.js';
 import type { ApplyResult } from './outcome.js';
 import type { RecordStore } from './ports.js';
 import type {
@@ -132,6 +132,21 @@ export class StateMachine {
   /** The shard has ended: it refuses every command, and must not be read. */
   get isSealed(): boolean {
     return this.#state.isSealed;
+  }
+
+  /** See `quota.ts`. */
+  get quota(): Quota | undefined {
+    return this.#state.quota;
+  }
+
+  /** The last entry has left keys to evict. Any further command continues with them. */
+  get hasEvictionsLeft(): boolean {
+    return this.#state.mustEvict && !this.#state.isApplying;
+  }
+
+  /** Keys that were evicted since this state was opened. */
+  get evictedKeys(): number {
+    return this.#state.evictedKeys;
   }
 
   /** Hash chain over all applied entries. */

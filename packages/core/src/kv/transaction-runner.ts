@@ -11,6 +11,7 @@ import { gapEndAt } from './gaps.js';
 import type { KeyWriter } from './key-writer.js';
 import type {
   LeaseNotFoundOutcome,
+  OverQuotaOutcome,
   StepRefusedOutcome,
   TransactionOutcome,
   TransactionRefusedOutcome,
@@ -31,7 +32,12 @@ import {
 /** An operation after all comparisons have been made. */
 type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'branch'; readonly succeeded: boolean };
 
-type Result = TransactionOutcome | TransactionRefusedOutcome | LeaseNotFoundOutcome | StepRefusedOutcome;
+type Result =
+  | TransactionOutcome
+  | TransactionRefusedOutcome
+  | LeaseNotFoundOutcome
+  | StepRefusedOutcome
+  | OverQuotaOutcome;
 
 /** A delete of a range may pause, a delete of one key doesn't. */
 type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
@@ -90,7 +96,7 @@ export class TransactionRunner {
   #execute(transaction: Transaction): Result | Task<Result> {
     this.#succeeded = this.#allHold(transaction);
     this.#steps = this.#stepsOf(this.#succeeded ? transaction.success : transaction.failure);
-    const refused = this.#checkSteps() ?? this.#computeSums(transaction);
+    const refused = this.#checkSteps() ?? this.#computeSums(transaction) ?? (this.#state.quota && this.#checkQuota());
     if (refused !== undefined) return refused;
     this.#results = [];
     this.#reads = [];
@@ -145,6 +151,28 @@ export class TransactionRunner {
       this.#sums[at] = sum;
     }
     return undefined;
+  }
+
+  /** Deletes of single keys make room for the puts. Those of ranges don't: their size is known only afterwards. */
+  #checkQuota(): OverQuotaOutcome | undefined {
+    const { index } = this.#state;
+    const { quota } = this.#execution;
+    /** By their records, because a key may be deleted twice. */
+    const deleted = new Map<string, number>();
+    let growth = 0;
+    this.#located = undefined;
+    for (const [at, step] of this.#steps.entries()) {
+      if (step.kind === 'increment')
+        growth += quota.growth(index.locate(step.key), step.key.length, String(this.#sums[at]).length, 'keep');
+      else if (step.kind === 'put') {
+        const isKnown = index.locate(step.key);
+        const { length } = step.existing === 'keepValue' ? this.#storedValue() : step.value;
+        growth += quota.growth(isKnown, step.key.length, length, step.ttlMs === 'keep' ? 'keep' : step.lease);
+      } else if (step.kind === 'delete' && !isRange(step) && index.locate(step.key))
+        deleted.set(`${index.state.main}.${index.state.sub}`, quota.keptBytes(index.state));
+    }
+    for (const bytes of deleted.values()) growth -= bytes;
+    return quota.refusal(growth);
   }
 
   /** Executes steps until one that may pause, and returns that one. */
@@ -239,10 +267,14 @@ export class TransactionRunner {
 
   /** The value of the located key. A copy, because the ring may give the old record's memory to the new one. */
   #copyValue(): Uint8Array {
-    const { main, sub } = this.#state.index.state;
-    const value = cloneBytes(this.#execution.rows.read(this.#state.requireRecord(main, sub)).value);
+    const value = cloneBytes(this.#storedValue());
     this.#execution.countCopy(value.length);
     return value;
+  }
+
+  #storedValue(): Uint8Array {
+    const { main, sub } = this.#state.index.state;
+    return this.#execution.rows.read(this.#state.requireRecord(main, sub)).value;
   }
 
   #increment({ key, ttlMs = 0 }: IncrementOperation, main: number): void {

@@ -117,7 +117,7 @@ test('while moves are paused only repairs start, and a node stays dead until it 
   for (const name of ['a', 'b', 'c', 'd']) await w.create(name);
   await w.change(({ placement }) => (placement.isPaused ? undefined : { isPaused: true }));
   await w.join(5);
-  await w.change((registry) => alterKeyspace(registry, 'a', 4));
+  await w.change((registry) => alterKeyspace(registry, 'a', { replicas: 4 }));
   w.states.set(2, 'silent');
   await w.plan();
   assert.deepEqual(w.moving(), []);

@@ -1,12 +1,15 @@
 /**
  * Manages one placed shard while this node leads it: moves its members towards the row's `wanted`, reports them in the
- * row, and seals the shard when its keyspace is dropped.
+ * row, gives the shard its part of the keyspace's quota, and seals it when the keyspace is dropped.
  *
  * The local registry only shows when there may be something to do. Each action is planned from a linearizable read, by
  * a leader whose term began before that read. So no other leader can have taken a node out of `holders` that this one
  * then adds.
  */
+import type { Quota } from '@kvorum/core/kv/meta.js';
+import { slotCount } from '@kvorum/protocol';
 import type { Clock, Log } from '../env/env.js';
+import { isSameQuota, shardQuota } from '../placement/quotas.js';
 import type { Replica } from '../shard/replica.js';
 import type { Placement, ShardRow } from '../registry/placement.js';
 import type { RegistryStore } from '../registry/registry-store.js';
@@ -38,6 +41,7 @@ export interface PlacedAutopilotOptions {
 type Action =
   | { readonly kind: 'step'; readonly step: MembershipStep }
   | { readonly kind: 'seal' }
+  | { readonly kind: 'quota'; readonly quota: Quota | undefined }
   | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
 
 /** One per placed replica. */
@@ -84,6 +88,7 @@ export class PlacedAutopilot {
     const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
     const action = planInTerm();
     if (action?.kind === 'seal') replica.seal();
+    else if (action?.kind === 'quota') replica.setQuota(action.quota);
     else if (action?.kind === 'step') await this.#steps.propose(action.step);
     else if (action?.kind === 'report') {
       // The barrier shows that no newer leader had added a member when the row was read.
@@ -102,7 +107,10 @@ export class PlacedAutopilot {
     if (row === undefined || machine === undefined || this.#deps.loop.shard(shard) !== replica) return undefined;
     if (machine.isSealed)
       return row.isSealed ? undefined : { kind: 'report', before: row, after: { ...row, isSealed: true } };
-    const isDropped = keyspaces.get(row.keyspace)?.state === 'dropping';
+    const keyspace = keyspaces.get(row.keyspace);
+    const isDropped = keyspace?.state === 'dropping';
+    const quota = shardQuota(keyspace?.quota, slotCount / (row.slots[1] - row.slots[0]));
+    if (keyspace !== undefined && !isDropped && !isSameQuota(quota, machine.quota)) return { kind: 'quota', quota };
     if (!isDropped && isSettled(row, raw.confState())) return undefined;
     const { confState, sinceIndex, progress, isJoint, isChangePending, transferringTo } = replica.membershipStatus();
     const { hasCommittedInTerm, lastIndex } = raw.basicStatus();
@@ -125,15 +133,21 @@ export class PlacedAutopilot {
   }
 }
 
-/** Calls `listener` when a leader has applied the first entry of its term, a membership change, or the seal. */
+/** Calls `listener` when a leader has applied the first entry of its term, a membership change, a quota, or the seal. */
 function onProgress(replica: Replica, listener: () => void): () => void {
-  let seen = { term: 0, confIndex: 0, isSealed: false };
+  let seen = { term: 0, confIndex: 0, isSealed: false, quota: replica.machine?.quota };
   return replica.state.onChange(() => {
     const { machine, confHistory } = replica;
     if (!replica.isLeader || machine === undefined) return;
-    const { appliedTerm: term, isSealed } = machine;
-    if (term === seen.term && confHistory.lastIndex === seen.confIndex && isSealed === seen.isSealed) return;
-    seen = { term, confIndex: confHistory.lastIndex, isSealed };
+    const { appliedTerm: term, isSealed, quota } = machine;
+    if (
+      term === seen.term &&
+      confHistory.lastIndex === seen.confIndex &&
+      isSealed === seen.isSealed &&
+      quota === seen.quota
+    )
+      return;
+    seen = { term, confIndex: confHistory.lastIndex, isSealed, quota };
     listener();
   });
 }

@@ -47,6 +47,7 @@ class Rig {
       limits: () => this.limits,
       isNoSpace: () => this.isNoSpace,
       hasEtcdClients: () => this.etcdClients === 'known',
+      releaseBelow: () => undefined,
       compactable: (revision) => {
         if (this.etcdClients === 'elsewhere') this.etcdClients = 'known';
         this.asked += 1;

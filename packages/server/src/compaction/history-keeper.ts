@@ -1,6 +1,8 @@
 /**
  * Compacts the history of a keyspace according to the cluster's settings, while this node leads the keyspace.
  * Compactions go through the log, so that all replicas compact to the same revision. Without writes, nothing happens.
+ *
+ * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -23,6 +25,8 @@ export interface HistoryKeeperDeps {
   readonly hasEtcdClients: () => boolean;
   /** How far a compaction to `revision` may go now. */
   readonly compactable: (revision: number) => Promise<number>;
+  /** Takes the history before `revision` from this node's lists. */
+  readonly releaseBelow: (revision: number) => void;
 }
 
 export const HISTORY_PER_LIVE_BYTE = 4;
@@ -34,6 +38,11 @@ const COMPACTIONS_PER_PERIOD = 10;
  * The share of the size limit that oversized history is reduced to, so that it does not exceed the limit again at once.
  */
 const SHARE_LEFT = 0.75;
+/** The history of a cache, as a share of its quota. */
+const CACHE_HISTORY_SHARE = 0.25;
+/** Readers and silent nodes delay the compaction of a cache only this long, in milliseconds. */
+const CACHE_HELD_MS_MAX = 5_000;
+const NO_LIMITS = { keepMs: Number.POSITIVE_INFINITY, keepBytes: Number.POSITIVE_INFINITY };
 const PROPOSE_MS_MAX = 5_000;
 
 /** One per keyspace and node. */
@@ -71,10 +80,13 @@ export class HistoryKeeper {
     const { currentRevision: revision, compactRevision, supersededBytes } = machine;
     this.#marks.note({ atMs: clock.nowMs(), revision, supersededBytes });
     this.#marks.forgetBelow(compactRevision);
-    const kept = limits();
+    const isCache = machine.quota?.whenFull === 'evict';
+    if (isCache) this.#deps.releaseBelow(compactRevision);
+    const kept = limits() ?? (isCache ? NO_LIMITS : undefined);
     if (kept === undefined || this.#isCompacting || !isLeader()) return;
     const target = this.#target(machine, kept);
-    if (target > compactRevision) void this.#compact(target, compactRevision, kept);
+    const least = isCache ? Math.min(target, this.#marks.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
+    if (target > compactRevision) void this.#compact(target, least, compactRevision, kept);
   }
 
   /** The revision to compact to now; 0 for none. */
@@ -82,19 +94,22 @@ export class HistoryKeeper {
     if (this.#deps.isNoSpace()) return machine.currentRevision;
     const nowMs = this.#deps.clock.nowMs();
     const { liveBytes, historyBytes } = machine.sizes;
-    const bytesMax = Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes);
+    const { quota } = machine;
+    const cacheBytesMax = quota?.whenFull === 'evict' ? quota.maxBytes * CACHE_HISTORY_SHARE : Number.POSITIVE_INFINITY;
+    const bytesMax = Math.min(cacheBytesMax, Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes));
     const bySize =
       historyBytes > bytesMax ? this.#marks.firstWithin(bytesMax * SHARE_LEFT, machine.supersededBytes) : 0;
     const most = this.#deps.hasEtcdClients() ? this.#marks.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
     return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
   }
 
-  async #compact(target: number, compactRevision: number, { keepMs }: HistoryLimits): Promise<void> {
+  /** @param least how far to compact even if readers still need that history */
+  async #compact(target: number, least: number, compactRevision: number, { keepMs }: HistoryLimits): Promise<void> {
     const { clock, log, shard, compactable, hasEtcdClients } = this.#deps;
     this.#isCompacting = true;
     try {
       const hadEtcdClients = hasEtcdClients();
-      const revision = await compactable(target);
+      const revision = Math.max(least, await compactable(target));
       // The next check chooses another target.
       if (hasEtcdClients() && !hadEtcdClients) return;
       if (revision <= compactRevision) {
@@ -103,7 +118,7 @@ export class HistoryKeeper {
         });
         return;
       }
-      this.#nextMs = clock.nowMs() + keepMs / COMPACTIONS_PER_PERIOD;
+      if (Number.isFinite(keepMs)) this.#nextMs = clock.nowMs() + keepMs / COMPACTIONS_PER_PERIOD;
       // The next check shows the result.
       await new Promise<void>((resolve) => shard.propose(encodeCompact(revision), PROPOSE_MS_MAX, () => resolve()));
     } finally {

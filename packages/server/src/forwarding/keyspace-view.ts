@@ -31,5 +31,6 @@ export async function viewOfKeyspace(
     learners: only?.learners ?? [],
     shards,
     isSharded,
+    isCache: keyspace.quota?.whenFull === 'evict',
   };
 }

@@ -4,7 +4,10 @@
  *
  * Types only.
  */
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Timeout } from '../options/timeout.js';
+import type { KeyspaceChange } from '../placement/keyspace-changes.js';
+import type { QuotaOptions } from '../placement/quotas.js';
 
 export interface DataSize {
   readonly keys: number;
@@ -42,6 +45,8 @@ export interface KeyspaceInfo extends DataSize {
   readonly isSharded: boolean;
   /** As set by `create` or `alter`; for `default`, the cluster's number of voters. */
   readonly wantedReplicas: number;
+  /** The limit on `bytes`, of which each shard has an equal part. Missing without one. */
+  readonly quota?: Quota;
   /** Replicas to add, remove or move; 0 when `replicas` equal `planned` in every shard. */
   readonly movesLeft: number;
   /** How many more nodes may fail while it keeps working. While rights are on, that takes the system shard, too. */
@@ -87,7 +92,7 @@ export interface KeyspaceWaitOptions {
   readonly timeoutMs?: Timeout | undefined;
 }
 
-export interface CreateKeyspaceOptions extends KeyspaceWaitOptions {
+export interface CreateKeyspaceOptions extends KeyspaceWaitOptions, QuotaOptions {
   /** 1 to 7; default: 3. With fewer nodes, the keyspace grows when nodes join. */
   readonly replicas?: number | undefined;
   /** A power of two from 1 to 256, which cannot be changed later. Default: a plain keyspace, without slots. */
@@ -104,8 +109,8 @@ export interface KeyspaceService {
   describe(name: string): Promise<KeyspaceInfo>;
   /** The key need not exist. */
   locate(name: string, key: string | Uint8Array): Promise<KeyLocation>;
-  /** Resolves when the change is saved; the moves follow. */
-  alter(name: string, change: { readonly replicas: number }): Promise<KeyspaceInfo>;
+  /** Resolves when the change is saved, and its quota holds in every shard with a majority; the moves follow. */
+  alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo>;
   /** Deletes the keyspace with all its keys. Resolves when the name is free. */
   drop(name: string, options?: KeyspaceWaitOptions): Promise<void>;
   /** The moves that are left. The cluster starts them by itself. */

@@ -5,7 +5,7 @@
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import { BackupSchedule } from '../recovery/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
-import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
+import { requireKeyspaceLevel, requireQuotaLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
@@ -127,7 +127,20 @@ function createUpkeep(
   const { registry } = node.membership;
   const { backupDir, dataDir } = options;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
-  const forBackups = { env, execute, guard, nodeLog, replicas, nodeId, clusterId, registry, requireLevel, dataDir };
+  const requireQuotas = () => requireQuotaLevel(forCluster);
+  const forBackups = {
+    env,
+    execute,
+    guard,
+    nodeLog,
+    replicas,
+    nodeId,
+    clusterId,
+    registry,
+    requireLevel,
+    requireQuotas,
+    dataDir,
+  };
   const backups = createBackupService({ ...forBackups, peers: forCluster.peers }, options);
   const forSchedule = { ...env, nodeId, incarnation, options, isReady, open: () => backups.open({}, 'local') };
   const forStores = { ...env, loop, fail: lifecycle.fail, gate, metrics: metrics.store };

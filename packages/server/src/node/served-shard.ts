@@ -10,6 +10,7 @@ import type { ClusterMember } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
+import { overQuota } from '../service/public-errors.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
 import { memberKind } from '../shard/configuration/membership.js';
@@ -91,6 +92,7 @@ export class ServedShard {
       // Without a disk, nothing else would limit the memory of the history.
       hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
       compactable: (revision) => this.compactions.compactable(revision, true),
+      releaseBelow: (revision) => this.service.held.releaseBelow(revision),
     });
     this.service = new ShardKvService(
       { shard: requests, clock, random, watchTotals },
@@ -102,6 +104,8 @@ export class ServedShard {
         compactable: (revision) => this.compactions.compactable(revision, false),
         rights: () => (placed === undefined ? deps.rights.forBackup() : deps.rights.markForBackup()),
         getAfterDamage: (request, untilMs) => deps.getAfterDamage(this.replica, request, untilMs),
+        overQuota: (quota) =>
+          overQuota(name, quota, cluster.registry.local().placement.keyspaces.get(name)?.isSharded === true),
         fullDisks: () => this.voterSpace.explain(),
       },
     );

@@ -52,6 +52,7 @@ const statusClasses = ['gone', '1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 export const metricList: readonly MetricRow[] = [
   ...nodeRows(),
   ...shardRows(),
+  ...shardCounterRows(),
   ...keyspaceMetricRows,
   ...httpRows(),
   ...grpcRows(),
@@ -135,6 +136,15 @@ function shardRows(): MetricRow[] {
     shardGauge('live_bytes', 'Bytes of the current versions of all keys.', (shard) => shard.liveBytes),
     shardGauge('history_bytes', 'Bytes of older versions of keys (history).', (shard) => shard.historyBytes),
     shardGauge(
+      'max_bytes',
+      "The shard's part of the quota of its keyspace; 0 without one.",
+      (shard) => shard.maxBytes ?? 0,
+    ),
+    {
+      ...shardGauge('evicted_keys_total', 'Keys that a cache has evicted.', (shard) => shard.evictedKeys ?? 0),
+      type: 'counter',
+    },
+    shardGauge(
       'feature_level',
       'Data format version in effect for the shard; can rise once all replicas are upgraded. 0 during snapshot installation.',
       (shard) => shard.featureLevel,
@@ -142,6 +152,11 @@ function shardRows(): MetricRow[] {
     shardGauge('corrupt', '1 if this replica is corrupt and has stopped serving, otherwise 0.', (shard) =>
       Number(shard.corruption !== undefined),
     ),
+  ];
+}
+
+function shardCounterRows(): MetricRow[] {
+  return [
     counter('kvorum_shard_proposals_total', 'Raft proposals of this node.', ({ counts }) => counts.shard.proposals),
     counter(
       'kvorum_shard_failed_proposals_total',

@@ -17,10 +17,11 @@ import {
 } from '../registry/placement.js';
 import type { RestoredData } from '../storage/directory/restored-data.js';
 import { type PlanNode, type PlanShard, planPlacement, takesReplicas } from './planner.js';
+import { changedQuota, isSameQuota, type QuotaOptions } from './quotas.js';
 import { type PlanInput, planNodes, planShards } from './replan.js';
 
 /** `id` is random, and the same in each round of one change. */
-export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas'> {
+export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'quota'> {
   /** Undefined for a plain keyspace. */
   readonly shards?: number | undefined;
 }
@@ -28,7 +29,7 @@ export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas
 /** @param isReachable only such nodes found the shard, so that it serves at once; the others get it by a move */
 export function createKeyspace(
   registry: PlanInput,
-  { name, id, replicas, shards: count }: NewKeyspace,
+  { name, id, replicas, quota, shards: count }: NewKeyspace,
   isReachable: (nodeId: number) => boolean,
 ): PlacementChange | undefined {
   const { placement } = registry;
@@ -54,21 +55,38 @@ export function createKeyspace(
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
   const isSharded = count === undefined ? undefined : true;
-  const keyspace: KeyspaceRow = { name, id, replicas, state: 'active', isSharded, shards: ids };
+  const keyspace: KeyspaceRow = {
+    name,
+    id,
+    replicas,
+    state: 'active',
+    isSharded,
+    ...(quota && { quota }),
+    shards: ids,
+  };
   return { keyspaces: [keyspace], shards: rows };
 }
 
-/** The planner then adds or removes replicas. */
-export function alterKeyspace(registry: PlanInput, name: string, replicas: number): PlacementChange | undefined {
-  checkReplicas(replicas);
+/** What is not named stays as it is. */
+export interface KeyspaceChange extends QuotaOptions {
+  readonly replicas?: number | undefined;
+}
+
+/** The planner then adds or removes replicas, and the leaders of the shards set their quotas. */
+export function alterKeyspace(registry: PlanInput, name: string, change: KeyspaceChange): PlacementChange | undefined {
+  if (change.replicas !== undefined) checkReplicas(change.replicas);
+  else if (change.maxBytes === undefined && change.whenFull === undefined)
+    throw invalid('replicas', 'no setting to change was given', 'replicas, maxBytes and whenFull');
   const row = existingKeyspace(registry.placement, name);
   if (row.state === 'dropping') throw notFound(name);
-  if (row.replicas === replicas) return undefined;
+  const { replicas = row.replicas } = change;
+  const quota = changedQuota(row.quota, change);
+  if (row.replicas === replicas && isSameQuota(row.quota, quota)) return undefined;
   if (replicas > row.replicas) {
     const shards = planShards(registry, 'planned').map((one) => (one.keyspace === name ? { ...one, replicas } : one));
     planOrRefuse(planNodes(registry), shards, name);
   }
-  return { keyspaces: [{ ...row, replicas }] };
+  return { keyspaces: [{ ...row, replicas, quota }] };
 }
 
 export function shardsAreFixed(): KvorumError {

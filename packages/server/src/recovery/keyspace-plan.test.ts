@@ -88,3 +88,13 @@ test('keyspaces in a recovery: every slot occurs once, also if the registry has 
     ['0,4096 true undefined', '4096,8192 true /1', '8192,12288 true undefined', '12288,16384 true /2'],
   );
 });
+
+test('keyspaces in a recovery: the quota is that of the row, or without one that of the shards', () => {
+  const quota = { maxBytes: 2_000, whenFull: 'evict' } as const;
+  const directories = [directory([copy(5, 2, 9, { slots: [0, 4096], quota })], 0)];
+  const limited = { ...active, keyspaces: active.keyspaces.map((row) => ({ ...row, quota })) };
+  assert.deepEqual(
+    [limited, active, undefined].map((placement) => planKeyspaces(directories, placement, false)[0]?.quota),
+    [quota, undefined, { ...quota, maxBytes: 8_000 }],
+  );
+});

@@ -4,6 +4,7 @@
  * The registry may be older than the stores, so a store counts also without a row. Shard ids only rise: of two keyspaces
  * with the same name, the later one has the higher ids, and of two shards with the same slots, the successor has.
  */
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import { slotCount } from '@kvorum/protocol';
 import { ALL_SLOTS, type Slots, areSameSlots } from '../storage/slot-ranges.js';
 import { isEnded, isPlaced, REPLICAS_MAX } from '../registry/placement.js';
@@ -15,6 +16,7 @@ export interface KeyspacePlan {
   readonly name: string;
   readonly replicas: number;
   readonly isSharded?: true | undefined;
+  readonly quota?: Quota;
   readonly slots: Slots;
   /** The best copy; undefined if none can be used. */
   readonly copy: (ShardSurvey & { readonly path: string }) | undefined;
@@ -57,7 +59,16 @@ export function planKeyspaces(
     });
     const replicas = row?.replicas ?? Math.min(Math.max(1, ...own.map(({ voters }) => voters.length)), REPLICAS_MAX);
     const isSharded = ranges.length > 1 || (isSame ? row : latest)?.isSharded;
-    return shards.map((shard) => ({ name, replicas, isSharded, ...shard, isUnlisted: row === undefined }));
+    const ofShards = latest?.quota && { ...latest.quota, maxBytes: latest.quota.maxBytes * ranges.length };
+    const quota = isSame && row !== undefined ? row.quota : ofShards;
+    return shards.map((shard) => ({
+      name,
+      replicas,
+      isSharded,
+      ...(quota && { quota }),
+      ...shard,
+      isUnlisted: row === undefined,
+    }));
   });
 }
 

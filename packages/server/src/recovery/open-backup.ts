@@ -185,8 +185,8 @@ class RunningBackup {
       const message = `unknown keyspace ${JSON.stringify(String(keyspace).slice(0, 64))}; to see all: kvorum keyspace list`;
       throw new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace' });
     }
-    return rows.flatMap(({ name, replicas, isSharded, id, state, shards }): readonly Source[] => {
-      const keyspace = { name, replicas, isSharded, historyId: String(id) };
+    return rows.flatMap(({ name, replicas, isSharded, quota, id, state, shards }): readonly Source[] => {
+      const keyspace = { name, replicas, isSharded, quota, historyId: String(id) };
       if (state !== 'active') return [{ ...keyspace, shard: undefined, slots: ALL_SLOTS }];
       return shards.map((shard) => {
         const slots = placement.shards.get(shard)?.slots;

@@ -46,6 +46,8 @@ export interface RestoreDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
   /** Rejects unless all nodes know keyspaces. */
   readonly requireLevel: () => Promise<void>;
+  /** The same for quotas. */
+  readonly requireQuotas: () => Promise<void>;
   readonly nodeLog: { readonly isNoSpace: boolean };
   readonly replicas: {
     foundCopy(shard: number, fill: (store: RevisionStore) => Promise<ClockReading | undefined>): Promise<void>;
@@ -121,10 +123,11 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
   try {
     for (let end = 0; end < slotCount; ) {
       const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
-      const { replicas, isSharded, slots } = part;
+      const { replicas, isSharded, quota, slots } = part;
+      if (quota !== undefined) await deps.requireQuotas();
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;
       if (end > 0) await waitUntil(env.clock, env.clock.nowMs() + PLACING_MS_MAX, hasRoom);
-      const keyspace = { name, id, replicas, isSharded };
+      const keyspace = { name, id, replicas, isSharded, quota };
       const { placement } = await registry.changePlacement((now) => addShard(now, keyspace, slots, nodeId));
       shard = placement.keyspaces.get(name)?.shards.at(-1) ?? 0;
       end = slots[1];
@@ -207,10 +210,10 @@ function unplaced({ shards }: Placement, name: string): number {
   return [...shards.values()].filter((row) => row.keyspace === name && !haveSameNodes(row.voters, row.planned)).length;
 }
 
-/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas, and its grants. */
+/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas, its grants, and a quota that it was given. */
 function addShard(
   { nodes, placement }: Registry,
-  keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded'>,
+  keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded' | 'quota'>,
   slots: Slots,
   nodeId: number,
 ): PlacementChange | undefined {
@@ -232,7 +235,11 @@ function addShard(
     throw new KvorumError('TOO_MANY_REPLICAS', message, { mayHaveHappened: false });
   }
   const shard = placement.nextShardId;
-  const kept = before && { replicas: before.replicas, firstId: firstIdOf(before) };
+  const kept = before && {
+    replicas: before.replicas,
+    quota: before.quota ?? keyspace.quota,
+    firstId: firstIdOf(before),
+  };
   return {
     keyspaces: [{ ...keyspace, ...kept, state: 'restoring', shards: [...own, shard] }],
     shards: [newShardRow(shard, name, 'copy', [nodeId], slots)],

@@ -1,5 +1,6 @@
 /** Describes the data of a stopped node, shard by shard, as the basis for a recovery. */
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Clock } from '../env/env.js';
 import { resourceErrorOf } from '../env/resource-error.js';
 import type { ShardIdentity } from '../storage/directory/shard-identity.js';
@@ -46,6 +47,8 @@ export interface ShardSurvey extends Partial<Pick<ShardIdentity, 'slots' | 'isSh
   readonly isUnrecorded?: boolean;
   /** Its keyspace was being dropped. */
   readonly isSealed?: true;
+  /** Its part of the keyspace's quota. */
+  readonly quota?: Quota;
 }
 
 export interface PlacementSurvey extends Pick<Placement, 'ended'> {
@@ -121,6 +124,7 @@ async function surveyShard(clock: Clock, left: StoppedShard, shard: number, hasR
       ...factsOf(replayed),
       ...registry,
       ...sealed,
+      ...(replayed.machine.quota && { quota: replayed.machine.quota }),
       ...placed,
       commitIndex,
       isCorrupt: corruption !== undefined,

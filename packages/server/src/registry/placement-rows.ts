@@ -7,6 +7,7 @@ import { type Compare, type Operation, OWN_OPERATIONS_MAX } from '@kvorum/core/k
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { isKeyspaceName, prefixEnd } from '@kvorum/protocol';
 import { isCount } from '../storage/checksummed-file.js';
+import { isQuota } from '../storage/snapshots/backup-format.js';
 import { boolean, checked, count, type Field, list, object, oneOf, optional, where } from './json-fields.js';
 import {
   EMPTY_PLACEMENT,
@@ -44,6 +45,7 @@ const keyspaceRow: Field<KeyspaceRow> = object({
   replicas: where(count(1), (replicas) => replicas <= REPLICAS_MAX),
   state: oneOf(['active', 'restoring', 'dropping']),
   isSharded: optional(oneOf([true])),
+  quota: optional(checked(isQuota)),
   shards: list(shardId),
 });
 

@@ -1,4 +1,5 @@
 /** The part of the registry that says which keyspaces exist, and which nodes hold their shards. */
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import { countBelow } from '@kvorum/core/kv/transaction.js';
 
 /** These two are on every node, and have no row. Their numbers are fixed since the first data format. */
@@ -31,6 +32,8 @@ export interface KeyspaceRow {
   readonly state: 'active' | 'restoring' | 'dropping';
   /** Its keys have slots, even if it has only one shard. Otherwise it is plain. */
   readonly isSharded?: true | undefined;
+  /** Of all its shards together. Their leaders copy it into their logs. */
+  readonly quota?: Quota | undefined;
   /** In the order of their slots. */
   readonly shards: readonly number[];
 }

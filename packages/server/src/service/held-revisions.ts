@@ -47,9 +47,14 @@ export class HeldRevisions {
     return [...this.#pins.values(), ...this.#left.values()].reduce((lowest, held) => Math.min(lowest, held), revision);
   }
 
+  /** Lists at older revisions fail once those are compacted. */
+  releaseBelow(revision: number): void {
+    for (const [release, held] of this.#pins) if (held < revision) release();
+  }
+
   /** Releases all pins. */
   close(): void {
-    for (const release of this.#pins.keys()) release();
+    this.releaseBelow(Number.POSITIVE_INFINITY);
   }
 
   #forgetOld(): void {

@@ -370,6 +370,9 @@ export interface ShardStatus {
   /** Size of the keys' newest values, and of all older versions; both within 2 %. */
   readonly liveBytes: number;
   readonly historyBytes: number;
+  /** Only with a quota: the shard's part of it, and the keys that this replica has evicted since it was opened. */
+  readonly maxBytes?: number;
+  readonly evictedKeys?: number;
   /**
    * The newest level of commands and formats that every replica supports; it rises by itself after the last node is
    * upgraded.

@@ -1,4 +1,6 @@
 /** Turns results of shards into the public errors of `@kvorum/protocol`. The only place that does so. */
+import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import { CompactedError, type CorruptError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
 import { ENTRY_COPY_BYTES_MAX } from '@kvorum/core/kv/execution.js';
 import type {
@@ -206,6 +208,14 @@ function stepError({ reason, revision, compactRevision }: StepRefusedOutcome): K
   if (reason !== 'tooMuchCopied') return outcomeError({ kind: 'failed', reason, revision, compactRevision });
   const message = `the values that this and simultaneous puts keep exceed ${ENTRY_COPY_BYTES_MAX} bytes: try again, with fewer keys in one transaction`;
   return notWritten('TOO_MANY_REQUESTS', message);
+}
+
+/** A write does not fit into the `quota` of its shard. */
+export function overQuota(keyspace: string, { maxBytes, whenFull }: Quota, isOneOfSeveral: boolean): KvorumError {
+  const limit = `${isOneOfSeveral ? "this shard's part of its quota" : 'its quota'} is ${showQuantity(maxBytes, 'bytes')}`;
+  const kept = whenFull === 'evict' ? ', and it evicts only keys with a ttl' : '';
+  const advice = `Delete keys, or raise the quota: kvorum keyspace alter ${keyspace} --max-bytes SIZE`;
+  return notWritten('NO_SPACE', `the keyspace ${keyspace} has no room for this write: ${limit}${kept}. ${advice}`);
 }
 
 /** A key in quotes, for a message. */

@@ -6,6 +6,7 @@ import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import type { SessionStamp } from '@kvorum/core/kv/command.js';
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import { type CommandCaller, withCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -39,6 +40,8 @@ export interface ServiceOptions {
   readonly getAfterDamage?: ((request: GetRequest, untilMs: number) => Promise<GetResult | undefined>) | undefined;
   /** Nodes with full disks, for the error of a refused put. */
   readonly fullDisks?: (() => Promise<string | undefined>) | undefined;
+  /** The error of a write that does not fit into the shard's quota. */
+  readonly overQuota?: ((quota: Quota) => KvorumError) | undefined;
   /** The cluster's settings, for backups. Default: none. */
   readonly settings?: ((isLinearizable: boolean) => Promise<StoredSettings>) | undefined;
   /** The encoded users and rights, for backups. Called after `settings`, which waits for the system shard. */
@@ -173,8 +176,11 @@ export class ShardKvService {
   #submit(command: Uint8Array, timeoutMs: number | undefined): Promise<Outcome> {
     return new Promise((resolve, reject) => {
       this.shard.propose(command, timeoutMs ?? this.#options.requestTimeoutMs, (result) => {
-        if (result.kind === 'outcome') resolve(result.outcome);
-        else if (result.reason !== 'noSpace') reject(failureError(result, true));
+        const { overQuota } = this.#options;
+        if (result.kind === 'outcome') {
+          if (result.outcome.kind === 'overQuota' && overQuota !== undefined) reject(overQuota(result.outcome.quota));
+          else resolve(result.outcome);
+        } else if (result.reason !== 'noSpace') reject(failureError(result, true));
         else this.#noSpaceError(result).then(reject, reject);
       });
     });

@@ -116,7 +116,7 @@ interface ExpiringReplica extends TimedReplica {
   readonly guard: Pick<Replica['guard'], 'contradicted'>;
 }
 
-/** Proposes deleting expired keys and revoking expired leases. */
+/** Proposes deleting expired keys and revoking expired leases, and keeps the evictions of a cache going. */
 export class KeyExpiry {
   /**
    * The last proposed expiry entry, and the time of that check. Keys that had expired by then and still exist after the
@@ -134,16 +134,17 @@ export class KeyExpiry {
   /** Continues if the last check left expired keys or leases. */
   applied(): void {
     const { machine } = this.#replica;
-    if (machine?.hasDue(this.#proposed.now) === true) this.tick();
+    if (machine?.hasDue(this.#proposed.now) === true || machine?.hasEvictionsLeft === true) this.tick();
   }
 
   tick(): void {
     const { isLeader, machine, raw, time } = this.#replica;
     if (!isLeader || machine === undefined) return;
     const now = time.now();
-    if (!machine.hasDue(now)) return;
+    if (!machine.hasDue(now) && !machine.hasEvictionsLeft) return;
     if (this.#proposed.term === raw.term && this.#proposed.index > machine.appliedIndex) return;
     const commands = this.#expiries(machine, raw.term, now);
+    if (machine.hasEvictionsLeft) commands.push(encodeExpireSessions(SESSION_IDLE_MS));
     if (commands.length === 0) return;
     const batches: Uint8Array[][] = [];
     while (commands.length > 0) batches.push(commands.splice(0, EXPIRIES_PER_ENTRY));

@@ -4,7 +4,8 @@
  *
  * Longer than 400 lines because it is the one place that tells each part about each event.
  */
-import { encodeSeal } from '@kvorum/core/kv/command.js';
+import { encodeSeal, encodeSetQuota } from '@kvorum/core/kv/command.js';
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
@@ -212,6 +213,11 @@ export class Replica {
   /** On a leader, proposes the end of the shard. The entry may be refused or lost: `machine.isSealed` tells. */
   seal(): void {
     this.notifyCore(() => this.#entries.propose([[encodeSeal()]], true));
+  }
+
+  /** The same for a new quota: `machine.quota` tells. */
+  setQuota(quota: Quota | undefined): void {
+    this.notifyCore(() => this.#entries.propose([[encodeSetQuota(quota)]], true));
   }
 
   /** One turn: passes waiting input to the core, and its output on. Returns what the log must write. */

@@ -7,7 +7,7 @@ import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
-import { checkCount, checkName, pause, type RecipeDeps } from '../recipe.js';
+import { checkCount, checkName, isCacheRefusal, pause, type RecipeDeps } from '../recipe.js';
 import { Adder, type NewJob } from './adder.js';
 import { Line } from './batches.js';
 import type { Hold } from './holder.js';
@@ -139,7 +139,7 @@ export class Queue<T = unknown> {
 
   /**
    * Takes jobs and passes them to `run`. A job is done when `run` resolves, and tried again later when it rejects.
-   * If taking a job is denied, this rejects once the running jobs have ended.
+   * If taking a job is denied, or the keyspace is a cache, this rejects once the running jobs have ended.
    * @example
    * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
    */
@@ -215,8 +215,9 @@ export class Queue<T = unknown> {
         else taker.stoppedWorking(taken.hold);
       } catch (error) {
         if (taken !== undefined) taker.stoppedWorking(taken.hold);
-        if (isDenial(error)) worker.denial = error;
-        if (isCancelled(error) || isDenial(error)) break;
+        const isFinal = isDenial(error) || isCacheRefusal(error);
+        if (isFinal) worker.denial = error;
+        if (isCancelled(error) || isFinal) break;
         report(error, taken?.job);
         await pause(this.#deps, RETRY_MS, wish.signal);
       }

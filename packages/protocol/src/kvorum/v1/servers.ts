@@ -66,6 +66,8 @@ export interface GetServersResponse {
    * keyspace has its own id; one that is dropped and created again gets a new one.
    */
   readonly historyId: number;
+  /** Whether the keyspace evicts keys when it is full, so that a key can end before its time to live. */
+  readonly isCache: boolean;
 }
 
 const emptyGetServersResponse: GetServersResponse = {
@@ -74,6 +76,7 @@ const emptyGetServersResponse: GetServersResponse = {
   term: 0,
   featureLevel: 0,
   historyId: 0,
+  isCache: false,
 };
 
 export function encodeGetServersResponse(message: Init<GetServersResponse>): Uint8Array {
@@ -82,6 +85,7 @@ export function encodeGetServersResponse(message: Init<GetServersResponse>): Uin
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetServersResponse(writer: ProtoWriter, message: Init<GetServersResponse>): void {
+  if (message.isCache) writer.bool(64, message.isCache);
   if (message.historyId) writer.uint64Number(40, message.historyId);
   if (message.featureLevel) writer.uint32(32, message.featureLevel);
   if (message.term) writer.uint64Number(24, message.term);
@@ -99,6 +103,7 @@ export function readGetServersResponse(reader: ProtoReader, base: GetServersResp
   let term = base.term;
   let featureLevel = base.featureLevel;
   let historyId = base.historyId;
+  let isCache = base.isCache;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -107,10 +112,11 @@ export function readGetServersResponse(reader: ProtoReader, base: GetServersResp
       case 24: term = reader.uint64Number(); break;
       case 32: featureLevel = reader.uint32(); break;
       case 40: historyId = reader.uint64Number(); break;
+      case 64: isCache = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { servers, clusterId, term, featureLevel, historyId };
+  return { servers, clusterId, term, featureLevel, historyId, isCache };
 }
 
 /** The fields that GetServersResponse also has mean the same. */
@@ -123,6 +129,7 @@ export interface GetShardsResponse {
   readonly isSharded: boolean;
   /** In the order of their slots. */
   readonly shards: readonly Shard[];
+  readonly isCache: boolean;
 }
 
 const emptyGetShardsResponse: GetShardsResponse = {
@@ -132,6 +139,7 @@ const emptyGetShardsResponse: GetShardsResponse = {
   historyId: 0,
   isSharded: false,
   shards: [],
+  isCache: false,
 };
 
 export function encodeGetShardsResponse(message: Init<GetShardsResponse>): Uint8Array {
@@ -140,6 +148,7 @@ export function encodeGetShardsResponse(message: Init<GetShardsResponse>): Uint8
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetShardsResponse(writer: ProtoWriter, message: Init<GetShardsResponse>): void {
+  if (message.isCache) writer.bool(64, message.isCache);
   if (message.shards) writer.messages(58, message.shards, writeShard);
   if (message.isSharded) writer.bool(48, message.isSharded);
   if (message.historyId) writer.uint64Number(40, message.historyId);
@@ -159,6 +168,7 @@ export function readGetShardsResponse(reader: ProtoReader, base: GetShardsRespon
   let historyId = base.historyId;
   let isSharded = base.isSharded;
   const shards: Shard[] = base === emptyGetShardsResponse ? [] : (base.shards as Shard[]);
+  let isCache = base.isCache;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -168,10 +178,11 @@ export function readGetShardsResponse(reader: ProtoReader, base: GetShardsRespon
       case 40: historyId = reader.uint64Number(); break;
       case 48: isSharded = reader.bool(); break;
       case 58: shards.push(reader.item().message(readShard)); break;
+      case 64: isCache = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { servers, clusterId, featureLevel, historyId, isSharded, shards };
+  return { servers, clusterId, featureLevel, historyId, isSharded, shards, isCache };
 }
 
 /** A key's slot is the CRC16 of its {tag}, or else of the whole key, modulo 16,384, as in Redis Cluster. */

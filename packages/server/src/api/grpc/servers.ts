@@ -20,7 +20,7 @@ export async function getServers(keyspace: string, call: MethodCall): Promise<In
 export async function getShards(keyspace: string, call: MethodCall): Promise<Init<GetShardsResponse>> {
   const view = await call.execute(operations.findKeyspace, keyspace, {});
   const status = call.info.status();
-  const { servers, clusterId, featureLevel, historyId } = serversOf(view, status);
+  const { servers, clusterId, featureLevel, historyId, isCache } = serversOf(view, status);
   const shards = (view?.shards ?? [defaultShard(status)]).map(({ id, slots, term, leader, voters }) => ({
     id,
     firstSlot: slots[0],
@@ -29,7 +29,7 @@ export async function getShards(keyspace: string, call: MethodCall): Promise<Ini
     leader: String(leader ?? ''),
     replicas: [...new Set(voters)].map(String),
   }));
-  return { servers, clusterId, featureLevel, historyId, isSharded: view?.isSharded === true, shards };
+  return { servers, clusterId, featureLevel, historyId, isCache, isSharded: view?.isSharded === true, shards };
 }
 
 /** Learners of `default` answer without forwarding, too. */
@@ -54,6 +54,7 @@ function serversOf(view: KeyspaceView | undefined, status: NodeStatus): Init<Get
     term: shard?.term ?? 0,
     historyId: shard?.historyId ?? 0,
     featureLevel: shard?.featureLevel ?? 0,
+    isCache: view?.isCache === true,
   };
 }
 

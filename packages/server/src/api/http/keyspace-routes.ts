@@ -1,5 +1,6 @@
 /** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
 import { shardsAreFixed } from '../../placement/keyspace-changes.js';
+import { readWhenFull } from '../../placement/quotas.js';
 import { change, read } from './cluster-routes.js';
 import type { Exchange } from './exchange.js';
 import { invalid } from './invalid.js';
@@ -7,6 +8,13 @@ import { parseBytes, parseFlag, parseSigned, parseText, parseTimeout, type Query
 import { type Route, type RouteDeps, type Row, route } from './route.js';
 
 type Keyspaces = RouteDeps['cluster']['keyspaces'];
+
+const settings = {
+  replicas: parseSigned,
+  shards: parseSigned,
+  maxBytes: parseText,
+  whenFull: (text = '') => readWhenFull(text),
+};
 
 export const keyspaceRoutes: readonly Route[] = [
   {
@@ -25,16 +33,15 @@ export const keyspaceRoutes: readonly Route[] = [
   named(['GET', 'HEAD'], {}, (keyspaces, name) => keyspaces.describe(name)),
   named(
     ['PUT'],
-    { replicas: parseSigned, shards: parseSigned, ifMissing: parseFlag, timeout: parseTimeout },
+    { ...settings, ifMissing: parseFlag, timeout: parseTimeout },
     (keyspaces, name, { timeout, ...options }, exchange) => {
       refuseBody(exchange);
       return keyspaces.create(name, { ...options, timeoutMs: timeout });
     },
   ),
-  named(['POST'], { replicas: parseSigned, shards: parseSigned }, (keyspaces, name, { replicas, shards }) => {
+  named(['POST'], settings, (keyspaces, name, { shards, ...wanted }) => {
     if (shards !== undefined) throw shardsAreFixed();
-    if (replicas === undefined) throw invalid('replicas', 'missing query parameter replicas', 'a number of replicas');
-    return keyspaces.alter(name, { replicas });
+    return keyspaces.alter(name, wanted);
   }),
   {
     ...named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {

@@ -51,3 +51,21 @@ export function listed(words: readonly string[], last: string): string {
   const [end = ''] = words.slice(-1);
   return words.length < 2 ? end : `${words.slice(0, -1).join(', ')} ${last} ${end}`;
 }
+
+interface QuotaUse {
+  readonly quota?: { readonly maxBytes: number; readonly whenFull: string } | undefined;
+  readonly bytes: number;
+  readonly shards: readonly { readonly bytes: number }[];
+}
+
+/** Sentences about how much of its quota a keyspace uses; none without a quota. */
+export function quotaText({ quota, bytes, shards }: QuotaUse, show: (bytes: number) => string): readonly string[] {
+  if (quota === undefined) return [];
+  const percent = (used: number): string => `${Math.floor((100 * used) / quota.maxBytes)} %`;
+  const action = quota.whenFull === 'evict' ? 'evicts the keys whose ttl ends soonest' : 'refuses writes';
+  const use = `It uses ${show(bytes)} of ${show(quota.maxBytes)} (${percent(bytes)}). When full, it ${action}.`;
+  if (shards.length < 2) return [use];
+  const fullest = Math.max(...shards.map((shard) => shard.bytes));
+  const part = show(Math.floor(quota.maxBytes / shards.length));
+  return [use, `Each shard may have ${part}; the fullest uses ${percent(fullest * shards.length)} of that.`];
+}

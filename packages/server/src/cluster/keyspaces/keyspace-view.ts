@@ -3,6 +3,7 @@ import { slotCount } from '@kvorum/protocol';
 import { finalVoters } from '../../autopilot/plan-step.js';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
+import { isSameQuota, shardQuota } from '../../placement/quotas.js';
 import {
   DEFAULT_SHARD,
   isPlaced,
@@ -119,6 +120,15 @@ export function lacksShards(nodeId: number, { shards }: Pick<Placement, 'shards'
   return [...reports.values()].some((own) => [...(own?.keys() ?? [])].some((id) => isPlaced(id) && !shards.has(id)));
 }
 
+/** Whether each shard with a majority has applied its part of the keyspace's quota, or that there is none. */
+export function hasAppliedQuota({ quota, shards }: KeyspaceInfo, reports: Reports): boolean {
+  return shards.every(({ id, hasMajority }) => {
+    const all = [...reports.values()].flatMap((own) => own?.get(id) ?? []);
+    const [newest] = all.sort((a, b) => b.appliedIndex - a.appliedIndex);
+    return !hasMajority || isSameQuota(newest?.quota, shardQuota(quota, shards.length));
+  });
+}
+
 export function shardsOf(row: KeyspaceRow, placement: Placement): readonly ShardRow[] {
   return row.shards.flatMap((id) => placement.shards.get(id) ?? []);
 }
@@ -199,17 +209,27 @@ function isBehind(nodeId: number, own: ReplicaReport | undefined, all: readonly 
 }
 
 function summed(
-  row: Pick<KeyspaceRow, 'name' | 'state' | 'isSharded' | 'replicas'>,
+  row: Pick<KeyspaceRow, 'name' | 'state' | 'isSharded' | 'replicas' | 'quota'>,
   seen: readonly SeenShard[],
   needed: readonly ShardVotes[],
 ): KeyspaceInfo {
-  const { name, state, isSharded = false, replicas: wantedReplicas } = row;
+  const { name, state, isSharded = false, replicas: wantedReplicas, quota } = row;
   const shards = seen.map(({ shard }) => shard);
   const sum = (field: keyof DataSize): number => shards.reduce((total, shard) => total + shard[field], 0);
   const size = { keys: sum('keys'), bytes: sum('bytes'), historyBytes: sum('historyBytes') };
   const movesLeft = shards.flatMap(movesOf).length;
   const { toleratedFailures } = survivalOf(seen.length === 0 ? [] : [...needed, ...seen.map(({ votes }) => votes)]);
-  return { name, state, isSharded, wantedReplicas, ...size, movesLeft, toleratedFailures, shards };
+  return {
+    name,
+    state,
+    isSharded,
+    wantedReplicas,
+    ...(quota && { quota }),
+    ...size,
+    movesLeft,
+    toleratedFailures,
+    shards,
+  };
 }
 
 function ascending(nodeIds: readonly number[]): readonly number[] {

@@ -1,5 +1,5 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
-import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { KEYSPACES_LEVEL, QUOTAS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
@@ -17,9 +17,11 @@ import {
   createKeyspace,
   dropKeyspace,
   existingKeyspace,
+  type KeyspaceChange,
   shardsAreFixed,
 } from '../../placement/keyspace-changes.js';
 import { type KeyspaceRow, type Placement, type PlacementChange, REPLICAS_DEFAULT } from '../../registry/placement.js';
+import { changedQuota } from '../../placement/quotas.js';
 import { replan } from '../../placement/replan.js';
 import type { Registry } from '../../registry/registry.js';
 import { RegistryError } from '../../registry/registry-error.js';
@@ -35,6 +37,7 @@ import {
   describeAll,
   describeDefault,
   describeKeyspace,
+  hasAppliedQuota,
   placedVotes,
   type Reports,
   shardsOf,
@@ -69,12 +72,14 @@ export class NodeKeyspaceService implements KeyspaceService {
     const { clock, peers, random } = this.#parts;
     const waitMs = readTimeout(timeoutMs);
     const untilMs = clock.nowMs() + waitMs;
+    const quota = changedQuota(undefined, options);
     if (ifMissing && name === 'default') return this.describe(name);
+    if (quota !== undefined) await requireQuotaLevel(this.#parts, untilMs);
     const id = randomId(random.float());
     await this.#change(untilMs, (now) =>
       ifMissing && now.placement.keyspaces.get(name)?.state === 'active'
         ? undefined
-        : createKeyspace(now, { name, id, replicas, shards }, (nodeId) => peers.isConnected(nodeId)),
+        : createKeyspace(now, { name, id, replicas, shards, quota }, (nodeId) => peers.isConnected(nodeId)),
     );
     // A leader soon writes its voters into the row. Waiting for that costs nothing, unlike asking the nodes.
     const hasReported = (): boolean => {
@@ -82,21 +87,13 @@ export class NodeKeyspaceService implements KeyspaceService {
       const row = placement.keyspaces.get(name);
       return row === undefined || shardsOf(row, placement).every(({ voters }) => voters.length > 0);
     };
-    for (let pauseMs = LOOK_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      await this.#wait(Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), hasReported);
-      const registry = this.#parts.registry.local();
-      const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
-      const isServing = info.shards.every(
+    const isServing = (info: KeyspaceInfo, reports: Reports): boolean =>
+      hasAppliedQuota(info, reports) &&
+      info.shards.every(
         ({ leader, hasMajority, missing }) =>
           leader !== null && hasMajority && !missing.some((nodeId) => reports.has(nodeId)),
       );
-      if (isServing) return info;
-      if (clock.nowMs() >= untilMs) {
-        const message = `the keyspace ${name} exists, but does not serve after ${waitMs} ms; to see the reason: kvorum health`;
-        throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
-      }
-      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
-    }
+    return this.#describeWhen(name, untilMs, `exists, but does not serve after ${waitMs} ms`, isServing, hasReported);
   }
 
   async list(): Promise<readonly KeyspaceInfo[]> {
@@ -125,12 +122,15 @@ export class NodeKeyspaceService implements KeyspaceService {
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 
-  async alter(name: string, change: { readonly replicas: number }): Promise<KeyspaceInfo> {
+  async alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo> {
     if ('shards' in change) throw shardsAreFixed();
-    const { replicas } = change;
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
-    const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, replicas));
-    return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
+    const isOfQuota = change.maxBytes !== undefined || change.whenFull !== undefined;
+    if (isOfQuota) await requireQuotaLevel(this.#parts, untilMs);
+    const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, change));
+    const row = existingKeyspace(registry.placement, name);
+    if (!isOfQuota || row.state !== 'active') return (await this.#describe(registry, row)).info;
+    return this.#describeWhen(name, untilMs, 'was changed, but not all its shards have the quota yet', hasAppliedQuota);
   }
 
   async drop(name: string, { timeoutMs = MEMBER_CHANGE_MS_DEFAULT }: KeyspaceWaitOptions = {}): Promise<void> {
@@ -216,6 +216,32 @@ export class NodeKeyspaceService implements KeyspaceService {
     return { info: describeKeyspace(row, placement, reports, this.#needed(registry, reports)), reports };
   }
 
+  /**
+   * Asks the nodes of a keyspace until `isDone`.
+   * @param problem what is true of the keyspace at `untilMs`
+   * @param mayBeDone by the local registry; until then the nodes are seldom asked
+   */
+  async #describeWhen(
+    name: string,
+    untilMs: number,
+    problem: string,
+    isDone: (info: KeyspaceInfo, reports: Reports) => boolean,
+    mayBeDone = (): boolean => true,
+  ): Promise<KeyspaceInfo> {
+    const { clock } = this.#parts;
+    for (let pauseMs = LOOK_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      await this.#wait(Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), mayBeDone);
+      const registry = this.#parts.registry.local();
+      const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
+      if (isDone(info, reports)) return info;
+      if (clock.nowMs() >= untilMs) {
+        const message = `the keyspace ${name} ${problem}; to see the reason: kvorum health`;
+        throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
+      }
+      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    }
+  }
+
   /** What a request needs beside the shard of its key. */
   #needed(registry: Registry, reports: Reports): readonly ShardVotes[] {
     return this.#parts.self.areRightsOn() ? this.#unplaced(registry, reports).slice(0, 1) : [];
@@ -286,19 +312,28 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 }
 
+export function requireQuotaLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
+  return requireKeyspaceLevel(parts, untilMs, 'quotas', QUOTAS_LEVEL);
+}
+
 /**
  * A new cluster serves keys before it has its registry and its feature level, which need an election in the system shard.
  * @param untilMs how long to wait for that if all nodes are there; the refusal for an old or absent node comes sooner
  */
-export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0, what = 'keyspaces'): Promise<void> {
+export async function requireKeyspaceLevel(
+  parts: ClusterParts,
+  untilMs = 0,
+  what = 'keyspaces',
+  needed = KEYSPACES_LEVEL,
+): Promise<void> {
   const { clock, peers, registry, shards } = parts;
   const isReady = (): boolean =>
-    registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= KEYSPACES_LEVEL;
+    registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= needed;
   const nodesWith = (holds: (level: number | undefined) => boolean): readonly string[] =>
     viewOf(parts, registry.local())
       .members.filter(({ nodeId }) => holds(peers.featureLevelOf(nodeId)))
       .map(nameOf);
-  const old = () => nodesWith((level = KEYSPACES_LEVEL) => level < KEYSPACES_LEVEL);
+  const old = () => nodesWith((level = needed) => level < needed);
   const away = () => nodesWith((level) => level === undefined);
   const isOver = (): boolean => isReady() || old().length > 0 || shards.haveStopped();
   await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isOver, LOOK_MS);

@@ -4,6 +4,7 @@
  * Nodes of different versions call each other during an upgrade. So names stay, a new field is `optional` or has a
  * fallback (`orElse`), and the caller of a new call expects `UNKNOWN_CALL`.
  */
+import { isQuota } from '../../storage/snapshots/backup-format.js';
 import { parseAddress } from '../../options/address.js';
 import { isObject } from '../../storage/checksummed-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
@@ -205,6 +206,7 @@ const replica = {
   keys: count(0),
   bytes: number,
   historyBytes: number,
+  quota: optional(checked(isQuota)),
   isCorrupt: boolean,
   /** Its state is old, or its node is stopping. Undefined if it does not know the age yet, or has an older version. */
   isBehind: optional(boolean),

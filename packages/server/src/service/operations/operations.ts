@@ -30,6 +30,7 @@ export interface KeyspaceView {
   /** Added by the router. A sharded keyspace has no leader or term of its own, and the voters of all its shards. */
   readonly shards?: readonly ShardView[];
   readonly isSharded?: boolean;
+  readonly isCache?: boolean;
 }
 
 export interface ShardView extends Pick<KeyspaceView, 'term' | 'leader' | 'voters'> {

@@ -21,6 +21,8 @@ export class ReplicaState {
   #machine: StateMachine | undefined;
   #flusher: Flusher;
   #check: StoreCheck | undefined;
+  /** The machine's count at the last call of `compactSome`. */
+  #writtenRecords = 0;
   readonly #listeners = new Set<() => void>();
   readonly #replica: StatefulReplica;
   readonly #deps: ReplicaDeps;
@@ -111,8 +113,13 @@ export class ReplicaState {
   /** One slice of physical revision compaction, if there is any. */
   compactSome(): void {
     const machine = this.#machine;
-    if (machine === undefined || !machine.isCompacting || machine.isApplying) return;
+    if (machine === undefined || machine.isApplying) return;
+    const written = machine.writtenRecords - this.#writtenRecords;
+    this.#writtenRecords = machine.writtenRecords;
+    if (!machine.isCompacting) return;
     try {
+      // Under full load, one slice between two flushes removes less than is written, and a cache would fill the disk.
+      if (written > 0 && machine.quota?.whenFull === 'evict') machine.compactSlice(2 * written);
       if (!machine.isFlushing) this.#compactSlice(machine);
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;

@@ -4,22 +4,25 @@
  * the keyspace's slots in ascending order, each slot exactly once:
  *
  * ```
- * record {keyspaces: [{name, replicas, isSharded}]} the manifest
+ * record {keyspaces: [{name, replicas, isSharded, quota}]} the manifest
  * record {keyspace, shard, slots}, snapshot stream  the data of a shard
  * record {keyspace, slots, problem}                 these slots were not available; without `slots`: all
  * record {keyspace, isDropped: true}                it was dropped during the backup; its earlier parts do not count
  * ```
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
+ * A manifest with a quota has format 3, so that versions which would skip the quota refuse the file.
  * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
+import { QUOTA_BYTES_MAX, type Quota, WHEN_FULL } from '@kvorum/core/kv/meta.js';
 import { isKeyspaceName, slotCount } from '@kvorum/protocol';
 import { isCount, isObject, type JsonObject } from '../checksummed-file.js';
 import { ETCD_ENDING_BYTES_MAX, EtcdEnding } from './etcd-ending.js';
 import { ALL_SLOTS, type Slots, slotsOf, slotsText } from '../slot-ranges.js';
 import {
   BACKUP_FORMAT,
+  QUOTAS_FORMAT,
   SECTION,
   SECTION_HEADER_BYTES,
   SectionReader,
@@ -40,6 +43,7 @@ export interface KeyspaceSettings {
   /** 0 for `default`, which is on every node. */
   readonly replicas: number;
   readonly isSharded?: true | undefined;
+  readonly quota?: Quota | undefined;
 }
 
 /** What a file without a manifest has. */
@@ -68,12 +72,19 @@ export interface BackupPart extends KeyspaceSettings {
 }
 
 /** Without further fields. */
-export function settingsOf({ name, replicas, isSharded }: KeyspaceSettings): KeyspaceSettings {
-  return isSharded === true ? { name, replicas, isSharded } : { name, replicas };
+export function settingsOf({ name, replicas, isSharded, quota }: KeyspaceSettings): KeyspaceSettings {
+  return { name, replicas, ...(isSharded && { isSharded }), ...(quota && { quota }) };
+}
+
+/** For parsed JSON. */
+export function isQuota(value: unknown): value is Quota {
+  const { maxBytes, whenFull } = isObject(value) ? value : {};
+  return isCount(maxBytes, 1) && maxBytes <= QUOTA_BYTES_MAX && WHEN_FULL.some((one) => one === whenFull);
 }
 
 export function manifestRecord(keyspaces: readonly KeyspaceSettings[]): Uint8Array {
-  return encodeRecord({ keyspaces: keyspaces.map(settingsOf) });
+  const format = keyspaces.some(({ quota }) => quota !== undefined) ? QUOTAS_FORMAT : BACKUP_FORMAT;
+  return encodeRecord({ keyspaces: keyspaces.map(settingsOf) }, format);
 }
 
 /** Precedes the snapshot stream of a shard. */
@@ -142,27 +153,32 @@ export function keyspaceSettingsOf(value: unknown): readonly KeyspaceSettings[] 
   if (!Array.isArray(value)) return undefined;
   const found = new Map<string, KeyspaceSettings>();
   for (const item of value) {
-    const { name, replicas, isSharded } = isObject(item) ? item : {};
+    const { name, replicas, isSharded, quota } = isObject(item) ? item : {};
     if (!isKeyspaceName(name) || found.has(name)) return undefined;
     if (!isCount(replicas, name === DEFAULT_PART.name ? 0 : 1)) return undefined;
-    found.set(name, settingsOf({ name, replicas, isSharded: isSharded === true || undefined }));
+    if (quota !== undefined && !isQuota(quota)) return undefined;
+    found.set(name, settingsOf({ name, replicas, quota, isSharded: isSharded === true || undefined }));
   }
   return [...found.values()];
 }
 
-function encodeRecord(content: object): Uint8Array {
+function encodeRecord(content: object, format = BACKUP_FORMAT): Uint8Array {
   const record = Buffer.concat([
     SNAPSHOT_MAGIC,
     new Uint8Array(SECTION_HEADER_BYTES + 8),
     Buffer.from(JSON.stringify(content)),
   ]);
-  writeU32(record, PAYLOAD_AT, BACKUP_FORMAT);
+  writeU32(record, PAYLOAD_AT, format);
   sealSection(record.subarray(SNAPSHOT_MAGIC.length), SECTION.header, 0, 0);
   return record;
 }
 
 function isRecord(head: Uint8Array): boolean {
-  return head.length === JSON_AT && readU32(head, PAYLOAD_AT) === BACKUP_FORMAT && readU32(head, PAYLOAD_AT + 4) === 0;
+  return (
+    head.length === JSON_AT &&
+    [BACKUP_FORMAT, QUOTAS_FORMAT].includes(readU32(head, PAYLOAD_AT)) &&
+    readU32(head, PAYLOAD_AT + 4) === 0
+  );
 }
 
 async function readRecord(input: ByteReader): Promise<JsonObject> {

@@ -91,6 +91,7 @@ export async function* encodeSnapshot(
   }
 }
 
+/** At level 4 it has no quota. That is in the manifest. */
 function backupMeta(stored: Uint8Array, rights: Uint8Array | undefined): Uint8Array {
   const meta = decodeMeta(stored);
   const needed = rights === undefined ? 0 : levelOfRights(decodeStoredRights(rights));

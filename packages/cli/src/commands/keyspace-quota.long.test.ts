@@ -1,0 +1,115 @@
+/** Quotas and caches through the command, HTTP and the client, and in backups. */
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { connect } from '@kvorum/client';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { startMemoryNode } from '../testing/memory-node.js';
+import { run } from '../testing/run.js';
+
+const FIXTURE = fileURLToPath(new URL('../../../../test/fixtures/backups/format-3.backup', import.meta.url));
+const VALUE = 'v'.repeat(600);
+
+async function withNode(t: TestContext) {
+  const address = await startMemoryNode(t);
+  const kvorum = async (line: string): Promise<string> => {
+    const { out, err } = await run(line.split(' '), { env: { KVORUM_ENDPOINTS: address } });
+    return (out + err).trim();
+  };
+  return { address, kvorum };
+}
+
+test('a keyspace gets a quota, becomes a cache, and loses its quota', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  const noRoom = 'kvorum: the keyspace q has no room for this write: its quota is 1KiB';
+  const advice = 'Delete keys, or raise the quota: kvorum keyspace alter q --max-bytes SIZE';
+  const use = 'It uses 656 bytes of 1.0 KiB (64 %). When full, it';
+  for (const [line, out] of [
+    [
+      'keyspace create q --when-full evict',
+      'kvorum: a keyspace can evict keys only if it has a quota; set maxBytes (--max-bytes), too',
+    ],
+    [
+      'keyspace create q --replicas 1 --max-bytes 1KiB',
+      'keyspace q is ready on node 1\nIt uses 0 bytes of 1.0 KiB (0 %). When full, it refuses writes.',
+    ],
+    [`put a ${VALUE} --ttl 1h --keyspace q`, 'ok, revision 2'],
+    [`put b ${VALUE} --keyspace q`, `${noRoom}. ${advice}`],
+    [
+      'keyspace create q --if-missing --max-bytes 1MiB',
+      `keyspace q is ready on node 1\nIt existed before, so its quota was not set. To set it: kvorum keyspace alter q\n${use} refuses writes.`,
+    ],
+    [
+      'keyspace alter q --when-full evict',
+      `keyspace q is set to 1 replica\n${use} evicts the keys whose ttl ends soonest.`,
+    ],
+    [`put b ${VALUE} --keyspace q`, 'ok, revision 3'],
+    [`put c ${VALUE} --ttl 1h --keyspace q`, `${noRoom}, and it evicts only keys with a ttl. ${advice}`],
+  ] as const)
+    assert.equal(await kvorum(line), out);
+  assert.match(await kvorum('keyspace list'), /^q +ok +- +1 +1 +1 +656 bytes of 1.0 KiB$/m);
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
+  assert.match(metrics, /^kvorum_shard_max_bytes{.*keyspace="q".*} 1024$/m);
+  assert.match(metrics, /^kvorum_shard_evicted_keys_total{.*keyspace="q".*} 1$/m);
+  for (const [method, path, status] of [
+    ['PUT', `/ks/q/kv/${VALUE}`, 507],
+    ['POST', '/keyspaces/q', 400],
+    ['POST', '/keyspaces/q?maxBytes=0', 400],
+    ['POST', '/keyspaces/q?maxBytes=1023', 400],
+    ['POST', `/keyspaces/q?maxBytes=${2 ** 50 + 1}`, 400],
+    ['POST', '/keyspaces/q?whenFull=drop', 400],
+    ['POST', '/keyspaces/q?maxBytes=none&whenFull=evict', 400],
+    ['POST', '/keyspaces/default?maxBytes=1GiB', 400],
+    ['POST', '/keyspaces/q?maxBytes=1024TiB', 200],
+  ] as const) {
+    const response = await fetch(`http://${address}${path}`, { method });
+    assert.equal(response.status, status, await response.text());
+  }
+  assert.equal(await kvorum('keyspace alter q --max-bytes none'), 'keyspace q is set to 1 replica\nIt has no quota.');
+});
+
+test('queues and rate limits refuse a cache, but not a quota', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  const client = await connect(address);
+  t.after(() => client.close());
+  for (const line of ['plain --when-full evict', 'sharded --shards 2 --when-full evict', 'limited'])
+    await kvorum(`keyspace create ${line} --max-bytes 1MiB`);
+  const limit = { limit: 1, per: '1m' } as const;
+  for (const kv of [client.keyspace('plain'), client.keyspace('sharded').prefix('{a}'), client.keyspace('sharded')]) {
+    const queue = kv.queue('q');
+    for (const call of [
+      () => queue.add(1),
+      () => queue.take(),
+      () => queue.work(() => 0),
+      () => kv.rateLimit('r', limit),
+    ])
+      await assert.rejects(call, { code: 'INVALID_ARGUMENT', message: /^the keyspace \w+ is a cache/ });
+  }
+  await client.keyspace('limited').queue('q').add(1);
+  assert.equal((await client.keyspace('limited').rateLimit('r', limit)).allowed, true);
+});
+
+test('a backup has format 3 only with a quota, and a restore brings that back', async (t) => {
+  const { kvorum } = await withNode(t);
+  const folder = await temporaryDirectory();
+  const formatOfNew = async (name: string): Promise<number> => {
+    await kvorum(`backup ${join(folder, name)}`);
+    return (await readFile(join(folder, name))).readUInt32LE(24);
+  };
+  const restore = async (file: string): Promise<void> => {
+    assert.match(await kvorum(`keyspace restore ${file} cache`), /^ok, restored cache/);
+    assert.match(await kvorum(`put large ${VALUE.repeat(2)} --keyspace cache`), /has no room/);
+    assert.deepEqual((await kvorum('keyspace describe cache')).split('\n').slice(-2), [
+      'It uses 60 bytes of 2.0 KiB (2 %). When full, it evicts the keys whose ttl ends soonest.',
+      'Each shard may have 1.0 KiB; the fullest uses 5 % of that.',
+    ]);
+  };
+  await restore(FIXTURE);
+  assert.equal(await formatOfNew('with'), 3);
+  await kvorum('keyspace alter cache --max-bytes none');
+  assert.equal(await formatOfNew('without'), 2);
+  await kvorum('keyspace drop cache --yes');
+  await restore(join(folder, 'with'));
+});

@@ -1,0 +1,220 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import * as command from './command.js';
+import { buildBatch, checkCommand } from './entry-codec.js';
+import { decodeMeta, encodeMeta, INITIAL_META, type Quota, WHEN_FULL } from './meta.js';
+import { ENTRY_EVICTIONS_MAX } from './quota.js';
+import type { StateMachine } from './state-machine.js';
+import { MemoryStore } from './testing/memory-store.js';
+import type { Operation } from './transaction.js';
+import { encodeTransaction } from './transaction-codec.js';
+
+const LEASE = 7n;
+const KEYS = 'abcdefghij'.split('');
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+/** Returns the kinds of the outcomes. Reads between the slices, which moves the position of the index. */
+function apply(machine: StateMachine, ...commands: Uint8Array[]): string[] {
+  let result = machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
+  for (; result.status === 'more'; result = machine.applyMore()) machine.get(bytes('a'));
+  return result.outcomes.map(({ kind }) => kind);
+}
+
+type Lifetime = number | 'never' | 'lease';
+type Write =
+  | { kind: 'put'; key: string; digits: number; lifetime: Lifetime | 'keep' }
+  | { kind: 'increment' | 'delete'; key: string };
+type Step =
+  | Write
+  | { kind: 'expire'; key: string; lifetime: number | 'never' }
+  | { kind: 'transaction'; writes: Write[] }
+  | { kind: 'quota'; quota: Quota | undefined };
+
+interface Stored {
+  readonly value: string;
+  readonly lifetime: Lifetime;
+}
+
+/** Records of this test are below 128 bytes and revisions, so that sizes are not rounded. */
+const sizeOf = (keys: Iterable<Stored>): number =>
+  [...keys].reduce((sum, { value, lifetime }) => sum + 59 + value.length + (lifetime === 'lease' ? 2 : 0), 0);
+
+class Model {
+  /** In the order of their last writes. */
+  keys = new Map<string, Stored>();
+  quota: Quota | undefined;
+
+  /** Whether the quota refuses it. */
+  run(step: Step): boolean {
+    if (step.kind === 'quota') {
+      this.quota = step.quota;
+      return false;
+    }
+    const next = new Map(this.keys);
+    for (const write of step.kind === 'transaction' ? step.writes : [step]) {
+      const { value = '', lifetime = 'never' } = next.get(write.key) ?? {};
+      if (write.kind === 'increment' && value.length > 15) return false;
+      if (write.kind === 'expire' && (value === '' || lifetime === 'lease')) return false;
+      next.delete(write.key);
+      if (write.kind === 'increment') next.set(write.key, { value: String(Number(value) + 1), lifetime });
+      if (write.kind === 'expire') next.set(write.key, { value, lifetime: write.lifetime });
+      if (write.kind === 'put')
+        next.set(write.key, {
+          value: '9'.repeat(write.digits),
+          lifetime: write.lifetime === 'keep' ? lifetime : write.lifetime,
+        });
+    }
+    const old = [...this.keys.values()];
+    const stays = ({ lifetime }: Stored): boolean => this.quota?.whenFull !== 'evict' || typeof lifetime !== 'number';
+    const needed = sizeOf(
+      [...next.values()].filter((one) => stays(one) || (step.kind !== 'expire' && !old.includes(one))),
+    );
+    if (this.quota !== undefined && needed > Math.max(this.quota.maxBytes, sizeOf(old.filter(stays)))) return true;
+    this.keys = next;
+    return false;
+  }
+
+  evict(): void {
+    if (this.quota?.whenFull !== 'evict') return;
+    const expiring = [...this.keys].filter(([, { lifetime }]) => typeof lifetime === 'number');
+    for (const [key] of expiring.sort(([, a], [, b]) => Number(a.lifetime) - Number(b.lifetime)))
+      if (sizeOf(this.keys.values()) > this.quota.maxBytes) this.keys.delete(key);
+  }
+}
+
+function operationOf(write: Write): Operation {
+  const key = bytes(write.key);
+  if (write.kind === 'delete') return { kind: 'delete', key, rangeEnd: undefined };
+  if (write.kind !== 'put') return { kind: 'increment', key, by: 1, min: 0, max: 2 ** 52, ttlMs: undefined };
+  const { digits, lifetime } = write;
+  const ttlMs = lifetime === 'lease' || lifetime === 'never' ? undefined : lifetime;
+  return { kind: 'put', key, value: bytes('9'.repeat(digits)), lease: lifetime === 'lease' ? LEASE : 0n, ttlMs };
+}
+
+function encode(step: Step): Uint8Array {
+  if (step.kind === 'quota') return command.encodeSetQuota(step.quota);
+  if (step.kind === 'expire') return command.encodeExpire(bytes(step.key), step.lifetime);
+  if (step.kind === 'transaction') {
+    // Each delete twice, which must make room only once.
+    const success = [...step.writes, ...step.writes.filter(({ kind }) => kind === 'delete')].map(operationOf);
+    return encodeTransaction({ compares: [], success, failure: [] });
+  }
+  const operation = operationOf(step);
+  if (operation.kind === 'put') return command.encodePut(operation.key, operation.value, operation);
+  return (step.kind === 'delete' ? command.encodeDelete : command.encodeIncrement)(bytes(step.key));
+}
+
+const key = fc.constantFrom(...KEYS);
+const anyQuota = fc.record({ maxBytes: fc.integer({ min: 60, max: 600 }), whenFull: fc.constantFrom(...WHEN_FULL) });
+const put = fc.record({
+  kind: fc.constant('put' as const),
+  key,
+  digits: fc.constantFrom(1, 2, 9, 30, 60),
+  lifetime: fc.constantFrom<Lifetime | 'keep'>(1, 2, 2, 2, 3, 'never', 'lease', 'keep'),
+});
+const anyWrite: fc.Arbitrary<Write> = fc.oneof(
+  put,
+  put,
+  fc.record({ kind: fc.constantFrom('increment', 'delete'), key }),
+);
+const writes = fc.uniqueArray(anyWrite, { maxLength: 4, selector: (write) => write.key });
+const anyStep: fc.Arbitrary<Step> = fc.oneof(
+  { weight: 8, arbitrary: anyWrite },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant('transaction' as const), writes }) },
+  fc.record({ kind: fc.constant('expire' as const), key, lifetime: fc.constantFrom(2, 'never' as const) }),
+  fc.record({ kind: fc.constant('quota' as const), quota: fc.option(anyQuota, { nil: undefined }) }),
+);
+const anyEntry = fc.record({ steps: fc.array(anyStep, { minLength: 1, maxLength: 4 }), restarts: fc.boolean() });
+
+test('a replica that runs and one that restarts refuse and evict exactly as the model does', () => {
+  const seen = { refused: 0, evicted: 0 };
+  const property = fc.property(anyQuota, fc.array(anyEntry, { maxLength: 25, size: 'max' }), (quota, entries) => {
+    const model = new Model();
+    const store = new MemoryStore();
+    const running = new MemoryStore().open();
+    let restarted = store.open();
+    model.quota = quota;
+    for (const one of [running, restarted])
+      apply(one, command.encodeSetQuota(quota), command.encodeGrantLease(LEASE, 9));
+    for (const { steps, restarts } of entries) {
+      const refused = steps.map((step) => model.run(step));
+      model.evict();
+      for (const machine of [running, restarted]) {
+        assert.deepEqual(
+          apply(machine, ...steps.map(encode)).map((kind) => kind === 'overQuota'),
+          refused,
+        );
+        assert.deepEqual(
+          KEYS.map((name) => new TextDecoder().decode(machine.get(bytes(name))?.value)),
+          KEYS.map((name) => model.keys.get(name)?.value ?? ''),
+        );
+        assert.equal(machine.sizes.liveBytes, sizeOf(model.keys.values()));
+      }
+      assert.deepEqual(restarted.meta, running.meta);
+      seen.refused += refused.filter(Boolean).length;
+      if (!restarts) continue;
+      store.commit(restarted.takeFlushBatch());
+      restarted = store.open({ sliceKeysMax: 1 });
+    }
+    seen.evicted += running.evictedKeys;
+  });
+  fc.assert(property, { seed: 1, numRuns: 220 });
+  assert.ok(seen.refused > 300 && seen.evicted > 300, JSON.stringify(seen));
+});
+
+test('a value of any size fits exactly into the size that it is reported with', () => {
+  for (const length of [0, 127, 128, 5_000, 16_384, 300_001]) {
+    const write = command.encodePut(bytes('a'), new Uint8Array(length));
+    const free = new MemoryStore().open();
+    apply(free, write);
+    const limit = (less: number) =>
+      command.encodeSetQuota({ maxBytes: free.sizes.liveBytes - less, whenFull: 'refuse' });
+    const [, above, , at] = apply(new MemoryStore().open(), limit(1), write, limit(0), write);
+    assert.deepEqual([above, at], ['overQuota', 'put'], `${length}`);
+  }
+});
+
+test('a refused write of a session can be sent again, and one that happened is not refused later', () => {
+  const machine = new MemoryStore().open();
+  const limit = (maxBytes: number) => command.encodeSetQuota({ maxBytes, whenFull: 'refuse' });
+  const write = command.encodePut(bytes('a'), bytes('1'), {
+    session: { session: 5, sequence: 1, firstUnacknowledged: 1 },
+  });
+  apply(machine, command.encodeStartSession(5, 9));
+  assert.deepEqual(
+    [1, 99, 1].map((maxBytes) => apply(machine, limit(maxBytes), write)[1]),
+    ['overQuota', 'put', 'put'],
+  );
+  assert.equal(machine.currentRevision, 2);
+});
+
+test('an entry evicts all that its writes need, but only a part for a lower quota', () => {
+  const machine = new MemoryStore().open();
+  const limit = (maxBytes: number) => command.encodeSetQuota({ maxBytes, whenFull: 'evict' });
+  for (let at = 0; at < 3 * ENTRY_EVICTIONS_MAX; at += 1)
+    apply(machine, command.encodePut(bytes(`${at}`), bytes('1'), { ttlMs: 1 }));
+  const { liveBytes } = machine.sizes;
+  apply(machine, limit(liveBytes), command.encodePut(bytes('large'), new Uint8Array(liveBytes >> 1)));
+  assert.ok(machine.sizes.liveBytes <= liveBytes);
+  const { keyCount } = machine;
+  apply(machine, limit(1));
+  assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [keyCount - ENTRY_EVICTIONS_MAX, true]);
+  apply(machine, command.encodeCompare());
+  assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [1, false]);
+});
+
+test('a quota needs a leader and level 5, and keeps its place in the meta row', () => {
+  const quota = { maxBytes: 2 ** 50, whenFull: 'evict' } as const;
+  assert.throws(() => checkCommand(command.encodeSetQuota(quota)), /only the leader/);
+  const old = new MemoryStore().open({ featureLevelMax: 4 });
+  assert.throws(() => apply(old, command.encodeSetQuota(quota)), { code: 'FEATURE_LEVEL' });
+  const meta = { ...INITIAL_META, featureLevel: 5, quota, gaps: [{ start: 1, end: 9 }], confState: Uint8Array.of(255) };
+  const row = Buffer.from(encodeMeta(meta));
+  assert.deepEqual([row.toString('hex', 0, 4), row.toString('hex', 120)], ['03050002', '0000000000000400ff']);
+  assert.deepEqual(decodeMeta(encodeMeta(meta)), meta);
+  assert.deepEqual(
+    encodeMeta({ ...meta, featureLevel: 4 }),
+    encodeMeta({ ...meta, featureLevel: 4, quota: undefined }),
+  );
+});

@@ -1,0 +1,135 @@
+/** Quotas and caches in clusters of three nodes, in virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ENTRY_EVICTIONS_MAX } from '@kvorum/core/kv/quota.js';
+import { bytes, keyIn, RequestRig, rowsOf, ShardedRig } from '../forwarding/testing/sharded-rig.js';
+import { protocolFor } from '../transport/feature-protocols.js';
+
+const value = new Uint8Array(600);
+const TTL_MS = 3_600_000;
+
+function copiesOf(rig: RequestRig, ids: readonly number[] = rig.ids) {
+  return ids.flatMap(
+    (id) =>
+      rig
+        .machine(id)
+        .life?.node?.status()
+        .shards.filter(({ keyspace }) => keyspace === 's') ?? [],
+  );
+}
+
+test('each shard has its part of the quota as soon as alter ends, through any node', async (t) => {
+  const rig = await ShardedRig.open(t, 3, 1, 2);
+  const { keyspaces } = rig.node(2).cluster;
+  await rig.drive(keyspaces.alter('s', { maxBytes: '2KiB' }));
+  const large = new Uint8Array(1_000);
+  const refusal = {
+    code: 'NO_SPACE',
+    message: /^the keyspace s has no room .* this shard's part of its quota is 1KiB\./,
+  };
+  for (const shard of [0, 1]) {
+    const key = keyIn(shard, 2);
+    for (const id of rig.ids) {
+      const kv = rig.kv(id);
+      await rig.drive(kv.put(key, value));
+      const [, { deleted }] = await rig.drive(
+        Promise.all([assert.rejects(kv.put(key, large), refusal), kv.delete(key)]),
+      );
+      assert.equal(Number(deleted), 1);
+    }
+  }
+  await rig.drive(keyspaces.alter('s', { maxBytes: 'none' }));
+  await rig.drive(rig.kv(1).put(keyIn(0, 2), large));
+});
+
+test('new and restarted replicas of a cache evict the same keys, and a stopped one does not keep its history', async (t) => {
+  const rig = await ShardedRig.open(t, 3, 1, 1);
+  const { keyspaces } = rig.node(1).cluster;
+  let next = 0;
+  const fill = () =>
+    rig.drive(
+      Promise.all(Array.from({ length: 70 }, () => rig.kv(1).put(bytes(`${next++}`), value, { ttlMs: TTL_MS }))),
+    );
+  await rig.drive(rig.node(1).cluster.changeSettings({ history: 'everything' }));
+  await rig.drive(keyspaces.alter('s', { maxBytes: 60_000, whenFull: 'evict' }));
+  await fill();
+  await rig.drive(keyspaces.alter('s', { replicas: 3 }));
+  while ((await rig.drive(keyspaces.describe('s'))).movesLeft > 0) await rig.pass(200);
+  await rig.machine(3).stop();
+  await fill();
+  await rig.pass(8_000);
+  assert.deepEqual(
+    copiesOf(rig, [1, 2]).map(({ historyBytes }) => historyBytes < 15_000),
+    [true, true],
+  );
+  rig.machine(3).start();
+  await fill();
+  const areEqual = () => copiesOf(rig).length === 3 && new Set(copiesOf(rig).map((one) => one.contentHash)).size === 1;
+  await rig.until(areEqual, 'equal replicas');
+  for (const { maxBytes, liveBytes, corruption } of copiesOf(rig))
+    assert.deepEqual([maxBytes, Math.ceil(liveBytes / 1_000), corruption], [60_000, 60, undefined]);
+});
+
+test('a cache without writes shrinks to a much lower quota', async (t) => {
+  const rig = await ShardedRig.open(t, 1, 1, 1);
+  for (let from = 0; from < 3 * ENTRY_EVICTIONS_MAX; from += 500)
+    await rig.drive(
+      Promise.all(
+        Array.from({ length: 500 }, (_, at) => rig.kv(1).put(bytes(`${from + at}`), bytes('1'), { ttlMs: TTL_MS })),
+      ),
+    );
+  await rig.drive(rig.node(1).cluster.keyspaces.alter('s', { maxBytes: 1_024, whenFull: 'evict' }));
+  await rig.pass(200);
+  assert.equal(copiesOf(rig)[0]?.keys, 15);
+});
+
+test('writes remove the history of a cache, also if one flush follows the other', async (t) => {
+  const rig = await ShardedRig.open(t, 1, 1, 1);
+  await rig.drive(rig.node(1).cluster.keyspaces.alter('s', { maxBytes: 2_000, whenFull: 'evict' }));
+  const machine = rig.machine(1).life?.shards?.shard(2)?.machine ?? assert.fail('no replica');
+  Object.defineProperty(machine, 'isFlushing', { value: true });
+  for (let at = 0; at < 100; at += 1) {
+    await rig.drive(rig.kv(1).put(bytes(`${at}`), value, { ttlMs: TTL_MS }));
+    await rig.pass(100);
+  }
+  assert.ok(machine.sizes.historyBytes < 30 * value.length, `${machine.sizes.historyBytes}`);
+});
+
+test('a list that nobody reads does not keep the history of a cache', async (t) => {
+  const rig = await ShardedRig.open(t, 1, 1, 1);
+  await rig.drive(rig.node(1).cluster.keyspaces.alter('s', { maxBytes: '8MiB', whenFull: 'evict' }));
+  const fill = async (): Promise<void> => {
+    for (let at = 0; at < 20; at += 1)
+      await rig.drive(rig.kv(1).put(bytes(`${at}`), new Uint8Array(300_000), { ttlMs: TTL_MS }));
+  };
+  await fill();
+  const listing = await rig.drive(rig.kv(1).list({}));
+  await fill();
+  await rig.pass(9_000);
+  assert.ok(Number(copiesOf(rig)[0]?.historyBytes) < 2 ** 21);
+  await assert.rejects(rig.drive(rowsOf(listing)), { code: 'COMPACTED' });
+});
+
+test('quotas are refused while a node is older, and work after its upgrade', async (t) => {
+  const rig = new RequestRig({ nodes: 3 });
+  rig.machine(3).protocolMax = protocolFor(4);
+  await rig.serve(t);
+  const { keyspaces } = rig.node(1).cluster;
+  await rig.drive(keyspaces.create('s'));
+  const refusal = { code: 'UNAVAILABLE', message: /^quotas need this version of kvorum on all nodes: upgrade node 3/ };
+  await assert.rejects(rig.drive(keyspaces.create('t', { maxBytes: 1_024 })), refusal);
+  await assert.rejects(rig.drive(keyspaces.alter('s', { maxBytes: 1_024 })), refusal);
+  await rig.machine(3).stop();
+  rig.machine(3).protocolMax = undefined;
+  rig.machine(3).start();
+  await rig.until(
+    () =>
+      rig
+        .node(1)
+        .status()
+        .shards.every(({ featureLevel }) => featureLevel >= 5),
+    'the level',
+  );
+  await rig.drive(keyspaces.create('t', { maxBytes: 1_024 }));
+  await assert.rejects(rig.drive(rig.node(2).keyspace('t').put(value, value)), { code: 'NO_SPACE' });
+});
