@@ -2,11 +2,13 @@
  * Writes and reads backup files. A new backup is written to a temporary file, and renamed when it is complete, verified
  * and synced. So a file with the final name is always a complete backup.
  */
+import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import type { Writable } from 'node:stream';
+import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import type { BackupContent } from '@kvorum/server';
 import type { Spool } from '@kvorum/server/internal/recovery/spooler.js';
 import { CommandError, wordsOf } from '../command-error.js';
@@ -20,6 +22,9 @@ import { explainBackupFailure } from './backup-failures.js';
 const READ_BYTES = 256 * 1024;
 /** The temporary folder may be on the disk of a node, whose reserve is half of this by default. */
 const SPOOL_LEFT_BYTES = 512 * 1024 * 1024;
+/** Without authentication, because the backup is verified afterwards. */
+const SPOOL_CIPHER = 'aes-256-ctr';
+const fastCompression = { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } };
 
 /** The size of the file. Throws a usage error if it can't be read, or is one for `kvorum import`. */
 export async function backupBytes(file: string): Promise<number> {
@@ -81,7 +86,10 @@ export interface BackupCopy {
 
 export type CopiedBackup = BackupContent & { readonly bytes: number };
 
-/** Receives a backup into the temporary folder, because a pipe cannot take back the start of one that breaks off. */
+/**
+ * Receives a backup into the temporary folder, because a pipe cannot take back the start of one that breaks off. The copy
+ * is compressed, and encrypted with a key that is only in memory: the blocks of a deleted file stay on the disk.
+ */
 export async function spoolBackup(chunks: AsyncIterable<Uint8Array>, note: (line: string) => void): Promise<Spool> {
   const { createRealDisk } = await import('@kvorum/server/internal/env/real-disk.js');
   const { createRealRandom } = await import('@kvorum/server/internal/env/real-random.js');
@@ -89,7 +97,18 @@ export async function spoolBackup(chunks: AsyncIterable<Uint8Array>, note: (line
   const onNoRoom = (reason: string) =>
     note(`no room for a temporary copy (${reason}), so the backup fails if its node stops; to avoid that, set TMPDIR`);
   const env = { disk: createRealDisk(), random: createRealRandom() };
-  return new Spooler({ ...env, folder: tmpdir(), leftBytes: SPOOL_LEFT_BYTES, onNoRoom }).read(chunks);
+  const [key, iv] = [randomBytes(32), randomBytes(16)];
+  const [cipher, decipher] = [createCipheriv(SPOOL_CIPHER, key, iv), createDecipheriv(SPOOL_CIPHER, key, iv)];
+  const packed = mapChunks(chunks, (chunk) => cipher.update(brotliCompressSync(chunk, fastCompression)));
+  const spool = await new Spooler({ ...env, folder: tmpdir(), leftBytes: SPOOL_LEFT_BYTES, onNoRoom }).read(packed);
+  return { ...spool, chunks: mapChunks(spool.chunks, (chunk) => brotliDecompressSync(decipher.update(chunk))) };
+}
+
+async function* mapChunks(
+  chunks: AsyncIterable<Uint8Array>,
+  map: (chunk: Uint8Array) => Uint8Array,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) yield map(chunk);
 }
 
 /** Writes and verifies a backup on a stream. If this fails, the reader must discard what it got. */

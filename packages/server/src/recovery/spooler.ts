@@ -25,7 +25,7 @@ export interface SpoolerDeps {
 }
 
 export interface Spool {
-  /** The whole stream. Can be read once, and ends early after `close`. */
+  /** The whole stream, in the same chunks. Can be read once, and ends early after `close`. */
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Must be called. Idempotent. */
   readonly close: () => void;
