@@ -10,6 +10,8 @@ import type { Identity, PeerIdentities, TransportHandler } from './transport.js'
 /** Log lines about refused unknown nodes per period, so that outsiders cannot fill the log. */
 const REFUSAL_LINES_MAX = 10;
 const REFUSAL_WINDOW_TICKS = 50;
+/** Logged refusals that are remembered of each peer, and of all unknown nodes together. */
+const LOGGED_REFUSALS_MAX = 32;
 
 /** What the handshakes need from the transport. */
 export interface PeerHandshakesDeps {
@@ -21,8 +23,8 @@ export interface PeerHandshakesDeps {
   onRefusedBy: TransportHandler['onRefusedBy'];
   /** A peer that has to wait for a connection from this node has made one itself. */
   onKnock(nodeId: number): void;
-  /** The last logged refusal of a peer, and why it is not connected. */
-  peerOf(id: number): { lastRefusal: string | undefined; obstacle: string | undefined } | undefined;
+  /** The logged refusals of a peer, and why it is not connected. */
+  peerOf(id: number): { readonly loggedRefusals: Set<string>; obstacle: string | undefined } | undefined;
 }
 
 /** The result: exactly one of these is called. */
@@ -37,6 +39,8 @@ export class PeerHandshakes {
   readonly #deps: PeerHandshakesDeps;
   /** Incarnations that are being saved, so that a second one for the same node is refused meanwhile. */
   readonly #registering = new Map<number, { readonly incarnation: string; readonly done: Promise<void> }>();
+  /** Those of unknown nodes, and of this node when it reaches itself. */
+  readonly #loggedRefusals = new Set<string>();
   #ticks = 0;
   #refusalLines = 0;
 
@@ -125,10 +129,12 @@ export class PeerHandshakes {
     const text = `${by}: ${refusal.message}`;
     const peer = nodeId === undefined ? undefined : this.#deps.peerOf(nodeId);
     if (peer !== undefined && !PASSING_REASONS.has(refusal.reason)) peer.obstacle = refusal.message;
-    const isSaid = peer === undefined ? this.#refusalLines >= REFUSAL_LINES_MAX : peer.lastRefusal === text;
+    const logged = peer?.loggedRefusals ?? this.#loggedRefusals;
+    const isSaid = logged.has(text) || (peer === undefined && this.#refusalLines >= REFUSAL_LINES_MAX);
     if (!isSaid) {
       if (peer === undefined) this.#refusalLines += 1;
-      else peer.lastRefusal = text;
+      if (logged.size >= LOGGED_REFUSALS_MAX) logged.clear();
+      logged.add(text);
       const title = by === 'us' ? 'refused a connection from another node' : 'another node refused the connection';
       // A node that has just joined is unknown for a moment. With a wrong list of peers, the refused node logs an error.
       const lasting = refusal.reason === 'unknownNode' ? 'info' : 'warn';

@@ -43,8 +43,8 @@ export class Peer {
     droppedMessages: 0,
     droppedForwards: 0,
   };
-  /** The last logged refusal, so that each is logged once. */
-  lastRefusal: string | undefined;
+  /** Since the last connection, so that each is logged once. */
+  readonly loggedRefusals = new Set<string>();
   /** Why it is not connected, from the last attempt. */
   obstacle: string | undefined;
   readonly #deps: PeerDeps;
@@ -155,7 +155,7 @@ export class Peer {
     link.open(connection, FRAME_BYTES_MAX, this.counters);
     this.#connection = connection;
     this.met(hello);
-    this.lastRefusal = undefined;
+    this.loggedRefusals.clear();
     this.obstacle = undefined;
     this.counters.connections += 1;
     this.#dialer.succeeded();
