@@ -85,6 +85,10 @@ export function formatSaved(
       ? 'ok, nothing to save: no keyspace but default has a usable copy here'
       : `ok, ${file}: ${counted(new Set(found.map(({ name }) => name)).size, 'keyspace')}, verified`,
     ...(found.length === 0 ? [] : copyTable(found)),
+    ...directories.flatMap(({ path, logProblem }) =>
+      logProblem === undefined ? [] : `Some data is missing in ${path}, because ${logProblem}`,
+    ),
+    ...found.flatMap((one) => one.copy?.problems.map((problem) => `The keyspace ${shardName(one)}: ${problem}`) ?? []),
     ...keyspaces.flatMap((one) =>
       one.copy === undefined && one.isCorrupt ? `The keyspace ${shardName(one)} is missing: ${one.problem}.` : [],
     ),
@@ -97,6 +101,7 @@ export function formatSaved(
           'Copy this file to the recovered node. When you load the keyspaces there with kvorum keyspace restore, add:',
           `  --with ${shellWord(file)}`,
           'Each shard then comes from the file with its newest copy. If the recovery wrote no recovered.backup, load this file in its place.',
+          `If the cluster has kept its majority, type this instead: kvorum recover --keyspace NAME --from ${shellWord(file)}`,
         ]),
   ];
 }

@@ -106,6 +106,11 @@ export class RawNode {
     return this.#state.raftLog.lastTerm;
   }
 
+  /** The term of an entry, also of one that is not stored yet; 0 if the log does not have it. */
+  termAt(index: LogIndex): Term {
+    return this.#state.raftLog.termOrZero(index);
+  }
+
   get role(): Role {
     return this.#state.role;
   }

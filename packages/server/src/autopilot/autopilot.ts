@@ -18,7 +18,7 @@ import { PlacedAutopilot } from './placed-autopilot.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
 import { raiseVoters } from '../placement/voter-count.js';
-import { handOverIfFull } from './full-leader.js';
+import { handOverIfUnfit } from './unfit-leader.js';
 
 export interface AutopilotDeps {
   readonly clock: Clock;
@@ -112,7 +112,7 @@ export class Autopilot {
 
   #look(): void {
     const { nodes } = this.#deps.registry.local();
-    for (const replica of this.#deps.loop.all) handOverIfFull(replica, nodes);
+    for (const replica of this.#deps.loop.all) handOverIfUnfit(replica, nodes);
     for (const keeper of this.#keepers.values()) keeper.look();
     this.#lookAtPlaced();
     this.#registryTask.ask();

@@ -25,6 +25,7 @@ import type { NodeFailedError } from './errors.js';
 import type { ServedShard, ServedShards } from './served-shard.js';
 import type { NodeMembership } from './membership.js';
 import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
+import { oldCopiesWarning } from './old-copies.js';
 import type { NodeParts } from './node-parts.js';
 import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
 import type { RepairWait } from './repair-wait.js';
@@ -275,6 +276,11 @@ export class RunningNodeInfo implements NodeInfo {
     return [
       isHealth ? membership.readRefusal()?.message : undefined,
       ...this.#corruptionWarnings(),
+      oldCopiesWarning(
+        this.#deps.data.directory.oldData,
+        membership.registry.local().placement,
+        this.#deps.options.dataDir,
+      ),
       ...served.all.map(({ name, replica }) => damagedValuesWarning(name, replica.guard.damagedRevisions)),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       // Without a leader, nothing can catch up, and other warnings say why.

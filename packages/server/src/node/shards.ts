@@ -1,11 +1,11 @@
 /** Opens the shards of a node and hands them to its loop; closes them. */
 import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { RegistryStore } from '../registry/registry-store.js';
-import { isMajority } from '../shard/configuration/membership.js';
+import { hasMajorityWithout, memberKind } from '../shard/configuration/membership.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
-import { isPlaced, SYSTEM_SHARD } from '../registry/placement.js';
+import { isPlaced, mayKeepDamage, SYSTEM_SHARD } from '../registry/placement.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { Replica } from '../shard/replica.js';
@@ -27,8 +27,9 @@ export interface ShardsDeps
   > {
   readonly directory: NodeDirectory;
   readonly served: ServedShards;
-  /** Only for placed shards. */
-  readonly registry?: Pick<RegistryStore, 'local'>;
+  readonly registry: Pick<RegistryStore, 'local'>;
+  /** The placed replicas. Only for the other shards. */
+  readonly replicas?: { readonly hasWaitingCopies: boolean };
 }
 
 /**
@@ -69,10 +70,16 @@ export async function restoreShard(
   const logWindowBytes = options.storage === 'memory' ? Number.POSITIVE_INFINITY : options.logWindowBytes;
   const sliceRecords = loop.state === 'idle' ? START_SLICE_RECORDS : undefined;
   const saved = store.savedIndex && { index: store.savedIndex, generation: store.generation, log: env.log };
-  const keeperId = shard === SYSTEM_SHARD ? undefined : data.nodeId;
   const opened = await openShard(
     { clock: env.clock, store: store.store, nodeLog: storage.nodeLog },
-    { shard, machine: machineOptions(parts, shard), logWindowBytes, sliceRecords, saved, keeperId },
+    {
+      shard,
+      machine: machineOptions(parts, shard),
+      logWindowBytes,
+      sliceRecords,
+      saved,
+      mayKeepDamage: mayKeepDamage(shard),
+    },
     recovered,
     // The store of a placed shard always has its members.
     isPlaced(shard) ? EMPTY_CONF_STATE : confStateOf(voters, learners),
@@ -108,7 +115,7 @@ export function createReplica(
       refusesPuts: () =>
         (storage.nodeLog.isNoSpace && !mayUseReserve()) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       snapshotSlots,
-      isRepairHarmful: () => isRepairHarmful(parts, shard),
+      isRepairHarmful: mayKeepDamage(shard) ? (replica) => isRepairHarmful(parts, replica) : undefined,
       // A move can choose any node, and only the system shard knows the levels of all.
       featureLevelCap: isPlaced(shard) ? () => loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0 : undefined,
       gate: storage.gate,
@@ -120,7 +127,6 @@ export function createReplica(
     {
       ...{ shard, machine, featureLevelMax, electionTicks, nodeId: data.nodeId },
       hasDeadlines: shard !== SYSTEM_SHARD,
-      mayKeepDamage: shard !== SYSTEM_SHARD,
       survivesDamage: isPlaced(shard),
       comparison: deps.comparison ?? { entries: COMPARE_EVERY_ENTRIES, ms: COMPARE_EVERY_MS },
       quietAfterTicks: deps.quietAfterTicks ?? QUIET_AFTER_TICKS_DEFAULT,
@@ -175,13 +181,16 @@ async function appendAll(nodeLog: NodeLog, updates: readonly ShardAppend[]): Pro
 }
 
 /** To repair `default`, the node joins anew and gives up all its replicas. */
-function isRepairHarmful({ loop, ports, registry }: ShardsDeps, damaged: number): boolean {
-  return [...loop.all].some(({ shard, raw }) => {
-    if (isPlaced(damaged) && shard !== damaged) return false;
-    const { corrupt = [] } = registry?.local().placement.shards.get(shard) ?? {};
-    const stays = (id: number): boolean =>
-      id !== raw.id && ports.transport?.isConnected(id) === true && !corrupt.includes(id);
-    const { voters, votersOutgoing } = raw.confState();
-    return [voters, votersOutgoing].some((ids) => ids.includes(raw.id) && !isMajority(ids, stays));
-  });
+function isRepairHarmful(
+  { loop, ports, registry, replicas }: ShardsDeps,
+  damaged: Pick<Replica, 'shard' | 'raw'>,
+): boolean {
+  const isNeeded = ({ shard, raw }: typeof damaged): boolean => {
+    const { corrupt = [] } = registry.local().placement.shards.get(shard) ?? {};
+    const works = (id: number): boolean => ports.transport?.isConnected(id) === true && !corrupt.includes(id);
+    const confState = raw.confState();
+    return memberKind(confState, raw.id) === 'voter' && !hasMajorityWithout(confState, raw.id, works);
+  };
+  if (isPlaced(damaged.shard)) return isNeeded(damaged);
+  return replicas?.hasWaitingCopies === true || [...loop.all].some(isNeeded);
 }

@@ -114,8 +114,9 @@ async function startOnce(
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);
     node = createNode({ ...joined, env, security, rootPassword, lifecycle, storage, metrics, telemetry, deps }, tracer);
     const { loop, info, served, membership, ports } = node;
+    const { directory, registry } = membership;
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
-    await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);
+    await Promise.race([openShards({ ...node, directory, registry }), lifecycle.failed]);
     lifecycle.throwIfFailed();
     await node.replicas.load();
     deps.inspect?.(loop, node.rights);
@@ -139,7 +140,7 @@ async function startOnce(
     // A new cluster of fixed peers starts when all have connected once, so that a node that lost its data cannot vote
     // twice.
     if (lifecycle.failure === undefined) lifecycle.state = 'forming';
-    if (ports.transport === undefined || membership.directory.isComplete()) activate();
+    if (ports.transport === undefined || directory.isComplete()) activate();
     // Placed replicas begin in the background: they wait for the system shard, and the start does not.
     node.replicas.start();
     startUpkeep(node);

@@ -93,13 +93,15 @@ function chooseCopy(
     .sort((a, b) => a - b);
   const copy =
     best !== undefined && (acceptCorrupt || !isCorrupt) ? { ...best.survey, path: best.directory.path } : undefined;
-  return { copy, problem: copy === undefined ? missingReason(isCorrupt, otherNodes) : '', isCorrupt, otherNodes };
+  return { copy, problem: copy === undefined ? missingReason(best?.survey, otherNodes) : '', isCorrupt, otherNodes };
 }
 
-function missingReason(isCorrupt: boolean, otherNodes: readonly number[]): string {
-  const found = isCorrupt
-    ? 'its only copy here is marked as corrupt (--accept-corrupt takes it)'
-    : 'no given directory has a usable copy';
+function missingReason(refused: ShardSurvey | undefined, otherNodes: readonly number[]): string {
+  const fault = refused?.hasDamagedValues === true ? 'has damaged values' : 'is marked as corrupt';
+  const found =
+    refused !== undefined
+      ? `its only copy here ${fault} (--accept-corrupt takes it)`
+      : 'no given directory has a usable copy';
   if (otherNodes.length === 0) return found;
   return `${found}; it was on ${otherNodes.length === 1 ? 'node' : 'nodes'} ${otherNodes.join(', ')}`;
 }

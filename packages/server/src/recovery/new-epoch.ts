@@ -5,8 +5,9 @@
  * revision is compacted. So a client that has seen lost writes never mistakes a new revision for a known one: its watch
  * ends with COMPACTED and it reads again. Clients that know the history id learn of the change at once.
  */
-import { encodeCompact } from '@kvorum/core/kv/command.js';
-import { BATCH_COMMANDS_MAX, buildBatch } from '@kvorum/core/kv/entry-codec.js';
+import { encodeCompact, encodeDelete } from '@kvorum/core/kv/command.js';
+import type { DamagedValueError } from '@kvorum/core/kv/errors.js';
+import type { OnDamagedValue } from '@kvorum/core/kv/record-checksums.js';
 import { encodeMeta } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock } from '../env/env.js';
@@ -14,10 +15,14 @@ import { rebuildMachine } from '../shard/open/rebuild-machine.js';
 import type { RevisionStore } from '../storage/revision-store.js';
 import { installSnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { encodeSnapshot } from '../storage/snapshots/snapshot-encoder.js';
-import { applyWhole, replayShard } from './stopped-shard.js';
+import { damagedKeysOf } from './damaged-values.js';
+import { applyCommands, replayShard } from './stopped-shard.js';
 import type { LoadedShard } from '../storage/wal/wal.js';
 import type { ShardRecovery, ShardRow } from '../registry/placement.js';
 import { NO_LOG, type StoppedShard } from './stopped-node.js';
+
+/** A damaged value is copied with its checksum, so the new replica finds it, reports it and never serves it. */
+const keepDamage = (): void => undefined;
 
 /** How a shard continues. */
 export interface NewEpochOptions {
@@ -39,22 +44,33 @@ export async function beginEpoch(
   target: RevisionStore,
   options: NewEpochOptions,
 ): Promise<StateMachine> {
-  await copyStore(clock, left.store, target, options.shard);
+  await copyStore(clock, left.store, target, options.shard, keepDamage);
   return raise(clock, target, left.log, options);
 }
 
 /**
  * The same for the successor of a placed shard, whose founding sets members and history id.
  * @param left without it, the successor begins with what `target` has, which may be nothing
+ * @param onDropped with it, keys with damaged values are deleted, because a successor serves only once it has been copied
  */
 export async function beginSuccessor(
   clock: Clock,
   target: RevisionStore,
   { of: shard, raiseBy, firstRevision }: Pick<ShardRecovery, 'of' | 'raiseBy'> & Pick<ShardRow, 'firstRevision'>,
   left?: Pick<StoppedShard, 'store' | 'log'>,
+  onDropped?: (keys: readonly Uint8Array[]) => void,
 ): Promise<StateMachine> {
-  if (left !== undefined) await copyStore(clock, left.store, target, shard);
-  const options = { confState: NO_LOG.confState, raiseBy, usedRevision: firstRevision, commands: () => [] };
+  const found: DamagedValueError[] = [];
+  if (left !== undefined)
+    await copyStore(clock, left.store, target, shard, onDropped && ((error) => found.push(error)));
+  const commands = (machine: StateMachine): readonly Uint8Array[] => {
+    const keys = damagedKeysOf(machine, target, found);
+    if (keys.length === 0) return [];
+    onDropped?.(keys);
+    // Each delete takes one revision.
+    return [...keys.map((key) => encodeDelete(key)), encodeCompact(machine.currentRevision + keys.length)];
+  };
+  const options = { confState: NO_LOG.confState, raiseBy, usedRevision: firstRevision, commands };
   return raise(clock, target, left?.log ?? NO_LOG, options);
 }
 
@@ -65,7 +81,7 @@ async function raise(
   options: Omit<NewEpochOptions, 'shard'>,
 ): Promise<StateMachine> {
   const flush = (machine: StateMachine): Promise<void> => flushInto(target, machine);
-  const { machine: last } = await replayShard(clock, target, log, {}, flush);
+  const { machine: last } = await replayShard(clock, target, log, { onDamagedValue: keepDamage }, flush);
   await flush(last);
   const { confState, usedRevision = 0 } = options;
   const raiseBy = options.raiseBy + Math.max(0, usedRevision - last.currentRevision);
@@ -80,25 +96,27 @@ async function raise(
     confState,
   };
   await target.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
-  const machine = await rebuildMachine(target, clock, {}, confState);
-  const commands = [encodeCompact(machine.currentRevision), ...options.commands(machine)];
-  const header = { shardTimeMs: machine.shardTimeMs, wallClockMs: Math.floor(clock.wallMs()) };
-  for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX) {
-    const data = buildBatch(header, commands.slice(at, at + BATCH_COMMANDS_MAX));
-    applyWhole(machine, { data, index: machine.appliedIndex + 1, term: machine.appliedTerm });
-  }
+  const machine = await rebuildMachine(target, clock, { onDamagedValue: keepDamage }, confState);
+  applyCommands(clock, machine, [encodeCompact(machine.currentRevision), ...options.commands(machine)]);
   await flush(machine);
   return machine;
 }
 
 /** Every byte is checked during the copy. */
-async function copyStore(clock: Clock, from: RevisionStore, to: RevisionStore, shard: number): Promise<void> {
+async function copyStore(
+  clock: Clock,
+  from: RevisionStore,
+  to: RevisionStore,
+  shard: number,
+  onDamagedValue: OnDamagedValue | undefined,
+): Promise<void> {
   const snapshot = from.openSnapshot();
   if (snapshot.meta === undefined) {
     snapshot.close();
     return;
   }
-  await installSnapshot(encodeSnapshot(clock, snapshot, shard, { sendMsMax: Number.POSITIVE_INFINITY }), shard, to);
+  const chunks = encodeSnapshot(clock, snapshot, shard, { sendMsMax: Number.POSITIVE_INFINITY, onDamagedValue });
+  await installSnapshot(chunks, shard, to, undefined, onDamagedValue && keepDamage);
 }
 
 async function flushInto(store: RevisionStore, machine: StateMachine): Promise<void> {

@@ -115,7 +115,8 @@ export async function recoverKeyspace(
     const now = await registry.read(true);
     const successors = stopped.flatMap((shard, at): readonly NewSuccessor[] => {
       const copy = bestCopy(shard, acceptCorrupt);
-      if (copy !== undefined) return [{ of: shard.id, source: 'replica', raiseBy, founder: copy.nodeId }];
+      const consent = copy?.isCorrupt === true && { acceptsCorrupt: true as const };
+      if (copy !== undefined) return [{ of: shard.id, source: 'replica', raiseBy, ...consent, founder: copy.nodeId }];
       const founder = emptyFounder(deps, now, at);
       return withoutCopy === 'empty' ? [{ of: shard.id, source: 'nothing', raiseBy, founder }] : [];
     });

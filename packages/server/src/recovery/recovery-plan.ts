@@ -88,7 +88,9 @@ function seeShard(row: ShardRow, answers: ReadonlyMap<number, CopiesAnswer>, hea
   const holders = row.holders.toSorted((a, b) => a - b);
   const reports = holders.flatMap((nodeId) => {
     const copy = answers.get(nodeId)?.copies.find(({ shard }) => shard === row.id);
-    return copy === undefined ? [] : { ...copy, nodeId };
+    if (copy === undefined) return [];
+    // A copy with damaged values votes, but a recovery from it loses keys.
+    return { ...copy, nodeId, votes: !copy.isCorrupt, isCorrupt: copy.isCorrupt || copy.hasDamagedValues === true };
   });
   reports.sort(compareCopies);
   const isBusy = (nodeId: number): boolean => {
@@ -99,7 +101,7 @@ function seeShard(row: ShardRow, answers: ReadonlyMap<number, CopiesAnswer>, hea
     return answer.busy.includes(row.id) || (row.isStopped === true && isRunning);
   };
   const canVote = (nodeId: number): boolean =>
-    isBusy(nodeId) || reports.some((copy) => copy.nodeId === nodeId && !copy.isCorrupt);
+    isBusy(nodeId) || reports.some((copy) => copy.nodeId === nodeId && copy.votes);
   const { voters = knownVoters(row), votersOutgoing = [] } = reports[0] ?? {};
   return {
     lostNodes: holders.filter((nodeId) => !heard.has(nodeId)),
@@ -118,7 +120,9 @@ function canFinish(successor: ShardRow, seen: SeenShard, old: Omit<SeenShard, 'h
   const [founder = 0] = successor.founders;
   if (successor.voters.length > 0 || seen.lostNodes.length + seen.damaged.length + seen.copies.length > 0) return false;
   // Its founder has not begun yet.
-  const source = successor.recovery?.source;
-  const hasCopy = old.busy.includes(founder) || old.copies.some(({ nodeId }) => nodeId === founder);
+  const { source, acceptsCorrupt = false } = successor.recovery ?? {};
+  const hasCopy =
+    old.busy.includes(founder) ||
+    old.copies.some(({ nodeId, isCorrupt }) => nodeId === founder && (acceptsCorrupt || !isCorrupt));
   return source === 'nothing' || (source === 'replica' && hasCopy);
 }

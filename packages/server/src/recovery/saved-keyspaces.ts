@@ -9,7 +9,7 @@ import { StoreError, type StoreSnapshot } from '../storage/revision-store.js';
 import { encodeSnapshot } from '../storage/snapshots/snapshot-encoder.js';
 import type { KeyspacePlan } from './keyspace-plan.js';
 import { type OfflineDeps, StoppedNode } from './stopped-node.js';
-import { replayShard } from './stopped-shard.js';
+import { dropDamagedValues, replayInMemory } from './damaged-values.js';
 
 const READ_BYTES = 256 * 1024;
 
@@ -66,8 +66,9 @@ async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]):
     const left = await node.openShard(shard);
     if (left === undefined) throw new StoreError('STORE_DAMAGED', `${path} has no data of shard ${shard}`);
     try {
-      const inMemory = { ringBytesMax: Number.MAX_SAFE_INTEGER };
-      const { machine } = await replayShard(clock, left.store, left.log, inMemory, () => Promise.resolve());
+      const replayed = await replayInMemory(clock, left, shard);
+      dropDamagedValues(clock, replayed);
+      const { machine } = replayed;
       // Without a reading of the clock, the time since the stop is unknown, and does not count.
       const { wallMs, keyTimeMs } = left.clockReading ?? { wallMs: clock.wallMs(), keyTimeMs: keyTimeOf(machine.meta) };
       const details = {

@@ -4,7 +4,9 @@
  * Entries that the node did not know to be committed count like all others, because a leader may have acknowledged them
  * before this node heard of it.
  */
-import type { StateMachine, StateMachineOptions } from '@kvorum/core/kv/state-machine.js';
+import { BATCH_COMMANDS_MAX, buildBatch } from '@kvorum/core/kv/entry-codec.js';
+import type { RebuildOptions } from '@kvorum/core/kv/rebuild.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Clock } from '../env/env.js';
@@ -66,7 +68,7 @@ export async function replayShard(
   clock: Clock,
   store: RevisionStore,
   log: LoadedShard,
-  options: StateMachineOptions,
+  options: RebuildOptions,
   makeRoom: (machine: StateMachine) => Promise<void>,
 ): Promise<ReplayedShard> {
   const machine = await rebuildMachine(store, clock, options, log.confState);
@@ -85,8 +87,17 @@ export async function replayShard(
   return { machine, membership, earlier, flushed, tail };
 }
 
+/** Applies commands that are in no log. */
+export function applyCommands(clock: Clock, machine: StateMachine, commands: readonly Uint8Array[]): void {
+  const header = { shardTimeMs: machine.shardTimeMs, wallClockMs: Math.floor(clock.wallMs()) };
+  for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX) {
+    const data = buildBatch(header, commands.slice(at, at + BATCH_COMMANDS_MAX));
+    applyWhole(machine, { data, index: machine.appliedIndex + 1, term: machine.appliedTerm });
+  }
+}
+
 /** Applies an entry with all its slices. */
-export function applyWhole(machine: StateMachine, { data, index, term }: Pick<Entry, 'data' | 'index' | 'term'>): void {
+function applyWhole(machine: StateMachine, { data, index, term }: Pick<Entry, 'data' | 'index' | 'term'>): void {
   let result = machine.apply(data, index, term);
   while (result.status === 'more') result = machine.applyMore();
 }

@@ -8,7 +8,8 @@ import { isPlaced, type KeyspaceRow, type Placement, type ShardRow } from '../re
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { registryIn } from '../registry/registry-shard.js';
 import { NO_LOG, type StoppedIdentity, type StoppedNode, type StoppedShard } from './stopped-node.js';
-import { type ReplayedShard, replayShard } from './stopped-shard.js';
+import { keyNames, replayInMemory } from './damaged-values.js';
+import type { ReplayedShard } from './stopped-shard.js';
 
 /** One shard of a stopped node, as of the end of its log. */
 export interface ShardSurvey extends Partial<Pick<ShardIdentity, 'slots' | 'isSharded'>> {
@@ -33,8 +34,9 @@ export interface ShardSurvey extends Partial<Pick<ShardIdentity, 'slots' | 'isSh
    */
   readonly votersBefore: readonly (readonly number[])[];
   readonly learners: readonly number[];
-  /** The node had found it corrupt and stopped serving it. */
+  /** The node had found it corrupt and stopped serving it, or a recovery would have to leave out keys. */
   readonly isCorrupt: boolean;
+  readonly hasDamagedValues?: true;
   /** Problems, in words. */
   readonly problems: readonly string[];
   /** The nodes in the registry; only for the system shard. */
@@ -107,12 +109,14 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
 type ShardFacts = Omit<ShardSurvey, 'shard' | 'keyspace'>;
 
 async function surveyShard(clock: Clock, left: StoppedShard, shard: number, hasRegistry: boolean): Promise<ShardFacts> {
-  const { store, log, corruption } = left;
+  const { log, corruption } = left;
   try {
-    const inMemory = { ringBytesMax: Number.MAX_SAFE_INTEGER };
-    const replayed = await replayShard(clock, store, log, inMemory, () => Promise.resolve());
+    const replayed = await replayInMemory(clock, left, shard);
+    const { damagedKeys, hasDamagedValues } = replayed;
     const marked = corruption && `marked as corrupt at log index ${corruption.index} (${corruption.detail})`;
-    const problems = [marked, replayed.tail.problem].flatMap((problem) => problem ?? []);
+    const problems = [marked, damageProblem(damagedKeys, shard), replayed.tail.problem].flatMap(
+      (problem) => problem ?? [],
+    );
     // Only committed entries get into a store.
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);
     const registry = hasRegistry ? registryFacts(registryIn(replayed.machine).registry) : {};
@@ -127,12 +131,22 @@ async function surveyShard(clock: Clock, left: StoppedShard, shard: number, hasR
       ...(replayed.machine.quota && { quota: replayed.machine.quota }),
       ...placed,
       commitIndex,
-      isCorrupt: corruption !== undefined,
+      ...(hasDamagedValues && { hasDamagedValues }),
+      isCorrupt: corruption !== undefined || (isPlaced(shard) && damagedKeys.length > 0),
       problems,
     };
   } finally {
     await left.close();
   }
+}
+
+/** A placed shard is recovered through a backup, which cannot hold a damaged value. */
+function damageProblem(keys: readonly Uint8Array[], shard: number): string | undefined {
+  if (keys.length === 0) return undefined;
+  const advice = isPlaced(shard)
+    ? '--accept-corrupt takes this copy without them'
+    : 'after a recovery from this copy, write them again or delete them, then run kvorum compact';
+  return `these keys have damaged values: ${keyNames(keys)}; ${advice}`;
 }
 
 function registryFacts({ nodes, placement }: Registry): Pick<ShardFacts, 'nodes' | 'placement'> {

@@ -62,7 +62,14 @@ const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
   corrupt: nodeIds,
   isSealed: boolean,
   isStopped: optional(oneOf([true])),
-  recovery: optional(object({ of: shardId, source: oneOf(['replica', 'backup', 'nothing']), raiseBy: count(1) })),
+  recovery: optional(
+    object({
+      of: shardId,
+      source: oneOf(['replica', 'backup', 'nothing']),
+      raiseBy: count(1),
+      acceptsCorrupt: optional(oneOf([true])),
+    }),
+  ),
   firstRevision: optional(count(0)),
 });
 

@@ -82,6 +82,8 @@ export interface ShardRecovery {
   readonly source: 'replica' | 'backup' | 'nothing';
   /** Added to revision, index and term. */
   readonly raiseBy: number;
+  /** The operator has accepted that the replica is corrupt, so keys with damaged values may be left out. */
+  readonly acceptsCorrupt?: true | undefined;
 }
 
 export interface Placement {
@@ -142,6 +144,11 @@ export function successorOf({ shards }: Pick<Placement, 'shards'>, shard: number
 /** The shards that have the node among their holders. */
 export function shardsHeldBy({ shards }: Pick<Placement, 'shards'>, nodeId: number): readonly ShardRow[] {
   return [...shards.values()].filter(({ holders }) => holders.includes(nodeId));
+}
+
+/** Whether the shard is of use without one of its values. A node needs every row of the system shard. */
+export function mayKeepDamage(shard: number): boolean {
+  return shard !== SYSTEM_SHARD;
 }
 
 /** The voters of a shard, as far as the registry knows. */

@@ -9,6 +9,7 @@ import type { ShardStore } from '../storage/stores/shard-stores.js';
 import type { Transport } from '../transport/transport.js';
 import type { NodeLog } from './log/node-log.js';
 import type { LeaderLeaseOptions } from './reads/leader-lease.js';
+import type { Replica } from './replica.js';
 import type { ShardLoop } from './shard-loop.js';
 import type { SnapshotSlots } from './snapshots/snapshot-slots.js';
 import type { ComparisonCadence } from './state-comparison/state-comparison.js';
@@ -28,8 +29,8 @@ export interface ReplicaDeps {
   readonly storeMetrics: StoreMetrics;
   /** Whether puts are refused because of this disk, or those of other voters. Called while this replica leads. */
   readonly refusesPuts?: (() => boolean) | undefined;
-  /** Whether a repair of this replica would take the majority from a shard now. */
-  readonly isRepairHarmful?: (() => boolean) | undefined;
+  /** Whether a repair of this replica would take the majority from a shard now. Without it, all damage stops it. */
+  readonly isRepairHarmful?: ((replica: Pick<Replica, 'shard' | 'raw'>) => boolean) | undefined;
   /** Only for a placed shard. */
   readonly snapshotSlots?: SnapshotSlots | undefined;
   /** The feature level that the shard must not exceed. Default: none. */
@@ -65,8 +66,6 @@ export interface ReplicaOptions {
   readonly quietAfterTicks: number;
   /** The newest feature level that this node supports. */
   readonly featureLevelMax: number;
-  /** Whether the shard is of use without one of its values (`corruption-guard.ts`). */
-  readonly mayKeepDamage?: boolean;
   /** Undefined: no leader leases, and no promises for those of others. */
   readonly leaderLease?: LeaderLeaseOptions | undefined;
 }

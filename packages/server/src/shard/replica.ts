@@ -24,7 +24,7 @@ import { LeaderTasks } from './leader-tasks.js';
 import { Appender, type AppendUpdate } from './log/appender.js';
 import { LogTruncator } from './log/log-truncator.js';
 import { LogFetcher } from './log/log-fetcher.js';
-import { LOST_ENTRIES, LostEntries } from './log/lost-entries.js';
+import { LOSS_DETAILS, LostEntries } from './log/lost-entries.js';
 import type { LogWindow } from './log/log-window.js';
 import type { Resources } from './node-budget.js';
 import { definite, type EndReason } from './outcome.js';
@@ -125,7 +125,7 @@ export class Replica {
     this.#truncator = new LogTruncator(this, nodeLog, options);
     this.#fetcher = new LogFetcher(this, deps);
     this.#lostEntries = new LostEntries(raw);
-    this.guard = new CorruptionGuard(this, deps, options.mayKeepDamage === true);
+    this.guard = new CorruptionGuard(this, deps);
     this.comparison = new StateComparison(this, this.#entries, clock, options.comparison);
     this.snapshots = new SnapshotSender(this, deps);
     this.installs = new SnapshotReceiver(this, deps, options.machine);
@@ -201,7 +201,9 @@ export class Replica {
   step(message: Message): void {
     if (this.role.isSilent) return;
     if (this.isPaused && (message.type === 'MsgApp' || message.type === 'MsgTimeoutNow')) return;
-    if (this.#lostEntries.areShownBy(message)) this.guard.stopFor(LOST_ENTRIES);
+    const loss = this.#lostEntries.shownBy(message);
+    if (loss === 'unproven') return;
+    if (loss !== undefined) this.guard.stopFor(LOSS_DETAILS[loss]);
     else if (!this.#rounds.answers(message)) this.raw.step(message);
   }
 
@@ -230,7 +232,7 @@ export class Replica {
     if (this.#isComparisonDue) this.comparison.proposeDue();
     this.#notifier.turn();
     while (this.raw.hasReady) this.#handle(this.raw.ready());
-    if (this.log.takeSnapshotWanted() && this.guard.damagedRevisions.length === 0) this.snapshots.want();
+    if (this.log.takeSnapshotWanted() && !this.guard.refusesSnapshot()) this.snapshots.want();
     if (this.log.isReadWanted) this.#fetcher.start();
     this.log.trim(this.raw.neededIndex);
     return this.appender.takeUpdates();

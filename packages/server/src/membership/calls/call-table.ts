@@ -161,6 +161,7 @@ const copy = {
   voters: list(count(1)),
   votersOutgoing: list(count(1)),
   isCorrupt: boolean,
+  hasDamagedValues: optional(boolean),
   /** It will never get further. */
   isStopped: optional(boolean),
 };

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { hasChecksums } from '@kvorum/core/kv/record-checksums.js';
+import { applyRecovery, planRecovery, saveRecoverable } from '../../recovery/recover.js';
+import { readSaved } from '../../recovery/saved-keyspaces.js';
 import { operations } from '../../service/operations/operations.js';
 import { installSnapshot } from '../../storage/snapshots/snapshot-decoder.js';
 import { MemoryRevisionStore } from '../../storage/stores/memory-revision-store.js';
@@ -14,16 +16,23 @@ const key = Buffer.from('balance');
 const other = Buffer.from('other');
 const value = Buffer.from('1000');
 
-async function setUp(t: TestContext, keyspace: string, nodes: number) {
-  const cluster = await PlacedCluster.of(t, { nodes, node: { storeCheckIntervalMs: 1_000 } });
-  const shard = keyspace === 'default' ? 1 : await cluster.create(keyspace, nodes);
+async function setUp(
+  t: TestContext,
+  keyspace: string,
+  nodes: number,
+  replicas = nodes,
+  storeCheckIntervalMs: number | 'off' = 1_000,
+) {
+  const cluster = await PlacedCluster.of(t, { nodes, node: { storeCheckIntervalMs } });
+  const shard = keyspace === 'default' ? 1 : await cluster.create(keyspace, replicas);
   const replica = (id: number) => cluster.replica(id, shard) ?? assert.fail();
   const kv = (id: number) => cluster.node(id).keyspace(keyspace);
-  await cluster.until(() => replica(1).machine?.featureLevel === FEATURE_LEVEL_MAX, 'the level');
+  const [holder = 0] = cluster.running(shard);
+  await cluster.until(() => replica(holder).machine?.featureLevel === FEATURE_LEVEL_MAX, 'the level');
   for (const each of [key, other]) await cluster.drive(kv(1).put(each, value));
   await cluster.pass(200);
   return {
-    ...{ cluster, shard, replica, kv },
+    ...{ cluster, shard, holder, replica, kv },
     read: async (id: number, wanted = key) =>
       Buffer.from((await cluster.drive(kv(id).get(wanted))).kv?.value ?? []).toString(),
     damage: (id: number): void => {
@@ -132,6 +141,36 @@ for (const keyspace of ['default', 'orders']) {
     await (keyspace === 'default' ? joinsAnew(cluster, id) : cluster.settle(shard, 3));
     assert.equal(await read(id), '1001');
   });
+
+  test(`${keyspace}: a leader that is elected with the vote of an older disk goes on`, async (t) => {
+    const { cluster, shard, replica, kv, read } = await setUp(t, keyspace, 3);
+    const older = cluster.machine(3).copyAfterCut(cluster);
+    await cluster.machine(2).stop();
+    await cluster.pass(1_000);
+    for (let n = 0; n < 20; n += 1) await cluster.drive(kv(1).increment(key));
+    for (const id of [1, 3]) await cluster.machine(id).stop();
+    cluster.machines[2] = older;
+    for (const id of [2, 3]) await cluster.restart(id);
+    // A leader of an earlier term would only be deposed.
+    for (let n = 0; n < 3; n += 1) {
+      const leader = await cluster.leader(shard);
+      await cluster.drive(
+        cluster
+          .loop(leader)
+          .requests(shard)
+          .transferLeader(5 - leader, 2_000),
+      );
+    }
+    await cluster.restart(1);
+    await cluster.until(() => cluster.alarms.some((line) => line.includes('other nodes have lost')), 'the alarm');
+    await cluster.pass(3_000);
+    if (cluster.machine(1).life?.failure !== undefined) await joinsAnew(cluster, 1);
+    await cluster.settle(shard, 3);
+    assert.deepEqual(
+      [replica(2).guard.corruption, replica(3).guard.corruption, await read(1)],
+      [undefined, undefined, '1000'],
+    );
+  });
 }
 
 test('one of two replicas goes on, and asks the other; a value that both have lost fails at once', async (t) => {
@@ -144,11 +183,125 @@ test('one of two replicas goes on, and asks the other; a value that both have lo
   assert.equal(await read(1, other), '1000');
 });
 
-test('a damaged value in default does not cost the only copy of another keyspace', async (t) => {
-  const { cluster, replica, read, damage } = await setUp(t, 'default', 3);
-  const id = await cluster.leader(await cluster.create('single', 1));
+for (const role of ['voter', 'learner']) {
+  test(`a damaged value in default does not cost a ${role} the only copy of a keyspace, also at a start`, async (t) => {
+    const { cluster, replica, read, damage } = await setUp(t, 'default', role === 'voter' ? 3 : 4);
+    await cluster.drive(cluster.node(1).cluster.setWantedVoters(3));
+    await cluster.drive(cluster.node(1).cluster.keyspaces.create('single', { replicas: 1, shards: 4 }));
+    await cluster.until(() => replica(1).raw.confState().voters.length === 3, 'three voters');
+    await cluster.pass(1_000);
+    const id = cluster.ids.find((each) => replica(each).membershipStatus().kind === role) ?? assert.fail();
+    const count = async () => (await cluster.drive(cluster.node(id).keyspace('single').count())).count;
+    await cluster.drive(cluster.node(id).keyspace('single').put(key, value));
+    damage(id);
+    for (const round of ['running', 'restarted']) {
+      assert.equal(await read(id), '1000');
+      await cluster.pass(1_500);
+      assert.deepEqual([replica(id).guard.damagedRevisions, await count()], [[2], 1], round);
+      await cluster.machine(id).stop();
+      await cluster.restart(id);
+      await cluster.drive(cluster.node(id).ready());
+    }
+    await cluster.alter('single', 3);
+    await joinsAnew(cluster, id);
+    assert.deepEqual([await read(id), await count()], ['1000', 1]);
+  });
+}
+
+test('after damage in the system shard, the node says how to get its only copies back', async (t) => {
+  const { cluster, shard, holder, read, warnings } = await setUp(t, 'orders', 3, 1);
+  const machine = cluster.machine(holder);
+  const { source } = cluster.replica(holder, 0)?.state.openSnapshot() ?? assert.fail();
+  source.scan(2, 0, (_main, _sub, record) => record.fill(0x39, -1).length === 0);
+  source.close();
+  await joinsAnew(cluster, holder);
+  assert.match(warnings(holder), /only copy of shards of orders: .* --save FILE --data-dir data,/);
+  await machine.stop();
+  await cluster.drive(saveRecoverable({ dataDirs: ['data'], file: 'saved' }, machine.offline()));
+  await cluster.restart(holder);
+  const node = cluster.node(holder);
+  await cluster.drive(node.ready());
+  await cluster.drive(node.recoverKeyspace('orders', { lostNodes: [holder], withoutCopy: 'backup' }));
+  async function* file(): AsyncGenerator<Uint8Array> {
+    yield await machine.disk.readFile('saved');
+  }
+  await cluster.drive(node.restoreKeyspace('orders', file(), { shard }));
+  assert.equal(await read(holder), '1000');
+  await cluster.until(() => !warnings(holder).includes('only copy'), 'the end of the warning');
+});
+
+test('a node with a replaced disk, and the others, log each refusal at its address once', async (t) => {
+  // Its old id stays a member, because a keyspace has no other replica.
+  const { cluster, holder } = await setUp(t, 'orders', 3, 1);
+  cluster.machine(holder).wipe();
+  await cluster.restart(holder);
+  await cluster.pass(6_000);
+  const refusals = () => cluster.lines.filter((line) => /refused (a|the) connection/.test(line));
+  const first = refusals();
+  await cluster.pass(12_000);
+  assert.ok(first.length > 0);
+  assert.deepEqual(refusals(), first);
+});
+
+test('a leader with a damaged value hands over, so that its shard gets the replica that allows the repair', async (t) => {
+  const { cluster, shard, replica, read, damage } = await setUp(t, 'orders', 3, 2);
+  const id = await cluster.leader(shard);
+  const { guard } = replica(id);
   damage(id);
   assert.equal(await read(id), '1000');
-  await cluster.pass(1_500);
-  assert.deepEqual([replica(id).guard.corruption, cluster.machine(id).life?.failure], [undefined, undefined]);
+  await cluster.alter('orders', 3);
+  await cluster.until(() => guard.corruption !== undefined, 'the repair');
+  await cluster.settle(shard, 3);
 });
+
+for (const finder of ['get', 'recovery']) {
+  test(`with consent, a shard is recovered without the key whose damage a ${finder} has found`, async (t) => {
+    const { cluster, shard, holder, read, damage } = await setUp(t, 'orders', 3, 2, 'off');
+    const lostNodes = cluster.running(shard).filter((id) => id !== holder);
+    const node = cluster.node(holder);
+    await cluster.pass(1_000);
+    damage(holder);
+    if (finder === 'get') await read(holder);
+    for (const id of lostNodes) cluster.machine(id).kill();
+    await cluster.pass(1_500);
+    await cluster.drive(node.recoverKeyspace('orders', { lostNodes }));
+    await cluster.pass(1_000);
+    const [refused] = (await cluster.drive(node.recoverKeyspace('orders'))).shards;
+    assert.deepEqual([refused?.successor, refused?.copies[0]?.isCorrupt], [null, true]);
+    await cluster.drive(node.recoverKeyspace('orders', { lostNodes, acceptCorrupt: true }));
+    await cluster.until(() => !cluster.registry(holder).local().placement.shards.has(shard), 'the successor');
+    assert.deepEqual([await read(holder), await read(holder, other)], ['', '1000']);
+    assert.match(cluster.lines.join('\n'), /leaves out keys .*balance/);
+  });
+}
+
+test('a cluster is recovered from a copy with a damaged value, which is still not served', async (t) => {
+  const { cluster, read, damage } = await setUp(t, 'default', 2);
+  damage(1);
+  for (const machine of cluster.machines) await machine.stop();
+  const machine = cluster.machine(1);
+  const { directories } = await cluster.drive(planRecovery(['data'], machine.offline()));
+  assert.match(String(directories[0]?.shards[0]?.problems), /^these keys have damaged values: "balance"; /);
+  await cluster.drive(applyRecovery({ dataDirs: ['data'] }, machine.offline()));
+  const life = machine.start({ peers: undefined });
+  await cluster.until(() => life.node?.status().isReady === true, 'the start');
+  assert.equal(await read(1, other), '1000');
+  await assert.rejects(read(1), { code: 'CORRUPT' });
+});
+
+for (const version of ['present', 'old']) {
+  test(`a keyspace is saved without a damaged ${version} value; only the loss of a key needs consent`, async (t) => {
+    const { cluster, kv, damage } = await setUp(t, 'orders', 1);
+    damage(1);
+    if (version === 'old') await cluster.drive(kv(1).put(key, value));
+    const machine = cluster.machine(1);
+    await machine.stop();
+    const save = (acceptCorrupt: boolean) =>
+      cluster.drive(saveRecoverable({ dataDirs: ['data'], file: 'saved', acceptCorrupt }, machine.offline()));
+    const problem = version === 'old' ? '' : 'its only copy here has damaged values (--accept-corrupt takes it)';
+    assert.equal((await save(false)).keyspaces[0]?.problem, problem);
+    await save(true);
+    // The other key, and the new value or the tombstone.
+    assert.equal((await readSaved(machine.disk, 'saved')).keyspaces[0]?.records, 2);
+  });
+}

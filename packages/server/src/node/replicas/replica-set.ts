@@ -7,6 +7,7 @@
  * Longer than 400 lines because every step reads and changes the same state.
  */
 import { assert } from '@kvorum/core/base/assert.js';
+import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { PeersPart } from '../../cluster/cluster-parts.js';
@@ -21,6 +22,7 @@ import {
 } from '../../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.js';
 import { isEnded, isPlaced, type Placement, type ShardRecovery, type ShardRow } from '../../registry/placement.js';
+import { keyNames } from '../../recovery/damaged-values.js';
 import { beginSuccessor } from '../../recovery/new-epoch.js';
 import { RegistryError } from '../../registry/registry-error.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
@@ -80,6 +82,7 @@ export class ReplicaSet implements PlacedInbox {
   readonly #steps = new Map<number, Promise<void>>();
   /** Whether the registry was read linearizably since the start. Until then, it may show a shard that has ended. */
   #isCurrent = false;
+  #isLoaded = false;
   #isReading = false;
   #receiving = 0;
   #retry: Timer | undefined;
@@ -105,6 +108,13 @@ export class ReplicaSet implements PlacedInbox {
     for (const shard of this.#held.keys()) this.catchUp.expect(shard);
     for (const shard of await storage.stores.list())
       if (isPlaced(shard) && !this.#held.has(shard)) this.#leftovers.add(shard);
+    this.#isLoaded = true;
+  }
+
+  /** Whether the node may have copies that are needed but do not run: they are yet to open, or a recovery stopped them. */
+  get hasWaitingCopies(): boolean {
+    if (!this.#isLoaded) return true;
+    return [...this.#held].some(([shard, { kind }]) => kind === 'stopped' || this.#returning(shard) === 'opening');
   }
 
   /** Call it when the transport is open. */
@@ -367,18 +377,32 @@ export class ReplicaSet implements PlacedInbox {
     const old = held?.kind === 'stopped' && !this.#steps.has(recovery.of) ? held : undefined;
     if (this.#isClosed || storage.nodeLog.isNoSpace || (recovery.source === 'replica' && old === undefined))
       return false;
+    if (old?.report.hasDamagedValues === true && recovery.acceptsCorrupt !== true) return false;
+    const onDropped = (keys: readonly Uint8Array[]): void =>
+      env.log.error('the recovery leaves out keys whose values are damaged; write them again', {
+        keyspace: row.keyspace,
+        keys: keyNames(keys),
+      });
     const { firstRevision } = placement.shards.get(recovery.of) ?? {};
     this.#sources.add(recovery.of);
     try {
       return await this.#found(placement, row, async (target) => {
         const { store, clockReading } = old?.store ?? {};
         const left = old && store && { store, log: await logBehindStore(old.replica, store, storage.nodeLog) };
-        await beginSuccessor(env.clock, target.store, { ...recovery, firstRevision }, left);
+        await beginSuccessor(
+          env.clock,
+          target.store,
+          { ...recovery, firstRevision },
+          left,
+          recovery.acceptsCorrupt && onDropped,
+        );
         if (clockReading !== undefined) await target.saveClockReading(clockReading);
       });
     } catch (error) {
       const { kind, message: reason } = failureOf(error);
-      if (kind === 'damaged' && old !== undefined)
+      if (old !== undefined && error instanceof Error && error.cause instanceof DamagedValueError)
+        this.#held.set(recovery.of, { ...old, report: { ...old.report, hasDamagedValues: true } });
+      else if (kind === 'damaged' && old !== undefined)
         this.#held.set(recovery.of, { kind, end: endOf(old), reason, store: old.store });
       else if (kind !== 'disk' || isFailedDisk(error)) throw error;
       env.log.error('cannot recover a shard on this node; to see how to go on: kvorum recover --keyspace NAME --plan', {

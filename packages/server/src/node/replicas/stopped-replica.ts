@@ -18,7 +18,8 @@ export function reportCopy(replica: Replica, store: RevisionStore, isCorrupt: bo
   const { index: lastIndex, term: lastTerm } = isOlder(logged, applied) ? applied : logged;
   const { voters, votersOutgoing } = raw.confState();
   const size = { revision: machine?.currentRevision ?? 0, keys: machine?.keyCount ?? 0 };
-  return { shard, lastIndex, lastTerm, ...size, voters, votersOutgoing, isCorrupt };
+  const damage = replica.guard.damagedRevisions.length > 0 && { hasDamagedValues: true };
+  return { shard, lastIndex, lastTerm, ...size, ...damage, voters, votersOutgoing, isCorrupt };
 }
 
 /** The entries of a stopped replica that its store may lack, whether or not they are known to be committed. */

@@ -5,16 +5,23 @@
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 
-export const LOST_ENTRIES =
-  'its log lacks entries that it once had; the data directory may be from an older disk snapshot or file backup';
+/** Why a replica stops, by whose entries are lost. */
+export const LOSS_DETAILS = {
+  own: 'its log lacks entries that it once had; the data directory may be from an older disk snapshot or file backup',
+  majority:
+    'it has acknowledged writes that the other nodes have lost; one of them may have started from an older disk snapshot or file backup',
+} as const;
+
+/** `unproven`: the leader lacks committed entries, but may only be deposed. The message must be dropped. */
+type Loss = keyof typeof LOSS_DETAILS | 'unproven';
 
 /** One per replica. */
 export class LostEntries {
-  readonly #raw: Pick<RawNode, 'basicStatus'>;
+  readonly #raw: Pick<RawNode, 'basicStatus' | 'termAt'>;
   /** No leader of a later term has got an acknowledgement, because the term is synced before one is sent. */
   #acknowledgedTerm: number;
 
-  constructor(raw: Pick<RawNode, 'basicStatus'>) {
+  constructor(raw: Pick<RawNode, 'basicStatus' | 'termAt'>) {
     this.#raw = raw;
     this.#acknowledgedTerm = raw.basicStatus().term;
   }
@@ -23,14 +30,33 @@ export class LostEntries {
     if (type === 'MsgAppResp' && !reject) this.#acknowledgedTerm = Math.max(this.#acknowledgedTerm, term);
   }
 
-  areShownBy(message: Message): boolean {
-    if (message.type !== 'MsgHeartbeat' && message.type !== 'MsgAppResp') return false;
+  shownBy(message: Message): Loss | undefined {
+    const { type } = message;
+    if (type !== 'MsgHeartbeat' && type !== 'MsgApp' && type !== 'MsgAppResp') return undefined;
     const { term, role, commit, lastIndex } = this.#raw.basicStatus();
-    // A follower acknowledges only what is committed or what this leader has sent, and a leader has both.
-    if (message.type === 'MsgAppResp')
-      return role === 'leader' && message.term === term && !message.reject && message.index > lastIndex;
+    if (message.term < term) return undefined;
+    if (type === 'MsgApp') {
+      // The core would acknowledge entries up to its commit index without comparing them.
+      if (!this.#differs(message, commit, commit)) return undefined;
+      // A majority has committed other entries. Stopping its leaders, one after the other, would end the shard.
+      return this.#differs(message, Math.min(commit, message.commit), commit) ? 'majority' : 'unproven';
+    }
+    if (type === 'MsgAppResp') {
+      const isBeyondLog = role === 'leader' && message.term === term && !message.reject && message.index > lastIndex;
+      return isBeyondLog ? 'unproven' : undefined;
+    }
     // A heartbeat commits only what this replica has acknowledged in its term.
-    if (message.term < term || message.commit <= commit) return false;
-    return message.commit > lastIndex || message.term > this.#acknowledgedTerm;
+    if (message.commit <= commit) return undefined;
+    return message.commit > lastIndex || message.term > this.#acknowledgedTerm ? 'own' : undefined;
+  }
+
+  /** Whether the last entry that an append names up to `indexMax` is not the one that this replica has committed. */
+  #differs({ index, logTerm, entries }: Message, indexMax: number, commit: number): boolean {
+    if (index > indexMax) return false;
+    const count = Math.min(entries.length, indexMax - index);
+    const sent = count === 0 ? logTerm : (entries[count - 1]?.term ?? 0);
+    const own = this.#raw.termAt(index + count);
+    // If the entry has left the log, its term was at most that of a later one.
+    return own === 0 ? sent > this.#raw.termAt(commit) : sent !== own;
   }
 }

@@ -15,7 +15,7 @@ import { LogWindow } from '../log/log-window.js';
 import type { NodeLog } from '../log/node-log.js';
 import { type RecoveredReplicaLog, reconcile } from './reconcile.js';
 import { rebuildMachine, type StoreReading } from './rebuild-machine.js';
-import { isIndispensable, noteDamagedValue } from '../state-comparison/corruption-guard.js';
+import { noteDamagedValue } from '../state-comparison/corruption-guard.js';
 
 const READ_BYTES = 1024 * 1024;
 
@@ -29,8 +29,8 @@ export interface OpenShardOptions extends StoreReading {
   readonly shard: number;
   readonly machine: StateMachineOptions;
   readonly logWindowBytes: number;
-  /** This node, if it may keep damaged values (`corruption-guard.ts`). */
-  readonly keeperId?: number | undefined;
+  /** Damaged values are left to the replica (`corruption-guard.ts`). */
+  readonly mayKeepDamage?: boolean;
 }
 
 /** An open shard: the starting point of its replica. */
@@ -86,7 +86,7 @@ export async function openShard(
   if (start.kind === 'damaged') throw new ShardDamagedError(options.shard, start.reason);
   const confState = decodeConfState(machine.meta.confState);
   const [damaged] = damagedValues;
-  if (damaged !== undefined && !isIndispensable(confState, options.keeperId ?? 0))
+  if (damaged !== undefined && options.mayKeepDamage !== true)
     throw new ShardDamagedError(options.shard, damaged.message);
   const hardState = { term: start.term, vote: start.vote, commit: start.commit };
   const { logStart, lastIndex } = start;

@@ -8,7 +8,6 @@
 import { logEvents } from '../log-events.js';
 import { CorruptError, DamagedValueError, DecodeError } from '@kvorum/core/kv/errors.js';
 import { isContentIntact } from '@kvorum/core/kv/record-checksums.js';
-import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Corruption } from '../../storage/stores/corruption-mark.js';
 import { StoreError } from '../../storage/revision-store.js';
 import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
@@ -29,13 +28,10 @@ export function isStoreDamage(error: unknown): error is Error {
   return error instanceof StoreError && error.code === 'STORE_DAMAGED';
 }
 
-/** Whether the other voters are no majority. */
-export function isIndispensable({ voters, votersOutgoing }: ConfState, nodeId: number): boolean {
-  return [voters, votersOutgoing].some((ids) => ids.length < 3 && ids.includes(nodeId));
-}
-
 /** Damaged values that are remembered. Once they are gone, reads and checks find any further ones. */
 const DAMAGED_VALUES_MAX = 100;
+/** Ticks from a refused snapshot to the transfer of the leadership. Two damaged copies take turns at this pace. */
+const HAND_OVER_TICKS = 50;
 
 /** Adds a finding to a bounded list. False if it is known, or the list is full. */
 export function noteDamagedValue(known: DamagedValueError[], found: DamagedValueError): boolean {
@@ -52,11 +48,13 @@ export class CorruptionGuard {
   #marking: Promise<void> = Promise.resolve();
   readonly #replica: GuardedReplica;
   readonly #deps: CorruptionGuardDeps;
-  readonly #mayKeepDamage: boolean;
   readonly #damagedValues: DamagedValueError[] = [];
+  /** Valid until the next tick or finding: requests ask for it, and it can depend on all replicas of the node. */
+  #isRepairHarmful: boolean | undefined;
+  /** The last term in which it refused a snapshot, and the ticks since the first refusal in that term. */
+  #refused: { readonly term: number; ticks: number } | undefined;
 
-  constructor(replica: GuardedReplica, deps: CorruptionGuardDeps, mayKeepDamage: boolean) {
-    this.#mayKeepDamage = mayKeepDamage;
+  constructor(replica: GuardedReplica, deps: CorruptionGuardDeps) {
     this.#replica = replica;
     this.#deps = deps;
   }
@@ -68,9 +66,9 @@ export class CorruptionGuard {
 
   /** Whether the replica would go on with a damaged value. */
   get keepsDamagedValues(): boolean {
-    const { raw } = this.#replica;
-    if (!this.#mayKeepDamage || this.#found !== undefined) return false;
-    return isIndispensable(raw.confState(), raw.id) || this.#deps.isRepairHarmful?.() === true;
+    if (this.#found !== undefined) return false;
+    this.#isRepairHarmful ??= this.#deps.isRepairHarmful?.(this.#replica) === true;
+    return this.#isRepairHarmful;
   }
 
   /** The revisions of the damaged values with which it goes on. */
@@ -78,8 +76,26 @@ export class CorruptionGuard {
     return this.#found === undefined ? this.#damagedValues.map(({ main }) => main) : [];
   }
 
+  /** Whether a member waits for a snapshot that only another leader can send. */
+  get blocksSnapshot(): boolean {
+    const refused = this.#refused;
+    return (
+      this.#damagedValues.length > 0 && refused?.term === this.#replica.raw.term && refused.ticks >= HAND_OVER_TICKS
+    );
+  }
+
+  /** Call it when a member needs a snapshot. A copy with a damaged value cannot send one. */
+  refusesSnapshot(): boolean {
+    if (this.damagedRevisions.length === 0) return false;
+    const { term } = this.#replica.raw;
+    if (this.#refused?.term !== term) this.#refused = { term, ticks: 0 };
+    return true;
+  }
+
   /** Forgets a damaged value that is gone, and starts the repair once the shard can do without this replica. */
   tick(): void {
+    this.#isRepairHarmful = undefined;
+    if (this.#refused !== undefined) this.#refused.ticks += 1;
     const [first] = this.#damagedValues;
     if (first === undefined || this.#found !== undefined || this.#replica.machine === undefined) return;
     const record = this.#deps.store.store.get(first.main, first.sub);
@@ -132,10 +148,11 @@ export class CorruptionGuard {
 
   /** A read, a backup, a compaction or the background check found a contradiction in the replica's data. */
   contradicted(error: Error): void {
+    this.#isRepairHarmful = undefined;
     if (!(error instanceof DamagedValueError) || !this.keepsDamagedValues) this.stopFor(error.message);
     else if (noteDamagedValue(this.#damagedValues, error))
       this.#deps.log.error(
-        'a stored value is damaged, and there are too few working replicas to repair it; kvorum health says what to do',
+        'a stored value is damaged, and its repair waits until enough other replicas work; kvorum health says whether you have to act',
         { event: logEvents.replicaCorrupt, shard: this.#replica.shard, revision: error.main },
       );
   }

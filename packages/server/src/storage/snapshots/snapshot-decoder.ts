@@ -7,6 +7,7 @@
 import { isSafeU64, readU32, readU64 } from '@kvorum/core/base/bytes.js';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { decodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { addStored, type OnDamagedValue } from '@kvorum/core/kv/record-checksums.js';
 import { REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Failpoints } from '../../env/failpoints.js';
@@ -60,8 +61,9 @@ export async function installSnapshot(
   shard: number,
   target: RevisionStore,
   failpoints?: Failpoints,
+  onDamagedValue?: OnDamagedValue,
 ): Promise<SnapshotContent> {
-  const decoder = new SnapshotDecoder(shard);
+  const decoder = new SnapshotDecoder(shard, onDamagedValue);
   const commit = async (puts: readonly StorePut[], meta: Uint8Array): Promise<void> => {
     failpoints?.hit('snapshotBeforeCommit');
     await target.commit({ puts, deletes: [], meta });
@@ -103,6 +105,7 @@ export async function verifySnapshot(chunks: AsyncIterable<Uint8Array>, shard: n
 /** Checks pieces of a stream as they arrive, and collects their rows. */
 class SnapshotDecoder {
   readonly #shard: number;
+  readonly #onDamagedValue: OnDamagedValue | undefined;
   readonly #sections = new SectionReader();
   readonly #hash = new ContentHash({ low: 0, high: 0 });
   #meta: ShardMeta | undefined;
@@ -119,7 +122,8 @@ class SnapshotDecoder {
   #lastSub = 0;
   #isEnded = false;
 
-  constructor(shard: number) {
+  constructor(shard: number, onDamagedValue?: OnDamagedValue) {
+    this.#onDamagedValue = onDamagedValue;
     this.#shard = shard;
   }
 
@@ -232,7 +236,7 @@ class SnapshotDecoder {
     this.#lastSub = sub;
     this.#rows += 1;
     const record = row.subarray(ROW_HEADER_BYTES);
-    this.#hash.add(main, sub, record, 0, record.length);
+    addStored(this.#hash, main, sub, record, this.#onDamagedValue);
     this.#gathered.push({ key: row.subarray(0, REVISION_KEY_BYTES), record });
     this.#gatheredBytes += row.length;
   }

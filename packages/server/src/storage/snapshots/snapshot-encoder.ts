@@ -6,7 +6,7 @@ import { writeRevisionKey } from '@kvorum/core/kv/revision.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { clearChecksums, RECORD_HEADER_BYTES } from '@kvorum/core/kv/record.js';
-import { addStored, hasChecksums, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
+import { addStored, hasChecksums, type OnDamagedValue, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
 import type { Clock } from '../../env/env.js';
 import { type BackupDetails, encodeBackupDetails } from './backup-details.js';
 import { decodeStoredRights, levelOfRights } from './backup-rights.js';
@@ -43,6 +43,8 @@ export interface SnapshotEncoderOptions {
   readonly chunkBytes?: number;
   /** Default: that of an empty store, see {@link snapshotSendMsMax}. */
   readonly sendMsMax?: number;
+  /** With it, damaged values are passed on. Not for a backup, which has no checksums to show them. */
+  readonly onDamagedValue?: OnDamagedValue | undefined;
 }
 
 /**
@@ -68,7 +70,7 @@ export async function* encodeSnapshot(
     else sections.addHeader(shard, backupMeta(meta, rights), { ...details, rightsBytes: rights?.length });
     if (rights !== undefined) sections.addRights(rights);
     while (!from.isEnd) {
-      fillChunk(snapshot, sections, hash, from, details !== undefined);
+      fillChunk(snapshot, sections, hash, from, options);
       yield* sections.take();
       await new Promise<void>((resolve) => clock.defer(resolve));
       if (clock.nowMs() > endMs)
@@ -111,12 +113,13 @@ function fillChunk(
   sections: SectionWriter,
   hash: ContentHash,
   from: Position,
-  isBackup: boolean,
+  { details, onDamagedValue = refuse }: SnapshotEncoderOptions,
 ): void {
+  const isBackup = details !== undefined;
   from.isEnd = true;
   snapshot.scan(from.main, from.sub, (main, sub, record) => {
     verifyOutline(main, sub, record);
-    addStored(hash, main, sub, record, refuse);
+    addStored(hash, main, sub, record, onDamagedValue);
     sections.addRow(main, sub, record, isBackup && hasChecksums(record));
     from.rows += 1;
     if (!sections.isFull) return true;
