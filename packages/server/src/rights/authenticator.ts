@@ -179,11 +179,11 @@ export class Authenticator {
     // A request may have megabytes, which must not wait in a queue.
     if (name.length > NAME_CHARS_MAX || password.length > PASSWORD_BYTES_MAX) throw wrongCredentials(WRONG_PASSWORD);
     const user = store.local().users.get(name);
-    if ((await passwords.verify(password, user?.passwordHash, address)) && user !== undefined) return user;
+    if ((await passwords.verify(password, user?.passwordHash, address, name)) && user !== undefined) return user;
     // The password may be newer than this node's copy of the rights.
     const newer = (await this.#fresh()).users.get(name);
     const isChanged = newer !== undefined && newer.passwordHash !== user?.passwordHash;
-    if (isChanged && (await passwords.verify(password, newer.passwordHash, address))) return newer;
+    if (isChanged && (await passwords.verify(password, newer.passwordHash, address, name))) return newer;
     // An unknown name is not logged: it may be a password in the wrong field.
     this.#noteFailure('password', address, newer?.name);
     throw wrongCredentials(WRONG_PASSWORD);

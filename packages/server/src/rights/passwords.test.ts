@@ -13,6 +13,7 @@ import {
   Passwords,
   WAITING_ADDRESSES_MAX,
   WAITING_PER_ADDRESS_MAX,
+  WAITING_PER_NAME_MAX,
   WRONG_PASSWORD_PAUSE_MS,
 } from './passwords.js';
 
@@ -54,7 +55,9 @@ test('a new password has 1 to 1,024 bytes', async () => {
 
 test('a correct password costs one scrypt; a wrong one and a missing user cost one each time', async () => {
   const { passwords, hashed } = rig();
-  const all = await Promise.all(Array.from({ length: 50 }, () => passwords.verify('right', stored, 'a')));
+  const all = await Promise.all(
+    Array.from({ length: 3_000 }, (_, at) => passwords.verify('right', stored, `a${at % 3}`)),
+  );
   assert.deepEqual([new Set(all), hashed], [new Set([true]), ['right']]);
   assert.equal(await passwords.verify('wrong', stored, 'b'), false);
   assert.equal(await passwords.verify('right', undefined, 'c'), false);
@@ -91,7 +94,7 @@ test('a full queue refuses also the right password, and what has waited too long
   const { passwords, clock, hashed } = rig();
   await passwords.verify('right', stored, 'b');
   const guesses = Promise.allSettled(
-    Array.from({ length: WAITING_PER_ADDRESS_MAX }, () => passwords.verify('wrong', stored, 'a')),
+    Array.from({ length: WAITING_PER_ADDRESS_MAX }, (_, at) => passwords.verify('wrong', stored, 'a', `user${at}`)),
   );
   await assert.rejects(passwords.verify('right', stored, 'a'), tooMany);
   assert.equal(await passwords.verify('right', stored, 'b'), true);
@@ -100,6 +103,35 @@ test('a full queue refuses also the right password, and what has waited too long
   assert.equal((await guesses).filter(({ status }) => status === 'rejected').length, WAITING_PER_ADDRESS_MAX - 1);
   assert.deepEqual(hashed, ['right', 'wrong']);
   assert.equal(await passwords.verify('right', stored, 'a'), true);
+});
+
+test('wrong passwords do not delay a remembered one of another user, and a new one only by one pause', async () => {
+  const { passwords, clock, hashed } = rig();
+  const [ofBlog, ofWiki] = [await hashPassword({ random }, 'blog'), await hashPassword({ random }, 'wiki')];
+  await passwords.verify('blog', ofBlog, 'a', 'blog');
+  const first = passwords.verify('right', stored, 'a', 'shop');
+  void Promise.allSettled(Array.from({ length: 500 }, (_, at) => passwords.verify(`guess ${at}`, stored, 'a', 'shop')));
+  // Otherwise the right one among any number of guesses would join the first.
+  await assert.rejects(passwords.verify('right', stored, 'a', 'shop'), tooMany);
+  assert.equal(await first, true);
+  await turn();
+  assert.equal(await passwords.verify('blog', ofBlog, 'a', 'blog'), true);
+  const wiki = passwords.verify('wiki', ofWiki, 'a', 'wiki');
+  await turn();
+  assert.deepEqual(hashed, ['blog', 'right', 'guess 0']);
+  clock.advance(WRONG_PASSWORD_PAUSE_MS);
+  assert.equal(await wiki, true);
+  for (let n = 0; n < 20; n += 1) clock.advance(await turn(WRONG_PASSWORD_PAUSE_MS));
+  assert.equal(hashed.length, 2 + WAITING_PER_NAME_MAX);
+});
+
+test("any number of programs with a user's old password delay the new one by one pause", async () => {
+  const { passwords, clock, hashed } = rig();
+  const old = Promise.all(Array.from({ length: 500 }, () => passwords.verify('old', stored, 'a', 'shop')));
+  const right = passwords.verify('right', stored, 'a', 'shop');
+  assert.deepEqual(new Set(await old), new Set([false]));
+  clock.advance(WRONG_PASSWORD_PAUSE_MS);
+  assert.deepEqual([await right, hashed], [true, ['old', 'right']]);
 });
 
 test('the number of waiting addresses is limited', async () => {

@@ -1,6 +1,9 @@
 /**
  * Hashes and checks passwords. One scrypt runs at a time. Each address has a queue of its own, and the queues take
  * turns, so whoever sends wrong passwords waits mostly for themselves.
+ *
+ * Before that queue, the passwords of one address wait in a line for each user name. A remembered password needs no
+ * scrypt, so the wrong ones of other users do not delay it.
  */
 import { Buffer } from 'node:buffer';
 import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto';
@@ -8,10 +11,11 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Env, Scrypt } from '../env/env.js';
 
 export const PASSWORD_BYTES_MAX = 1024;
-/** After a wrong password, the next one from its address waits this long. */
+/** After a wrong password, the next one for that name, and the next scrypt of its address, wait this long. */
 export const WRONG_PASSWORD_PAUSE_MS = 250;
 export const PASSWORD_WAIT_MS_MAX = 5000;
 export const WAITING_PER_ADDRESS_MAX = 128;
+export const WAITING_PER_NAME_MAX = 16;
 export const WAITING_ADDRESSES_MAX = 256;
 const REMEMBERED_MAX = 10_000;
 const SALT_BYTES = 16;
@@ -46,13 +50,30 @@ function checkNewPassword(password: string): void {
   );
 }
 
+/** Steps that run one after the other. */
+interface Line {
+  length: number;
+  last: Promise<void>;
+}
+
+interface NameLine extends Line {
+  /** Those that have no result yet, by stored hash and password. */
+  readonly checks: Map<string, Promise<boolean>>;
+}
+
+/** Its steps are scrypts, but its length also counts what waits in its lines. */
+interface Queue extends Line {
+  readonly network: string;
+  readonly names: Map<string, NameLine>;
+}
+
 export class Passwords {
   readonly #deps: PasswordDeps;
   #key: Uint8Array | undefined;
   /** By stored hash: a keyed hash of the password that has matched it. */
   readonly #correct = new Map<string, Buffer>();
   /** An address has a queue while it has work or pauses. */
-  readonly #queues = new Map<string, { length: number; last: Promise<void> }>();
+  readonly #queues = new Map<string, Queue>();
   /** Each queue has at most one step in this chain, which makes them take turns. */
   #lastScrypt: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -64,31 +85,60 @@ export class Passwords {
   /** Like {@link hashPassword}, when it is the turn of `address`. */
   async hash(password: string, address: string): Promise<string> {
     checkNewPassword(password);
-    return this.#enqueue(address, (sinceMs) => this.#alone(sinceMs, () => hashPassword(this.#deps, password)));
+    const queue = this.#queueOf(address);
+    const sinceMs = this.#deps.clock.nowMs();
+    const result = this.#append(queue, sinceMs, () => this.#alone(sinceMs, () => hashPassword(this.#deps, password)));
+    this.#countUntil(queue, queue.last);
+    return result;
   }
 
   /**
-   * `stored` is undefined for a missing user, which costs the same. Remembered passwords pass the queue of their
-   * address, too: otherwise a quick answer would tell a right guess from any number of wrong ones.
+   * `stored` is undefined for a missing user, which costs the same. Equal checks that wait are one. They and remembered
+   * passwords pass the limits and the line of their name, too: otherwise a quick answer would tell a right guess from
+   * any number of wrong ones.
    */
-  verify(password: string, stored: string | undefined, address: string): Promise<boolean> {
-    return this.#enqueue(address, async (sinceMs) => {
-      this.#key ??= this.#deps.random.bytes(HASH_BYTES);
-      const keyed = createHmac('sha256', this.#key).update(password).digest();
-      const known = this.#correct.get(stored ?? '');
-      if (known !== undefined && timingSafeEqual(known, keyed)) return true;
-      const isCorrect = await this.#alone(sinceMs, () => this.#matches(password, stored));
-      if (!isCorrect || stored === undefined) return false;
-      const [oldest] = this.#correct.keys();
-      if (oldest !== undefined && this.#correct.size >= REMEMBERED_MAX) this.#correct.delete(oldest);
-      this.#correct.set(stored, keyed);
-      return true;
-    });
+  async verify(password: string, stored: string | undefined, address: string, name = ''): Promise<boolean> {
+    const queue = this.#queueOf(address);
+    const line: NameLine = queue.names.get(name) ?? { length: 0, last: Promise.resolve(), checks: new Map() };
+    if (line.length >= WAITING_PER_NAME_MAX) throw tooMany('for this user from this address');
+    this.#key ??= this.#deps.random.bytes(HASH_BYTES);
+    const keyed = createHmac('sha256', this.#key).update(password).digest();
+    const id = `${stored} ${keyed.toString('base64')}`;
+    const equal = line.checks.get(id);
+    if (equal !== undefined) return equal;
+    const sinceMs = this.#deps.clock.nowMs();
+    const scrypt = () => this.#alone(sinceMs, () => this.#check(password, keyed, stored));
+    const check = async () => this.#isRemembered(keyed, stored) || this.#append(queue, sinceMs, scrypt);
+    const result = this.#append(line, sinceMs, check).finally(() => line.checks.delete(id));
+    line.checks.set(id, result);
+    line.length += 1;
+    queue.names.set(name, line);
+    const leave = (): void => {
+      line.length -= 1;
+      if (line.length === 0) queue.names.delete(name);
+    };
+    this.#countUntil(queue, line.last.then(leave));
+    return result;
   }
 
   /** Refuses what still waits. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  #isRemembered(keyed: Buffer, stored: string | undefined): boolean {
+    const known = this.#correct.get(stored ?? '');
+    return known !== undefined && timingSafeEqual(known, keyed);
+  }
+
+  async #check(password: string, keyed: Buffer, stored: string | undefined): Promise<boolean> {
+    // Another address may have sent it meanwhile.
+    if (this.#isRemembered(keyed, stored)) return true;
+    if (!(await this.#matches(password, stored)) || stored === undefined) return false;
+    const [oldest] = this.#correct.keys();
+    if (oldest !== undefined && this.#correct.size >= REMEMBERED_MAX) this.#correct.delete(oldest);
+    this.#correct.set(stored, keyed);
+    return true;
   }
 
   async #matches(password: string, stored: string | undefined): Promise<boolean> {
@@ -100,32 +150,37 @@ export class Passwords {
     return expected.length === HASH_BYTES && timingSafeEqual(derived, expected);
   }
 
-  /** Runs `work` after the earlier work of this address. If it gives false, the address pauses. */
-  #enqueue<Result>(address: string, work: (sinceMs: number) => Promise<Result>): Promise<Result> {
-    const { clock } = this.#deps;
+  /** Throws if it has no room. */
+  #queueOf(address: string): Queue {
     const network = networkOf(address);
-    const queue = this.#queues.get(network) ?? { length: 0, last: Promise.resolve() };
-    if (queue.length >= WAITING_PER_ADDRESS_MAX) return Promise.reject(tooMany('from this address'));
-    if (queue.length === 0 && this.#queues.size >= WAITING_ADDRESSES_MAX)
-      return Promise.reject(tooMany('on this node'));
-    this.#queues.set(network, queue);
+    const queue = this.#queues.get(network) ?? { network, length: 0, last: Promise.resolve(), names: new Map() };
+    if (queue.length >= WAITING_PER_ADDRESS_MAX) throw tooMany('from this address');
+    if (queue.length === 0 && this.#queues.size >= WAITING_ADDRESSES_MAX) throw tooMany('on this node');
+    return queue;
+  }
+
+  /** @param end never rejects */
+  #countUntil(queue: Queue, end: Promise<void>): void {
+    this.#queues.set(queue.network, queue);
     queue.length += 1;
-    const sinceMs = clock.nowMs();
-    const result = queue.last.then(() => {
-      this.#refuseLate(sinceMs, 'from this address');
-      return work(sinceMs);
+    void end.then(() => {
+      queue.length -= 1;
+      if (queue.length === 0) this.#queues.delete(queue.network);
     });
-    const pause = () => new Promise<void>((resolve) => clock.setTimer(WRONG_PASSWORD_PAUSE_MS, resolve));
-    queue.last = result
+  }
+
+  /** Runs `work` after the earlier steps. If it gives false, the line pauses. */
+  #append<Result>(line: Line, sinceMs: number, work: () => Promise<Result>): Promise<Result> {
+    const result = line.last.then(() => {
+      this.#refuseLate(sinceMs, 'from this address');
+      return work();
+    });
+    const pause = () => new Promise<void>((resolve) => this.#deps.clock.setTimer(WRONG_PASSWORD_PAUSE_MS, resolve));
+    line.last = result.then(
+      (value) => (value === false ? pause() : undefined),
       // The caller gets the error.
-      .then(
-        (value) => (value === false ? pause() : undefined),
-        () => undefined,
-      )
-      .then(() => {
-        queue.length -= 1;
-        if (queue.length === 0) this.#queues.delete(network);
-      });
+      () => undefined,
+    );
     return result;
   }
 
