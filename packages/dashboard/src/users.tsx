@@ -16,7 +16,12 @@ interface Rights {
     readonly hasPassword: boolean;
   }[];
   readonly roles: readonly Role[];
-  readonly tokens: readonly { readonly name: string; readonly user: string; readonly createdAt: string }[];
+  readonly tokens: readonly {
+    readonly name: string;
+    readonly user: string;
+    readonly createdAt: string;
+    readonly expiresAt?: string;
+  }[];
 }
 
 interface Role {
@@ -189,16 +194,23 @@ function GrantForm({ run }: { readonly run: (right: object) => Promise<unknown> 
 
 function TokenList({ rights, change, remove }: Props): JSX.Element {
   const [created, setCreated] = useState<{ readonly name: string; readonly token: string }>();
-  const row = ({ name, user, createdAt }: Rights['tokens'][number]): JSX.Element => {
+  const row = ({ name, user, createdAt, expiresAt }: Rights['tokens'][number]): JSX.Element => {
     const path = `tokens/${encodeURIComponent(name)}?user=${encodeURIComponent(user)}`;
-    const text = `${name} of ${user}, created ${new Date(createdAt).toLocaleString()}`;
+    const end = expiresAt === undefined ? '' : `, valid until ${new Date(expiresAt).toLocaleString()}`;
+    const text = `${name} of ${user}, created ${new Date(createdAt).toLocaleString()}${end}`;
     return <Removable key={path} text={text} onClick={() => remove(`Revoke the token ${name} of ${user}`, path)} />;
   };
   return (
     <List title="Tokens" items={rights.tokens} row={row}>
-      <Form action="Create token" run={async (values) => setCreated(await (await change('tokens', values)).json())}>
+      <Form
+        action="Create token"
+        run={async ({ ttl, ...values }) =>
+          setCreated(await (await change('tokens', ttl ? { ...values, ttl } : values)).json())
+        }
+      >
         <Field label="Name" name="name" required />
         <Field label="User" name="user" required />
+        <Field label="Time to live" name="ttl" placeholder="90d, or empty" />
       </Form>
       {created && (
         <p class="conflict" role="status">

@@ -62,7 +62,11 @@ test('a cluster is closed, an application gets a prefix, and loses it again', as
     '',
   ]);
   assert.equal(await ok('user list'), 'USER  PASSWORD  ROLES\nroot  yes       root\nshop  no        shop\n');
-  assert.match(await ok('token list'), /^TOKEN {2}USER {2}CREATED\nweb {4}shop {2}2\S+Z\n$/);
+  assert.match(await ok('token list'), /^TOKEN {2}USER {2}CREATED +EXPIRES\nweb {4}shop {2}2\S+Z {2}never\n$/);
+  await ok('token create short --for shop --ttl 90d');
+  const [, created = '', expires = ''] = /^short +shop +(\S+) +(\S+)$/m.exec(await ok('token list')) ?? [];
+  assert.equal(Date.parse(expires) - Date.parse(created), 90 * 86_400_000);
+  await ok('token revoke short');
   await ok('token revoke web');
   assert.equal((await kvorum('get shop/a', '', asShop)).code, 9);
   assert.equal(await ok('logout'), 'signed out root\n');

@@ -7,7 +7,7 @@ import { usageError } from '../command-error.js';
 import { formatTable, printLine } from '../output.js';
 import { readPassword } from '../secret-input.js';
 import type { Terminal } from '../terminal.js';
-import type { ClientFlags } from './client-flags.js';
+import { type ClientFlags, readTtl } from './client-flags.js';
 import { NEW_PASSWORD_FLAG, type NewPasswordFlags, newPasswordOption, rightsCommand } from './rights-command.js';
 
 const NAME = 'from kvorum user list';
@@ -104,13 +104,16 @@ export function tokenCommand(terminal: Terminal): Command {
     'create',
     'create a token, and print it once',
     'token create deploy --for shop > token.txt',
+    'token create deploy --for shop --ttl 90d > token.txt',
   )
     .alias('add')
     .argument('<name>', 'the name by which it is listed and revoked')
     .option('--for <user>', 'the user whose rights it has (default: you)', userName)
-    .action(async (name: string, flags: ClientFlags & { for?: string }) => {
+    .option('--ttl <time>', 'the token expires after this time, such as 90d (default: never)', readTtl)
+    .action(async (name: string, flags: ClientFlags & { for?: string; ttl?: number }) => {
       const user = flags.for ?? (await ownName(terminal, flags, `kvorum token create ${name} --for USER`));
-      const request = { method: 'POST', path: ['tokens'], body: { name, user } } as const;
+      const ttl = flags.ttl === undefined ? undefined : `${flags.ttl}ms`;
+      const request = { method: 'POST', path: ['tokens'], body: { name, user, ttl } } as const;
       await showRights(terminal, flags, request, z.object({ token: z.string() }), ({ token }) => [token]);
       if (flags.json !== true)
         printLine(
@@ -119,15 +122,21 @@ export function tokenCommand(terminal: Terminal): Command {
         );
     });
   const seenTokens = z.object({
-    tokens: z.array(z.object({ name: z.string(), user: z.string(), createdAt: z.string() })),
+    tokens: z.array(
+      z.object({ name: z.string(), user: z.string(), createdAt: z.string(), expiresAt: z.string().optional() }),
+    ),
   });
   const list = rightsCommand('list', 'list the names of all tokens', 'token list')
     .alias('ls')
     .action((flags: ClientFlags) =>
       showRights(terminal, flags, { method: 'GET', path: ['tokens'] }, seenTokens, ({ tokens }) =>
         formatTable(
-          ['TOKEN', 'USER', 'CREATED'],
-          tokens.map(({ name, user, createdAt }) => [name, user, createdAt.replace(/\.\d+Z$/, 'Z')]),
+          ['TOKEN', 'USER', 'CREATED', 'EXPIRES'],
+          tokens.map(({ name, user, createdAt, expiresAt = 'never' }) => [
+            name,
+            user,
+            ...[createdAt, expiresAt].map((time) => time.replace(/\.\d+Z$/, 'Z')),
+          ]),
         ),
       ),
     );
@@ -141,7 +150,9 @@ export function tokenCommand(terminal: Terminal): Command {
     });
   return new Command('token')
     .summary('manage tokens for programs and scripts')
-    .description('A token has the rights of its user, and works until it is revoked. Only root manages tokens.')
+    .description(
+      'A token has the rights of its user, and works until it expires or is revoked. Only root manages tokens.',
+    )
     .addHelpText(
       'after',
       '\nExamples:\n  kvorum token create deploy --for shop > token.txt\n  kvorum get shop/open --token-file token.txt',

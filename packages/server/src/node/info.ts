@@ -11,6 +11,7 @@ import { waitUntil } from '../env/wait-until.js';
 import type { Router } from '../forwarding/router.js';
 import type { BackupSchedule } from '../recovery/backup-schedule.js';
 import type { RightsStore } from '../rights/rights-store.js';
+import { expiryWarning } from '../rights/token-expiry.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
@@ -290,6 +291,7 @@ export class RunningNodeInfo implements NodeInfo {
       ownDisk,
       ...this.#deps.diskGuard.warnings(),
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
+      isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : undefined,
       ...security.warnings(),
       this.#deps.backupSchedule?.warning(),
       ...fullShardWarnings(

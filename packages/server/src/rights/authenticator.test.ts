@@ -215,3 +215,36 @@ test('a token or certificate that came before its user gives that user later, bu
     }
   }
 });
+
+test('two clusters on one host each take and delete only their own cookie', async () => {
+  const [one, two] = [rig(), rig(rightsWith(ada, { signingKey: random.bytes(32) }))];
+  const [first, second] = [await one.auth.signIn('ada', 'a:ä', ''), await two.auth.signInByToken(named, '')];
+  const foreign = `${one.auth.cookieName}=${first.token}`;
+  const all = `kvorum_token=${first.token}; ${foreign}; ${two.auth.cookieName}=${second.token}`;
+  assert.deepEqual([one.ask(undefined, {}, all), two.ask(undefined, {}, all)], [byPassword, byNamed]);
+  assert.equal(two.ask(undefined, {}, foreign), 'anonymous');
+  assert.deepEqual(one.auth.ownCookies(all), [one.auth.cookieName, 'kvorum_token']);
+  assert.deepEqual(two.auth.ownCookies(all), [two.auth.cookieName]);
+  Object.assign(one.state, { rights: UNKNOWN_RIGHTS, newest: one.state.rights });
+  assert.deepEqual(await one.ask(undefined, {}, foreign), byPassword);
+});
+
+test('a sign-in from a token ends with that token or after 12 hours, and cannot be extended or changed', async () => {
+  const { auth, ask, clock, state } = rig();
+  const { token, expiresAtMs } = await auth.signInByToken(named, '');
+  for (const changed of [
+    token.replace(`.${hash}`, ''),
+    token.replace(`.${expiresAtMs}.`, `.${expiresAtMs + 1}.`),
+    hash,
+  ])
+    await assert.rejects(async () => ask(changed), wrong);
+  state.rights = rightsWith(ada, { tokens: new Map() });
+  await assert.rejects(async () => ask(token), wrong);
+  state.rights = rightsWith({ ...adaLater, passwordHash: undefined });
+  clock.advance(SIGN_IN_MS - 1);
+  assert.deepEqual(ask(token), byNamed);
+  assert.equal((await auth.signInByToken(token, '')).token, token);
+  clock.advance(1);
+  await assert.rejects(async () => ask(token), wrong);
+  await assert.rejects(auth.signInByToken(token, ''), wrong);
+});

@@ -1,11 +1,12 @@
 /**
  * Finds out who is calling. Each connection remembers its last credentials and whose they are, so that most requests
- * cost two comparisons of strings. That is also why a token does not expire on a connection that has accepted it.
+ * cost two comparisons of strings. That is also why a sign-in does not expire on a connection that has accepted it.
  *
  * While rights are off, unknown credentials give an `EarlyCaller`. Known ones already give their user, so that
  * requests and streams go on when rights are turned on.
  */
 import { Buffer } from 'node:buffer';
+import { createHmac } from 'node:crypto';
 import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
@@ -13,14 +14,14 @@ import { type Caller, type Credentials, type EarlyCaller, isEarly, type UserCall
 import { PASSWORD_BYTES_MAX, type Passwords } from './passwords.js';
 import { NAME_CHARS_MAX, type Rights, type User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
-import { hashOfToken, readSignInToken, SIGN_IN_MS, signInToken } from './tokens.js';
+import { readSignInToken, readToken, SIGN_IN_MS, type SignIn, signInToken } from './tokens.js';
 
-export const COOKIE_NAME = 'kvorum_token';
+/** Earlier versions set a cookie of this name. It counts if the cluster's own is missing. */
+const COOKIE_NAME = 'kvorum_token';
 /** Failed sign-ins are counted, and logged at most this often, so that they cannot fill the log or the timeline. */
 export const FAILURE_LOG_MS = 10_000;
 
 const WRONG_PASSWORD = 'wrong user name or password';
-const cookiePattern = new RegExp(`(?:^|;)\\s*${COOKIE_NAME}=([^;\\s]+)`);
 
 export interface AuthenticatorDeps {
   readonly env: Pick<Env, 'clock' | 'log'>;
@@ -79,10 +80,28 @@ export class Authenticator {
   /** Needs no quorum. Rejects with UNAUTHENTICATED if the user or password is wrong, also while rights are off. */
   async signIn(name: string, password: string, address: string): Promise<SignedIn> {
     const user = await this.#checkPassword(name, password, address);
+    return this.#sign({ user, expiresAtMs: Number.POSITIVE_INFINITY });
+  }
+
+  /** For a cookie: a sign-in that ends with `token` at the latest. Rejects like {@link Authenticator.signIn}. */
+  async signInByToken(token: string, address: string): Promise<SignedIn> {
+    const read = (rights: Rights) => readToken(rights, token.trimStart(), this.#deps.env.clock.wallMs());
+    const found = read(this.#deps.store.local()) ?? read(await this.#fresh());
+    if (found === undefined) throw this.#wrongToken(address);
+    return this.#sign(found);
+  }
+
+  /** Browsers send a cookie to all ports of its host, so each cluster has a name of its own. */
+  get cookieName(): string {
     const { signingKey } = this.#deps.store.local();
-    assert(signingKey !== undefined, 'rights with a user have a signing key');
-    const expiresAtMs = Math.floor(this.#deps.env.clock.wallMs()) + SIGN_IN_MS;
-    return { user: name, token: signInToken(signingKey, { user, expiresAtMs }), expiresAtMs };
+    if (signingKey === undefined) return COOKIE_NAME;
+    return `${COOKIE_NAME}_${createHmac('sha256', signingKey).update('cookie').digest('hex').slice(0, 12)}`;
+  }
+
+  /** The names to delete at a sign-out. A cookie with the earlier name may belong to another cluster. */
+  ownCookies(header = ''): readonly string[] {
+    const isOwn = readToken(this.#deps.store.local(), cookieIn(header, COOKIE_NAME) ?? '', 0) !== undefined;
+    return isOwn ? [this.cookieName, COOKIE_NAME] : [this.cookieName];
   }
 
   get isEnabled(): boolean {
@@ -92,6 +111,13 @@ export class Authenticator {
   /** False while rights are off and there is no such user: then checking a password would only cost time. */
   isNeeded(name: string): boolean {
     return this.isEnabled || this.#deps.store.local().users.has(name);
+  }
+
+  #sign(from: SignIn): SignedIn {
+    const { signingKey } = this.#deps.store.local();
+    assert(signingKey !== undefined, 'rights with a user have a signing key');
+    const expiresAtMs = Math.min(from.expiresAtMs, Math.floor(this.#deps.env.clock.wallMs()) + SIGN_IN_MS);
+    return { user: from.user.name, token: signInToken(signingKey, { ...from, expiresAtMs }), expiresAtMs };
   }
 
   #identifyAnew(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
@@ -118,7 +144,12 @@ export class Authenticator {
 
   #find(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
     const { authorization, cookie = '', connection } = credentials;
-    const text = authorization || cookiePattern.exec(cookie)?.[1];
+    const hasCookie = !authorization && cookie.includes(COOKIE_NAME);
+    // The name of the cookie comes with the rights.
+    if (hasCookie && !rights.isKnown) return this.#fresh().then((known) => this.#find(credentials, known));
+    const text = hasCookie
+      ? (cookieIn(cookie, this.cookieName) ?? cookieIn(cookie, COOKIE_NAME))
+      : authorization || undefined;
     if (text === undefined) return this.#byCertificate(connection, rights);
     const basic = /^Basic +(.*)$/i.exec(text)?.[1];
     if (basic !== undefined) {
@@ -152,10 +183,9 @@ export class Authenticator {
   #byToken(token: string, rights: Rights): Caller | Promise<never> | undefined {
     const arrivedMs = this.#deps.env.clock.wallMs();
     const find = (now: Rights): UserCaller | undefined => {
-      const signed = readSignInToken(now, token);
-      if (signed !== undefined && signed.expiresAtMs > arrivedMs) return byPassword(signed.user);
-      const named = now.tokens.get(hashOfToken(token));
-      return named && { userId: named.userId, tokenHash: named.hash };
+      const found = readToken(now, token, arrivedMs);
+      if (found?.named === undefined) return found && byPassword(found.user);
+      return { userId: found.user.id, tokenHash: found.named.hash };
     };
     const caller = find(rights);
     if (caller !== undefined) return caller;
@@ -168,9 +198,13 @@ export class Authenticator {
   async #byNewToken(token: string, address: string): Promise<Caller> {
     const found = this.#byToken(token, await this.#fresh());
     if (found !== undefined) return found;
+    throw this.#wrongToken(address);
+  }
+
+  #wrongToken(address: string): KvorumError {
     this.#noteFailure('token', address, undefined);
-    throw wrongCredentials(
-      'the token is not valid: it is wrong or revoked, or its user or password has changed; sign in again (kvorum login USER), or use another token',
+    return wrongCredentials(
+      'the token is not valid: it is wrong, expired or revoked, or its user or password has changed; sign in again (kvorum login USER), or use another token',
     );
   }
 
@@ -203,6 +237,10 @@ export class Authenticator {
     this.#failures = 0;
     this.#failureLoggedMs = clock.nowMs();
   }
+}
+
+function cookieIn(header: string, name: string): string | undefined {
+  return new RegExp(`(?:^|;)\\s*${name}=([^;\\s]+)`).exec(header)?.[1];
 }
 
 function byPassword({ id, passwordNumber }: User): UserCaller {

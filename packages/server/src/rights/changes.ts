@@ -26,6 +26,7 @@ import {
   type User,
 } from './rights.js';
 import { compareGrants, grantKey, grantPut, memberKey, type RowPut, rolePut, tokenPut, userPut } from './rows.js';
+import { hasExpired } from './token-expiry.js';
 
 interface KeysOfRole extends KeyRange {
   readonly role: string;
@@ -46,7 +47,7 @@ export type RightsChange = Readonly<
   // Removes the grant on exactly this range; with `permission`, only that part of it.
   | ({ kind: 'revoke'; permission?: Permission | undefined } & KeysOfRole)
   | { kind: 'grantAbility' | 'revokeAbility'; role: string; ability: Ability }
-  | { kind: 'addToken'; user: string; token: string; hash: string }
+  | { kind: 'addToken'; user: string; token: string; hash: string; ttlMs?: number | undefined }
   | { kind: 'deleteToken'; user: string; token: string }
   | { kind: 'disable' }
 >;
@@ -253,13 +254,16 @@ function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>,
     if (old !== undefined) return { deletes: [tokenPut(old)[0]] };
     throw new RightsError('tokenNotFound', `the user ${user.name} has no token ${name}; to see all: kvorum token list`);
   }
-  if (old !== undefined) {
+  if (old !== undefined && !hasExpired(old, wallMs)) {
     const message = `the user ${user.name} already has a token ${name}; choose another name, or revoke that token first`;
     throw new RightsError('tokenExists', message);
   }
-  requireRoom(own.length, TOKENS_PER_USER_MAX, 'tokens for each user');
-  requireRoom(rights.tokens.size, TOKENS_MAX, 'tokens');
-  return { puts: [tokenPut({ name, userId: user.id, hash: change.hash, createdMs: Math.floor(wallMs) })] };
+  const deletes = own.filter((token) => hasExpired(token, wallMs)).map((token) => tokenPut(token)[0]);
+  requireRoom(own.length - deletes.length, TOKENS_PER_USER_MAX, 'tokens for each user');
+  requireRoom(rights.tokens.size - deletes.length, TOKENS_MAX, 'tokens');
+  const createdMs = Math.floor(wallMs);
+  const expiresAtMs = change.ttlMs === undefined ? undefined : createdMs + change.ttlMs;
+  return { puts: [tokenPut({ name, userId: user.id, hash: change.hash, createdMs, expiresAtMs })], deletes };
 }
 
 function requireRoot(rights: Rights): void {

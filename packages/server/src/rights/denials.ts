@@ -21,7 +21,9 @@ export function credentialsUnconfirmed(): KvorumError {
 }
 
 export function credentialsEnded(): KvorumError {
-  return unauthenticated('the token was revoked, the password was changed, or the user was deleted; sign in again');
+  return unauthenticated(
+    'the token was revoked or has expired, the password was changed, or the user was deleted; sign in again',
+  );
 }
 
 /** @param user undefined without credentials, here and below */

@@ -7,15 +7,18 @@
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { Clock, Log } from '../env/env.js';
+import type { Clock, Log, Timer } from '../env/env.js';
 import { keysChangedSince, RIGHTS_PREFIX, RIGHTS_RANGE, rowsIn } from '../registry/registry-shard.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS } from './rights.js';
 import { type ChangedRow, HEAD_KEY, rowKey, withRows } from './rows.js';
+import { nextExpiryMs, withoutExpired } from './token-expiry.js';
 
 export const ACKNOWLEDGE_MS = 3_000;
 /** After a barrier that failed. */
 const RENEW_PAUSE_MS = 50;
+/** Between looks at the wall clock while a token will expire, because that clock can jump. */
+const EXPIRY_LOOK_MS = 1_000;
 
 export interface LocalRightsDeps {
   readonly clock: Clock;
@@ -37,8 +40,10 @@ export class LocalRights {
   /** Each checks its condition, and ends its wait if that holds. */
   readonly #waiters = new Set<() => void>();
   #applied = NO_RIGHTS;
-  /** {@link UNKNOWN_RIGHTS}, until it becomes `#applied` for good. */
+  /** {@link UNKNOWN_RIGHTS}, until it becomes `#applied` for good, without the tokens that have expired. */
   #shown = UNKNOWN_RIGHTS;
+  #shownFrom: Rights | undefined;
+  #expiryTimer: Timer | undefined;
   #reported = UNKNOWN_RIGHTS;
   /** What `#applied` was read from. */
   #source: { readonly machine: StateMachine; readonly revision: number } | undefined;
@@ -67,6 +72,7 @@ export class LocalRights {
 
   close(): void {
     this.#isClosed = true;
+    this.#expiryTimer?.cancel();
     for (const waiter of this.#waiters) waiter();
   }
 
@@ -166,8 +172,28 @@ export class LocalRights {
     }
     this.#isOutdated = false;
     this.#source = { machine, revision: machine.currentRevision };
-    if (this.#shown.isKnown || isConclusive(this.#applied)) this.#shown = this.#applied;
+    if (this.#shown.isKnown || isConclusive(this.#applied)) this.#show();
     return true;
+  }
+
+  #show(): void {
+    if (this.#shownFrom === this.#applied) return;
+    this.#shownFrom = this.#applied;
+    this.#shown = withoutExpired(this.#applied, this.#deps.clock.wallMs());
+    this.#awaitExpiry(nextExpiryMs(this.#shown));
+  }
+
+  /** An expiry is a change like a revocation, so it ends streams, and requests need not read the clock. */
+  #awaitExpiry(atMs: number): void {
+    const { clock } = this.#deps;
+    this.#expiryTimer?.cancel();
+    if (atMs === Number.POSITIVE_INFINITY || this.#isClosed) return;
+    this.#expiryTimer = clock.setTimer(Math.max(1, Math.min(atMs - clock.wallMs(), EXPIRY_LOOK_MS)), () => {
+      if (clock.wallMs() < atMs) return this.#awaitExpiry(atMs);
+      this.#shownFrom = undefined;
+      this.#show();
+      this.#notify();
+    });
   }
 
   #rightsIn(machine: StateMachine): Rights {

@@ -1,4 +1,5 @@
 /** The users and rights of the cluster, as one node reads and changes them. Failures are `KvorumError`s. */
+import { TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
@@ -21,6 +22,8 @@ import { storedRights } from './rows.js';
 /** Changes that a node logs in a minute; further ones are only counted. */
 export const LOGGED_CHANGES_MAX = 30;
 const LOG_PERIOD_MS = 60_000;
+/** A new cluster needs a moment to find out that all its nodes are new enough. */
+const LEVEL_WAIT_MS = 2_000;
 /** Between attempts to write the first rights. */
 const FIRST_PAUSE_MS = 50;
 const STILL_OPEN =
@@ -95,7 +98,7 @@ export class RightsStore {
     return new Map([this.#confirmations.answer()]);
   }
 
-  /** As applied on this node. Cheap, and the same object until rights change. */
+  /** As applied on this node, without expired tokens. Cheap, and the same object until rights change. */
   local(): Rights {
     return this.#local.shown;
   }
@@ -137,6 +140,7 @@ export class RightsStore {
   async change(change: RightsChange, by?: Author): Promise<Rights> {
     await this.#deps.requireLevel();
     await this.#whenKnown();
+    if (change.kind === 'addToken' && change.ttlMs !== undefined) await this.#requireExpiryLevel();
     await this.#commit(
       'keyspace' in change && change.keyspace === '' ? { ...change, keyspace: 'default' } : change,
       by,
@@ -244,6 +248,17 @@ export class RightsStore {
   #context() {
     const { clock, random } = this.#deps;
     return { newId: randomId(random.float()), wallMs: clock.wallMs(), keyspaceId: this.keyspaceId };
+  }
+
+  /** An older node would accept the token for ever. */
+  async #requireExpiryLevel(): Promise<void> {
+    const isReached = (): boolean => {
+      const machine = this.#deps.shard.machine();
+      return typeof machine !== 'string' && machine.featureLevel >= TOKEN_EXPIRY_LEVEL;
+    };
+    if (await this.#local.until(isReached, LEVEL_WAIT_MS)) return;
+    const message = 'tokens that expire need this version of kvorum on all nodes: finish the upgrade, then try again';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 
   async #whenKnown(): Promise<void> {

@@ -64,6 +64,8 @@ export interface NamedToken {
   readonly hash: string;
   /** By the wall clock. */
   readonly createdMs: number;
+  /** Likewise; undefined: never. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** Never changes. The next version shares the users, roles and maps that are the same. Maps are in no order. */

@@ -53,7 +53,7 @@ const grantRow = object({
   end: optional(text),
   permission: oneOf(permissions),
 });
-const tokenRow = object({ name: text, createdMs: count(0) });
+const tokenRow = object({ name: text, createdMs: count(0), expiresAtMs: optional(count(0)) });
 
 /** The key in the system shard. */
 export function rowKey(key: string): Uint8Array {
@@ -89,8 +89,8 @@ export function grantPut(role: string, grant: Grant): RowPut {
   return [grantKey(role, grant), { keyspace, keyspaceId, start: base64(start), end: end && base64(end), permission }];
 }
 
-export function tokenPut({ userId, hash, name, createdMs }: NamedToken): RowPut {
-  return [`tokens/${userId}/${hash}`, { name, createdMs }];
+export function tokenPut({ userId, hash, name, createdMs, expiresAtMs }: NamedToken): RowPut {
+  return [`tokens/${userId}/${hash}`, { name, createdMs, ...(expiresAtMs === undefined ? {} : { expiresAtMs }) }];
 }
 
 /** For a backup; undefined if there is nothing to save. @param grantsOf those that have not ended */

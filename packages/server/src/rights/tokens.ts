@@ -1,35 +1,54 @@
 /**
  * The two kinds of tokens. A sign-in token is signed, so every node can check it and none stores it. A named token is
  * random, and stored as its hash. Their prefixes tell them apart, also for programs that look for leaked secrets.
+ *
+ * A sign-in is made from a password or, for a cookie, from a named token, and ends when that does.
  */
 import { Buffer } from 'node:buffer';
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../env/env.js';
-import type { Rights, User } from './rights.js';
+import type { NamedToken, Rights, User } from './rights.js';
 
 export const SIGN_IN_MS = 12 * 3_600_000;
 
 const NAMED_TOKEN_BYTES = 32;
-const signInPattern = /^(kvs_(\d{1,16})\.(\d{1,16}))\.([\w-]{43})$/;
+const signInPattern = /^(kvs_(\d{1,16})\.(\d{1,16})(?:\.([\da-f]{64}))?)\.([\w-]{43})$/;
 
 export interface SignIn {
   readonly user: User;
+  /** What it was made from; undefined: the password. */
+  readonly named?: NamedToken | undefined;
   /** Wall-clock milliseconds since 1970. */
   readonly expiresAtMs: number;
 }
 
-export function signInToken(key: Uint8Array, { user, expiresAtMs }: SignIn): string {
-  const claims = `kvs_${user.id}.${expiresAtMs}`;
-  return `${claims}.${signatureOf(key, claims, user)}`;
+export function signInToken(key: Uint8Array, { user, named, expiresAtMs }: SignIn): string {
+  const claims = `kvs_${user.id}.${expiresAtMs}${named === undefined ? '' : `.${named.hash}`}`;
+  return `${claims}.${signatureOf(key, claims, named?.hash ?? user.passwordHash)}`;
 }
 
-/** Undefined unless it was signed in this cluster, for the present password of its user. */
-export function readSignInToken({ signingKey, usersById }: Rights, token: string): SignIn | undefined {
-  const [, claims = '', userId, expiresAtMs, signature = ''] = signInPattern.exec(token) ?? [];
+/** Undefined unless it was signed in this cluster, for the present password or a present token of its user. */
+export function readSignInToken({ signingKey, usersById, tokens }: Rights, token: string): SignIn | undefined {
+  const [, claims = '', userId, expiresAtMs, hash, signature = ''] = signInPattern.exec(token) ?? [];
   const user = usersById.get(Number(userId));
-  if (signingKey === undefined || user?.passwordHash === undefined) return undefined;
-  if (!timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(signingKey, claims, user)))) return undefined;
-  return { user, expiresAtMs: Number(expiresAtMs) };
+  const named = tokens.get(hash ?? '');
+  if (signingKey === undefined || user === undefined) return undefined;
+  if (hash === undefined ? user.passwordHash === undefined : named?.userId !== user.id) return undefined;
+  const expected = signatureOf(signingKey, claims, hash ?? user.passwordHash);
+  if (!timingSafeEqual(Buffer.from(signature), Buffer.from(expected))) return undefined;
+  return { user, named, expiresAtMs: Number(expiresAtMs) };
+}
+
+/** What a token of either kind stands for; undefined if it is not valid at this time. */
+export function readToken(rights: Rights, token: string, wallMs: number): SignIn | undefined {
+  const found = readSignInToken(rights, token) ?? readNamedToken(rights, token);
+  return found !== undefined && found.expiresAtMs > wallMs ? found : undefined;
+}
+
+function readNamedToken({ tokens, usersById }: Rights, token: string): SignIn | undefined {
+  const named = tokens.get(hashOfToken(token));
+  const user = named && usersById.get(named.userId);
+  return user && { user, named, expiresAtMs: named?.expiresAtMs ?? Number.POSITIVE_INFINITY };
 }
 
 export function namedToken(random: Random): string {
@@ -41,6 +60,6 @@ export function hashOfToken(token: string): string {
 }
 
 /** Covers the salted hash, so that a new password also locks out whoever has the key, such as from an old disk. */
-function signatureOf(key: Uint8Array, claims: string, { passwordHash }: User): string {
-  return createHmac('sha256', key).update(`${claims}.${passwordHash}`).digest('base64url');
+function signatureOf(key: Uint8Array, claims: string, hash: string | undefined): string {
+  return createHmac('sha256', key).update(`${claims}.${hash}`).digest('base64url');
 }

@@ -99,11 +99,17 @@ export class RightsAdmin {
   }
 
   /** Resolves with the token, which is stored nowhere. */
-  async createToken(caller: Caller, user: string, name: string): Promise<string> {
+  async createToken(
+    caller: Caller,
+    user: string,
+    name: string,
+    ttlMs?: number,
+  ): Promise<Pick<NamedToken, 'expiresAtMs'> & { readonly token: string }> {
     const author = await this.#author(caller);
     const token = namedToken(this.#deps.random);
-    await this.#deps.store.change({ kind: 'addToken', user, token: name, hash: hashOfToken(token) }, author);
-    return token;
+    const hash = hashOfToken(token);
+    const { tokens } = await this.#deps.store.change({ kind: 'addToken', user, token: name, hash, ttlMs }, author);
+    return { token, expiresAtMs: tokens.get(hash)?.expiresAtMs };
   }
 
   /** @param user needed only if several users have a token of this name */

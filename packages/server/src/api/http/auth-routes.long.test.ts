@@ -112,14 +112,15 @@ test('a cookie is set instead of the token, also over an old one, and not for pa
   const body = { user: 'ada', password: 'secret-ada', cookie: true };
   const { cookie, json } = await call('POST /auth/sign-in', { cookie: 'kvorum_token=old' }, body);
   assert.deepEqual(Object.keys(json), ['user', 'expiresAt']);
-  assert.match(cookie ?? '', /^kvorum_token=kvs_\S+; Max-Age=43200; Path=\/; HttpOnly; SameSite=Strict$/);
+  assert.match(cookie ?? '', /^kvorum_token_\w{12}=kvs_\S+; Max-Age=43200; Path=\/; HttpOnly; SameSite=Strict$/);
   assert.equal((await call('GET /auth/me', { cookie: cookie?.split(';')[0] ?? '' })).json.user, 'ada');
-  assert.match((await call('POST /auth/sign-out')).cookie ?? '', /^kvorum_token=; Max-Age=0;/);
+  assert.match((await call('POST /auth/sign-out')).cookie ?? '', /^kvorum_token_\w{12}=; Max-Age=0;/);
   assert.equal((await call('POST /auth/sign-in', { origin: 'http://other.example' }, body)).status, 400);
   const { token } = (await call('POST /auth/tokens', root, { name: 'ci' })).json;
-  assert.ok(
-    (await call('POST /auth/sign-in', {}, { token, cookie: true })).cookie?.startsWith(`kvorum_token=${token};`),
-  );
+  const ofToken = (await call('POST /auth/sign-in', {}, { token, cookie: true })).cookie ?? '';
+  assert.ok(!ofToken.includes(token));
+  assert.equal((await call('GET /auth/me', { cookie: ofToken })).json.user, 'root');
+  assert.match((await call('POST /auth/sign-out', { cookie: `kvorum_token=${token}` })).cookie ?? '', /kvorum_token=;/);
   for (const wrong of ['', `${token}; Domain=x`, `${token}\n`, ada.authorization])
     assert.equal((await call('POST /auth/sign-in', {}, { token: wrong, cookie: true })).status, 401);
 });

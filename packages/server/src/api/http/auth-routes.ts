@@ -1,10 +1,9 @@
 /** `/auth/…`: signing in, and managing users, roles and named tokens. Passwords and tokens are only ever in bodies. */
 import { Buffer } from 'node:buffer';
-import { KvorumError } from '@kvorum/protocol';
-import { type Authenticator, COOKIE_NAME } from '../../rights/authenticator.js';
+import type { KvorumError } from '@kvorum/protocol';
+import type { Authenticator, SignedIn } from '../../rights/authenticator.js';
 import { userNamed } from '../../rights/changes.js';
 import { abilities, ROOT, type Role, type User } from '../../rights/rights.js';
-import { SIGN_IN_MS } from '../../rights/tokens.js';
 import type { Access } from '../../service/access.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { type NewPassword, onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
@@ -14,7 +13,7 @@ import type { Exchange } from './exchange.js';
 import { grantJson, readRight } from './grant-json.js';
 import { Fields } from './json-fields.js';
 import { decodePercent } from './percent.js';
-import { parseQuery, parseText } from './query.js';
+import { parseQuery, parseText, parseTtl } from './query.js';
 import type { Route } from './route.js';
 
 /** Enough for the longest keys or password, also if each byte is escaped. */
@@ -37,13 +36,11 @@ export const authRoutes: readonly Route[] = [
   get('status', 'open', async ({ admin }) => ({ enabled: (await admin.status()).isEnabled })),
   { ...get('me', 'open', me), identifies: true, hint: '/auth/me' },
   post('sign-in', 'open', signIn),
-  post(
-    'sign-out',
-    'open',
-    () =>
-      async ({ exchange, headers }) =>
-        void headers.push('Set-Cookie', cookieOf(exchange, '', 0)),
-  ),
+  post('sign-out', 'open', () => async ({ auth, exchange, headers }) => {
+    for (const name of auth.ownCookies(exchange.request.headers.cookie))
+      headers.push('Set-Cookie', cookieOf(exchange, `${name}=`, 0));
+    return undefined;
+  }),
   post('enable', 'root', (body) => {
     const [password, trustNetwork] = [secretIn(body, 'password'), body.flag('trustNetwork')];
     return async ({ admin, caller, exchange }) => {
@@ -87,18 +84,22 @@ export const authRoutes: readonly Route[] = [
   rightChange('revoke'),
 
   get('tokens', 'root', async ({ admin, caller }) => ({
-    tokens: (await admin.tokens(caller)).map(({ name, user, createdMs }) => ({
+    tokens: (await admin.tokens(caller)).map(({ name, user, createdMs, expiresAtMs }) => ({
       name,
       user,
       createdAt: new Date(createdMs),
+      expiresAt: expiresAtMs && new Date(expiresAtMs),
     })),
   })),
   post('tokens', 'root', (body) => {
     const [name, given] = [required(body, 'name'), body.text('user')];
+    const ttl = body.text('ttl', 'a string with a unit, such as "90d"');
+    const ttlMs = ttl === undefined ? undefined : parseTtl(ttl, 'ttl');
     return async ({ admin, caller }) => {
       const user = given ?? (await admin.self(caller)).user?.name;
       if (user === undefined) throw refused('user', 'user is missing, and the caller is none', 'the name of a user');
-      return { name, user, token: await admin.createToken(caller, user, name) };
+      const { token, expiresAtMs } = await admin.createToken(caller, user, name, ttlMs);
+      return { name, user, token, expiresAt: expiresAtMs && new Date(expiresAtMs) };
     };
   }),
   {
@@ -122,33 +123,33 @@ async function me({ admin, auth, caller }: Asked): Promise<object> {
   };
 }
 
-/** A named token can only be exchanged for a cookie, which then holds that token. */
+/** A token can only be exchanged for a cookie. */
 function signIn(body: Fields): Answer {
   const [token, isCookie] = [secretIn(body, 'token'), body.flag('cookie')];
   if (token !== undefined) {
     if (isCookie !== true) throw refusedWith('cookie', 'a token needs no sign-in, except for a cookie', 'true');
-    return async ({ admin, auth, exchange, headers }) => {
-      // Not the real connection, which may have accepted a token that has expired since.
-      const connection = { remoteAddress: hostOf(exchange.request.socket) };
-      const credentials = { authorization: `Bearer ${token}`, cookie: undefined, connection };
-      const { user } = await admin.self(await auth.identify(credentials));
-      if (user === undefined) throw new KvorumError('UNAUTHENTICATED', 'the token is not valid');
-      headers.push('Set-Cookie', cookieOf(exchange, token, SIGN_IN_MS));
-      return { user: user.name };
-    };
+    return async (asked) =>
+      setCookie(asked, await asked.auth.signInByToken(token, hostOf(asked.exchange.request.socket)));
   }
   const [user, password] = [required(body, 'user'), required(body, 'password')];
-  return async ({ auth, exchange, headers }) => {
-    const { token, expiresAtMs } = await auth.signIn(user, password, hostOf(exchange.request.socket));
-    if (isCookie === true) headers.push('Set-Cookie', cookieOf(exchange, token, SIGN_IN_MS));
-    return { user, token: isCookie === true ? undefined : token, expiresAt: new Date(expiresAtMs) };
+  return async (asked) => {
+    const signedIn = await asked.auth.signIn(user, password, hostOf(asked.exchange.request.socket));
+    if (isCookie === true) return setCookie(asked, signedIn);
+    return { user, token: signedIn.token, expiresAt: new Date(signedIn.expiresAtMs) };
   };
 }
 
+/** Returns the answer, which has no token. */
+function setCookie({ auth, exchange, headers }: Asked, { user, token, expiresAtMs }: SignedIn): object {
+  const seconds = Math.ceil((expiresAtMs - exchange.clock.wallMs()) / 1000);
+  headers.push('Set-Cookie', cookieOf(exchange, `${auth.cookieName}=${token}`, seconds));
+  return { user, expiresAt: new Date(expiresAtMs) };
+}
+
 /** A proxy may have ended TLS, so the page's own scheme counts, too. */
-function cookieOf({ request }: Exchange, token: string, ageMs: number): string {
+function cookieOf({ request }: Exchange, pair: string, seconds: number): string {
   const isSecure = request.socket.encrypted === true || request.headers.origin?.startsWith('https:') === true;
-  return `${COOKIE_NAME}=${token}; Max-Age=${ageMs / 1000}; Path=/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
+  return `${pair}; Max-Age=${seconds}; Path=/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
 }
 
 function roleChange(verb: 'grant' | 'revoke'): Route {

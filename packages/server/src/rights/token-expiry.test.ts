@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRealEnv } from '../env/real-env.js';
+import { silentLog } from '../env/silent-log.js';
+import { startNode } from '../node/start.js';
+import { cheapScrypt } from './passwords.js';
+
+const HOUR_MS = 3_600_000;
+
+test('health warns of a token, which then ends with its watches and cookies, and frees its name', async (t) => {
+  const real = createRealEnv({ log: silentLog });
+  let wallMs = Date.UTC(2030, 0, 1);
+  const env = { ...real, clock: { ...real.clock, wallMs: () => wallMs }, scrypt: cheapScrypt };
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' }, { env });
+  t.after(() => node.close());
+  await node.ready();
+  const root = { authorization: `Basic ${btoa('root:secret')}` };
+  const ask = (path: string, headers: Record<string, string>, body?: object) =>
+    fetch(`http://${node.clientAddress}${path}`, {
+      headers,
+      ...(body && { method: 'POST', body: JSON.stringify(body) }),
+    });
+  const tokens = async (body?: object) => JSON.parse(await (await ask('/auth/tokens', root, body)).text());
+  const warnings = async () => (await node.cluster.health()).warnings.filter((text) => text.includes('token')).join();
+  await ask('/auth/enable', {}, { password: 'secret' });
+  for (const ttl of ['90', '0s', '-1d', 5]) assert.equal((await tokens({ name: 'ci', ttl })).error.field, 'ttl');
+  const { token, expiresAt } = await tokens({ name: 'ci', ttl: '3h' });
+  assert.equal(expiresAt, '2030-01-01T03:00:00.000Z');
+  await tokens({ name: 'web', ttl: '90d' });
+
+  wallMs += 2 * HOUR_MS - 1;
+  assert.equal(await warnings(), '');
+  wallMs += 1;
+  assert.match(await warnings(), /the token ci of root expires at 2030-01-01T03:00:00Z\. .* revoke ci --for root/);
+  const signedIn = await ask('/auth/sign-in', {}, { token, cookie: true });
+  const [cookie = '', age] = signedIn.headers.get('set-cookie')?.split('; ') ?? [];
+  assert.equal(age, 'Max-Age=3600');
+  const callers = [{ authorization: token }, { cookie }];
+  const watches = await Promise.all(callers.map((headers) => ask('/kv/?watch', headers)));
+  assert.ok(watches.every(({ ok }) => ok));
+
+  wallMs += HOUR_MS;
+  for (const watch of watches) assert.match(await watch.text(), /UNAUTHENTICATED/);
+  for (const headers of callers) assert.equal((await ask('/kv/', headers)).status, 401);
+  assert.equal((await tokens()).tokens[0].expiresAt, expiresAt);
+  assert.deepEqual(Object.keys(await tokens({ name: 'ci' })), ['name', 'user', 'token']);
+  assert.equal((await tokens()).tokens.length, 2);
+
+  wallMs = Date.UTC(2030, 0, 77) - 1;
+  assert.equal(await warnings(), '');
+  wallMs += 1;
+  assert.match(await warnings(), /the token web of root/);
+});
