@@ -314,3 +314,28 @@ test('rights survive the recovery from a lost majority', async (t) => {
   assert.equal(grantsOfApp(after), 1);
   assert.equal((await after.change({ kind: 'deleteUser', user: 'ann' })).users.size, 1);
 });
+
+test('a token that expires needs this version on all nodes, and ends also on one that is cut off or restarts', () =>
+  inWorld(async (world) => {
+    for (const number of [1, 2, 3]) world.machine(number).protocolMax = 5;
+    await world.cluster(3);
+    const upgrade = async (number: number) => {
+      await world.machine(number).stop();
+      world.machine(number).protocolMax = undefined;
+      await world.drive((await world.start(number, {})).ready(10_000));
+    };
+    for (const number of [1, 2]) await upgrade(number);
+    const one = storeOf(world, 1);
+    await world.drive(one.enable(TRUSTED));
+    const change = { kind: 'addToken', user: 'root', token: 'ci', hash: 'aa', ttlMs: 5_000 } as const;
+    await assert.rejects(world.drive(one.change(change)), { message: /finish the upgrade/ });
+    await upgrade(3);
+    await world.drive(one.change(change));
+    const counts = () => [1, 2, 3].map((number) => storeOf(world, number).local().tokens.size);
+    isolate(world, 2);
+    assert.deepEqual(counts(), [1, 1, 1]);
+    await world.pass(5_000);
+    await upgrade(3);
+    assert.equal((await world.drive(storeOf(world, 3).read())).tokens.size, 1);
+    assert.deepEqual(counts(), [0, 0, 0]);
+  }));
