@@ -26,7 +26,7 @@ export function nearlyFullWarnings(usage: Usage, rights: Rights): readonly strin
     const { shares, count = shares.total, max = shares.limit } = used;
     if (count < max * NEARLY_FULL) return [];
     // Most connections may have no user.
-    const largest = shares.total > count / 2 ? largestUser(rights, shares) : '';
+    const largest = shares.total > max / 2 ? largestUser(rights, shares) : '';
     return `${count} of ${max} ${name} are in use. At the limit, ${advice}${largest}`;
   });
 }
