@@ -30,6 +30,7 @@ import { oldCopiesWarning } from './old-copies.js';
 import type { NodeParts } from './node-parts.js';
 import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
 import type { RepairWait } from './repair-wait.js';
+import type { ReplicaSet } from './replicas/replica-set.js';
 import {
   awayWarning,
   corruptionWarning,
@@ -54,6 +55,7 @@ export interface NodeInfoDeps extends NodeParts {
   readonly defaultShard: ServedShard;
   /** The other keyspaces of the cluster, for metrics. */
   readonly placed: () => KeyspacesHealth;
+  readonly replicas: Pick<ReplicaSet, 'lostWritesWarning'>;
   readonly catchUp: CatchUp;
   readonly repairWait: RepairWait;
   readonly diskGuard: DiskGuard;
@@ -277,11 +279,8 @@ export class RunningNodeInfo implements NodeInfo {
     return [
       isHealth ? membership.readRefusal()?.message : undefined,
       ...this.#corruptionWarnings(),
-      oldCopiesWarning(
-        this.#deps.data.directory.oldData,
-        membership.registry.local().placement,
-        this.#deps.options.dataDir,
-      ),
+      this.#deps.replicas.lostWritesWarning(),
+      oldCopiesWarning(this.#deps.data.directory.oldData, membership.registry.local().placement, this.#shownDataDir()),
       ...served.all.map(({ name, replica }) => damagedValuesWarning(name, replica.guard.damagedRevisions)),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       // Without a leader, nothing can catch up, and other warnings say why.

@@ -12,6 +12,7 @@ import { ownKubernetes } from '../env/kubernetes-api.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
+import { waitForRepair } from './damage-at-start.js';
 import { connectionsBeside, withinDescriptors } from './descriptors.js';
 import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
@@ -143,8 +144,8 @@ async function startOnce(
     if (ports.transport === undefined || directory.isComplete()) activate();
     // Placed replicas begin in the background: they wait for the system shard, and the start does not.
     node.replicas.start();
+    await waitForRepair(node, signal);
     startUpkeep(node);
-    info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;
     lifecycle.whenFailed(() => void endNode(running, 'failed'));
@@ -159,10 +160,11 @@ async function startOnce(
   }
 }
 
-function startUpkeep({ backupSchedule, indexSaver, options, storeChecker }: RunningNode): void {
+function startUpkeep({ backupSchedule, indexSaver, info, options, storeChecker }: RunningNode): void {
   if (options.storeCheckIntervalMs !== 'off') storeChecker.start(options.storeCheckIntervalMs);
   if (options.storage !== 'memory') indexSaver.start();
   backupSchedule?.start();
+  info.logMissingNodes();
 }
 
 /** The calls of other nodes that a running node answers. */

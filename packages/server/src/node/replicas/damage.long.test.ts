@@ -170,6 +170,9 @@ for (const keyspace of ['default', 'orders']) {
       [replica(2).guard.corruption, replica(3).guard.corruption, await read(1)],
       [undefined, undefined, '1000'],
     );
+    if (keyspace === 'default') return;
+    const { warnings } = await cluster.drive(cluster.node(2).cluster.health());
+    assert.match(warnings.join(), /acknowledged writes to orders are lost/);
   });
 }
 
@@ -208,6 +211,20 @@ for (const role of ['voter', 'learner']) {
   });
 }
 
+for (const keyspaces of [[], ['orders']]) {
+  test(`a start that finds a damaged value in default gives a repaired node, with ${keyspaces.length} more keyspaces`, async (t) => {
+    const { cluster, read, damage } = await setUp(t, 'default', 3, 3, 'off');
+    for (const name of keyspaces) await cluster.create(name, 3);
+    damage(3);
+    await cluster.machine(3).stop();
+    await cluster.restart(3);
+    assert.equal(cluster.node(3).status().nodeId, 4);
+    await cluster.drive(cluster.node(3).ready(15_000));
+    await cluster.pass(3_000);
+    assert.deepEqual([cluster.machine(3).life?.failure, await read(3)], [undefined, '1000']);
+  });
+}
+
 test('after damage in the system shard, the node says how to get its only copies back', async (t) => {
   const { cluster, shard, holder, read, warnings } = await setUp(t, 'orders', 3, 1);
   const machine = cluster.machine(holder);
@@ -215,7 +232,7 @@ test('after damage in the system shard, the node says how to get its only copies
   source.scan(2, 0, (_main, _sub, record) => record.fill(0x39, -1).length === 0);
   source.close();
   await joinsAnew(cluster, holder);
-  assert.match(warnings(holder), /only copy of shards of orders: .* --save FILE --data-dir data,/);
+  assert.match(warnings(holder), /only copy of shards of orders: .* --save FILE --data-dir \/.*data,/);
   await machine.stop();
   await cluster.drive(saveRecoverable({ dataDirs: ['data'], file: 'saved' }, machine.offline()));
   await cluster.restart(holder);

@@ -26,6 +26,7 @@ import { keyNames } from '../../recovery/damaged-values.js';
 import { beginSuccessor } from '../../recovery/new-epoch.js';
 import { RegistryError } from '../../registry/registry-error.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
+import { LOSS_DETAILS } from '../../shard/log/lost-entries.js';
 import { logEvents } from '../../shard/log-events.js';
 import type { PlacedInbox } from '../../shard/peer-inbox.js';
 import type { Replica } from '../../shard/replica.js';
@@ -78,6 +79,8 @@ export class ReplicaSet implements PlacedInbox {
   readonly #leftovers = new Set<number>();
   /** Stopped shards from which a successor is being made. */
   readonly #sources = new Set<number>();
+  /** Keyspaces of which a deleted replica had writes that the others have lost. */
+  readonly #withLostWrites = new Set<string>();
   /** By shard; they never reject. */
   readonly #steps = new Map<number, Promise<void>>();
   /** Whether the registry was read linearizably since the start. Until then, it may show a shard that has ended. */
@@ -115,6 +118,17 @@ export class ReplicaSet implements PlacedInbox {
   get hasWaitingCopies(): boolean {
     if (!this.#isLoaded) return true;
     return [...this.#held].some(([shard, { kind }]) => kind === 'stopped' || this.#returning(shard) === 'opening');
+  }
+
+  /** Whether stores are being read. Not while they wait for the registry. */
+  get isOpening(): boolean {
+    return [...this.#steps.keys()].some((shard) => this.#held.get(shard)?.kind === 'stored');
+  }
+
+  /** Stays after the repair, which leaves no other sign of the loss. */
+  lostWritesWarning(): string | undefined {
+    if (this.#withLostWrites.size === 0) return undefined;
+    return `acknowledged writes to ${[...this.#withLostWrites].sort().join(', ')} are lost: this node had them, but the other replicas went on without them. One of those may have started from an older disk snapshot or file backup. Check the data, and write again what is missing. A restart of this node ends this warning`;
   }
 
   /** Call it when the transport is open. */
@@ -475,6 +489,8 @@ export class ReplicaSet implements PlacedInbox {
     const proof = await this.#unlessClosed(askForProof(peers, data, row, isProof));
     // Checked again, and nothing is awaited until the replica is silent: its log may grow at any time.
     if (proof === undefined || this.#isClosed || !isProof(proof)) return false;
+    if (held.kind === 'running' && held.replica.guard.corruption?.detail === LOSS_DETAILS.majority)
+      this.#withLostWrites.add(row.keyspace);
     return this.#delete(row.id, held, { ...endOf(held), position: { index: proof.index, term: proof.term } });
   }
 

@@ -1,0 +1,27 @@
+/**
+ * Only a running node can tell whether the others can do without its replicas. So a start that has found a damaged value
+ * in `default` waits for that answer: a program must not get a node that ends a moment later.
+ */
+import { waitUntil } from '../env/wait-until.js';
+import type { RunningNode } from './running-node.js';
+
+/** Election timeouts in which the other nodes can connect and elect a leader. */
+const WAIT_TIMEOUTS = 10;
+
+/** Rejects with the node's failure if it has to join anew. Resolves if it keeps the value for now. */
+export async function waitForRepair(node: RunningNode, signal: AbortSignal | undefined): Promise<void> {
+  const { env, lifecycle, membership, options, replicas } = node;
+  const { directory } = membership;
+  const { guard } = node.defaultShard.replica;
+  if (guard.damagedRevisions.length === 0 && guard.corruption?.cause !== 'record') return;
+  let sinceMs = env.clock.nowMs();
+  await waitUntil(env.clock, Number.POSITIVE_INFINITY, () => {
+    const canJoin = directory.hasRegistry && directory.peers().size > 0;
+    if (!canJoin || lifecycle.failure !== undefined || signal?.aborted === true) return true;
+    // The repair has begun, and `removal-watch.ts` is about to end the node.
+    if (guard.corruption?.cause === 'record') return false;
+    if (replicas.isOpening) sinceMs = env.clock.nowMs();
+    return env.clock.nowMs() - sinceMs >= WAIT_TIMEOUTS * options.electionTimeoutMs;
+  });
+  if (lifecycle.failure?.kind === 'corrupt') throw lifecycle.failure;
+}
