@@ -6,6 +6,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
 import { seconds } from '../cluster/lib/words.mjs';
+import { closedScenes } from './closed-scenes.mjs';
 import { writeImages } from './lib/image.mjs';
 import { OneNode } from './lib/one-node.mjs';
 import { Story } from './lib/story.mjs';
@@ -13,7 +14,11 @@ import { scenes as podScenes } from './scenes.mjs';
 import { storeScenes } from './store-scenes.mjs';
 
 const { scratch, cgroup, old, only } = JSON.parse(process.argv[2]);
-const chosen = [...(only.short ? podScenes.filter(({ isShort }) => isShort) : []), ...(only.store ? storeScenes : [])];
+const chosen = [
+  ...(only.short ? podScenes.filter(({ isShort }) => isShort) : []),
+  ...(only.closed ? closedScenes : []),
+  ...(only.store ? storeScenes : []),
+];
 const scenes = chosen.length > 0 ? chosen : [...podScenes, ...storeScenes];
 process.once('disconnect', () => process.exit(1));
 

@@ -15,15 +15,17 @@ import { kubernetesProblem, PATH } from './lib/requirements.mjs';
 
 const CGROUPS = '/sys/fs/cgroup';
 
-const { values: only } = parseArgs({ options: { short: { type: 'boolean' }, store: { type: 'boolean' } } });
+const { values: only } = parseArgs({
+  options: { short: { type: 'boolean' }, closed: { type: 'boolean' }, store: { type: 'boolean' } },
+});
 const problem = await kubernetesProblem();
 if (problem !== undefined) {
   console.log(`kubernetes test: skipped, ${problem}`);
   process.exit(0);
 }
 await preparePackage();
-// Only the whole test has an upgrade.
-const old = only.short || only.store ? {} : await prepareOldVersion(MANAGED_COMMIT);
+// These scenes have no upgrade.
+const old = (only.short || only.store) && !only.closed ? {} : await prepareOldVersion(MANAGED_COMMIT);
 if (old.problem !== undefined) throw new Error(old.problem);
 removeLeftovers();
 const scratch = makeScratch();

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { commandLines } from '../docs/command-lines.mjs';
+import { closedScenes, createPeerSecrets } from './closed-scenes.mjs';
 
 const UPGRADE = 'helm upgrade kvorum deploy/helm/kvorum --reuse-values';
 const APPLY = 'kubectl apply -f deploy/kubernetes/kvorum.yaml';
@@ -109,17 +110,11 @@ export const scenes = [
       await story.shell('kubectl delete pvc -l app.kubernetes.io/name=kvorum');
     },
   },
+  ...closedScenes,
   {
     name: 'certificates and gossip keys from secrets; during an upgrade from an old version that turns rights on, no call fails',
     async run(story) {
-      await story.type(
-        'npx kvorum certs create --node "pods=kvorum.default.svc,*.kvorum-peers.default.svc" --client admin',
-      );
-      await story.type(
-        'kubectl create secret generic kvorum-tls --from-file=tls.crt=certs/pods.crt --from-file=tls.key=certs/pods.key --from-file=ca.crt=certs/ca.crt',
-      );
-      await story.type('npx kvorum gossip-keys generate > keys');
-      await story.type('kubectl create secret generic kvorum-gossip --from-file=keys');
+      await createPeerSecrets(story);
       await story.type(SECURED, { isOld: true });
       await story.settled(3);
       const load = await story.load(clientOptions(story, PASSWORD));

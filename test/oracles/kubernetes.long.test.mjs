@@ -29,6 +29,33 @@ const refused = [
   { name: 'ignored', values: { settings: { clusterName: 'a' } }, says: /settings\.clusterName cannot be used/ },
 ];
 
+const OWN = 'NAME-peer-secrets';
+const auth = { secretName: 'root' };
+const tls = { peer: { secretName: 'mine' } };
+const [secret, disk] = [{ Secret: OWN }, { PersistentVolumeClaim: 'data-NAME-2' }];
+const closed = {
+  podsBefore: 3,
+  volumesBefore: ['peer-tls', 'gossip'].map((name) => ({ name, secret: { secretName: OWN } })),
+};
+/** For each situation: whether a Secret is generated, and those that pods get for peer TLS and gossip. */
+const situations = [
+  ['new', {}, [true, OWN, OWN]],
+  ['no-rights', { values: {} }, [false]],
+  ['own-tls', { values: { auth, tls } }, [true, 'mine', OWN]],
+  ['own-both', { values: { auth, tls, gossip: { secretName: 'keys' } } }, [false, 'mine', 'keys']],
+  ['other-disk', { existing: { PersistentVolumeClaim: 'data-NAME-2-0' } }, [true, OWN, OWN]],
+  ['open-disk', { existing: disk }, [false]],
+  ['closed-disk', { existing: { ...disk, ...secret } }, [false, OWN, OWN]],
+  ['open', { podsBefore: 3 }, [false]],
+  ['open-beside-secret', { podsBefore: 3, existing: secret }, [false]],
+  ['closed', { ...closed, existing: secret }, [false, OWN, OWN]],
+  ['closed-values-lost', { ...closed, existing: secret, values: {} }, [false, OWN, OWN]],
+].map(([name, release, wanted]) =>
+  JSON.parse(
+    JSON.stringify({ name: 'NAME', values: { auth }, ...release, wanted }).replaceAll('NAME', `kvorum-${name}`),
+  ),
+);
+
 const folder = mkdtempSync(join(tmpdir(), 'kvorum-kubernetes-'));
 const { program, reason } = await buildGo('kubernetes', folder, { timeoutMs: 150_000 });
 const skip = program === undefined ? reason : false;
@@ -40,10 +67,12 @@ test.after(() => rmSync(folder, { recursive: true }));
 function ask() {
   const order = {
     Chart: chart,
-    Releases: [...releases, ...refused].map(({ name, values, podsBefore }) => ({
+    Releases: [...releases, ...refused, ...situations].map(({ name, values, podsBefore, volumesBefore, existing }) => ({
       Name: name,
       Values: values,
       PodsBefore: podsBefore,
+      VolumesBefore: volumesBefore,
+      Existing: existing,
     })),
     Manifests: ['deploy/kubernetes/kvorum.yaml', 'deploy/kubernetes/repair.yaml'],
     Alerts: `${chart}/files/alerts.yaml`,
@@ -76,6 +105,15 @@ for (const { name } of releases) {
     assert.deepEqual(problemsOf(readObjects(rendered[name])), []);
   });
 }
+
+test('only a new cluster with rights gets peer secrets, and no cluster loses them', { skip }, () => {
+  for (const { name, wanted } of situations) {
+    const objects = readObjects(rendered[name]);
+    const { volumes = [] } = objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
+    const used = volumes.filter((volume) => volume.name !== 'auth').map((volume) => volume.secret.secretName);
+    assert.deepEqual([objects.some(({ kind }) => kind === 'Secret'), ...used], wanted, name);
+  }
+});
 
 test('jobs scale the cluster if the number of pods changes, and only then', { skip }, () => {
   const jobs = (name) =>

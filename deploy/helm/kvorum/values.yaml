@@ -63,12 +63,13 @@ tls:
     requireCertificates: false
   peer:
     # Secret with tls.crt, tls.key and ca.crt. Turns mutual TLS on between nodes.
+    # Empty: generated for a new cluster with auth.secretName, unless the tool only renders the chart.
     secretName: ""
 dashboard:
   # Lets people stop, add and remove pods in the dashboard. Needs tls.client.requireCertificates. Creates a Role for that.
   actions: false
 gossip:
-  # Secret whose entry "keys" has gossip keys, one per line; the first one encrypts.
+  # Secret whose entry "keys" has gossip keys, one per line; the first one encrypts. Empty: as for tls.peer.
   secretName: ""
 
 # When the number of pods is reduced, jobs first replace the voters that will be deleted, and later remove the deleted

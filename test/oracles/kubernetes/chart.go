@@ -24,6 +24,10 @@ type Release struct {
 	Values map[string]any
 	// Pods of the existing StatefulSet in an upgrade; missing for a new release.
 	PodsBefore *int64
+	// The volumes of those pods.
+	VolumesBefore []any
+	// Names of other objects in the namespace, by kind.
+	Existing map[string]string
 }
 
 const namespace = "shop"
@@ -70,23 +74,30 @@ func render(path string, release Release) (string, []string) {
 	return text.String(), nil
 }
 
-// cluster answers the chart's lookups: the StatefulSet of the release, if there is one.
+// cluster answers the chart's lookups: the StatefulSet of the release, if there is one, and the existing objects.
 type cluster struct{ release Release }
 
 func (c cluster) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
-	if apiVersion != "apps/v1" || kind != "StatefulSet" {
+	if !slices.Contains([]string{"StatefulSet", "Secret", "PersistentVolumeClaim"}, kind) {
 		return nil, false, fmt.Errorf("the chart looks for %s %s", apiVersion, kind)
 	}
-	resource := schema.GroupVersionResource{Group: "apps", Version: "v1", Resource: "statefulsets"}
-	lists := map[schema.GroupVersionResource]string{resource: "StatefulSetList"}
+	resource := schema.FromAPIVersionAndKind(apiVersion, kind).GroupVersion().WithResource(strings.ToLower(kind) + "s")
+	lists := map[schema.GroupVersionResource]string{resource: kind + "List"}
 	var objects []runtime.Object
-	if c.release.PodsBefore != nil {
+	add := func(name string, spec map[string]any) {
 		objects = append(objects, &unstructured.Unstructured{Object: map[string]any{
 			"apiVersion": apiVersion,
 			"kind":       kind,
-			"metadata":   map[string]any{"name": c.release.Name, "namespace": namespace},
-			"spec":       map[string]any{"replicas": *c.release.PodsBefore},
+			"metadata":   map[string]any{"name": name, "namespace": namespace},
+			"spec":       spec,
 		}})
+	}
+	if kind == "StatefulSet" && c.release.PodsBefore != nil {
+		pod := map[string]any{"spec": map[string]any{"volumes": c.release.VolumesBefore}}
+		add(c.release.Name, map[string]any{"replicas": *c.release.PodsBefore, "template": pod})
+	}
+	if name, exists := c.release.Existing[kind]; exists {
+		add(name, map[string]any{})
 	}
 	return fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists, objects...).Resource(resource), true, nil
 }

@@ -2,6 +2,7 @@
 {{- $peers := include "kvorum.peers" . }}
 {{- $tls := .Values.tls }}
 {{- $auth := include "kvorum.authSecret" . }}
+{{- $secrets := include "kvorum.peerSecrets" . | fromYaml }}
 {{- $hasOpsPort := eq (include "kvorum.opsPort" .) "ops" }}
 {{- /* With --reuse-values, the values of an older chart have no dashboard and no backup. */}}
 {{- $actions := (.Values.dashboard).actions | default false }}
@@ -21,6 +22,10 @@ metadata:
     {{- include "kvorum.labels" . | nindent 4 }}
   annotations:
     kvorum/voters: {{ include "kvorum.voters" . | quote }}
+    {{- if and $auth (not $secrets.tls) }}
+    # Tools that only render the chart do not show its notes.
+    kvorum/warning: {{ include "kvorum.openPeerPort" . | quote }}
+    {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
@@ -146,12 +151,16 @@ spec:
             - { name: KVORUM_TLS_CLIENT_CA, value: /tls/client/ca.crt }
             {{- end }}
             {{- end }}
-            {{- if $tls.peer.secretName }}
+            {{- if $secrets.tls }}
             - { name: KVORUM_PEER_TLS_CERT, value: /tls/peer/tls.crt }
             - { name: KVORUM_PEER_TLS_KEY, value: /tls/peer/tls.key }
             - { name: KVORUM_PEER_TLS_CA, value: /tls/peer/ca.crt }
+            {{- if eq $secrets.tls $secrets.own }}
+            # The first name stays valid if the Secret is used again with another clusterName.
+            - { name: KVORUM_PEER_TLS_NAMES, value: "{{ $secrets.certificateName }},node.{{ .Values.clusterName }}.kvorum" }
             {{- end }}
-            {{- if .Values.gossip.secretName }}
+            {{- end }}
+            {{- if $secrets.gossip }}
             - { name: KVORUM_GOSSIP_KEYS_FILE, value: /gossip/keys }
             {{- end }}
           ports:
@@ -195,16 +204,16 @@ spec:
             {{- if $tls.client.secretName }}
             - { name: client-tls, mountPath: /tls/client, readOnly: true }
             {{- end }}
-            {{- if $tls.peer.secretName }}
+            {{- if $secrets.tls }}
             - { name: peer-tls, mountPath: /tls/peer, readOnly: true }
             {{- end }}
-            {{- if .Values.gossip.secretName }}
+            {{- if $secrets.gossip }}
             - { name: gossip, mountPath: /gossip, readOnly: true }
             {{- end }}
             {{- if $auth }}
             - { name: auth, mountPath: /auth, readOnly: true }
             {{- end }}
-      {{- if or $backupClaim .Values.settings $auth $tls.client.secretName $tls.peer.secretName .Values.gossip.secretName }}
+      {{- if or $backupClaim .Values.settings $auth $tls.client.secretName $secrets.tls $secrets.gossip }}
       volumes:
         {{- with $backupClaim }}
         - name: backups
@@ -218,11 +227,11 @@ spec:
         - name: client-tls
           secret: { secretName: {{ . }}, defaultMode: 0440 }
         {{- end }}
-        {{- with $tls.peer.secretName }}
+        {{- with $secrets.tls }}
         - name: peer-tls
           secret: { secretName: {{ . }}, defaultMode: 0440 }
         {{- end }}
-        {{- with .Values.gossip.secretName }}
+        {{- with $secrets.gossip }}
         - name: gossip
           secret: { secretName: {{ . }}, defaultMode: 0440 }
         {{- end }}

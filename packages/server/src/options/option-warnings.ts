@@ -6,6 +6,10 @@ import { formatJoinTarget } from './join-target.js';
 import type { OptionName, ResolvedNodeOptions } from './node-options.js';
 import { optionTable } from './option-table.js';
 
+/** A restart of one node after the other would split the cluster. */
+export const CLOSE_PEER_PORT =
+  'To close the peer port, stop all nodes, and start them with peerTlsCert, peerTlsKey and peerTlsCa from kvorum certs create; with Helm, see docs/kubernetes.md#close-the-peer-port';
+
 /** Each as a sentence with what to do. */
 export function optionWarnings(options: ResolvedNodeOptions): readonly string[] {
   const warnings: string[] = [];
@@ -23,8 +27,9 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
   warnings.push(...backupWarnings(options), ...unreachable(options));
   for (const { name, address, lack } of openListeners(options)) {
     if (address === undefined || isLoopback(address.host)) continue;
+    const steps = name === 'peerAddress' ? `. ${CLOSE_PEER_PORT}` : '';
     warnings.push(
-      `${name} ${formatAddress(address)} is open to other machines ${lack}: secure it with certificates or keys, or restrict it to trusted networks with a firewall`,
+      `${name} ${formatAddress(address)} is open to other machines ${lack}: secure it with certificates or keys, or restrict it to trusted networks with a firewall${steps}`,
     );
   }
   return warnings;

@@ -3,6 +3,7 @@ import { TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
+import { CLOSE_PEER_PORT } from '../options/option-warnings.js';
 import { randomId } from '../env/random-ids.js';
 import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import { firstIdOf } from '../registry/placement.js';
@@ -198,7 +199,8 @@ export class RightsStore {
   warning(): string | undefined {
     const { plainPorts } = this.#deps;
     if (plainPorts.length === 0 || !this.#local.applied.isEnabled) return undefined;
-    return `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect`;
+    const steps = plainPorts.includes('peer') ? `. ${CLOSE_PEER_PORT}` : '';
+    return `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect${steps}`;
   }
 
   /** False if there was nothing to do. */

@@ -149,7 +149,10 @@ test('rights are turned on only with all nodes, which then stay closed after a p
       await world.start(number, options);
       const store = storeOf(world, number);
       assert.deepEqual([store.local().isEnabled, store.local().isKnown, store.isFresh()], [true, true, false]);
-      assert.match(store.warning() ?? '', /^rights are on, but whoever reaches a peer port/);
+      assert.match(
+        store.warning() ?? '',
+        /^rights are on, but whoever reaches a peer port.* To close the peer port, stop all nodes/,
+      );
     }
   }));
 
