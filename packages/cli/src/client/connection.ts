@@ -1,5 +1,5 @@
 /** Opens and closes the client of a command, and converts its errors. */
-import { type Client, type ClientOptions, connect } from '@kvorum/client';
+import { type Client, ClientError, type ClientOptions, connect } from '@kvorum/client';
 import type { Terminal } from '../terminal.js';
 import { explainFailure } from './client-failure.js';
 import { type EndpointFlags, readEndpoints } from './endpoint.js';
@@ -10,7 +10,9 @@ export interface ConnectionFlags extends EndpointFlags {
   readonly keyspace?: string;
 }
 
-/** How long each endpoint may take for its first answer. */
+/** As the client's time limit for a call. */
+const DEFAULT_TIMEOUT_MS = 10_000;
+/** How long each endpoint may take in the first try, which is short so that a wrong address fails soon. */
 const CONNECT_MS_PER_ENDPOINT = 1000;
 /** The same with TLS, whose handshake is slow on a busy machine. */
 const TLS_CONNECT_MS_PER_ENDPOINT = 3000;
@@ -43,14 +45,25 @@ export async function openClient(terminal: Terminal, flags: ConnectionFlags, opt
   const msPerEndpoint = tls === undefined ? CONNECT_MS_PER_ENDPOINT : TLS_CONNECT_MS_PER_ENDPOINT;
   const credentials = endpoints[0]?.credentials;
   const signInMs = credentials !== undefined && 'password' in credentials ? SIGN_IN_MS : 0;
-  const connectTimeoutMs = Math.min(timeout ?? Number.POSITIVE_INFINITY, msPerEndpoint * endpoints.length + signInMs);
-  const times = { connectTimeoutMs, ...(timeout === undefined ? {} : { timeoutMs: timeout }) };
-  try {
-    return await connect(
+  const firstMs = Math.min(timeout ?? Number.POSITIVE_INFINITY, msPerEndpoint * endpoints.length + signInMs);
+  const open = (times: ClientOptions): Promise<Client> =>
+    connect(
       endpoints.map(({ url }) => url),
-      { ...times, keyspace, ...credentials, ...options, ...(tls === undefined ? {} : { tls }) },
+      { ...times, timeoutMs: timeout, keyspace, ...credentials, ...options, tls },
     );
+  try {
+    return await open({ connectTimeoutMs: firstMs }).catch((error: unknown) => {
+      const isUnavailable = error instanceof ClientError && error.code === 'UNAVAILABLE' && error.tls === undefined;
+      if (!isUnavailable || !(timeout === undefined ? isSilence(error) : timeout > firstMs)) throw error;
+      const waitMs = timeout ?? DEFAULT_TIMEOUT_MS;
+      return open({ connectTimeoutMs: waitMs, dialTimeoutMs: waitMs });
+    });
   } catch (error) {
     throw explainFailure(error, endpoints);
   }
+}
+
+/** Nothing has refused the connection, so the node or this machine may only be busy. */
+function isSilence({ message }: ClientError): boolean {
+  return !message.includes('last error') || message.includes('timed out');
 }

@@ -17,7 +17,7 @@ import type { ServerAnswer, Servers } from './servers.js';
 
 /** The shortest time between the starts of two rounds. */
 const GAP_MS = 100;
-/** The time limit for one server. */
+/** The time limit for one server. A round gives it more if connecting may take longer. */
 const ASK_TIMEOUT_MS = 1_000;
 /** After this time without an answer, the next server is asked as well. */
 const HEAD_START_MS = 250;
@@ -30,6 +30,7 @@ const OLDER_NODES =
 
 export interface ResolverOptions {
   readonly refreshMs: number;
+  readonly dialTimeoutMs: number;
   readonly keyspace: string;
 }
 
@@ -235,9 +236,10 @@ export class Resolver {
   /** Asks each server once, the next when one has replied or has had its head start. Yields replies as they arrive. */
   async *#replies(endpoints: readonly Endpoint[], untilMs: number, isProbe: boolean): AsyncGenerator<Reply> {
     const unasked = [...endpoints];
+    const askMs = Math.max(ASK_TIMEOUT_MS, this.#options.dialTimeoutMs);
     const open = new Map<Endpoint, Promise<readonly [Endpoint, Reply]>>();
     while (unasked.length + open.size > 0) {
-      const timeoutMs = Math.min(ASK_TIMEOUT_MS, Math.ceil(untilMs - this.#deps.clock.nowMs()));
+      const timeoutMs = Math.min(askMs, Math.ceil(untilMs - this.#deps.clock.nowMs()));
       if (this.#isClosed || timeoutMs <= 0) return;
       const next = unasked.shift();
       if (next !== undefined)
