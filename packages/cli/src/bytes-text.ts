@@ -24,6 +24,12 @@ export function showOnOneLine(bytes: Uint8Array): string {
   return /\p{Cc}/u.test(text) ? showJson(text) : text;
 }
 
+/** The same, but text stays as it is if its only control characters are tabs and line ends. */
+export function showOnTerminal(bytes: Uint8Array): string {
+  const text = showBytesAsText(bytes);
+  return /(?![\t\n]|\r\n)\p{Cc}/u.test(text) ? showJson(text) : text;
+}
+
 /** JSON that also escapes DEL and the C1 control characters, which some terminals act on. */
 export function showJson(value: unknown): string {
   return JSON.stringify(value).replace(/[\x7f-\x9f]/g, (found) => `\\u00${found.charCodeAt(0).toString(16)}`);

@@ -1,9 +1,9 @@
 /** `kvorum get`: prints values. */
 import { Command } from 'commander';
-import { byteField } from '../bytes-text.js';
+import { byteField, showJson, showOnTerminal } from '../bytes-text.js';
 import { withClient } from '../client/connection.js';
 import { CommandError } from '../command-error.js';
-import { printJson } from '../output.js';
+import { printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import {
   addDataFlags,
@@ -25,7 +25,9 @@ interface GetFlags extends KeyFlags {
 export function getCommand(terminal: Terminal): Command {
   const command = new Command('get')
     .summary('print the value of a key')
-    .description('Prints the value. Exit code 1 if the key does not exist.')
+    .description(
+      'Prints the value: exactly into a pipe or file, and with control codes escaped in a terminal. Exit code 1 if the key does not exist.',
+    )
     .argument('<key>', 'the key')
     .option('--prefix', 'print all keys that begin with KEY, and their values, like kvorum ls')
     .addOption(revisionOption('--revision <n>', 'read the value that the key had at this revision'))
@@ -53,11 +55,11 @@ export function getCommand(terminal: Terminal): Command {
       const { value, modRevision, createRevision, version, revision, ttlMs } = found;
       if (flags.json === true) {
         const revisions = { modRevision, createRevision, version, revision, ttlMs };
-        printJson(terminal.stdout, { ...byteField('key', key), ...byteField('value', value), ...revisions });
+        printLine(terminal.stdout, showJson({ ...byteField('key', key), ...byteField('value', value), ...revisions }));
         return;
       }
-      terminal.stdout.write(value);
       // Programs get exactly the value; in a terminal, the prompt starts on a new line.
-      if (terminal.isTty && value.at(-1) !== 0x0a) terminal.stdout.write('\n');
+      if (terminal.isTty) printLine(terminal.stdout, showOnTerminal(value).replace(/\n$/, ''));
+      else terminal.stdout.write(value);
     });
 }

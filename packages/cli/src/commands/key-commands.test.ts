@@ -238,3 +238,18 @@ test('servers: a table, or a line of JSON for each node', async (context) => {
   const json = JSON.parse((await run(['servers', '-e', endpoint, '--json'])).out);
   assert.deepEqual([json.id, json.address, json.isLeader], ['1', endpoint, true]);
 });
+
+test('get escapes control codes for a terminal, and only there', async (context) => {
+  const at = ['--endpoint', await startMemoryNode(context)];
+  for (const [stdin, shown] of [
+    ['a\tb\r\né\n', 'a\tb\r\né\n'],
+    ['\x1b[2J\x9b', '"\\u001b[2J\\u009b"\n'],
+    ['hidden\rshown', '"hidden\\rshown"\n'],
+    [Buffer.of(0x0e, 0xff), 'base64:Dv8=\n'],
+  ] as const) {
+    await run(['put', 'k', '-', ...at], { stdin });
+    assert.equal((await run(['get', 'k', ...at], { isTty: true })).out, shown);
+    assert.equal((await run(['get', 'k', ...at])).out, stdin.toString());
+    assert.match((await run(['get', 'k', '--json', ...at])).out, /^\P{Cc}+\n$/u);
+  }
+});
