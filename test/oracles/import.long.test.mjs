@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
@@ -131,6 +133,48 @@ test('Redis: strings with their expiry, over TLS too', { skip: !hasRedis && 'Red
   send('del far', 'set new 1', 'setrange huge 2000000 x');
   assert.match((await importing([url])).err, /nothing was written\n {2}the value of "huge" is too large/);
   assert.equal(await node.get('new'), undefined);
+});
+
+test('Redis: an almost full one keeps its keys, and notes say why keys may be missing', {
+  skip: !hasRedis && 'Redis is not installed',
+}, async (t) => {
+  const { importing, folder } = await setUp(t);
+  const [port, nobody] = await freePorts(2);
+  await startRedis(t, folder, [
+    '--bind',
+    '127.0.0.1',
+    '--port',
+    port,
+    '--save',
+    '',
+    '--maxmemory-policy',
+    'allkeys-lru',
+  ]);
+  const ask = (...words) => spawnSync('redis-cli', ['-p', port, ...words], { encoding: 'utf8' }).stdout.trim();
+  const read = async (at, ...flags) =>
+    JSON.parse((await importing([`redis://${at}`, '--dry-run', '--json', ...flags])).out);
+  ask('eval', "for n=1,200 do redis.call('set',n,string.rep('x',50000)) end", 0);
+  const used = Number(/used_memory:(\d+)/.exec(ask('info'))[1]);
+  ask('config', 'set', 'maxmemory', used + 1_000_000);
+  const { imported, notes } = await read(`127.0.0.1:${port}`);
+  assert.deepEqual([imported, notes, ask('dbsize')], [200, [], '200']);
+
+  ask(...'acl setuser few on >pw ~* +scan +get +pttl +type'.split(' '));
+  const few = await read(`few:pw@127.0.0.1:${port}`, '--only', '19');
+  assert.equal(few.imported, 11);
+  assert.match(few.notes.join(), /refuses INFO/);
+
+  // The first reply is that to INFO. After it, Redis has too little memory.
+  const proxy = createServer((socket) => {
+    const redis = connect(port, '127.0.0.1').once('data', () => ask('config', 'set', 'maxmemory', used - 1_000_000));
+    pipeline(socket, redis, socket, () => socket.destroy());
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => void proxy.close());
+  assert.match((await read(`127.0.0.1:${proxy.address().port}`, '--only', '19')).notes.join(), /evicted \d+ keys?/);
+
+  ask('replicaof', '127.0.0.1', nobody);
+  assert.match((await read(`127.0.0.1:${port}`, '--only', '19')).notes.join(), /replica .* may be behind/);
 });
 
 async function startRedis(t, cwd, flags) {

@@ -1,11 +1,12 @@
 /** What the key list offers besides reading: a new key, and the export, import and deletion of a folder. */
+import { CUT_EXPORT } from '@kvorum/protocol/internal/export-marks.js';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Field, Form, type Values } from './form.js';
 import { count, counted } from './format.js';
 import { baseOf, keyPath, showKey } from './key.js';
 import { lifetimeProblemOf } from './lifetime.js';
-import { deleteKeys, importKeys, type Steps } from './many-keys.js';
+import { deleteKeys, importKeys, type ImportResult, type Steps } from './many-keys.js';
 import { grantsFor, may, useMe } from './me.js';
 import { boundsOf, copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
 import { messageOf, sendTxn } from './request.js';
@@ -125,11 +126,12 @@ function useSteps(): readonly [done: number | undefined, begin: () => Steps] {
 function Import({ place, onClose }: Props & Closable): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
   const [written, begin] = useSteps();
-  const [skipped, setSkipped] = useState<number>();
+  const [result, setResult] = useState<ImportResult>();
+  const skipped = result?.skipped;
   const run = async (): Promise<void> => {
     const file = input.current?.files?.[0];
-    setSkipped(undefined);
-    if (file !== undefined) setSkipped(await importKeys(place, file, begin()));
+    setResult(undefined);
+    if (file !== undefined) setResult(await importKeys(place, file, begin()));
   };
   return (
     <Dialog title={`Import keys into ${place.keyspace}`} onClose={onClose}>
@@ -139,6 +141,7 @@ function Import({ place, onClose }: Props & Closable): JSX.Element {
           ? written !== undefined && `${count(written)} written so far.`
           : `Imported ${counted(written ?? 0, 'key')}.`}
         {skipped ? ` Skipped ${count(skipped)} that had expired or had a lease.` : ''}
+        {result?.isCut ? ` But ${CUT_EXPORT}.` : ''}
       </p>
       <Form action="Import" run={run}>
         <label>

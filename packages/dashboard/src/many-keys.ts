@@ -1,4 +1,6 @@
 /** Deletes and imports many keys, in small steps so that other writes need not wait. */
+import { exportsOpenedBy } from '@kvorum/protocol/internal/export-marks.js';
+import { isJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, percent, textOf } from './key.js';
 import { boundsOf, type KeyPlace } from './place.js';
 import { RequestError, requestRows, sendTxn } from './request.js';
@@ -63,12 +65,13 @@ function importedOf(line: string): Imported | undefined {
   }
 }
 
-async function readFile(file: File, prefix: string): Promise<readonly Imported[]> {
+async function readFile(file: File, prefix: string): Promise<{ rows: readonly Imported[]; isCut: boolean }> {
   if (file.size > FILE_MIB_MAX * 2 ** 20) throw new Error(`The file is over ${FILE_MIB_MAX} MiB. Use kvorum import.`);
   const text = textOf(new Uint8Array(await file.arrayBuffer()));
   if (text === undefined) throw new Error(`The file is not UTF-8. ${OTHER_FILES}`);
   const rows = new Map<string, Imported>();
-  for (const [at, line] of text.split('\n').entries()) {
+  let unended = 0;
+  for (const [at, line] of text.split(/\r?\n/).entries()) {
     if (line.trim() === '') continue;
     const row = importedOf(line.trim());
     if (row === undefined) throw new Error(`Line ${at + 1} is no exported key, so nothing was written. ${OTHER_FILES}`);
@@ -76,14 +79,33 @@ async function readFile(file: File, prefix: string): Promise<readonly Imported[]
       throw new Error(`The key in line ${at + 1} has another prefix, so nothing was written. Clear the filter first.`);
     }
     rows.set(row.key, row);
+    unended += exportsOpenedBy(line);
   }
-  return [...rows.values()];
+  return { rows: [...rows.values()], isCut: unended > 0 };
 }
 
-/** Returns how many keys it has skipped, because they had a lease or have expired. */
-export async function importKeys({ keyspace, prefix }: KeyPlace, file: File, steps: Steps): Promise<number> {
+export interface ImportResult {
+  /** Keys that had a lease or have expired. */
+  readonly skipped: number;
+  /** The file is only the start of an export. */
+  readonly isCut: boolean;
+}
+
+export async function importKeys({ keyspace, prefix }: KeyPlace, file: File, steps: Steps): Promise<ImportResult> {
+  const { rows, isCut } = await readFile(file, prefix);
+  const write = (areJobs: boolean) =>
+    writeKeys(
+      keyspace,
+      rows.filter(({ key }) => isJobKey(key) === areJobs),
+      steps,
+    );
+  return { skipped: (await write(false)) + (await write(true)), isCut };
+}
+
+/** Returns how many keys it has skipped. */
+async function writeKeys(keyspace: string, rows: readonly Imported[], steps: Steps): Promise<number> {
   let [batch, chars, skipped]: [object[], number, number] = [[], 0, 0];
-  for (const { key, value, expiresAtMs } of await readFile(file, prefix)) {
+  for (const { key, value, expiresAtMs } of rows) {
     if (batch.length === KEYS_PER_STEP || (batch.length > 0 && chars + key.length + value.length > CHARS_PER_STEP)) {
       await apply(keyspace, batch, steps);
       [batch, chars] = [[], 0];

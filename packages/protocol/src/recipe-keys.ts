@@ -107,3 +107,8 @@ export function queueNameIn(rest: string): string | undefined {
 export function isClaimOrJobKey(key: string): boolean {
   return claimOrJob.test(key);
 }
+
+/** Whether this is the key that workers find a job by. A copy of a queue must write it after the job's other keys. */
+export function isJobKey(key: string): boolean {
+  return key.includes(recipeFolders.queue) && key.endsWith(queueKey('/', 'jobs'), key.lastIndexOf('/') + 1);
+}

@@ -1,19 +1,21 @@
-/** `kvorum export`: writes keys as JSON Lines, which `kvorum import` reads. */
+/** `kvorum export`: writes keys as JSON Lines or CSV, which `kvorum import` reads. */
 import { existsSync, statSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import type { Client } from '@kvorum/client';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { explainFailure } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { printJson, printLine, printPaced } from '../output.js';
 import { showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { keysText, lineOf, skippedText, TRANSFER_TIMEOUT_MS } from '../transfer/entry.js';
+import { keysText, skippedText, TRANSFER_TIMEOUT_MS } from '../transfer/entry.js';
+import { type ExportFormat, exportFormats } from '../transfer/export-formats.js';
 import { addDataFlags, type ClientFlags, inKeyspace, serializableOption } from './client-flags.js';
 
 interface ExportFlags extends ClientFlags {
   readonly output?: string;
+  readonly format?: keyof typeof exportFormats;
   readonly force?: boolean;
   readonly serializable?: boolean;
 }
@@ -25,6 +27,7 @@ const WRITE_CHARS = 64 * 1024;
 const EXAMPLES = `
 Examples:
   kvorum export --output keys.jsonl
+  kvorum export customers/ --format csv --output customers.csv
   kvorum export config/ | gzip > config.jsonl.gz
   kvorum export --keyspace carts | kvorum import - --keyspace carts-64`;
 
@@ -32,10 +35,11 @@ export function exportCommand(terminal: Terminal): Command {
   const command = new Command('export')
     .summary('write keys to a file that kvorum import reads')
     .description(
-      'Writes keys, values and times of expiry as JSON Lines, all at one revision (in a sharded keyspace: one for each shard). Keys with a lease are skipped. To save history, leases and users, too, use kvorum backup.',
+      'Writes keys, values and times of expiry as JSON Lines or CSV, all at one revision (in a sharded keyspace: one for each shard). Keys with a lease are skipped. To save history, leases and users, too, use kvorum backup.',
     )
     .argument('[prefix]', 'export only keys that begin with PREFIX')
     .option('-o, --output <file>', 'the file to write (default: standard output)')
+    .addOption(new Option('--format <name>', 'the format (default: jsonl)').choices(Object.keys(exportFormats)))
     .option('--force', 'replace an existing file')
     .addOption(serializableOption());
   return addDataFlags(terminal, command, 'time limit for receiving each key, not for the whole export (default: 30s)')
@@ -49,8 +53,10 @@ async function exportKeys(terminal: Terminal, prefix: string, flags: ExportFlags
   if (file !== '-' && existsSync(file)) checkReplaceable(file, flags);
   const { exported, leased } = await withClient(terminal, flags, (client) => {
     const run = (write: Write) => writeKeys(terminal, client, prefix, flags, write);
-    return file === '-' ? toOutput(terminal, run) : toFile(file, run);
+    return file === '-' ? toOutput(terminal, formatOf(flags), run) : toFile(file, formatOf(flags), run);
   });
+  if (flags.format === undefined && /\.[ct]sv$/i.test(file))
+    printLine(terminal.stderr, `note: ${file} has JSON Lines; for a spreadsheet, add --format csv`);
   const report = file === '-' ? terminal.stderr : terminal.stdout;
   if (flags.json === true) {
     printJson(report, { exported, skipped: leased === 0 ? {} : { leased } });
@@ -60,6 +66,10 @@ async function exportKeys(terminal: Terminal, prefix: string, flags: ExportFlags
   if (leased > 0) printLine(report, `skipped ${skippedText('leased', leased)}`);
   if (exported + leased === 0 && /\.(jsonl?|ndjson|csv)$/.test(prefix))
     printLine(terminal.stderr, `note: ${prefix} was taken as the prefix of the keys; name a file with --output`);
+}
+
+function formatOf({ format = 'jsonl' }: ExportFlags): ExportFormat {
+  return exportFormats[format];
 }
 
 function checkReplaceable(file: string, { force = false }: ExportFlags): void {
@@ -89,6 +99,10 @@ async function writeKeys(terminal: Terminal, client: Client, prefix: string, fla
     isErased: true,
   });
   let [exported, leased, text] = [0, 0, ''];
+  const { header, line, marked } = formatOf(flags);
+  // A line waits until it is known whether it is the last.
+  let waiting = header;
+  let isFirst = true;
   try {
     for await (const row of client.list({ ...keys, lifetimes: true })) {
       if (row.hasLease === true) {
@@ -96,12 +110,17 @@ async function writeKeys(terminal: Terminal, client: Client, prefix: string, fla
         continue;
       }
       exported += 1;
-      text += lineOf(row);
+      if (waiting !== undefined) {
+        text += `${isFirst ? marked(waiting, 'first') : waiting}\n`;
+        isFirst = false;
+      }
+      waiting = line(row);
       if (text.length < WRITE_CHARS) continue;
       await write(text);
       text = '';
       progress.update(exported + leased);
     }
+    if (waiting !== undefined) text += `${isFirst ? waiting : marked(waiting, 'last')}\n`;
     await write(text);
     return { exported, leased };
   } finally {
@@ -110,7 +129,11 @@ async function writeKeys(terminal: Terminal, client: Client, prefix: string, fla
 }
 
 /** After a failure, a last line keeps `import` from taking the part for the whole. */
-async function toOutput<T>({ stdout }: Terminal, run: (write: Write) => Promise<T>): Promise<T> {
+async function toOutput<T>(
+  { stdout }: Terminal,
+  { failure }: ExportFormat,
+  run: (write: Write) => Promise<T>,
+): Promise<T> {
   let hasBegun = false;
   try {
     return await run((text) => {
@@ -119,11 +142,10 @@ async function toOutput<T>({ stdout }: Terminal, run: (write: Write) => Promise<
     });
   } catch (cause) {
     const error = explainFailure(cause);
-    const code = 'EXPORT_INCOMPLETE';
-    if (hasBegun) printJson(stdout, { error: { code } });
+    if (hasBegun) printLine(stdout, failure);
     if (!hasBegun || !(error instanceof CommandError)) throw error;
     throw new CommandError('failed', `the export is incomplete: ${error.message}`, {
-      code,
+      code: 'EXPORT_INCOMPLETE',
       fields: { reason: error.code },
       cause,
     });
@@ -131,14 +153,16 @@ async function toOutput<T>({ stdout }: Terminal, run: (write: Write) => Promise<
 }
 
 /** The file gets its name only when it is complete. */
-async function toFile<T>(file: string, run: (write: Write) => Promise<T>): Promise<T> {
+async function toFile<T>(file: string, { fileStart }: ExportFormat, run: (write: Write) => Promise<T>): Promise<T> {
   const part = `${file}.part`;
   const unwritable = (cause: unknown): never => {
     throw new CommandError('failed', `cannot write ${file} (${wordsOf(cause)})`, { code: 'FILE_UNWRITABLE', cause });
   };
   const handle = await open(part, 'w', 0o600).catch(unwritable);
   try {
-    const result = await run((text) => handle.writeFile(text).catch(unwritable));
+    const write: Write = (text) => handle.writeFile(text).catch(unwritable);
+    await write(fileStart);
+    const result = await run(write);
     await handle.sync().catch(unwritable);
     await rename(part, file).catch(unwritable);
     return result;

@@ -21,7 +21,7 @@ export function importCommand(terminal: Terminal): Command {
   const command = new Command('import')
     .summary('write the keys of a file, an etcd or a Redis')
     .description(
-      'Reads the output of kvorum export, a JSON object, CSV, an env file or the output of consul kv export, or copies from a running etcd or Redis. Checks everything before it writes. An interrupted import can be repeated.',
+      'Reads the output of kvorum export, a JSON object, JSON records, CSV, an env file or the output of consul kv export, or copies from a running etcd or Redis. Checks everything before it writes. An interrupted import can be repeated.',
     )
     .argument(
       '<source>',
@@ -35,10 +35,13 @@ export function importCommand(terminal: Terminal): Command {
     .addOption(new Option('--keep-last', 'if a file has a key twice, take its last value').conflicts('skipExisting'))
     .addOption(new Option('--format <name>', 'the format, instead of detecting it').choices(Object.keys(formatNames)))
     .option('--encoding <name>', 'the encoding, such as windows-1251, instead of detecting it', readEncoding)
-    .option('--key-column <name>', 'CSV: the column of the keys; each row becomes a JSON value')
+    .option('--key-column <name>', 'CSV and JSON records: the column of the keys; each row becomes a JSON value')
     .option('--delimiter <text>', 'CSV: what separates cells, instead of detecting it', readDelimiter)
     .addOption(new Option('--ttl-unit <unit>', 'CSV: the unit of a ttl without one').choices(['s', 'ms']))
     .addOption(new Option('--spaces <how>', 'CSV: what to do with spaces around cells').choices(['trim', 'keep']))
+    .addOption(
+      new Option('--quotes <how>', 'CSV: what to do with double quotes around cells').choices(['remove', 'keep']),
+    )
     .option(
       '--source-password-file <file>',
       `file with the password of etcd or Redis (or the password in ${SOURCE_PASSWORD_VARIABLE})`,

@@ -39,6 +39,7 @@ export type SkipReason = keyof typeof skipWords | `type:${string}`;
 export const RECORD_CHARS_MAX = 10 * 1024 * 1024;
 /** How long a request may take by default: enough for an election or the restart of a node. */
 export const TRANSFER_TIMEOUT_MS = 30_000;
+export const RECORDS_HINT = 'If these are records, name the field of the keys with --key-column.';
 const SHOWN_CHARS_MAX = 100;
 
 /** The fields of an export, and those of `kvorum ls --json` and of lists over HTTP. */
@@ -48,10 +49,16 @@ const FIELDS: ReadonlySet<string> = new Set([
 ]);
 const TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)$/;
 
-export function lineOf(row: { key: Uint8Array; value: Uint8Array; expiresAtMs?: number | undefined }): string {
+export interface ExportedRow {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly expiresAtMs?: number | undefined;
+}
+
+export function lineOf(row: ExportedRow): string {
   const fields = Object.assign(byteField('key', row.key), byteField('value', row.value));
   if (row.expiresAtMs !== undefined) fields['expiresAt'] = new Date(row.expiresAtMs).toISOString();
-  return `${showJson(fields)}\n`;
+  return showJson(fields);
 }
 
 /** Whether this is a whole line of an export, with its fields in any order. */
@@ -71,13 +78,21 @@ export function entryOf(text: string, line: number): Entry | undefined {
   const unknown = Object.keys(fields).find((name) => !FIELDS.has(name));
   if (unknown === 'error' || unknown === 'cursor') throw badInput(line, 'this line says that the export is incomplete');
   if (unknown !== undefined)
-    throw badInput(line, `unknown field ${shown(unknown)}; allowed: key or keyBase64, value or valueBase64, expiresAt`);
+    throw badInput(
+      line,
+      `unknown field ${shown(unknown)}; allowed: key or keyBase64, value or valueBase64, expiresAt`,
+      RECORDS_HINT,
+    );
   const { expiresAt = null, hasLease } = fields;
-  const expiresAtMs = typeof expiresAt === 'string' ? timeOf(expiresAt) : undefined;
-  if (expiresAt !== null && expiresAtMs === undefined)
-    throw badInput(line, 'expiresAt must be a time with its zone, such as "2030-01-31T12:00:00Z"');
+  const expiresAtMs = expiresAt === null ? undefined : expiryAt(expiresAt, line);
   const entry = { key: bytesIn(fields, 'key', line), value: bytesIn(fields, 'value', line), expiresAtMs, line };
   return hasLease === true ? undefined : entry;
+}
+
+export function expiryAt(given: unknown, line: number): number {
+  const ms = typeof given === 'string' ? timeOf(given) : undefined;
+  if (ms === undefined) throw badInput(line, 'expiresAt must be a time with its zone, such as "2030-01-31T12:00:00Z"');
+  return ms;
 }
 
 /** `Date.parse` alone takes 30 February for a day in March. */

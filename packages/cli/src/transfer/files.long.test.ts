@@ -88,6 +88,37 @@ const accepted: readonly (readonly [string, Text, Keys, ...string[]])[] = [
   ['the largest value', `a=${'x'.repeat(requestBytesMax - 1)}`, { a: 'x'.repeat(requestBytesMax - 1) }],
 ];
 
+const BY_ID = ['--key-column', 'id'];
+const NO_NOTE = /^$/;
+
+/** With the notes that they must get. */
+const noted: readonly (readonly [Text, Keys, RegExp, ...string[]])[] = [
+  [',id,n\n0,7,a\n', { 7: '{"id":"7","n":"a"}' }, /first column has no name/, ...BY_ID],
+  ['"","key","value"\n"1","a",2\n', { a: '2' }, /first column has no name/],
+  ['Report, March\n\nid,n\n7,a\n', { 7: '{"id":"7","n":"a"}' }, /header is in line 3/, ...BY_ID],
+  ['Sorted by,id,\nid,n,m\n7,a,b\n', { 7: '{"id":"7","n":"a","m":"b"}' }, /header is in line 2/, ...BY_ID],
+  ['id,n\na,id\n', { a: '{"id":"a","n":"id"}' }, /line 1 is taken as the header, and line 2 as data/, ...BY_ID],
+  ['id,n\na,ID\n', { a: '{"id":"a","n":"ID"}' }, NO_NOTE, ...BY_ID],
+  ['key,value,valueBase64,expiresAt\na,,MQ==,soon\n', { a: '' }, /"valueBase64" is ignored/],
+  ['key;value;keyBase64;valueBase64;expiresAt\na;;;MQ==;\nb;2\n', { a: '1', b: '2' }, NO_NOTE],
+  ['key\tvalue\na\t{"b":""}\nc\t27"\n', { a: '{"b":""}', c: '27"' }, NO_NOTE],
+  ['key\tvalue\na\t"x"\nb\t"y" z\n', { a: '"x"', b: '"y" z' }, /quotes stay in the cells, as in line 2/],
+  ['key\tvalue\na\t"x\nb\ty"\n', { a: 'x\nb\ty' }, /line 2; .*--quotes keep/],
+  ['key\tvalue\na\t"x\nb\ty"\n', { a: '"x', b: 'y"' }, NO_NOTE, '--quotes', 'keep'],
+  ['A=`"x" #1\\n\ny` # z\nB=``', { A: '"x" #1\\n\ny', B: '' }, NO_NOTE],
+  ['A=`x\nB=`y`\nC=`a` b\nD=`z\nE=1', { A: '`x', B: 'y', C: '`a` b', D: '`z', E: '1' }, /backticks.*"A", "C", "D"\n$/],
+  ['A=1#2\nB=$A\nC="\\\\"\nD="\\n"', { A: '1#2', B: '$A', C: '\\', D: '\n' }, /#.*"A"\n.*"B"\n.*escapes.*"C"\n$/],
+  ['ui.color = #fff\n', { 'ui.color': '' }, /\.properties file.*"ui.color"/],
+  [
+    '[{"id": 9007199254740993, "a": [{"id": 1.0}], "b": "\\"id\\":2}"},\n{"ID": "x y"}]',
+    { '9007199254740993': '{"id":9007199254740993,"a":[{"id":1.0}],"b":"\\"id\\":2}"}', 'x y': '{"ID":"x y"}' },
+    NO_NOTE,
+    ...BY_ID,
+  ],
+  ['{"id": 1}\n\n{"id": -2}\n', { 1: '{"id":1}', '-2': '{"id":-2}' }, NO_NOTE, ...BY_ID],
+  ['{"id": 1}', { 1: '{"id":1}' }, NO_NOTE, ...BY_ID],
+];
+
 const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
   ['', /it is empty/],
   ['hello', /format is unknown\n.*--format/],
@@ -113,7 +144,19 @@ const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
   ['key,value,ttl\na,1,soon\n', /line 2: the ttl "soon" is invalid/],
   ['key,value,ttl\na,1,40000d\n', /line 2: .* more than 100 years/],
   ['id,name\n1,Ann\n2,Bo\n1,Cy\n', /line 4: the key "1" is also in line 2\n.*--keep-last/, '--key-column', 'id'],
-  ['{"a": 1}', /are for CSV/, '--key-column', 'a'],
+  ['{"a": 1}', /are for CSV/, '--delimiter', ';'],
+  ['a=1', /is for CSV and JSON records/, ...BY_ID],
+  ['nr,name,state\n1,Ann,CA\n3,Cy,ID\n4,Di,NY\n', /line 3: .* header or data\n.*"nr", "name", "state"/, ...BY_ID],
+  ['name,state\nAnn,CA\n\nCy,ID\nDi,NY\n', /line 4: .* header or data/, ...BY_ID],
+  ['name,language\nBudi,id\nAnn,en\n', /line 2: .* header or data/, ...BY_ID],
+  ['name;languages\nBudi;en,id\nAnn;en,fr\n', /line 2: .* header or data/, ...BY_ID],
+  ['nr,a,b\n1,key,value\n2,x,y\n', /line 2: .* header or data/],
+  ['Sorted by,id\nMonth,March\n\nid,name\n1,Ann\n', /line 4: .* header or data/, ...BY_ID],
+  ['[{"id":1}]', /--key-column/],
+  ['[{"id":1},\n{"nr":2}]', /as JSON records.*\n.*line 2: .* has no field "id"/, ...BY_ID],
+  ['{"id":{"0":7}}', /must be text or a number\n.*orient="records"/, ...BY_ID],
+  ['{\n"id": 1\n}', /line 1: .*\n.*jq -c/, ...BY_ID],
+  ['key,value,keyBase64,valueBase64,expiresAt\na,1,,MQ==,\n', /line 2: both value and valueBase64/],
   ['{"a": 1,\n}', /line 2: there is a comma too many/],
   ['{"a": 1,\n"b": NaN}', /line 2: .* not valid JSON: .*NaN/],
   ['{"a": 1,\n// note\n"b": 2}', /line 2: .* not valid JSON.*\n.*no comments/],
@@ -157,6 +200,11 @@ test('files give their keys, or a message that names the cause and no key at all
   for (const [name, text, wanted, ...flags] of accepted) {
     const { keys, err } = await importing(text, flags);
     assert.deepEqual(keys, wanted, `${name}: ${err}`);
+  }
+  for (const [text, wanted, notes, ...flags] of noted) {
+    const { keys, err } = await importing(text, flags);
+    assert.deepEqual(keys, wanted, `${text}: ${err}`);
+    assert.match(err, notes);
   }
   for (const [text, message, ...flags] of refused) {
     const { code, err, keys } = await importing(text, flags);

@@ -1,44 +1,93 @@
 /** Reads CSV as spreadsheets save it. The header shows which delimiter it has, and where the table begins. */
 import { readQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { CUT_EXPORT } from '@kvorum/protocol/internal/export-marks.js';
 import { CsvError, Parser } from 'csv-parse';
-import { parse } from 'csv-parse/sync';
-import { badInput, type Entries, type Entry, RECORD_CHARS_MAX, type Report, shown } from './entry.js';
-import { lineEnds, tooLong } from './text-file.js';
+import { CommandError } from '../command-error.js';
+import { findHeader, type Header, type HeaderFlags, isExport, plain } from './csv-header.js';
+import {
+  badInput,
+  type Entries,
+  type Entry,
+  expiryAt,
+  fromBase64,
+  RECORD_CHARS_MAX,
+  type Report,
+  shown,
+} from './entry.js';
+import { BASE64_LABEL, EXPORT_COLUMNS, exportFormats } from './export-formats.js';
+import { lineEnds, linesOf, tooLong } from './text-file.js';
 
-export interface CsvFlags {
-  readonly keyColumn?: string;
-  readonly delimiter?: string;
+export interface CsvFlags extends HeaderFlags {
   readonly ttlUnit?: string;
   readonly spaces?: 'keep' | 'trim';
+  readonly quotes?: 'keep' | 'remove';
 }
 
-interface Header {
-  readonly names: readonly string[];
-  readonly delimiter: string;
-  readonly line: number;
-  /** Its position in the text. */
-  readonly at: number;
-}
+/** Reads the file from its start. */
+type Text = () => AsyncIterable<string>;
+type Row = readonly [cells: string[], line: number];
 
-const DELIMITERS = [',', ';', '\t', '|'];
-const HEADER_LINE_MAX = 50;
+const MARKED_HEADER = exportFormats.csv.marked(exportFormats.csv.header);
+const QUOTED_TSV_CELL = /(?:^|\t) *"/;
 /** What spreadsheets call a row of sums. */
 const TOTAL = /^(Grand |Sub)?Total$|^Sum$/;
 const QUOTES_HINT = 'Put a cell with a delimiter or a quote in double quotes, and write "" for a quote inside.';
 
 /** @param start the start of `text` */
-export async function* readCsv(text: AsyncIterable<string>, start: string, flags: CsvFlags, report: Report): Entries {
-  const header = findHeader(start, flags);
+export async function* readCsv(text: Text, start: string, flags: CsvFlags, report: Report): Entries {
+  const header = findHeader(start, flags, report.note);
   if (start.slice(0, header.at).trim() !== '')
     report.note(`the header is in line ${header.line}; what is above it is ignored`);
   const entryOf = rowReader(header, flags, report);
+  const quotes = flags.quotes ?? (await guessQuotes(text, header, flags, report));
+  let lastChar = '';
+  async function* pieces(): AsyncGenerator<string> {
+    for await (const piece of text()) {
+      lastChar = piece.trimEnd().at(-1) ?? lastChar;
+      yield piece;
+    }
+  }
+  let hasRows = false;
+  for await (const rows of rowsOf(pieces(), header, { ...flags, quotes })) {
+    hasRows ||= rows.length > 0;
+    yield rows.map((row) => entryOf(...row));
+  }
+  if (header.text === MARKED_HEADER && !(hasRows && lastChar === '"')) report.note(CUT_EXPORT);
+}
+
+/** Spreadsheets quote the cells of TSV as in CSV, and databases don't. One rule holds for the whole file. */
+async function guessQuotes(text: Text, header: Header, flags: CsvFlags, { note }: Report): Promise<'keep' | 'remove'> {
+  if (header.delimiter !== '\t' || QUOTED_TSV_CELL.test(header.text)) return 'remove';
+  let first: number | undefined;
+  for await (const lines of linesOf(text())) {
+    first = lines.find(([cells, line]) => line > header.line && QUOTED_TSV_CELL.test(cells))?.[1];
+    if (first !== undefined) break;
+  }
+  if (first === undefined) return 'keep';
+  try {
+    for await (const _ of rowsOf(text(), header, flags));
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    note(
+      `double quotes stay in the cells, as in line ${first}, because they break the rules of CSV (${error.message})`,
+    );
+    return 'keep';
+  }
+  note(
+    `double quotes enclose cells, which may have several lines, as from line ${first}; if they are text: --quotes keep`,
+  );
+  return 'remove';
+}
+
+/** The rows below the header that are not empty. */
+async function* rowsOf(text: AsyncIterable<string>, header: Header, flags: CsvFlags): AsyncGenerator<Row[]> {
   let { line, at: toSkip } = header;
-  let entries: Entry[] = [];
+  const rows: Row[] = [];
   const parser = new Parser({
     ...{ delimiter: header.delimiter, record_delimiter: '\n', max_record_size: RECORD_CHARS_MAX },
-    ...{ relax_column_count: true, trim: flags.spaces === 'trim' },
+    ...{ relax_column_count: true, trim: flags.spaces === 'trim', quote: flags.quotes === 'keep' ? false : '"' },
     on_record: (cells: string[]) => {
-      if (line > header.line && cells.some((cell) => cell.trim() !== '')) entries.push(entryOf(cells, line));
+      if (line > header.line && cells.some((cell) => cell.trim() !== '')) rows.push([cells, line]);
       line += cells.reduce((lines, cell) => lines + lineEnds(cell), 1);
       return null;
     },
@@ -54,47 +103,10 @@ export async function* readCsv(text: AsyncIterable<string>, start: string, flags
   for await (const piece of text) {
     await feed(piece.slice(toSkip));
     toSkip = Math.max(0, toSkip - piece.length);
-    yield entries;
-    entries = [];
+    yield rows.splice(0);
   }
   await feed();
-  yield entries;
-}
-
-function findHeader(start: string, { keyColumn, delimiter: given }: CsvFlags): Header {
-  const wanted = keyColumn === undefined ? ['key', 'value'] : [plain(keyColumn)];
-  let widest: readonly string[] = [];
-  let at = 0;
-  for (const [index, text] of start.split('\n', HEADER_LINE_MAX).entries()) {
-    for (const delimiter of given === undefined ? DELIMITERS : [given]) {
-      const names = firstRow(start.slice(at), delimiter);
-      const named = names.filter((name) => name !== '');
-      if (named.length > 1 && wanted.every((name) => names.map(plain).includes(name)))
-        return { names, delimiter, line: index + 1, at };
-      if (named.length > widest.length) widest = named;
-    }
-    at += text.length + 1;
-  }
-  const columns = keyColumn === undefined ? 'the columns key and value' : `the column ${shown(keyColumn)}`;
-  const hint = [
-    widest.length > 1
-      ? `The first full row has ${widest.slice(0, 12).map(shown).join(', ')}.`
-      : 'If its delimiter is none of , ; | and tab, name it with --delimiter.',
-    keyColumn === undefined
-      ? 'Add a header, or name the column of the keys with --key-column: each row then becomes a JSON value.'
-      : 'Give --key-column a name from the header, which needs at least two columns.',
-  ];
-  throw badInput(undefined, `none of the first ${HEADER_LINE_MAX} lines is a header with ${columns}`, hint.join('\n'));
-}
-
-/** Empty if the text is not CSV, as a title need not be. */
-function firstRow(text: string, delimiter: string): readonly string[] {
-  try {
-    return parse(text, { delimiter, record_delimiter: '\n', to: 1, trim: true })[0]?.map((name) => name.trim()) ?? [];
-  } catch (error) {
-    if (error instanceof CsvError) return [];
-    throw error;
-  }
+  yield rows;
 }
 
 function rowReader(header: Header, flags: CsvFlags, { note }: Report): (cells: string[], line: number) => Entry {
@@ -103,19 +115,21 @@ function rowReader(header: Header, flags: CsvFlags, { note }: Report): (cells: s
   const lower = names.map(plain);
   const twice = lower.find((name, at) => name !== '' && lower.indexOf(name) < at);
   if (twice !== undefined) throw badInput(header.line, `the header has the column ${shown(twice)} twice`);
-  const [keyAt, valueAt, ttlAt] = [
-    lower.indexOf(plain(keyColumn ?? 'key')),
-    lower.indexOf('value'),
-    lower.indexOf('ttl'),
-  ];
+  const columnOf = (name: string): number => lower.indexOf(plain(name));
+  const [keyAt, valueAt, ttlAt] = [columnOf(keyColumn ?? 'key'), columnOf('value'), columnOf('ttl')];
+  const exported = keyColumn === undefined && isExport(header) ? EXPORT_COLUMNS.map(columnOf) : undefined;
   const columns = names.flatMap((name, at) => (name === '' ? [] : [{ at, name, json: JSON.stringify(name) }]));
-  const used = keyColumn === undefined ? [keyAt, valueAt, ttlAt] : columns.map(({ at }) => at);
+  const used = exported ?? [keyAt, ...(keyColumn === undefined ? [valueAt, ttlAt] : columns.map(({ at }) => at))];
   for (const { at, name } of columns)
     if (!used.includes(at))
       note(`the column ${shown(name)} is ignored; to keep all columns: --key-column ${names[keyAt]}`);
-  const cellsMin = 1 + Math.max(...(keyColumn === undefined ? [keyAt, valueAt] : used));
+  const cellsMin =
+    1 + Math.max(...(keyColumn === undefined && header.text !== MARKED_HEADER ? [keyAt, valueAt] : used));
   return (cells, line) => {
-    const stray = cells.find((cell, at) => (names[at] ?? '') === '' && cell.trim() !== '');
+    // pandas and R write the numbers or names of the rows there.
+    if (names[0] === '' && keyAt > 0 && cells[0]?.trim() !== '')
+      note('the first column has no name, and is ignored; to use it, name it in the header');
+    const stray = cells.find((cell, at) => at > 0 && (names[at] ?? '') === '' && cell.trim() !== '');
     if (stray !== undefined) throw badInput(line, `the cell ${shown(stray)} has no column in the header`, QUOTES_HINT);
     if (cells.length < cellsMin)
       throw badInput(line, `the row ${shown(cells.join(header.delimiter))} has fewer cells than the header`);
@@ -129,6 +143,7 @@ function rowReader(header: Header, flags: CsvFlags, { note }: Report): (cells: s
         `the cell ${shown(padded)} begins or ends with white space`,
         'Add --spaces trim or --spaces keep.',
       );
+    if (exported !== undefined) return exportedEntry(exported.map(cell), line);
     if (TOTAL.test(cell(keyAt))) note(`the row ${shown(cell(keyAt))} is taken as a key; if it is a sum, remove it`);
     const key = Buffer.from(cell(keyAt));
     if (keyColumn === undefined)
@@ -139,6 +154,18 @@ function rowReader(header: Header, flags: CsvFlags, { note }: Report): (cells: s
       line,
     };
   };
+}
+
+/** @param cells in the order of {@link EXPORT_COLUMNS} */
+function exportedEntry(cells: readonly string[], line: number): Entry {
+  const [key, value, keyBase64, valueBase64, expiresAt] = cells;
+  const bytesOf = (name: string, text = '', base64 = ''): Buffer => {
+    if (base64 === '') return Buffer.from(text);
+    if (text !== '') throw badInput(line, `both ${name} and ${name}Base64 are filled in; empty one of them`);
+    return fromBase64(base64.startsWith(BASE64_LABEL) ? base64.slice(BASE64_LABEL.length) : base64, line);
+  };
+  const expiresAtMs = expiresAt === '' ? undefined : expiryAt(expiresAt, line);
+  return { key: bytesOf('key', key, keyBase64), value: bytesOf('value', value, valueBase64), expiresAtMs, line };
 }
 
 function expiryOf(text: string, { ttlUnit }: CsvFlags, line: number): number | undefined {
@@ -160,8 +187,4 @@ function explained(error: Error, line: number): Error {
   if (error.code === 'CSV_QUOTE_NOT_CLOSED') return badInput(line, 'a closing double quote is missing', QUOTES_HINT);
   const hint = `${QUOTES_HINT}\nIf there are spaces around the quotes: --spaces trim`;
   return badInput(line, 'a double quote is in the middle of a cell', hint);
-}
-
-function plain(name: string): string {
-  return name.trim().toLowerCase();
 }

@@ -15,10 +15,12 @@ import { kvMethods } from '@kvorum/protocol/etcd/kv.js';
 import type { Entries, Report } from './entry.js';
 import { ANSWER_MS, type SourceServer } from './server-address.js';
 
-/** etcd limits a page only by its keys, so their number follows the size of the page before. */
-const PAGE_BYTES = 4 * 1024 * 1024;
-const PAGE_BYTES_MAX = 8 * PAGE_BYTES;
-const PAGE_KEYS_MAX = 10_000;
+/** etcd tells no sizes, and limits a page only by its keys. So their number follows the size of the page before. */
+const PAGE_BYTES = 1024 * 1024;
+/** A larger answer is dropped, and fewer keys are asked for. */
+const PAGE_BYTES_MAX = 32 * PAGE_BYTES;
+/** Bounds the page in which large values follow small ones. Fewer would be slow: etcd counts the rest for each page. */
+const PAGE_KEYS_MAX = 256;
 /** The lowest key, and as the end of a range: no end. */
 const ZERO: Uint8Array = Uint8Array.of(0);
 
@@ -39,7 +41,7 @@ export async function* readEtcd(server: SourceServer, prefix: Buffer, { skip }: 
     const range = {
       key: prefix.length === 0 ? ZERO : prefix,
       rangeEnd: prefixEnd(prefix) ?? ZERO,
-      limit: 16,
+      limit: 1,
       revision: 0,
     };
     for (;;) {
@@ -59,7 +61,7 @@ export async function* readEtcd(server: SourceServer, prefix: Buffer, { skip }: 
       const last = kvs.at(-1);
       if (!more || last === undefined) return;
       const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-      range.limit = Math.min(PAGE_KEYS_MAX, Math.ceil(kvs.length * Math.min(4, PAGE_BYTES / bytes)));
+      range.limit = Math.min(PAGE_KEYS_MAX, Math.floor(kvs.length * Math.min(2, PAGE_BYTES / bytes)) || 1);
       range.key = keyAfter(last.key);
       range.revision ||= header?.revision ?? 0;
     }

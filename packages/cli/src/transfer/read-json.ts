@@ -1,4 +1,5 @@
-/** Reads the three formats that are JSON: an export, one object, and the array of `consul kv export`. */
+/** Reads the formats that are JSON: an export, one object, records, and the array of `consul kv export`. */
+import { CUT_EXPORT, exportsOpenedBy } from '@kvorum/protocol/internal/export-marks.js';
 import { parseJson } from '../parse-json.js';
 import {
   badInput,
@@ -9,26 +10,68 @@ import {
   fromText,
   isObject,
   RECORD_CHARS_MAX,
+  RECORDS_HINT,
   type Report,
   shown,
 } from './entry.js';
 import { linesOf, tooLong } from './text-file.js';
 
 const STRICT_HINT = 'JSON has double quotes, a comma between entries but none after the last, and no comments.';
+const SHAPE_HINT =
+  'Records must be in one array, or one in each line, as from jq -c, or from pandas with orient="records". Each needs the field of --key-column.';
 const MORE_HINT = 'For one object on each line: --format jsonl';
 const LINES_HINT = `If the values are text, make lines of them: jq -c '.[]' FILE | kvorum import - --format jsonl`;
 
-export async function* readJsonLines(text: AsyncIterable<string>, skip: Report['skip']): Entries {
+export async function* readJsonLines(text: AsyncIterable<string>, { skip, note }: Report): Entries {
+  let unended = 0;
   for await (const lines of linesOf(text)) {
     const entries: Entry[] = [];
     for (const [json, line] of lines) {
       if (json.trim() === '') continue;
+      unended += exportsOpenedBy(json);
       const entry = entryOf(json, line);
       if (entry === undefined) skip('leased');
       else entries.push(entry);
     }
     yield entries;
   }
+  if (unended > 0) note(CUT_EXPORT);
+}
+
+export async function* readRecordArray(text: AsyncIterable<string>, keyField: string): Entries {
+  for await (const members of membersOf(text, '[', ']')) yield members.map((member) => recordOf(member, keyField));
+}
+
+export async function* readRecordLines(text: AsyncIterable<string>, keyField: string): Entries {
+  for await (const lines of linesOf(text))
+    yield lines.filter(([json]) => json.trim() !== '').map(([json, line]) => recordOf({ json, line }, keyField));
+}
+
+/** The value is the whole record as written. As in CSV, the field's name may have another letter case. */
+function recordOf({ json, line }: Member, keyField: string): Entry {
+  const record = parseJson(json);
+  if (!isObject(record)) throw badInput(line, `${shown(json)} is not a complete and valid JSON object`, SHAPE_HINT);
+  const [name, other] = Object.hasOwn(record, keyField)
+    ? [keyField]
+    : Object.keys(record).filter((field) => field.toLowerCase() === keyField.toLowerCase());
+  if (name === undefined || other !== undefined)
+    throw badInput(line, `the record ${shown(json)} has no field ${shown(keyField)}`, SHAPE_HINT);
+  const value = compacted(json);
+  const key = typeof record[name] === 'number' ? numberAsWritten(value, name) : record[name];
+  if (typeof key !== 'string')
+    throw badInput(line, `the field ${shown(name)} of ${shown(json)} must be text or a number`, SHAPE_HINT);
+  return { key: fromText(key, line), value: Buffer.from(value), line };
+}
+
+/** The digits of a field in a compact record. `JSON.parse` would round a long id to another one. */
+function numberAsWritten(record: string, field: string): string | undefined {
+  let depth = 0;
+  let found: string | undefined;
+  for (const [token, name, digits] of record.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(?::([-\d][^,}]*))?|[{}]/gs)) {
+    if (name === undefined) depth += token === '{' ? 1 : -1;
+    else if (depth === 1 && digits !== undefined && parseJson(name) === field) found = digits;
+  }
+  return found;
 }
 
 /** A string gives its text. Any other value stays JSON as written, without the spaces and line ends between its parts. */
@@ -54,7 +97,11 @@ export async function* readConsul(text: AsyncIterable<string>, isCertain: boolea
       // Consul's HTTP API has capitals, and null for an empty value.
       const { Key, key = Key, Value, value = Value, Flags, flags = Flags } = isObject(parsed) ? parsed : {};
       if (typeof key !== 'string' || (typeof value !== 'string' && value !== null))
-        throw badInput(line, 'an array must be from consul kv export, with a key and a value as text in each item');
+        throw badInput(
+          line,
+          'an array must be from consul kv export, with a key and a value as text in each item',
+          RECORDS_HINT,
+        );
       if (flags === undefined && !isCertain) {
         const hint = `${LINES_HINT}\nIf they are base64, as in an export of Consul: --format consul`;
         throw badInput(line, 'the values of this array may be text or base64', hint);
@@ -114,9 +161,14 @@ async function* membersOf(text: AsyncIterable<string>, open: string, close: stri
   if (!isClosed) throw badInput(firstLine || line, `the file ends before the closing ${close}`);
 }
 
-/** The value of a valid member, without white space outside of strings. */
+/** Valid JSON without white space outside of strings. */
+function compacted(json: string): string {
+  return json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/gs, '$1');
+}
+
+/** The compact value of a valid member. */
 function valueAsWritten(member: string): string {
-  const compact = member.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/gs, '$1');
+  const compact = compacted(member);
   let at = 1;
   while (compact[at] !== '"') at += compact[at] === '\\' ? 2 : 1;
   return compact.slice(at + '":'.length);

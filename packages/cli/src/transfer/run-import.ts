@@ -20,7 +20,6 @@ import {
   skippedText,
   TRANSFER_TIMEOUT_MS,
 } from './entry.js';
-import { formatNames } from './formats.js';
 import { readServer, type ServerFlags } from './server-address.js';
 import { fileSource, serverSource, type Source, type SourceFlags } from './source.js';
 import { type Outcome, writeEntries, type WriteFlags } from './write-entries.js';
@@ -66,8 +65,12 @@ export async function runImport(terminal: Terminal, from: string, flags: ImportF
       throw refusal(error, server?.name ?? (from === '-' ? 'standard input' : from), source);
     }
     const bar = show(flags.dryRun === true ? 'comparing' : 'importing', total);
-    await writeEntries(client, renamed(source, flags, silence), flags, (outcome, key) =>
-      bar.update(tally.add(outcome, key)),
+    const checked = source;
+    await writeEntries(
+      client,
+      () => renamed(checked, flags, silence),
+      flags,
+      (outcome, key) => bar.update(tally.add(outcome, key)),
     ).catch((error: unknown) => {
       throw flags.dryRun === true ? explainFailure(error) : interruption(error, tally.done, total);
     });
@@ -116,7 +119,7 @@ function refusal(cause: unknown, name: string, source: Source | undefined): unkn
   const error = explainFailure(cause);
   if (!(error instanceof CommandError)) return error;
   const { exit, code, fields, hint, message } = error;
-  const format = code === 'INVALID_INPUT' && source?.format !== undefined ? ` as ${formatNames[source.format]}` : '';
+  const format = code === 'INVALID_INPUT' && source?.formatName !== undefined ? ` as ${source.formatName}` : '';
   const text = `cannot import ${name}${format}; nothing was written\n${message}`;
   // The transactions of the check write nothing, even if their answer is lost.
   if (exit === 'outcomeUnknown') return new CommandError('unavailable', text, { code, cause });

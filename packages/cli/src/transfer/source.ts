@@ -1,4 +1,4 @@
-/** What `kvorum import` reads. It is read twice: to check all of it, and then to write it. */
+/** What `kvorum import` reads. It is read several times: to check all of it, and then to write it. */
 import type { FileHandle } from 'node:fs/promises';
 import type { Progress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
@@ -7,7 +7,7 @@ import { badInput, type Entries, lineOf, type Report } from './entry.js';
 import { detectFormat, type Format, formatNames } from './formats.js';
 import { type CsvFlags, readCsv } from './read-csv.js';
 import { readEnv } from './read-env.js';
-import { readConsul, readJsonLines, readJsonObject } from './read-json.js';
+import { readConsul, readJsonLines, readJsonObject, readRecordArray, readRecordLines } from './read-json.js';
 import { type SourceServer, sourceFailure } from './server-address.js';
 import { detectEncoding, openFile, temporaryCopy, textOf } from './text-file.js';
 
@@ -19,7 +19,7 @@ export interface SourceFlags extends CsvFlags {
 
 export interface Source {
   /** Undefined for a server. */
-  readonly format: Format | undefined;
+  readonly formatName: string | undefined;
   read(report: Report): Entries;
   close(): Promise<void>;
 }
@@ -46,32 +46,53 @@ export async function fileSource(
       throw badInput(undefined, 'it is empty', 'To accept an export without keys: --format jsonl');
     if (flags.format === undefined && ETCDCTL_JSON.test(start))
       throw badInput(undefined, 'this is the output of etcdctl', 'Copy from the server: kvorum import etcd://HOST');
-    const isCsv = [flags.keyColumn, flags.delimiter, flags.ttlUnit, flags.spaces].some((flag) => flag !== undefined);
-    const format = flags.format ?? detectFormat(path, start) ?? (isCsv ? 'csv' : undefined);
-    if (format === undefined)
-      throw badInput(
-        undefined,
-        'its format is unknown',
-        `Name it with --format: ${Object.keys(formatNames).join(', ')}.`,
-      );
-    if (isCsv && format !== 'csv')
-      throw badInput(
-        undefined,
-        `--key-column, --delimiter, --ttl-unit and --spaces are for CSV, and this is ${formatNames[format]}`,
-        'If it is CSV: --format csv',
-      );
-    const readers: Record<Format, (text: AsyncIterable<string>, report: Report) => Entries> = {
-      jsonl: (text, report) => readJsonLines(text, report.skip),
-      json: readJsonObject,
-      csv: (text, report) => readCsv(text, start, flags, report),
-      env: readEnv,
-      consul: (text, report) => readConsul(text, flags.format === 'consul', report.note),
-    };
-    return { format, read: (report) => readers[format](textOf(file, encoding), report), close: () => file.close() };
+    const format = formatOf(path, start, flags);
+    if (format === 'env' && flags.format === undefined && /\.properties$/i.test(path))
+      note('this is read as an env file, not by the rules of Java: check the values that have #, \\ or quotes');
+    return { ...readerOf(format, () => textOf(file, encoding), start, flags), close: () => file.close() };
   } catch (error) {
     await file.close();
     throw error;
   }
+}
+
+function formatOf(path: string, start: string, flags: SourceFlags): Format {
+  const isCsv = [flags.delimiter, flags.ttlUnit, flags.spaces, flags.quotes].some((flag) => flag !== undefined);
+  const hasRecords = flags.keyColumn !== undefined;
+  const format = flags.format ?? detectFormat(path, start) ?? (isCsv || hasRecords ? 'csv' : undefined);
+  if (format === undefined)
+    throw badInput(
+      undefined,
+      'its format is unknown',
+      `Name it with --format: ${Object.keys(formatNames).join(', ')}.`,
+    );
+  const misplaced = (rule: string): Error =>
+    badInput(undefined, `${rule}, and this is ${formatNames[format]}`, 'If it is CSV: --format csv');
+  if (isCsv && format !== 'csv') throw misplaced('--delimiter, --ttl-unit, --spaces and --quotes are for CSV');
+  if (hasRecords && (format === 'env' || flags.format === 'consul'))
+    throw misplaced('--key-column is for CSV and JSON records');
+  return format;
+}
+
+function readerOf(
+  format: Format,
+  text: () => AsyncIterable<string>,
+  start: string,
+  flags: SourceFlags,
+): Omit<Source, 'close'> {
+  const { keyColumn } = flags;
+  if (keyColumn !== undefined && format !== 'csv') {
+    const read = start.trimStart().startsWith('[') ? readRecordArray : readRecordLines;
+    return { formatName: 'JSON records', read: () => read(text(), keyColumn) };
+  }
+  const readers: Record<Format, Source['read']> = {
+    jsonl: (report) => readJsonLines(text(), report),
+    json: () => readJsonObject(text()),
+    csv: (report) => readCsv(text, start, flags, report),
+    env: ({ note }) => readEnv(text(), note),
+    consul: ({ note }) => readConsul(text(), flags.format === 'consul', note),
+  };
+  return { formatName: formatNames[format], read: readers[format] };
 }
 
 /** Copies the server's keys to a file first, so that nothing is written if the server fails half way. */
@@ -88,18 +109,18 @@ export async function serverSource(
     for await (const entries of read(server, Buffer.from(only), report)) {
       // At once, and because a line cannot hold every time of expiry.
       for (const entry of entries) checkLimits(entry);
-      yield entries.map(lineOf).join('');
+      yield entries.map((entry) => `${lineOf(entry)}\n`).join('');
       count += entries.length;
       progress.update(count);
     }
   }
   const file = await temporaryCopy(lines()).catch((error: unknown) => Promise.reject(sourceFailure(server, error)));
   async function* withoutLines(): Entries {
-    for await (const entries of readJsonLines(textOf(file, 'utf-8'), report.skip)) {
+    for await (const entries of readJsonLines(textOf(file, 'utf-8'), report)) {
       yield entries.map(({ key, value, expiresAtMs }) => ({ key, value, expiresAtMs }));
     }
   }
-  return { format: undefined, read: withoutLines, close: () => file.close() };
+  return { formatName: undefined, read: withoutLines, close: () => file.close() };
 }
 
 async function startOf(file: FileHandle, encoding: string): Promise<string> {

@@ -175,3 +175,11 @@ test('no message shows the password of an address', async (t) => {
     assert.doesNotMatch(out + err, /s3cret/);
   }
 });
+
+test('a .properties file gets a note, unless the user calls it an env file', async (t) => {
+  const { kvorum, folder } = await setUp(t);
+  const file = join(folder, 'app.properties');
+  await writeFile(file, 'color = #fff');
+  assert.match((await kvorum(`import ${file}`)).err, /^note: this is read as an env file/);
+  assert.equal((await kvorum(`import ${file} --format env`)).err, '');
+});

@@ -1,5 +1,6 @@
 /** The second reading of an import, which writes the keys, or only looks which of them exist. */
 import { type Client, ClientError } from '@kvorum/client';
+import { isJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
 
 /** What became of a key. `written`: a user who may not read it does not learn whether it was new. */
@@ -18,7 +19,7 @@ const LOOKS_MAX = 256;
 /** One step is written while the next is read. Stops after the first step with a failure. */
 export async function writeEntries(
   client: Client,
-  source: Entries,
+  read: () => Entries,
   flags: WriteFlags,
   onDone: (outcome: Outcome, key: Buffer) => void,
 ): Promise<void> {
@@ -26,7 +27,7 @@ export async function writeEntries(
   const finish = async (): Promise<void> => {
     for (const result of await running) if (result.status === 'rejected') throw result.reason;
   };
-  for await (const step of stepsOf(source, flags.dryRun === true ? LOOKS_MAX : STEP_KEYS_MAX)) {
+  for await (const step of stepsWithJobsLast(read, flags.dryRun === true ? LOOKS_MAX : STEP_KEYS_MAX)) {
     await finish();
     running = Promise.allSettled(step.map(async (entry) => onDone(await write(client, entry, flags), entry.key)));
   }
@@ -51,13 +52,31 @@ async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: 
   }
 }
 
+/** A worker takes a job at once unless the key with its delay is there. So jobs get a reading of their own. */
+async function* stepsWithJobsLast(read: () => Entries, keysMax: number): AsyncGenerator<readonly Entry[]> {
+  let hasJobs = false;
+  const isJob = (name: string): boolean => {
+    const found = isJobKey(name);
+    hasJobs ||= found;
+    return found;
+  };
+  yield* stepsOf(read(), keysMax, (name) => !isJob(name));
+  if (hasJobs) yield* stepsOf(read(), keysMax, isJob);
+}
+
 /** A step has only the last value of a key, because retries can reorder its writes. */
-async function* stepsOf(source: Entries, keysMax: number): AsyncGenerator<readonly Entry[]> {
+async function* stepsOf(
+  source: Entries,
+  keysMax: number,
+  isWanted: (name: string) => boolean,
+): AsyncGenerator<readonly Entry[]> {
   const step = new Map<string, Entry>();
   let bytes = 0;
   for await (const entries of source) {
     for (const entry of entries) {
-      step.set(entry.key.toString('latin1'), entry);
+      const name = entry.key.toString('latin1');
+      if (!isWanted(name)) continue;
+      step.set(name, entry);
       bytes += entry.key.length + entry.value.length;
       if (step.size < keysMax && bytes < STEP_BYTES_MAX) continue;
       yield [...step.values()];
