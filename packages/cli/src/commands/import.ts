@@ -42,6 +42,9 @@ export function importCommand(terminal: Terminal): Command {
     .addOption(
       new Option('--quotes <how>', 'CSV: what to do with double quotes around cells').choices(['remove', 'keep']),
     )
+    .addOption(
+      new Option('--backslashes <how>', 'CSV: what to do with \\n, \\r, \\t and \\\\').choices(['keep', 'unescape']),
+    )
     .option(
       '--source-password-file <file>',
       `file with the password of etcd or Redis (or the password in ${SOURCE_PASSWORD_VARIABLE})`,

@@ -45,8 +45,9 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
       continue;
     }
     if (isExport(header)) return header;
+    const isSetOff = isAfterGap(line) || (above.every(isProse) && !isProse(header));
     // One name is found in data by chance, such as ID for Idaho. The pair of key and value hardly is.
-    const isClear = keyColumn === undefined || (isAfterGap(line) && header.names.includes(keyColumn));
+    const isClear = keyColumn === undefined || (isSetOff && header.names.includes(keyColumn));
     const earlier = above.find((other) => rows.some((row) => couldHead(other, row)));
     if (earlier !== undefined && (!isClear || hasNumber(header))) throw twoHeaders(earlier, header);
 
@@ -110,6 +111,7 @@ function couldReplace(row: Header, first: Header, keyColumn = 'key'): boolean {
 const named = ({ names }: Header): readonly string[] => names.filter((name) => name !== '');
 const width = ({ names }: Header): number => names.findLastIndex((name) => name !== '') + 1;
 const hasNumber = ({ names }: Header): boolean => names.some((name) => /^-?\d[\d.,]*$/.test(name));
+const isProse = ({ text, delimiter }: Header): boolean => text.includes(`${delimiter} `);
 const isEmpty = (line: Line | undefined): boolean => /^[\s,;|"]*$/.test(line?.text ?? '');
 const endsInQuotes = (text: string): boolean => text.split('"').length % 2 === 0;
 const listed = (row: Header): string => named(row).slice(0, 12).map(shown).join(', ');

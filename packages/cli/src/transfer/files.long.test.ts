@@ -95,6 +95,9 @@ const NO_NOTE = /^$/;
 const noted: readonly (readonly [Text, Keys, RegExp, ...string[]])[] = [
   [',id,n\n0,7,a\n', { 7: '{"id":"7","n":"a"}' }, /first column has no name/, ...BY_ID],
   ['"","key","value"\n"1","a",2\n', { a: '2' }, /first column has no name/],
+  ['key\tvalue\na\tx\\ny\n', { a: 'x\\ny' }, /--backslashes unescape/],
+  ['key\tvalue\na\t\\t\\\\n\\r\\n\n', { a: '\t\\n\r\n' }, NO_NOTE, '--backslashes', 'unescape'],
+  ['Report, March\nid,n\n7,a\n', { 7: '{"id":"7","n":"a"}' }, /header is in line 2/, ...BY_ID],
   ['Report, March\n\nid,n\n7,a\n', { 7: '{"id":"7","n":"a"}' }, /header is in line 3/, ...BY_ID],
   ['Sorted by,id,\nid,n,m\n7,a,b\n', { 7: '{"id":"7","n":"a","m":"b"}' }, /header is in line 2/, ...BY_ID],
   ['id,n\na,id\n', { a: '{"id":"a","n":"id"}' }, /line 1 is taken as the header, and line 2 as data/, ...BY_ID],

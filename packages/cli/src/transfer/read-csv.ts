@@ -21,6 +21,7 @@ export interface CsvFlags extends HeaderFlags {
   readonly ttlUnit?: string;
   readonly spaces?: 'keep' | 'trim';
   readonly quotes?: 'keep' | 'remove';
+  readonly backslashes?: 'keep' | 'unescape';
 }
 
 /** Reads the file from its start. */
@@ -28,6 +29,9 @@ type Text = () => AsyncIterable<string>;
 type Row = readonly [cells: string[], line: number];
 
 const MARKED_HEADER = exportFormats.csv.marked(exportFormats.csv.header);
+const ESCAPE = /\\[nrt\\]/g;
+const BACKSLASH_NOTE =
+  '\\n, \\r, \\t and \\\\ stay text; if they are escapes, as from jq, MySQL or PostgreSQL: --backslashes unescape';
 const QUOTED_TSV_CELL = /(?:^|\t) *"/;
 /** What spreadsheets call a row of sums. */
 const TOTAL = /^(Grand |Sub)?Total$|^Sum$/;
@@ -111,7 +115,8 @@ async function* rowsOf(text: AsyncIterable<string>, header: Header, flags: CsvFl
 
 function rowReader(header: Header, flags: CsvFlags, { note }: Report): (cells: string[], line: number) => Entry {
   const { names } = header;
-  const { keyColumn, spaces } = flags;
+  const { keyColumn, spaces, backslashes } = flags;
+  const mayHaveEscapes = header.delimiter === '\t' && backslashes === undefined;
   const lower = names.map(plain);
   const twice = lower.find((name, at) => name !== '' && lower.indexOf(name) < at);
   if (twice !== undefined) throw badInput(header.line, `the header has the column ${shown(twice)} twice`);
@@ -135,8 +140,11 @@ function rowReader(header: Header, flags: CsvFlags, { note }: Report): (cells: s
       throw badInput(line, `the row ${shown(cells.join(header.delimiter))} has fewer cells than the header`);
     if (columns.every(({ at }) => plain(cells[at] ?? '') === lower[at]))
       throw badInput(line, 'the header is repeated here; remove this line');
-    const cell = (at: number): string => (spaces === 'trim' ? cells[at]?.trim() : cells[at]) ?? '';
-    const padded = spaces === undefined ? used.map(cell).find((text) => text !== text.trim()) : undefined;
+    const written = (at: number): string => (spaces === 'trim' ? cells[at]?.trim() : cells[at]) ?? '';
+    const cell = (at: number): string =>
+      backslashes === 'unescape' ? written(at).replace(ESCAPE, (found) => JSON.parse(`"${found}"`)) : written(at);
+    if (mayHaveEscapes && cells.some((text) => text.search(ESCAPE) >= 0)) note(BACKSLASH_NOTE);
+    const padded = spaces === undefined ? used.map(written).find((text) => text !== text.trim()) : undefined;
     if (padded !== undefined)
       throw badInput(
         line,
@@ -185,6 +193,6 @@ function explained(error: Error, line: number): Error {
   if (!(error instanceof CsvError)) return error;
   if (error.code === 'CSV_MAX_RECORD_SIZE') return tooLong(line);
   if (error.code === 'CSV_QUOTE_NOT_CLOSED') return badInput(line, 'a closing double quote is missing', QUOTES_HINT);
-  const hint = `${QUOTES_HINT}\nIf there are spaces around the quotes: --spaces trim`;
+  const hint = `${QUOTES_HINT}\nIf there are spaces around the quotes: --spaces trim\nIf all quotes are text: --quotes keep`;
   return badInput(line, 'a double quote is in the middle of a cell', hint);
 }

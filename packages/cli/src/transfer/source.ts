@@ -57,7 +57,9 @@ export async function fileSource(
 }
 
 function formatOf(path: string, start: string, flags: SourceFlags): Format {
-  const isCsv = [flags.delimiter, flags.ttlUnit, flags.spaces, flags.quotes].some((flag) => flag !== undefined);
+  const isCsv = [flags.delimiter, flags.ttlUnit, flags.spaces, flags.quotes, flags.backslashes].some(
+    (flag) => flag !== undefined,
+  );
   const hasRecords = flags.keyColumn !== undefined;
   const format = flags.format ?? detectFormat(path, start) ?? (isCsv || hasRecords ? 'csv' : undefined);
   if (format === undefined)
@@ -68,7 +70,8 @@ function formatOf(path: string, start: string, flags: SourceFlags): Format {
     );
   const misplaced = (rule: string): Error =>
     badInput(undefined, `${rule}, and this is ${formatNames[format]}`, 'If it is CSV: --format csv');
-  if (isCsv && format !== 'csv') throw misplaced('--delimiter, --ttl-unit, --spaces and --quotes are for CSV');
+  if (isCsv && format !== 'csv')
+    throw misplaced('--delimiter, --ttl-unit, --spaces, --quotes and --backslashes are for CSV');
   if (hasRecords && (format === 'env' || flags.format === 'consul'))
     throw misplaced('--key-column is for CSV and JSON records');
   return format;
