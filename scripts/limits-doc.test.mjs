@@ -112,7 +112,7 @@ const ROWS = {
     'cli/src/transfer/entry.ts',
     'RECORD_CHARS_MAX',
   ],
-  'lines in which `kvorum import` looks for the header of CSV': ['cli/src/transfer/read-csv.ts', 'HEADER_LINE_MAX'],
+  'lines in which `kvorum import` looks for the header of CSV': ['cli/src/transfer/csv-header.ts', 'HEADER_LINE_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
   'a file with certificates, for the command': ['cli/src/input.ts', 'PEM_FILE_BYTES_MAX'],
   'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_MS'],

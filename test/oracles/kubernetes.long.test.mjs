@@ -39,22 +39,23 @@ const closed = {
 };
 /** For each situation: whether a Secret is generated, and those that pods get for peer TLS and gossip. */
 const situations = [
-  ['new', {}, [true, OWN, OWN]],
-  ['no-rights', { values: {} }, [false]],
-  ['own-tls', { values: { auth, tls } }, [true, 'mine', OWN]],
-  ['own-both', { values: { auth, tls, gossip: { secretName: 'keys' } } }, [false, 'mine', 'keys']],
-  ['other-disk', { existing: { PersistentVolumeClaim: 'data-NAME-2-0' } }, [true, OWN, OWN]],
-  ['open-disk', { existing: disk }, [false]],
-  ['closed-disk', { existing: { ...disk, ...secret } }, [false, OWN, OWN]],
-  ['open', { podsBefore: 3 }, [false]],
-  ['open-beside-secret', { podsBefore: 3, existing: secret }, [false]],
-  ['closed', { ...closed, existing: secret }, [false, OWN, OWN]],
-  ['closed-values-lost', { ...closed, existing: secret, values: {} }, [false, OWN, OWN]],
-].map(([name, release, wanted]) =>
-  JSON.parse(
-    JSON.stringify({ name: 'NAME', values: { auth }, ...release, wanted }).replaceAll('NAME', `kvorum-${name}`),
-  ),
-);
+  situation('new', {}, [true, OWN, OWN]),
+  situation('no-rights', { values: {} }, [false]),
+  situation('own-tls', { values: { auth, tls } }, [true, 'mine', OWN]),
+  situation('own-both', { values: { auth, tls, gossip: { secretName: 'keys' } } }, [false, 'mine', 'keys']),
+  situation('other-disk', { existing: { PersistentVolumeClaim: 'data-NAME-2-0' } }, [true, OWN, OWN]),
+  situation('open-disk', { existing: disk }, [false]),
+  situation('closed-disk', { existing: { ...disk, ...secret } }, [false, OWN, OWN]),
+  situation('open', { podsBefore: 3 }, [false]),
+  situation('open-beside-secret', { podsBefore: 3, existing: secret }, [false]),
+  situation('closed', { ...closed, existing: secret }, [false, OWN, OWN]),
+  situation('closed-values-lost', { ...closed, existing: secret, values: {} }, [false, OWN, OWN]),
+];
+
+function situation(name, release, wanted) {
+  const text = JSON.stringify({ name: 'NAME', values: { auth }, ...release, wanted });
+  return JSON.parse(text.replaceAll('NAME', `kvorum-${name}`));
+}
 
 const folder = mkdtempSync(join(tmpdir(), 'kvorum-kubernetes-'));
 const { program, reason } = await buildGo('kubernetes', folder, { timeoutMs: 150_000 });

@@ -11,7 +11,7 @@ import { run } from '../testing/run.js';
 import { exportFormats } from './export-formats.js';
 
 const PARTS = [
-  ...'=+-@",;|\t\r\n\0 \ufeff\u00a0\u2028\x1b\x85\\#{[é😀a7',
+  ...Array.from('=+-@",;|\t\r\n\0 \ufeff\u00a0\u2028\x1b\x85\\#{[é😀a7'),
   'key',
   '\n\nvalue,key\n',
   'Total',
@@ -94,7 +94,13 @@ test('exports that were filtered, sorted or joined are imported', async (t) => {
     ['012012', false],
     ['01012', true],
   ] as const) {
-    const { code, err } = await kvorum('import - --keep-last', [...order].map((at) => lines[Number(at)]).join('\n'));
+    const { code, err } = await kvorum(
+      'import - --keep-last',
+      order
+        .split('')
+        .map((at) => lines[Number(at)])
+        .join('\n'),
+    );
     assert.deepEqual([code, err !== ''], [0, isNoted], order);
   }
 });
