@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: More than 5 % of the writes on {{ $labels.instance }} fail.
           runbook: docs/operations.md#8-writes-fail
+      - alert: KvorumMemoryAlmostFull
+        expr: kvorum_memory_used_bytes{part="data"} >= 0.8 * kvorum_memory_limit_bytes{part="data"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The memory for keys on {{ $labels.instance }} is almost full. At the limit, writes are refused.
+          runbook: docs/memory.md#when-the-memory-is-full
       - alert: KvorumCertificateEnds
         expr: kvorum_certificate_expiry_timestamp_seconds - time() < 14 * 24 * 3600
         labels: { severity: warning }

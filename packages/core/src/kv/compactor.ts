@@ -1,7 +1,8 @@
 /**
  * Physical compaction: removes old records, in slices. For each record ≤ C (the compactRevision), in revision order,
  * the key's previous record is removed. A tombstone below C is removed itself, and its index entry too if the key has
- * no newer record. A tombstone exactly at C stays until the next compaction.
+ * no newer record. A tombstone exactly at C stays until the next compaction, for watches. Its index entry goes at once:
+ * a node whose memory is full may not get another revision before that.
  *
  * Tombstones below C can be removed at once: each is either the newest record ≤ C of its key, or would be removed as
  * the predecessor of a later one. So a predecessor that is a tombstone is already gone.
@@ -68,6 +69,8 @@ export class Compactor {
     state.compactedMain = state.compactRevision;
     state.compactedSub = SUB_MAX;
     state.isCompacting = false;
+    state.index.trim();
+    state.lifetimes.leaseKeys.trim();
     return true;
   }
 
@@ -123,16 +126,17 @@ export class Compactor {
       if (previous !== undefined && !isTombstone(previous))
         this.#remove(record.previousMain, record.previousSub, previous);
     }
+    const { index } = state;
+    const isIndexed = record.tombstoneKey !== undefined && index.locate(record.tombstoneKey);
+    if (isIndexed && index.state.main === record.main && index.state.sub === record.sub) index.remove();
     if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;
     this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub));
-    const { index } = state;
-    if (index.locate(record.tombstoneKey) && index.state.main === record.main && index.state.sub === record.sub)
-      index.remove();
   }
 
   #remove(main: number, sub: number, record: Uint8Array): void {
     removeStored(this.#state.content, main, sub, record);
     this.#state.removedBytes += record.length;
+    this.#state.earlierRecords -= 1;
     this.#state.pendingDeletes.push(encodeRevisionKey(main, sub));
   }
 }

@@ -15,7 +15,7 @@ import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_LEVEL_4, FLAG_SESSION } from './command.js';
 import { CommandFields, decodeCaller } from './command-fields.js';
-import { commandRow, levelWithFlags } from './command-table.js';
+import { commandRow, levelWithFlags, needsRoom } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
 import { CALLER_NONE } from './owners.js';
@@ -76,6 +76,16 @@ export function checkCommand(command: Uint8Array): void {
   if (needsLevel4(transaction) !== ((flags & FLAG_LEVEL_4) !== 0)) refuse('bad transaction: wrong flag for its level');
   const problem = transactionProblem(transaction, (flags & FLAG_SESSION) === 0 ? OWN_OPERATIONS_MAX : undefined);
   if (problem !== undefined) refuse(`bad transaction: ${problem}`);
+}
+
+/** Whether a command of the entry adds data. @throws DecodeError with code BAD_ENTRY */
+export function entryNeedsRoom(batch: Uint8Array): boolean {
+  if (batch.length === 0) return false;
+  const cursor = new CommandCursor();
+  cursor.open(batch);
+  for (let start = cursor.bodyEnd; cursor.next() !== undefined; start = cursor.bodyEnd)
+    if (needsRoom(batch.subarray(start, cursor.bodyEnd))) return true;
+  return false;
 }
 
 function refuse(message: string): never {

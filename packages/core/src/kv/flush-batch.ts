@@ -69,6 +69,7 @@ export class FlushBatcher {
     const { ring } = state;
     const meta = encodeMeta(state.meta());
     const { rows, removed } = sideRows([...state.sessions.takeRows(), ...state.lifetimes.leases.takeRows()]);
+    state.sessions.packIdle(state.shardTimeMs);
     const deletes = [...removed, ...state.pendingDeletes];
     state.pendingDeletes = [];
     const from = ring.flushedNumber;

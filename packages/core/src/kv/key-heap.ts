@@ -1,14 +1,10 @@
-/**
- * Stores keys that are too long for a page of the index, in blocks of fixed size classes. Freed blocks are reused, but
- * memory is never returned to the system.
- */
+/** Stores keys that are too long for a page of the index, in blocks of fixed size classes. Freed blocks are reused. */
 import { assert } from '../base/assert.js';
-import { EMPTY_BYTES, readU32, writeU32 } from '../base/bytes.js';
+import { EMPTY_BYTES } from '../base/bytes.js';
 
 const CHUNK_BYTES = 1 << 20;
 const SLOT_BITS = 12;
 const SLOT_MASK = (1 << SLOT_BITS) - 1;
-const NO_BLOCK = 0xffff_ffff;
 
 /**
  * Two classes per power of two, so at most a third of a block is unused. The last one fits a key of 64 KiB and a
@@ -22,8 +18,10 @@ const CLASS_BYTES: readonly number[] = [
 export class KeyHeap {
   readonly #chunks: Uint8Array[] = [];
   readonly #chunkClass: number[] = [];
-  /** First free block per class; the first four bytes of a free block contain the next one. */
-  readonly #freeHead: number[] = CLASS_BYTES.map(() => NO_BLOCK);
+  /** Blocks in use, by chunk. */
+  readonly #used: number[] = [];
+  /** Handles of free blocks, by class. */
+  readonly #free: number[][] = CLASS_BYTES.map(() => []);
   #bytesInUse = 0;
 
   /** Bytes of all used blocks, rounded up to the block size. */
@@ -33,16 +31,17 @@ export class KeyHeap {
 
   /** Bytes allocated from the system. */
   get bytesReserved(): number {
-    return this.#chunks.length * CHUNK_BYTES;
+    return this.#chunks.reduce((sum, chunk) => sum + chunk.length, 0);
   }
 
   /** Stores a copy of `key[start, end)` and returns its handle. */
   store(key: Uint8Array, start: number, end: number): number {
     const sizeClass = CLASS_BYTES.findIndex((bytes) => bytes >= end - start);
     assert(sizeClass >= 0, 'key too long for the heap');
-    let handle = this.#freeHead[sizeClass] ?? NO_BLOCK;
-    if (handle === NO_BLOCK) handle = this.#grow(sizeClass);
-    this.#freeHead[sizeClass] = readU32(this.bytes(handle), this.offset(handle));
+    const handle = this.#free[sizeClass]?.pop() ?? this.#grow(sizeClass);
+    const chunk = handle >>> SLOT_BITS;
+    if (this.#chunks[chunk] === EMPTY_BYTES) this.#chunks[chunk] = new Uint8Array(CHUNK_BYTES);
+    this.#used[chunk] = (this.#used[chunk] ?? 0) + 1;
     this.bytes(handle).set(key.subarray(start, end), this.offset(handle));
     this.#bytesInUse += CLASS_BYTES[sizeClass] ?? 0;
     return handle;
@@ -50,9 +49,14 @@ export class KeyHeap {
 
   free(handle: number): void {
     const sizeClass = this.#chunkClass[handle >>> SLOT_BITS] ?? 0;
-    writeU32(this.bytes(handle), this.offset(handle), this.#freeHead[sizeClass] ?? NO_BLOCK);
-    this.#freeHead[sizeClass] = handle;
+    this.#free[sizeClass]?.push(handle);
+    this.#used[handle >>> SLOT_BITS] = (this.#used[handle >>> SLOT_BITS] ?? 0) - 1;
     this.#bytesInUse -= CLASS_BYTES[sizeClass] ?? 0;
+  }
+
+  /** Gives up the memory of unused chunks, because keys of other sizes cannot use it. */
+  trim(): void {
+    for (const [chunk, used] of this.#used.entries()) if (used === 0) this.#chunks[chunk] = EMPTY_BYTES;
   }
 
   /** The chunk that holds `handle`'s key, at {@link offset}. */
@@ -66,19 +70,16 @@ export class KeyHeap {
     return (handle & SLOT_MASK) * (CLASS_BYTES[sizeClass] ?? 0);
   }
 
-  /** Adds a chunk and puts its blocks on the free list; returns the first. */
+  /** Adds a chunk and returns its first block; the others are free. */
   #grow(sizeClass: number): number {
     const blockBytes = CLASS_BYTES[sizeClass] ?? CHUNK_BYTES;
     const chunk = this.#chunks.length;
     assert(chunk < 1 << (32 - SLOT_BITS), 'key heap is full');
-    const bytes = new Uint8Array(CHUNK_BYTES);
-    this.#chunks.push(bytes);
+    this.#chunks.push(EMPTY_BYTES);
     this.#chunkClass.push(sizeClass);
     const first = (chunk << SLOT_BITS) >>> 0;
     const blocks = Math.floor(CHUNK_BYTES / blockBytes);
-    for (let slot = 0; slot < blocks; slot += 1) {
-      writeU32(bytes, slot * blockBytes, slot + 1 < blocks ? first + slot + 1 : NO_BLOCK);
-    }
+    for (let slot = blocks - 1; slot > 0; slot -= 1) this.#free[sizeClass]?.push(first + slot);
     return first;
   }
 }

@@ -105,6 +105,16 @@ export class KeyIndex {
     return this.#pages.bytesReserved;
   }
 
+  /** The part of it that is not free for new keys. */
+  get bytesInUse(): number {
+    return this.#pages.bytesInUse;
+  }
+
+  /** Gives up memory that removed keys have left. */
+  trim(): void {
+    this.#pages.trim();
+  }
+
   /** Pages in use. Tests use this and `heapBytesInUse` to find leaks. */
   get pagesInUse(): number {
     return this.#pages.pagesInUse;

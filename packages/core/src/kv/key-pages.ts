@@ -74,6 +74,15 @@ export class KeyPages {
     return this.#slabs.bytesReserved + this.heap.bytesReserved;
   }
 
+  get bytesInUse(): number {
+    return this.pagesInUse * PAGE_BYTES + this.heap.bytesInUse;
+  }
+
+  trim(): void {
+    this.#slabs.trim();
+    this.heap.trim();
+  }
+
   /** A new empty page. */
   allocate(level: number): number {
     const page = this.#slabs.allocate();

@@ -5,6 +5,8 @@ import { byteAt, cloneBytes, copyBytes, EMPTY_BYTES } from '../base/bytes.js';
 import { KeyIndex } from './key-index.js';
 
 const ID_BYTES = 8;
+/** About what a deleted key takes until it is flushed, besides copies of its bytes. */
+export const DELETED_KEY_BYTES = 384;
 
 /** Lease ids are unsigned 32-bit halves. */
 export class LeaseKeys {
@@ -13,6 +15,15 @@ export class LeaseKeys {
   /** Memory in use, in bytes. */
   get bytesReserved(): number {
     return this.#set.bytesReserved;
+  }
+
+  /** With room to delete the keys: a lease ends in one step, which nothing can refuse. */
+  get bytesNeeded(): number {
+    return 3 * this.#set.bytesInUse + this.#set.keys * DELETED_KEY_BYTES;
+  }
+
+  trim(): void {
+    this.#set.trim();
   }
 
   /** Adds `bytes[start, end)` to the keys of a lease. */

@@ -15,6 +15,10 @@ interface KeyWithLease {
   readonly leaseHigh: number;
 }
 
+/** With the unused part of arrays that have just grown. */
+const DEADLINE_BYTES = 42;
+export const LEASE_BYTES = 72 + DEADLINE_BYTES;
+
 /** The lifetimes of one shard. Changed by applied entries, and filled when a state is rebuilt. */
 export class Lifetimes {
   /** Of keys, in key time. */
@@ -26,6 +30,10 @@ export class Lifetimes {
 
   constructor(content: ContentHash) {
     this.leases = new Leases(content, this.leaseDeadlines);
+  }
+
+  get bytesNeeded(): number {
+    return this.deadlines.size * DEADLINE_BYTES + this.leases.size * LEASE_BYTES + this.leaseKeys.bytesNeeded;
   }
 
   /**

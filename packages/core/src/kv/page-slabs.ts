@@ -13,14 +13,13 @@ const SLAB_MASK = (1 << SLAB_SHIFT) - 1;
 const PAGES_MAX = 2 ** 31;
 const NO_WORDS: Uint32Array = new Uint32Array(0);
 
-/**
- * Slabs have 256 KiB, so that small shards need little memory. Freed pages are reused, but memory is never returned to
- * the system.
- */
+/** Slabs have 256 KiB, so that small shards need little memory. Freed pages are reused. */
 export class PageSlabs {
   readonly #bytes: Uint8Array[] = [];
   readonly #words: Uint32Array[] = [];
   readonly #free: number[] = [];
+  /** Pages in use, by slab. */
+  readonly #used: number[] = [];
   #pageCount = 0;
 
   get pagesInUse(): number {
@@ -29,16 +28,35 @@ export class PageSlabs {
 
   /** Bytes of all slabs. */
   get bytesReserved(): number {
-    return (this.#bytes.length << SLAB_SHIFT) * PAGE_BYTES;
+    return this.#bytes.reduce((sum, slab) => sum + slab.length, 0);
   }
 
-  /** A page, which still has its old content. */
+  /** A page, which may still have its old content. */
   allocate(): number {
-    return this.#free.pop() ?? this.#extend();
+    const page = this.#free.pop() ?? this.#pageCount++;
+    assert(page < PAGES_MAX, 'too many pages');
+    const slab = page >>> SLAB_SHIFT;
+    if (slab === this.#used.length || this.#bytes[slab] === EMPTY_BYTES) {
+      const memory = new ArrayBuffer(PAGE_BYTES << SLAB_SHIFT);
+      this.#bytes[slab] = new Uint8Array(memory);
+      this.#words[slab] = new Uint32Array(memory);
+    }
+    this.#used[slab] = (this.#used[slab] ?? 0) + 1;
+    return page;
   }
 
   free(page: number): void {
     this.#free.push(page);
+    this.#used[page >>> SLAB_SHIFT] = (this.#used[page >>> SLAB_SHIFT] ?? 0) - 1;
+  }
+
+  /** Gives up the memory of unused slabs. */
+  trim(): void {
+    for (const [slab, used] of this.#used.entries()) {
+      if (used > 0) continue;
+      this.#bytes[slab] = EMPTY_BYTES;
+      this.#words[slab] = NO_WORDS;
+    }
   }
 
   /** The slab that contains the page, as bytes; the page starts at {@link base}. */
@@ -64,17 +82,5 @@ export class PageSlabs {
   /** Writes the u32 at a byte offset of the page. */
   setWord(page: number, offset: number, value: number): void {
     this.words(page)[(page & SLAB_MASK) * PAGE_WORDS + (offset >>> 2)] = value;
-  }
-
-  #extend(): number {
-    const page = this.#pageCount;
-    assert(page < PAGES_MAX, 'too many pages');
-    if ((page & SLAB_MASK) === 0) {
-      const slab = new ArrayBuffer(PAGE_BYTES << SLAB_SHIFT);
-      this.#bytes.push(new Uint8Array(slab));
-      this.#words.push(new Uint32Array(slab));
-    }
-    this.#pageCount += 1;
-    return page;
   }
 }

@@ -29,8 +29,6 @@ export interface RebuildOptions extends StateMachineOptions {
   readonly savedRevision?: number | undefined;
   /** With it, a damaged value does not fail the rebuild. */
   readonly onDamagedValue?: OnDamagedValue | undefined;
-  /** For tests: the limit of `index-builder.ts`. */
-  readonly builderBytesMax?: number;
 }
 
 /** Pass the meta row, call `add` for each record, then `finish`. */
@@ -72,6 +70,7 @@ export class Rebuild {
     }
     if (!isRecordHeader(record)) fail(main, sub, 'is malformed');
     this.#state.writtenBytes += record.length;
+    this.#state.earlierRecords += 1;
     addStored(this.#state.content, main, sub, record, this.#options.onDamagedValue);
     if (main <= this.#savedRevision) {
       this.#stored?.add(main, sub);
@@ -86,6 +85,8 @@ export class Rebuild {
     const isDeletion = isTombstone(record);
     if (isDeletion !== (fields.version === 0) || isDeletion !== (fields.createRevision === 0))
       fail(main, sub, 'does not match its flags');
+    // Compaction has removed the key's earlier records, and its index entry.
+    if (isDeletion && (main - this.#meta.compactedTo.main || sub - this.#meta.compactedTo.sub) <= 0) return;
     if (this.#builder.isFull) this.indexSlice(Number.POSITIVE_INFINITY);
     this.#builder.add(fields, sub, recordDeadline(record), record.length);
   }

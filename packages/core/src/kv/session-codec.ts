@@ -29,7 +29,7 @@ export const SESSION_IDLE_MS = 3_600_000;
 
 const HEAD_BYTES = 32;
 const OWNER_BYTES = 8;
-const OUTCOME_BYTES = 40;
+export const OUTCOME_BYTES = 40;
 const RESULT_BYTES = 8;
 
 export interface SessionState {

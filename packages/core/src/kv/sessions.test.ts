@@ -3,6 +3,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import {
   encodeCloseSession,
+  encodeCompact,
   encodeDelete,
   encodeExpireSessions,
   encodeKeepSession,
@@ -73,6 +74,46 @@ function applyEntry(machine: StateMachine, entry: Uint8Array): readonly Outcome[
 }
 
 const refused = (reason: string, revision: number): unknown => ({ kind: 'sessionRefused', reason, revision });
+
+test('an idle session takes little memory, and still answers each repeat, also after a restart', () => {
+  const bench = new Bench();
+  const [session, other] = [bench.open(), bench.open()];
+  const emptyBytes = bench.machine.memoryBytes;
+  const putAll = () =>
+    Array.from({ length: SESSION_WINDOW }, (_, at) => {
+      if (at % 37 === 0) bench.put(other, at + 1, 'x', at + 1);
+      return bench.put(session, at + 1, 'x');
+    });
+  const outcomes = putAll();
+  for (const mustRestart of [false, true]) {
+    bench.nowMs += 1_000;
+    bench.apply(encodeKeepSession(other));
+    bench.flush();
+    if (mustRestart) bench.restart();
+    const packedBytes = bench.machine.memoryBytes - emptyBytes;
+    assert.ok(packedBytes > 0 && packedBytes < 1_024, `${packedBytes} bytes`);
+    assert.deepEqual(putAll(), outcomes);
+  }
+  bench.apply(encodeCloseSession(session));
+  bench.open();
+  assert.equal(bench.machine.memoryBytes, emptyBytes);
+});
+
+test('one compaction frees the memory of keys that the last revision has deleted, also after a restart', () => {
+  const bench = new Bench();
+  const { memoryBytes, indexBytes } = bench.machine;
+  for (const keyBytes of [200, 300, 200]) {
+    for (let key = 0; key < 1_500; key += 1) bench.apply(encodePut(bytes(String(key).padEnd(keyBytes)), bytes('x')));
+    assert.ok(bench.machine.memoryBytes > 1_500 * keyBytes);
+    bench.apply(encodeDelete(bytes('0'), { rangeEnd: RANGE_END_OPEN }));
+    bench.apply(encodeCompact(bench.machine.currentRevision));
+    while (bench.machine.compactSlice());
+    bench.flush();
+    assert.deepEqual([bench.machine.memoryBytes, bench.machine.indexBytes], [memoryBytes, indexBytes]);
+  }
+  bench.restart();
+  assert.deepEqual([bench.machine.memoryBytes, bench.machine.recordCount], [memoryBytes, 1_500]);
+});
 
 test('a write that is sent again gets the same answer and changes nothing', () => {
   const bench = new Bench();

@@ -9,6 +9,7 @@ import { assert } from '../base/assert.js';
 import type { Hash64 } from './meta.js';
 import type { SessionRefusal, WriteOutcome } from './outcome.js';
 import { type CommandCaller, mayUse, NO_OWNER } from './owners.js';
+import { Session } from './session.js';
 import { decodeSession, encodeSession, SESSION_WINDOW, type SessionState } from './session-codec.js';
 import { LEASE_ROWS_START, SIDE_ROW_MAIN, type SideRow } from './side-row.js';
 import type { ContentHash } from './state-hash.js';
@@ -16,9 +17,11 @@ import type { ContentHash } from './state-hash.js';
 /** The format's limit on session rows. The `sessionsMax` of an openSession command is far lower. */
 const PLACES_MAX = LEASE_ROWS_START;
 
-interface Session extends SessionState {
-  readonly place: number;
-}
+/** A session with more outcomes is packed when it was unused for this long, in shard time. */
+const UNPACKED_OUTCOMES_MAX = 4;
+const PACK_AFTER_MS = 500;
+/** Memory of a session without packed outcomes. */
+const SESSION_BYTES = 768;
 
 /** What to do with a stamped write. */
 export type WriteVerdict =
@@ -38,6 +41,11 @@ export class Sessions {
   readonly #unhashed = new Set<number>();
   /** Rows that changed since the last flush batch. */
   #unflushed = new Map<number, Uint8Array | undefined>();
+  /** Sessions to pack when they are idle. */
+  readonly #unpacked = new Set<Session>();
+  /** The size of sessions when they were last packed, and their sum. */
+  readonly #packedSizes = new Map<Session, number>();
+  #packedBytes = 0;
 
   constructor(content: ContentHash) {
     this.#content = content;
@@ -46,6 +54,16 @@ export class Sessions {
   /** Number of open sessions. */
   get size(): number {
     return this.#byId.size;
+  }
+
+  /** Their memory once they are idle. */
+  get bytesInUse(): number {
+    return this.size * SESSION_BYTES + this.#packedBytes;
+  }
+
+  /** Changes only how they are kept in memory. */
+  packIdle(nowMs: number): void {
+    for (const session of this.#unpacked) if (session.usedAtMs + PACK_AFTER_MS <= nowMs) this.#pack(session);
   }
 
   /** Reads a row from a store or snapshot. False when it is invalid or contradicts earlier rows. */
@@ -105,6 +123,7 @@ export class Sessions {
     const session = this.#byId.get(id);
     if (session === undefined) return false;
     this.#byId.delete(id);
+    this.#forgetPacking(session);
     this.#byPlace[session.place] = undefined;
     while (this.#byPlace.length > 0 && this.#byPlace.at(-1) === undefined) this.#byPlace.pop();
     this.#unhashed.add(session.place);
@@ -156,6 +175,7 @@ export class Sessions {
       if (hash === undefined) this.#hashes.delete(place);
       else this.#hashes.set(place, hash);
       this.#unflushed.set(place, row);
+      if (session !== undefined && session.outcomes.size > UNPACKED_OUTCOMES_MAX) this.#unpacked.add(session);
     }
     this.#unhashed.clear();
   }
@@ -168,7 +188,22 @@ export class Sessions {
     return rows.sort((a, b) => a.sub - b.sub);
   }
 
-  #add(session: Session): void {
+  #pack(session: Session): void {
+    this.#forgetPacking(session);
+    const bytes = session.pack();
+    this.#packedSizes.set(session, bytes);
+    this.#packedBytes += bytes;
+  }
+
+  #forgetPacking(session: Session): void {
+    this.#packedBytes -= this.#packedSizes.get(session) ?? 0;
+    this.#packedSizes.delete(session);
+    this.#unpacked.delete(session);
+  }
+
+  #add(state: SessionState & { readonly place: number }): void {
+    const session = new Session(state);
+    if (state.outcomes.size > UNPACKED_OUTCOMES_MAX) this.#pack(session);
     this.#byId.set(session.id, session);
     while (this.#byPlace.length <= session.place) this.#byPlace.push(undefined);
     this.#byPlace[session.place] = session;

@@ -49,6 +49,8 @@ export class ShardState {
   /** Total size of all records ever added, and of those that compaction has removed. */
   writtenBytes = 0;
   removedBytes = 0;
+  /** Records that the store had at the start, less all that compaction has removed. */
+  earlierRecords = 0;
   /** Number of records looked up so far, to measure the cost of reads. */
   recordReads = 0;
 

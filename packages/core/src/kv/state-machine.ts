@@ -48,6 +48,8 @@ export interface StateMachineDeps {
 export interface StateMachineOptions {
   /** Size limit of the memory ring in bytes, at least 2 MiB. Default {@link RING_BYTES_MAX}. See `isFull`. */
   readonly ringBytesMax?: number;
+  /** Memory for sorting keys in a rebuild. Default: the limit in `index-builder.ts`. */
+  readonly builderBytesMax?: number;
   /**
    * How many keys one call of `apply` or `applyMore` may delete before it returns `more`. Default {@link
    * APPLY_SLICE_KEYS_MAX}.
@@ -192,6 +194,11 @@ export class StateMachine {
     return this.#state.ring.nextNumber;
   }
 
+  /** Of live keys and of the history. */
+  get recordCount(): number {
+    return this.#state.earlierRecords + this.writtenRecords;
+  }
+
   /** A part of the index, to be saved. See {@link indexPart}. */
   indexPart(start: Uint8Array, revision: number, bytesMax: number): IndexPart {
     return indexPart(this.#state, start, revision, bytesMax);
@@ -200,6 +207,23 @@ export class StateMachine {
   /** Memory of the index of keys and their versions. */
   get indexBytes(): number {
     return this.#state.index.bytesReserved;
+  }
+
+  /** Memory for keys, lifetimes and sessions. It is counted, not measured, so it falls as soon as they are removed. */
+  get memoryBytes(): number {
+    const { index, lifetimes, sessions } = this.#state;
+    return index.bytesInUse + lifetimes.bytesNeeded + sessions.bytesInUse;
+  }
+
+  /** About the part of that for deleted keys, which a compaction frees. */
+  get tombstoneBytes(): number {
+    return this.bytesPerKey * (this.#state.index.keys - this.keyCount);
+  }
+
+  /** In the index, on average. */
+  get bytesPerKey(): number {
+    const { bytesInUse, keys } = this.#state.index;
+    return bytesInUse / Math.max(1, keys);
   }
 
   /**

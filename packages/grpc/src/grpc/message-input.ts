@@ -66,6 +66,11 @@ export class MessageInput {
     this.#reader = new MessageReader(options);
   }
 
+  /** See {@link MessageReader.awaitedBytes}. */
+  get awaitedBytes(): number {
+    return this.#reader.awaitedBytes;
+  }
+
   /** Adds the next bytes. Calls the owner's callbacks during this call, unless a decompression takes longer. */
   push(bytes: Uint8Array, isEnd: boolean): void {
     if (this.#isOver) {

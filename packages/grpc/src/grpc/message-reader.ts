@@ -36,6 +36,11 @@ export class MessageReader {
     return this.#prefixEnd === 0;
   }
 
+  /** The announced size of the incomplete message; 0 without one. */
+  get awaitedBytes(): number {
+    return this.#prefixEnd === MESSAGE_PREFIX_BYTES ? this.#messageBytes : 0;
+  }
+
   /**
    * Adds the next bytes, in any pieces. Throws GrpcError RESOURCE_EXHAUSTED if a message is too large, before storing
    * any of it, and INTERNAL for an unknown flag. Don't call this again after an error.

@@ -56,6 +56,9 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   #end: GrpcError | undefined = undefined;
   #metadata: Metadata | undefined = undefined;
   #trailer: Metadata | undefined = undefined;
+  /** From `takeMemory`. */
+  #releaseRequest: (() => void) | undefined = undefined;
+  #releaseResponse: (() => void) | undefined = undefined;
 
   constructor(deps: CallDeps, stream: Http2Stream, head: RequestHead, client: ClientEnd) {
     this.#deps = deps;
@@ -157,13 +160,17 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       return;
     }
     this.#input.push(bytes, isEnd);
+    const { awaitedBytes } = this.#input;
+    if (awaitedBytes > 0 && !this.#isOver) this.#releaseRequest ??= this.#takeMemory('request', awaitedBytes);
   }
 
   onWritable(): void {
+    this.#freeResponse();
     if (this.#output?.isBusy !== true) this.#pump?.onWritable();
   }
 
   onClose(error: StreamClosed | undefined): void {
+    this.#freeResponse();
     if (this.#isOver) return;
     this.#isOver = true;
     this.#release(new GrpcError(Status.CANCELLED, 'the client cancelled the call or disconnected', { cause: error }));
@@ -187,6 +194,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       return;
     }
     if (this.#requests !== undefined) {
+      this.#freeRequest();
       this.#requests.push(message, heldBytes);
       return;
     }
@@ -222,9 +230,13 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       this.#fail(error, Status.INTERNAL, 'bug in the server: it ran the call, but could not encode the response');
       return false;
     }
+    this.#freeResponse();
+    if (!this.#isOver) this.#releaseResponse = this.#takeMemory('response', payload.length);
+    if (this.#isOver) return false;
     if (!this.#isStarted) this.#start(undefined);
-    if (this.#output !== undefined) return this.#output.send(payload, false);
-    return sendMessage(this.#stream, payload, false, false);
+    const hasRoom = this.#output?.send(payload, false) ?? sendMessage(this.#stream, payload, false, false);
+    if (hasRoom) this.#freeResponse();
+    return hasRoom;
   }
 
   onAllSent(): void {
@@ -240,6 +252,24 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     const known = error instanceof GrpcError ? error : new GrpcError(code, message, { cause: error });
     this.#finish(known);
     if (known !== error) this.#deps.onError(error, this);
+  }
+
+  /** Ends the call if there is none. */
+  #takeMemory(kind: 'request' | 'response', bytes: number): (() => void) | undefined {
+    const taken = this.#deps.takeMemory?.(kind, bytes, this);
+    if (typeof taken !== 'object') return taken;
+    this.onError(taken);
+    return undefined;
+  }
+
+  #freeRequest(): void {
+    this.#releaseRequest?.();
+    this.#releaseRequest = undefined;
+  }
+
+  #freeResponse(): void {
+    this.#releaseResponse?.();
+    this.#releaseResponse = undefined;
   }
 
   #onTaken(heldBytes: number): void {
@@ -258,6 +288,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     const request = this.#request;
     // A call can last forever, so don't keep its request and the memory to which that refers.
     this.#request = undefined;
+    this.#freeRequest();
     try {
       switch (method.kind) {
         case 'unary':
@@ -353,6 +384,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     this.#end = error;
     if (this.#timer !== undefined) this.#deps.runtime.timers.cancel(this.#timer);
     this.#input?.stop();
+    this.#freeRequest();
     if (error === undefined) this.#requests?.close();
     else {
       this.#requests?.abort(error);

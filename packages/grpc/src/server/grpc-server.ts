@@ -4,7 +4,7 @@
 import type { ByteConnection } from '../base/byte-connection.js';
 import type { Runtime } from '../base/runtime.js';
 import { acceptedEncodings } from '../grpc/encoding.js';
-import type { CallDeps } from './call-deps.js';
+import type { CallDeps, TakeMemory } from './call-deps.js';
 import { completeServerOptions, type GrpcServerOptions } from './options.js';
 import type { ServerCall } from './server-call.js';
 import { type OnRequest, ServerConnection, type ServerConnectionDeps } from './server-connection.js';
@@ -13,6 +13,8 @@ import type { ServiceTable } from './service.js';
 export interface GrpcServerDeps {
   readonly runtime: Runtime;
   readonly services: ServiceTable;
+  /** Default: only the limits of each connection apply. */
+  readonly takeMemory?: TakeMemory | undefined;
   /** Handles requests that are not gRPC calls. Without it they are refused. */
   readonly onRequest?: OnRequest | undefined;
   /**
@@ -51,6 +53,7 @@ export class GrpcServer {
     const calls: CallDeps = {
       runtime: deps.runtime,
       options: complete,
+      takeMemory: deps.takeMemory,
       accepted: compressions.length === 0 ? undefined : acceptedEncodings(compressions),
       onError: (error, call) => deps.onError?.(error, call),
     };

@@ -106,6 +106,12 @@ export class ConnectionLimit {
     throw new KvorumError('TOO_MANY_REQUESTS', message, { mayHaveHappened: false });
   }
 
+  /** Undefined while the connection counts for no user. */
+  ownerOf(socket: object): number | undefined {
+    const connection = this.#byPeer.get(peerOf(socket));
+    return connection && this.#counted.get(connection)?.owner;
+  }
+
   /** After a change of rights. Connections whose credentials have ended are closed only if room is scarce. */
   #review(): void {
     const { guard } = this.#deps;

@@ -38,7 +38,7 @@ export class LeaderTransfer {
       members.some((one) => one.membership === 'voter' && !isFull(one))
     )
       throw refusedChange(
-        `node ${to} cannot lead, because its disk is almost full; free some space, or choose another node`,
+        `node ${to} cannot lead, because its disk or memory is almost full; free some space, or choose another node`,
       );
     let advice = 'check with kvorum health whether it has caught up';
     while (!this.#isLed(to)) {

@@ -19,7 +19,7 @@ export interface HistoryKeeperDeps {
   readonly isLeader: () => boolean;
   /** Undefined if everything is kept. */
   readonly limits: () => HistoryLimits | undefined;
-  /** Writes are refused because the disk is full. Then history is removed regardless of its age. */
+  /** The disk or the memory is full. Then history is removed regardless of its age. */
   readonly isNoSpace: () => boolean;
   /** See {@link ETCD_HISTORY_MS}. It may become known only with the result of `compactable`. */
   readonly hasEtcdClients: () => boolean;

@@ -1,6 +1,6 @@
 /** V8 heap settings for a process that only runs a node. */
 import { PerformanceObserver } from 'node:perf_hooks';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /**
  * Growth of the old generation between two full collections, in percent of the surviving objects. V8's own choice
@@ -8,6 +8,8 @@ import { setFlagsFromString } from 'node:v8';
  * megabytes per second through buffers, so V8 marked the whole heap four times a second.
  */
 const HEAP_GROWING_PERCENT = 400;
+/** The same with little memory. */
+const HEAP_GROWING_PERCENT_MIN = 20;
 
 /** The young generation may grow while the process uses less CPU time than this between two collections. */
 const COLLECTION_GAP_MS = 50;
@@ -32,6 +34,21 @@ const OBJECT_BYTES_PER_MS = 200 * 1024;
 
 let isDedicated = false;
 let objectBytesMax = OBJECT_BYTES_MAX;
+let garbageBytesMax = Number.POSITIVE_INFINITY;
+let growingPercent = 0;
+
+/** A node in this process has this much memory for dead objects. */
+export function limitGarbage(bytes: number): void {
+  garbageBytesMax = Math.min(garbageBytesMax, bytes);
+  if (isDedicated) setHeapGrowth();
+}
+
+function setHeapGrowth(): void {
+  const fitting = 10 * Math.floor((10 * garbageBytesMax) / getHeapStatistics().used_heap_size);
+  const percent = Math.max(HEAP_GROWING_PERCENT_MIN, Math.min(HEAP_GROWING_PERCENT, fitting));
+  if (percent !== growingPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+  growingPercent = percent;
+}
 
 /** A node in this process has this election timeout. */
 export function limitPauses(electionTimeoutMs: number): void {
@@ -47,7 +64,7 @@ export function limitPauses(electionTimeoutMs: number): void {
 export function dedicateHeap(): void {
   if (isDedicated) return;
   isDedicated = true;
-  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
+  setHeapGrowth();
   // V8 would allocate straight in the old generation wherever most objects once survived a collection, as they do in a
   // burst of requests. But a node's objects end with their request, and would keep its buffers until a full collection.
   setFlagsFromString('--no-allocation-site-pretenuring');
@@ -70,6 +87,7 @@ function growOnDemand(): void {
     allowGrowth(cpuMsSince(before) < collections * COLLECTION_GAP_MS);
     before = process.cpuUsage();
     collections = 0;
+    setHeapGrowth();
   });
   allowGrowth(false);
   observer.observe({ entryTypes: ['gc'] });

@@ -20,6 +20,8 @@ export interface Env {
   readonly log: Log;
   /** Undefined: no known limit of open files. */
   readonly descriptors?: Descriptors | undefined;
+  /** Undefined: no limit, because a simulation must not depend on the machine that runs it. */
+  readonly memory?: Memory | undefined;
   /** Undefined: hosts are used as they are, because a simulated network knows them by name. */
   readonly names?: Names | undefined;
   /** Undefined: nothing is tested in another process, because simulated stores cannot crash one. */
@@ -41,6 +43,16 @@ export interface Descriptors {
   readonly limit: number;
   /** Open ones when the node started. */
   readonly open: number;
+}
+
+/** The memory that the process may use. */
+export interface Memory {
+  /** The limit of its container, or else the memory of the machine. */
+  readonly limitBytes: number;
+  /** The limit of long-lived JavaScript objects. */
+  readonly heapBytes: number;
+  /** Keeps dead objects below about this size, if the process runs only nodes. */
+  limitGarbage(bytes: number): void;
 }
 
 /** The hash function for passwords (RFC 7914), which does not block the event loop. */

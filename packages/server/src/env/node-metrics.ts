@@ -162,6 +162,13 @@ export interface NodeMetrics {
   /** Only with scheduled backups. */
   backups?: BackupMetrics | undefined;
   readonly log: LogMetrics;
+  memory: readonly MemoryPart[];
+}
+
+export interface MemoryPart {
+  readonly part: 'data' | 'uploads' | 'answers';
+  readonly usedBytes: number;
+  readonly limitBytes: number;
 }
 
 export interface LogMetrics {
@@ -184,6 +191,7 @@ export interface CertificateMetrics {
 export function createNodeMetrics(): NodeMetrics {
   return {
     http: createHttpMetrics(),
+    memory: [],
     grpc: { methods: new Map(), openCalls: 0, openConnections: 0 },
     wal: {
       appendedEntries: 0,

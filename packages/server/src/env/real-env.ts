@@ -4,6 +4,7 @@ import type { Env, Log } from './env.js';
 import { createRealClock, Turn } from './real-clock.js';
 import { readDescriptors } from './real-descriptors.js';
 import { createRealDisk } from './real-disk.js';
+import { readMemory } from './real-memory.js';
 import { realNames } from './real-names.js';
 import { createRealNetwork } from './real-network.js';
 import { createRealRandom } from './real-random.js';
@@ -23,6 +24,7 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     tls: createRealTls(turn),
     names: realNames,
     descriptors: readDescriptors(),
+    memory: readMemory(),
     runSubprocess,
     scrypt: realScrypt,
     limitPauses,

@@ -26,7 +26,8 @@ import { checkTimeout } from '../service/request-checks.js';
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
-import { createWatchTotals } from '../service/watch/watch-hub.js';
+import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
+import type { MemoryPlan } from '../shard/memory-plan.js';
 import { definite, type FailureReason } from '../shard/outcome.js';
 import type { Replica } from '../shard/replica.js';
 import { ByteReader } from '../transport/wire.js';
@@ -63,6 +64,7 @@ const SHARD_VIEW_MS = 250;
 
 export interface RouterDeps extends HoldersDeps, LookupDeps {
   readonly metrics: ForwardingMetrics;
+  readonly memory: MemoryPlan;
   readonly requestTimeoutMs: number;
   /** Why this node has stopped; undefined while it runs. */
   readonly endReason: () => FailureReason | undefined;
@@ -96,10 +98,13 @@ export class Router {
   readonly #bytesByAccount = new Map<number | string, number>();
   #bytes = 0;
   /** Of the watches of several slots. */
-  readonly watchTotals = createWatchTotals();
+  readonly watchTotals: WatchTotals;
+  readonly #bytesMax: number;
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
+    this.watchTotals = createWatchTotals(deps.memory);
+    this.#bytesMax = Math.min(ROUTED_BYTES_MAX, 2 * deps.memory.buffer);
     this.#holders = new Holders(deps);
   }
 
@@ -333,7 +338,7 @@ export class Router {
 
   /** Counts a request as running, or refuses it. */
   #admit(account: number | string, routed: Routed): void {
-    if (this.#count(account, bytesOf(routed)) <= ROUTED_BYTES_MAX - this.#bytes) return;
+    if (this.#count(account, bytesOf(routed)) <= this.#bytesMax - this.#bytes) return;
     this.#count(account, -bytesOf(routed));
     throw failureError(definite('overloaded'), routed.isWrite);
   }

@@ -1,24 +1,21 @@
 /** The totals that the replicas of a node share, from its options: memory, log, history and file descriptors. */
 import { HISTORY_SHARE } from '@kvorum/core/kv/record-ring.js';
+import type { Env } from '../env/env.js';
+import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { optionTable } from '../options/option-table.js';
 import { FIRST_PLACED_SHARD } from '../registry/placement.js';
 import type { ClusterRow } from '../registry/registry.js';
 import { historyLimits } from '../registry/settings.js';
+import { planMemory } from '../shard/memory-plan.js';
 import { NodeBudget, type Resources } from '../shard/node-budget.js';
 import { connectionsBeside } from './descriptors.js';
 import type { NodeParts } from './node-parts.js';
 
-export interface BudgetDeps extends Pick<NodeParts, 'env' | 'loop' | 'options' | 'ports' | 'storage'> {
+export interface BudgetDeps extends Pick<NodeParts, 'env' | 'options' | 'storage'> {
   readonly settings: () => ClusterRow | undefined;
 }
 
-export interface Budget {
-  /** Call it with every tick of the loop. */
-  tick(): void;
-  /** The history that each keyspace may always have. */
-  historyBytes(): number;
-}
-
-export function createBudget({ env, loop, options, ports, settings, storage }: BudgetDeps): Budget {
+export function createBudget({ env, options, settings, storage }: BudgetDeps): NodeBudget {
   const totals = (): Resources => ({
     unflushed: options.ringBytes / 2,
     cached: options.ringBytes * HISTORY_SHARE,
@@ -30,16 +27,37 @@ export function createBudget({ env, loop, options, ports, settings, storage }: B
     queuedCommands: options.requestQueueCount,
     queuedReads: options.requestQueueCount,
   });
-  const budget = new NodeBudget(totals, storage.gate);
-  return {
-    tick() {
-      const replicas = [...loop.all];
-      const placed = replicas.length - FIRST_PLACED_SHARD;
-      // The system shard needs next to nothing, so `default` alone need not share.
-      if (placed <= 0 && budget.share === undefined) return;
-      budget.divide(replicas);
-      ports.clientPort?.connections.limitSockets(connectionsBeside(placed, env, options));
-    },
-    historyBytes: () => budget.share?.history ?? Number.POSITIVE_INFINITY,
-  };
+  return new NodeBudget(totals, storage.gate, planMemory(env, options));
 }
+
+/** Call it with every tick of the loop. */
+export function tickBudget({ budget, env, loop, options, ports }: NodeParts): void {
+  const replicas = [...loop.all];
+  budget.count(replicas);
+  const placed = replicas.length - FIRST_PLACED_SHARD;
+  // The system shard needs next to nothing, so `default` alone need not share.
+  if (placed <= 0 && budget.share === undefined) return;
+  budget.divide(replicas);
+  ports.clientPort?.connections.limitSockets(connectionsBeside(placed, env, options));
+}
+
+/** Whether the node has no room for more data, on its disk or in memory. */
+export function isNodeFull({ budget, storage }: Pick<NodeParts, 'budget' | 'storage'>): boolean {
+  return storage.nodeLog.isNoSpace || budget.isMemoryFull;
+}
+
+/** The options, with those defaults lowered that are too large for the node's memory. Also limits the garbage. */
+export function withinMemory(env: Env, options: ResolvedNodeOptions): ResolvedNodeOptions {
+  const { buffer, connectionsMax, garbage } = planMemory(env, options);
+  env.memory?.limitGarbage(garbage);
+  const fitted = { ...options };
+  const lower = (name: (typeof buffers)[number] | 'maxConnections' | 'logRetainBytesNode', max: number): void => {
+    if (options[name] === optionTable[name].default) fitted[name] = Math.min(options[name], max);
+  };
+  for (const name of buffers) lower(name, buffer);
+  lower('maxConnections', connectionsMax);
+  if (options.storage === 'memory') lower('logRetainBytesNode', 2 * buffer);
+  return fitted;
+}
+
+const buffers = ['ringBytes', 'logWindowBytes', 'peerQueueBytes', 'requestQueueBytes'] as const;

@@ -7,7 +7,8 @@ import type { Guard } from '../service/guard.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 
-export interface ForwardingDeps extends Pick<NodeParts, 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
+export interface ForwardingDeps
+  extends Pick<NodeParts, 'budget' | 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
   readonly served: Pick<ServedShards, 'ofShard'>;
   readonly registry: RegistryStore;
   readonly guard: Guard;
@@ -23,6 +24,7 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     replicas,
     registry,
     metrics,
+    memory: deps.budget.plan,
     requestTimeoutMs: options.requestTimeoutMs,
     transport: () => ports.transport,
     endReason: () => loop.endReason,

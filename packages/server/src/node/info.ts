@@ -21,6 +21,7 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
+import { isNodeFull } from './budget.js';
 import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
 import type { ServedShard, ServedShards } from './served-shard.js';
@@ -44,6 +45,7 @@ import {
 } from './status.js';
 import { version } from './version.js';
 import type { DiskGuard } from './space/disk-guard.js';
+import { memoryWarning } from './space/memory-room.js';
 
 /** Every part has something to report. */
 export interface NodeInfoDeps extends NodeParts {
@@ -117,7 +119,7 @@ export class RunningNodeInfo implements NodeInfo {
 
   /** This node's part of the cluster's health. */
   stats(withReplicas = false): NodeStats {
-    const { data, defaultShard, lifecycle, options, sockets, storage } = this.#deps;
+    const { budget, data, defaultShard, lifecycle, options, sockets } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
     const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultShard.replica, defaultShard.name);
     const members = this.#members();
@@ -130,7 +132,8 @@ export class RunningNodeInfo implements NodeInfo {
       gossipHealthScore: sockets?.gossip?.healthScore,
       gossipKeys: sockets?.gossip?.keys?.view,
       awaited: lifecycle.state === 'forming' ? away : undefined,
-      isNoSpace: storage.nodeLog.isNoSpace,
+      isNoSpace: isNodeFull(this.#deps),
+      isMemoryFull: budget.isMemoryFull || undefined,
       dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
       warnings: this.#warnings('health', members),
       ...(withReplicas ? this.#replicaReports() : {}),
@@ -214,6 +217,7 @@ export class RunningNodeInfo implements NodeInfo {
     metrics.backups = this.#deps.backupSchedule?.metrics();
     metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
     metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
+    metrics.memory = this.#deps.budget.parts();
     metrics.log.lostLines = env.log.lostLines ?? 0;
     return this.#metricsRegistry.text();
   }
@@ -228,7 +232,10 @@ export class RunningNodeInfo implements NodeInfo {
     const { loop, options } = this.#deps;
     // With a corrupt shard 0 or 1, the node is about to give up all its replicas.
     const isStopping = loop.isStopping || this.#corruptionWarnings().length > 0;
-    const [systemReplica, ...replicas] = this.#replicas().map((replica) => replicaReport(replica, options, isStopping));
+    const [systemReplica, ...replicas] = this.#replicas().map((replica) => ({
+      ...replicaReport(replica, options, isStopping),
+      memoryBytes: this.#deps.budget.bytesOf(replica.machine),
+    }));
     return { systemReplica, replicas };
   }
 
@@ -288,6 +295,7 @@ export class RunningNodeInfo implements NodeInfo {
       undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) }))),
       ...disks,
       ownDisk,
+      memoryWarning(this.#deps.budget, served.all, rights),
       ...this.#deps.diskGuard.warnings(),
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : undefined,

@@ -39,7 +39,7 @@ export interface NodeMembershipDeps
   readonly members: () => Promise<readonly ClusterMember[]>;
   /** Whether this node can tell if rights are on. */
   readonly knowsRights: () => boolean;
-  /** What this node's row should say about its disk and its readiness. */
+  /** What this node's row should say about its disk and memory and its readiness. */
   readonly ownState: (row: NodeRow) => NodeChange;
 }
 

@@ -5,6 +5,7 @@ import type { Telemetry } from '../cluster/charts/telemetry.js';
 import type { Env } from '../env/env.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
 import type { ProcessProbe } from '../env/process-probe.js';
+import type { NodeBudget } from '../shard/node-budget.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import type { JoinedNode } from './join-cluster.js';
@@ -25,6 +26,7 @@ export interface NodeParts extends JoinedNode {
   readonly telemetry: Telemetry;
   readonly probe: ProcessProbe;
   readonly deps: StartDeps;
+  readonly budget: NodeBudget;
   readonly loop: ShardLoop;
   readonly ports: Ports;
 }

@@ -17,7 +17,7 @@ import { Guard } from '../service/guard.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
 import { StoreChecker } from '../shard/state/store-checker.js';
-import { type Budget, createBudget } from './budget.js';
+import { createBudget, isNodeFull, tickBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
 import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
@@ -57,7 +57,10 @@ export interface RunningNode extends NodeParts {
 }
 
 /** Opens no file and no port. The parts call `onRefusedBy`, `members` and `stats` only after the start. */
-export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, tracer?: CallTracer): RunningNode {
+export function createNode(
+  opened: Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe'>,
+  tracer?: CallTracer,
+): RunningNode {
   const { deps, env, telemetry, lifecycle, metrics, options, storage } = opened;
   const { fail } = lifecycle;
   const { nodeLog } = storage;
@@ -73,7 +76,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
         telemetry.delayed(ms);
       },
       onTick: () => {
-        budget.tick();
+        tickBudget(parts);
         repairWait.tick();
         diskGuard.tick();
       },
@@ -84,22 +87,22 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
     },
     { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
   );
-  const parts = { ...opened, loop, ports, probe };
+  const budget = createBudget({ ...opened, settings: () => membership.registry.local().cluster });
+  const parts: NodeParts = { ...opened, budget, loop, ports, probe };
   const members = async () => (await cluster.members()).members;
   const ownState: DiskGuard['ownChange'] = (row) => ({ ...diskGuard.ownChange(row), ...repairWait.ownChange() });
   const membership = new NodeMembership({ ...parts, members, ownState, knowsRights: () => rights.local().isKnown });
   const { directory, registry, removalWatch } = membership;
-  const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry });
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
   const areRightsOn = (): boolean => rights.local().isEnabled;
   const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats, areRightsOn });
+  const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry, peers: forCluster.peers });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
-  const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
   const base = { ...parts, membership, rights, diskGuard };
   const getAfterDamage: Router['getAfterDamage'] = (...get) => router.getAfterDamage(...get);
-  const served = new ServedShards({ ...base, budget, nodeLog, fail, cluster: forCluster, members, getAfterDamage });
+  const served = new ServedShards({ ...base, nodeLog, fail, cluster: forCluster, members, getAfterDamage });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { peers } = forCluster;
   const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
@@ -123,7 +126,8 @@ function createUpkeep(
 ): Pick<RunningNode, 'backups' | 'backupSchedule' | 'storeChecker' | 'indexSaver'> {
   const { deps, env, execute, guard, lifecycle, loop, metrics, options, replicas } = node;
   const { nodeId, clusterId, incarnation } = node.data;
-  const { nodeLog, gate } = node.storage;
+  const { gate } = node.storage;
+  const isFull = () => isNodeFull(node);
   const { registry } = node.membership;
   const { backupDir, dataDir } = options;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
@@ -132,7 +136,7 @@ function createUpkeep(
     env,
     execute,
     guard,
-    nodeLog,
+    isFull,
     replicas,
     nodeId,
     clusterId,

@@ -9,6 +9,8 @@ import { DEFAULT_SHARD } from '../registry/placement.js';
 import { createExecute, DEFAULT_KEYSPACE } from '../service/execute.js';
 import { noChecks } from '../service/guard.js';
 import { createKv } from '../service/kv-facade.js';
+import { planMemory } from '../shard/memory-plan.js';
+import { NodeBudget } from '../shard/node-budget.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { ServedShards } from './served-shard.js';
 import { startNode } from './start.js';
@@ -28,7 +30,8 @@ async function keyspacesOfNode(t: TestContext) {
   cluster.full.add(2).add(3);
   const served = new ServedShards({
     getAfterDamage: () => assert.fail('nothing is damaged'),
-    budget: { historyBytes: () => Number.POSITIVE_INFINITY },
+    budget: new NodeBudget(assert.fail, { ageFactor: 1 }, planMemory({}, { memoryBytes: 'auto', storage: 'memory' })),
+    diskGuard: { knowsFullNode: false },
     env: { ...createRealEnv({ log: silentLog }), clock },
     options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },
     loop,

@@ -15,19 +15,18 @@ import { ShardKvService } from '../service/shard-kv-service.js';
 import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
-import type { Budget } from './budget.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import type { Router } from '../forwarding/router.js';
 
-export interface ServedShardDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
+export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs' | 'storage'>;
   readonly nodeLog: { readonly isNoSpace: boolean };
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
   readonly getAfterDamage: Router['getAfterDamage'];
-  readonly budget: Pick<Budget, 'historyBytes'>;
+  readonly diskGuard: { readonly knowsFullNode: boolean };
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
   readonly rights: Pick<RightsStore, 'forBackup' | 'markForBackup'>;
@@ -68,6 +67,7 @@ export class ServedShard {
         members,
         loggedBytes: () => metrics.wal.appendedBytes,
         fail,
+        knowsFullNode: () => deps.diskGuard.knowsFullNode,
         answers: placed?.answers,
       },
       options.diskReserveBytes,
@@ -88,7 +88,8 @@ export class ServedShard {
         const limits = historyLimits(cluster.registry.local().cluster);
         return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
       },
-      isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.refusal !== undefined,
+      isNoSpace: () =>
+        nodeLog.isNoSpace || deps.budget.needsCompaction(this.replica.machine) || this.voterSpace.refusal !== undefined,
       // Without a disk, nothing else would limit the memory of the history.
       hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
       compactable: (revision) => this.compactions.compactable(revision, true),
@@ -106,6 +107,7 @@ export class ServedShard {
         getAfterDamage: (request, untilMs) => deps.getAfterDamage(this.replica, request, untilMs),
         overQuota: (quota) =>
           overQuota(name, quota, cluster.registry.local().placement.keyspaces.get(name)?.isSharded === true),
+        deletableKeys: (machine) => deps.budget.deletableKeys(machine),
         fullDisks: () => this.voterSpace.explain(),
       },
     );
@@ -135,10 +137,11 @@ export class ServedShards {
   readonly #deps: ServedShardDeps;
   readonly #byShard = new Map<number, ServedShard>();
   readonly #answers: SharedAnswers;
-  readonly watchTotals = createWatchTotals();
+  readonly watchTotals: WatchTotals;
 
   constructor(deps: ServedShardDeps) {
     this.#deps = deps;
+    this.watchTotals = createWatchTotals(deps.budget.plan);
     this.#answers = new SharedAnswers({ ...deps.cluster, clock: deps.env.clock });
   }
 

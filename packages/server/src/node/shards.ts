@@ -1,7 +1,9 @@
 /** Opens the shards of a node and hands them to its loop; closes them. */
+import { BUILDER_BYTES_MAX } from '@kvorum/core/kv/index-builder.js';
 import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { hasMajorityWithout, memberKind } from '../shard/configuration/membership.js';
+import { isNodeFull } from './budget.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
@@ -23,7 +25,7 @@ import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 export interface ShardsDeps
   extends Pick<
     NodeParts,
-    'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
+    'budget' | 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
   > {
   readonly directory: NodeDirectory;
   readonly served: ServedShards;
@@ -46,6 +48,7 @@ export async function openShards(parts: ShardsDeps): Promise<void> {
     if (opened.mustRepairWal) repairs.push(repairOf(shard, opened));
     loop.add(createReplica(parts, { shard, store, opened }));
   }
+  parts.budget.count(loop.all);
   // The log is repaired from the stores before the node takes part.
   await appendAll(storage.nodeLog, repairs);
   await storage.hasStarted();
@@ -105,15 +108,14 @@ export function createReplica(
   const machine = machineOptions(parts, shard);
   const { featureLevelMax } = machine;
   const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
-  // The registry must record a full disk, and a node with a larger one may have to join.
-  const mayUseReserve = (): boolean => shard === SYSTEM_SHARD && directory.peers().size > 0;
   return new Replica(
     {
       ...{ clock: env.clock, log: env.log, failpoints: env.failpoints, store, loop },
       random: () => env.random.float(),
       nodeLog: storage.nodeLog,
+      // The registry must record that a node is full, and root must be able to stop whoever fills it.
       refusesPuts: () =>
-        (storage.nodeLog.isNoSpace && !mayUseReserve()) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
+        (shard !== SYSTEM_SHARD && isNodeFull(parts)) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       snapshotSlots,
       isRepairHarmful: mayKeepDamage(shard) ? (replica) => isRepairHarmful(parts, replica) : undefined,
       // A move can choose any node, and only the system shard knows the levels of all.
@@ -145,10 +147,11 @@ export function createReplica(
   );
 }
 
-function machineOptions({ deps, options }: ShardsDeps, shard: number) {
+function machineOptions({ budget, deps, options }: ShardsDeps, shard: number) {
   const { misread, protocolMax = PROTOCOL_MAX } = deps;
   return {
     ringBytesMax: options.ringBytes,
+    builderBytesMax: Math.min(BUILDER_BYTES_MAX, 2 * budget.plan.buffer),
     featureLevelMax: featureLevelOf(protocolMax),
     misread: misread && ((entry: Uint8Array, index: number) => misread(shard, entry, index)),
   };

@@ -4,6 +4,7 @@
  *
  * A library: it never exits the process, installs signal handlers or prints.
  */
+import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { ClientPort } from '../api/client-port.js';
 import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
@@ -13,6 +14,7 @@ import { createNodeMetrics } from '../env/node-metrics.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { waitForRepair } from './damage-at-start.js';
+import { isNodeFull, withinMemory } from './budget.js';
 import { connectionsBeside, withinDescriptors } from './descriptors.js';
 import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
@@ -69,7 +71,7 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
   const telemetry = new Telemetry(world.clock);
   const machine = { ...world, log: telemetry.listenTo(world.log) };
   // A node without file descriptors has to stop, so clients get only what it can spare.
-  const resolved = withinDescriptors(machine, resolveOptions(given));
+  const resolved = withinDescriptors(machine, withinMemory(machine, resolveOptions(given)));
   machine.limitPauses?.(resolved.electionTimeoutMs);
   const { rootPasswordFile } = resolved;
   const rootPassword = rootPasswordFile === undefined ? undefined : await readRootPassword(machine, rootPasswordFile);
@@ -191,6 +193,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { clock, log } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections } = node.options;
   if (clientAddress === undefined) return;
+  const { uploads, answers } = node.budget;
   const { runner = podRunner(node) } = node.deps;
   const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = new ClientPort(
@@ -198,7 +201,12 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...services,
       ...signInParts(node),
       certificates: security.client,
-      isDiskFull: () => node.storage.nodeLog.isNoSpace,
+      transfers: {
+        uploads,
+        answers,
+        userOf: (connection) => ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER,
+      },
+      isDiskFull: () => isNodeFull(node),
     },
     {
       ...clientAddress,

@@ -13,6 +13,7 @@ import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
 import { keyspaceMetricRows } from './keyspace-metric-rows.js';
+import { memoryMetricRows } from './memory-metric-rows.js';
 
 /** The input of a scrape, read once. */
 export interface MetricSource {
@@ -53,6 +54,7 @@ export const metricList: readonly MetricRow[] = [
   ...nodeRows(),
   ...shardRows(),
   ...shardCounterRows(),
+  ...memoryMetricRows,
   ...keyspaceMetricRows,
   ...httpRows(),
   ...grpcRows(),

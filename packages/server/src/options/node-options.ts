@@ -222,6 +222,11 @@ export interface NodeOptions {
   /** How many of its backups the node keeps, 1 to 10,000. Default 7. */
   readonly backupKeep?: number | undefined;
 
+  /**
+   * Memory that the node may use, such as `'1GiB'`, or in bytes. Default `auto`: the container's limit, or else the
+   * machine's memory.
+   */
+  readonly memoryBytes?: number | string | undefined;
   /** Unanswered log messages to one follower, 1 to 1,024. Default 8. */
   readonly maxInflightMessages?: number | undefined;
   /** Unanswered log data to one follower, in bytes. Default 8 MiB. */

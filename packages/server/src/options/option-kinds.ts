@@ -51,8 +51,14 @@ export function integer(min: number, max: number, unit: Unit): OptionKind<number
 }
 
 /** An integer, or the word for none, which is stored as `none`. */
-export function integerOr<const None>(min: number, max: number, word: string, none: None): OptionKind<number | None> {
-  const kind = integer(min, max, 'count');
+export function integerOr<const None>(
+  min: number,
+  max: number,
+  word: string,
+  none: None,
+  unit: Unit = 'count',
+): OptionKind<number | None> {
+  const kind = integer(min, max, unit);
   return {
     ...kind,
     allowed: `${kind.allowed}, or "${word}"`,

@@ -453,6 +453,13 @@ export const optionTable = {
     default: 7,
     description: 'how many of its backups this node keeps in backupDir',
   }),
+  memoryBytes: option({
+    group: 'Limits',
+    kind: integerOr(64 * MIB, 64 * TIB, 'auto', 'auto', 'bytes'),
+    default: 'auto',
+    description:
+      "memory that the node may use; auto is the container's limit, or else the machine's memory. When keys have filled their part of it, writes fail with NO_SPACE, but deletes work",
+  }),
   maxInflightMessages: option({
     group: 'Limits',
     kind: integer(1, 1024, 'count'),

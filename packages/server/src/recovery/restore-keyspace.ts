@@ -48,7 +48,8 @@ export interface RestoreDeps {
   readonly requireLevel: () => Promise<void>;
   /** The same for quotas. */
   readonly requireQuotas: () => Promise<void>;
-  readonly nodeLog: { readonly isNoSpace: boolean };
+  /** Whether the node's disk or memory is. */
+  readonly isFull: () => boolean;
   readonly replicas: {
     foundCopy(shard: number, fill: (store: RevisionStore) => Promise<ClockReading | undefined>): Promise<void>;
   };
@@ -198,10 +199,10 @@ function usable(name: string, part: Part | undefined, allowMissing: boolean): Pa
   throw invalid('allowMissing', message);
 }
 
-function install({ dataDir, nodeLog }: RestoreDeps, part: BackupPart, store: RevisionStore, requireWanted: () => void) {
+function install({ dataDir, isFull }: RestoreDeps, part: BackupPart, store: RevisionStore, requireWanted: () => void) {
   const hasRoom = (): boolean => {
     requireWanted();
-    return !nodeLog.isNoSpace;
+    return !isFull();
   };
   return loadShard(part, { store, dataDir, hasRoom });
 }
@@ -280,7 +281,8 @@ function invalid(field: string, message: string): KvorumError {
 }
 
 function noSpace(): KvorumError {
-  const message = 'the disk of this node has no room for the keyspace; make room, or send the backup to another node';
+  const message =
+    'the disk or memory of this node has no room for the keyspace; make room, or send the backup to another node';
   return new KvorumError('NO_SPACE', message, { mayHaveHappened: false });
 }
 

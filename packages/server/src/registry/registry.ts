@@ -31,9 +31,9 @@ export interface NodeRow {
   readonly replaces?: number | undefined;
   /** It has joined, and has not been ready yet. */
   readonly isNew?: true | undefined;
-  /** Its disk is almost full, so it gives away what other nodes can take. */
+  /** Its disk or memory is almost full, so it gives away what other nodes can take. */
   readonly isShortOfSpace?: true | undefined;
-  /** Keyspaces of which one more replica does not fit on its disk. */
+  /** Keyspaces of which one more replica does not fit on its disk, or into its memory. */
   readonly noRoomFor?: readonly string[] | undefined;
   /** It has `storage: memory`. */
   readonly isInMemory?: true | undefined;

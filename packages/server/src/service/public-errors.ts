@@ -37,11 +37,12 @@ const failureTable: Record<FailureReason, FailureRow> = {
   overloaded: { code: 'TOO_MANY_REQUESTS', problem: 'too many requests are waiting', advice: 'try again in a moment' },
   noSpace: {
     code: 'NO_SPACE',
-    problem: 'writes are refused, because a disk is almost full. Free some space; deletes and compaction still work',
+    problem:
+      'writes are refused, because the disk or memory of a node is almost full. Free some space; deletes and compaction still work',
   },
   paused: {
     code: 'UNAVAILABLE',
-    problem: 'this node has paused its copy of the data, because its disk is almost full',
+    problem: 'this node has paused its copy of the data, because its disk or memory is almost full',
     elsewhere: 'another node',
   },
   stopping: { code: 'STOPPED', problem: 'the node is stopping', elsewhere: 'another node' },

@@ -8,6 +8,8 @@ import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { type CommandCaller, withCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Random } from '../env/env.js';
@@ -18,6 +20,8 @@ import type { StoredSettings } from '../storage/snapshots/backup-details.js';
 import { HeldRevisions } from './held-revisions.js';
 import type { Backup, GetOptions, GetResult, WriteSession } from './kv-service.js';
 import { failureError, tooOldNodes } from './public-errors.js';
+import { touched } from './operation.js';
+import { refusedWith } from './refused.js';
 import { checkTimeout } from './request-checks.js';
 import { ShardReader } from './shard-reader.js';
 import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
@@ -42,6 +46,8 @@ export interface ServiceOptions {
   readonly fullDisks?: (() => Promise<string | undefined>) | undefined;
   /** The error of a write that does not fit into the shard's quota. */
   readonly overQuota?: ((quota: Quota) => KvorumError) | undefined;
+  /** How many keys one command may delete. Default: all. */
+  readonly deletableKeys?: ((machine: StateMachine) => number) | undefined;
   /** The cluster's settings, for backups. Default: none. */
   readonly settings?: ((isLinearizable: boolean) => Promise<StoredSettings>) | undefined;
   /** The encoded users and rights, for backups. Called after `settings`, which waits for the system shard. */
@@ -90,6 +96,23 @@ export class ShardKvService {
     if (level > FEATURE_LEVEL_MIN && this.reader.machine().featureLevel < level)
       return this.#submitAtLevel(command, level, timeoutMs);
     return this.#submit(command, timeoutMs);
+  }
+
+  /** Throws if the ranges that the transaction deletes have too many keys for this node's memory. */
+  checkDeletes(txn: Transaction): void {
+    let keys = 0;
+    hasOperation(txn, (operation) => {
+      if (operation.kind !== 'delete' || operation.rangeEnd === undefined) return false;
+      const machine = this.shard.machine();
+      if (typeof machine === 'string') return false;
+      const keysMax = this.#options.deletableKeys?.(machine) ?? machine.keyCount;
+      if (machine.keyCount <= keysMax) return false;
+      keys += this.reader.now(() => machine.count(touched('write', operation.key, operation.rangeEnd)).count);
+      if (keys <= keysMax) return false;
+      const message =
+        'the range has more keys than this node can delete in one step (memoryBytes); delete smaller ranges, or use kvorum del PREFIX --prefix';
+      throw refusedWith('rangeEnd', message, 'fewer keys', 'REQUEST_TOO_LARGE');
+    });
   }
 
   async openBackup(isLinearizable: boolean, timeoutMs: number | undefined): Promise<Backup> {

@@ -3,8 +3,16 @@
  *
  * While there is enough, a replica may use all of it. Otherwise the replicas that use most are cut to one level, and
  * the others keep what they have (max-min fairness). So one busy replica beside many idle ones gets nearly everything.
+ *
+ * Keys, leases and sessions cannot be cut, so they are counted, and the node is full when they reach their part of the
+ * memory. Nothing is measured: the process keeps freed memory for a while, and simulations must repeat.
  */
+import { DELETED_KEY_BYTES } from '@kvorum/core/kv/lease-keys.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import type { MemoryPart } from '../env/node-metrics.js';
 import type { FlushGate } from '../storage/stores/flush-gate.js';
+import type { MemoryPlan } from './memory-plan.js';
+import { TransferPool } from './transfer-pool.js';
 
 /** What replicas use, or may use; sizes in bytes. */
 export interface Resources {
@@ -32,13 +40,37 @@ export interface BudgetedReplica {
 /** Replicas that are flushed as often as one alone would be. If more have changes, each waits longer. */
 const FLUSHING_REPLICAS = 2;
 
+/** As multiples of the memory for data. */
+const levels = {
+  /** `health` warns, and history goes early. */
+  near: 0.8,
+  /** A full node counts as full down to here, so that votes and replicas do not move back and forth. */
+  recovered: 0.95,
+  full: 1,
+  /** Replicas pause if their shard can do without them. What the leader had accepted before it was full fits below. */
+  pause: 1.25,
+  /** The room up to here is for the puts that a paused replica has missed, which come before the deletes. */
+  last: 1.5,
+} as const;
+
+/** The first arrays of an empty replica. */
+const REPLICA_BYTES = 128 * 1024;
+
 /** One per node. */
 export class NodeBudget {
+  readonly plan: MemoryPlan;
+  readonly uploads: TransferPool;
+  readonly answers: TransferPool;
+  #dataBytes = 0;
+  #isMemoryFull = false;
   readonly #totals: () => Resources;
   readonly #gate: Pick<FlushGate, 'ageFactor'>;
   #share: Resources | undefined;
 
-  constructor(totals: () => Resources, gate: Pick<FlushGate, 'ageFactor'>) {
+  constructor(totals: () => Resources, gate: Pick<FlushGate, 'ageFactor'>, plan: MemoryPlan) {
+    this.plan = plan;
+    this.uploads = new TransferPool(plan.transfers);
+    this.answers = new TransferPool(plan.transfers);
     this.#totals = totals;
     this.#gate = gate;
   }
@@ -46,6 +78,67 @@ export class NodeBudget {
   /** What each replica may use; undefined before the first `divide`. */
   get share(): Resources | undefined {
     return this.#share;
+  }
+
+  /** The history that each keyspace may always have. */
+  historyBytes(): number {
+    return this.#share?.history ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** As last counted. */
+  get dataBytes(): number {
+    return this.#dataBytes;
+  }
+
+  get isMemoryFull(): boolean {
+    return this.#isMemoryFull;
+  }
+
+  parts(): readonly MemoryPart[] {
+    const { data, transfers } = this.plan;
+    return [
+      { part: 'data', usedBytes: this.#dataBytes, limitBytes: data },
+      { part: 'uploads', usedBytes: this.uploads.usedBytes, limitBytes: transfers },
+      { part: 'answers', usedBytes: this.answers.usedBytes, limitBytes: transfers },
+    ];
+  }
+
+  /** What data can still grow by until it reaches the level. */
+  roomBelow(level: keyof typeof levels): number {
+    return levels[level] * this.plan.data - this.#dataBytes;
+  }
+
+  /** Call it with every tick. */
+  count(replicas: Iterable<{ readonly machine: StateMachine | undefined }>): void {
+    this.#dataBytes = 0;
+    for (const { machine } of replicas) this.#dataBytes += this.bytesOf(machine);
+    this.#isMemoryFull = this.roomBelow(this.#isMemoryFull ? 'recovered' : 'full') <= 0;
+  }
+
+  /** What one replica counts. */
+  bytesOf(machine: StateMachine | undefined): number {
+    if (machine === undefined) return 0;
+    const { perRecord } = this.plan;
+    const bytes = REPLICA_BYTES + machine.memoryBytes;
+    if (perRecord === undefined) return bytes;
+    const { liveBytes, historyBytes } = machine.sizes;
+    return bytes + liveBytes + historyBytes + machine.recordCount * perRecord;
+  }
+
+  /** Whether the replica's history must go: memory is full, or nearly, and history is a tenth of what it counts. */
+  needsCompaction(machine: StateMachine | undefined): boolean {
+    if (machine === undefined || this.roomBelow('near') > 0) return false;
+    const { perRecord } = this.plan;
+    const stored =
+      perRecord === undefined ? 0 : machine.sizes.historyBytes + (machine.recordCount - machine.keyCount) * perRecord;
+    return this.#isMemoryFull || 10 * (machine.tombstoneBytes + stored) > this.bytesOf(machine);
+  }
+
+  /** How many keys of the replica one command may delete. Their tombstones are flushed together, in three copies. */
+  deletableKeys({ bytesPerKey }: StateMachine): number {
+    const { buffer, heap } = this.plan;
+    const perKey = DELETED_KEY_BYTES + 3 * bytesPerKey;
+    return Math.floor(Math.min(Math.max(buffer, this.roomBelow('pause')) / perKey, heap / 2 / DELETED_KEY_BYTES));
   }
 
   /** Call it with every tick: between two calls, the totals can be exceeded by what arrives. */

@@ -7,9 +7,9 @@ export type FailureReason =
   | 'noLeader'
   /** The queue of the node or the leader is full. */
   | 'overloaded'
-  /** The disk is full (`diskReserveBytes`). */
+  /** The disk (`diskReserveBytes`) or the memory (`memoryBytes`) is full. */
   | 'noSpace'
-  /** This replica takes no entries, because its disk is full. Other replicas may work. */
+  /** This replica takes no entries, because its disk or memory is full. Other replicas may work. */
   | 'paused'
   /** The node is stopping. */
   | 'stopping'

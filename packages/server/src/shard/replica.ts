@@ -20,6 +20,7 @@ import { CommitNotifier } from './commit-notifier.js';
 import { AppliedMembership, ConfHistory } from './configuration/applied-membership.js';
 import { MembershipChanges } from './configuration/membership-changes.js';
 import type { MembershipStatus } from './configuration/membership.js';
+import { Intake } from './intake.js';
 import { LeaderTasks } from './leader-tasks.js';
 import { Appender, type AppendUpdate } from './log/appender.js';
 import { LogTruncator } from './log/log-truncator.js';
@@ -68,11 +69,7 @@ export class Replica {
   /** Incoming snapshots. */
   readonly installs: SnapshotReceiver;
   readonly backups: BackupSource;
-  /**
-   * Set while the disk has no room for more entries. The replica still votes and knows its leader, but serves no
-   * requests that need the leader. To Raft, this is a loss of messages.
-   */
-  isPaused = false;
+  readonly intake = new Intake();
   readonly #appliedMembership: AppliedMembership;
   readonly #applying: ApplyQueue;
   readonly #truncator: LogTruncator;
@@ -167,7 +164,12 @@ export class Replica {
     return this.#appliedMembership.isMember;
   }
 
-  /** The disk is full: puts are refused, deletes and compaction still work. */
+  /** It has no room for the leader's entries, so it serves no requests that need them. */
+  get isPaused(): boolean {
+    return this.intake.isPaused(this.log.lastIndex());
+  }
+
+  /** Disk or memory is full: puts are refused, deletes and compaction still work. */
   get isOutOfSpace(): boolean {
     return this.#deps.refusesPuts?.() === true;
   }
@@ -200,7 +202,7 @@ export class Replica {
   /** A message from another node; its bytes belong to this replica. */
   step(message: Message): void {
     if (this.role.isSilent) return;
-    if (this.isPaused && (message.type === 'MsgApp' || message.type === 'MsgTimeoutNow')) return;
+    if (!this.intake.takes(message, this.log.lastIndex())) return;
     const loss = this.#lostEntries.shownBy(message);
     if (loss === 'unproven') return;
     if (loss !== undefined) this.guard.stopFor(LOSS_DETAILS[loss]);
@@ -318,7 +320,7 @@ export class Replica {
   deliver(message: Message): void {
     if (this.role.isSilent) return;
     // The leader would count it as live, and send the same entries after each answer.
-    if (this.isPaused && message.type === 'MsgHeartbeatResp') return;
+    if (this.intake.limit === 'nothing' && message.type === 'MsgHeartbeatResp') return;
     this.#lostEntries.noteSent(message);
     if (message.type === 'MsgTimeoutNow') this.#rounds.lease?.offered();
     if (isLocalDelivery(message)) this.raw.step(message);

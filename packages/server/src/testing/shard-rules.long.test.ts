@@ -243,6 +243,36 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     await rig.drive(rig.node(leader).keyspace(rig.keyspace).delete(Buffer.from('key-0')));
   },
 
+  async 'a paused copy that is needed again takes deletes with the last of its room'(rig) {
+    const [leader, full, lost] = rig.roles;
+    const kv = rig.node(leader).keyspace(rig.keyspace);
+    await rig.put(2);
+    await rig.leaveFree(full, 1.5 * MIB);
+    await rig.until(() => rig.replica(full).isPaused, 'a pause');
+    await rig.put(2);
+    rig.machine(lost).kill();
+    await rig.drive(kv.delete(Buffer.from('key-0')));
+    await rig.setFree(full, MIB / 2);
+    await rig.pass(1_000);
+    await rig.drive(kv.delete(Buffer.from('key-1')));
+    await rig.pass(3_000);
+    await assert.rejects(rig.put(1), { code: 'NO_SPACE' });
+  },
+
+  async 'a paused copy without room for what it has missed still confirms reads'(rig) {
+    const [leader, full, lost] = rig.roles;
+    await rig.leaveFree(full, 1.5 * MIB);
+    await rig.until(() => rig.replica(full).isPaused, 'a pause');
+    await rig.put(3, MIB / 2);
+    await rig.pass(1_000);
+    rig.machine(lost).kill();
+    await rig.until(() => !rig.replica(full).isPaused, 'its return');
+    await rig.setFree(full, MIB / 2);
+    await rig.pass(3_000);
+    await rig.drive(rig.node(leader).keyspace(rig.keyspace).get(Buffer.from('key-0')));
+    assert.equal(rig.replica(full).machine?.keyCount, 0);
+  },
+
   async 'a snapshot that does not fit waits for room'(rig) {
     const [, behind] = rig.roles;
     await rig.setFree(behind, 8.2 * MIB);

@@ -10,6 +10,7 @@ import {
   type OnRequest,
   reflectionTable,
   type Runtime,
+  type ServerCall,
   type ServiceTable,
   ServingStatus,
   Status,
@@ -18,14 +19,25 @@ import { grpcStatus } from '@kvorum/protocol';
 import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
 import type { Timer } from '../../env/env.js';
 import { refused } from '../../service/refused.js';
+import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import { HEADER_BYTES_MAX } from '../http/limits.js';
-import { CONNECTION_LIMITS, CONTINUATION_FRAMES_MAX, HEALTH_POLL_MS, MESSAGE_BYTES_MAX } from './limits.js';
+import { noRoomForAnswer, noRoomForUpload, type Transfers } from '../transfers.js';
+import { kvStatus } from './kv-errors.js';
+import {
+  CONNECTION_LIMITS,
+  CONTINUATION_FRAMES_MAX,
+  HEALTH_POLL_MS,
+  MESSAGE_BYTES_MAX,
+  UNREAD_BYTES_MAX,
+} from './limits.js';
 import { methodTable } from './method-table.js';
 import { ServedCalls, type ServedCallsDeps } from './served-calls.js';
 
 export interface GrpcApiDeps extends ServedCallsDeps {
   /** Answers requests that are not gRPC. */
   readonly onRequest?: OnRequest | undefined;
+  /** Undefined: no limit across connections. */
+  readonly transfers?: Transfers | undefined;
 }
 
 export interface GrpcApiOptions {
@@ -35,6 +47,8 @@ export interface GrpcApiOptions {
 
 /** The services whose health is reported; the empty name means the whole server. */
 const services = new Set(['', ...methodTable.flatMap((row) => (row.kind === 'builtIn' ? [] : [row.service]))]);
+
+const readPaths = new Set(methodTable.flatMap(({ access, path }) => (access === 'read' ? path : [])));
 
 export class GrpcApi {
   /** Takes connections. */
@@ -61,13 +75,18 @@ export class GrpcApi {
       headerBlockBytesMax: HEADER_BYTES_MAX,
       continuationFramesMax: CONTINUATION_FRAMES_MAX,
     };
-    const http2: Partial<Http2Limits> = { drainTimeoutMs, ...headers, ...CONNECTION_LIMITS };
+    const connectionSendBytesMax = Math.min(
+      UNREAD_BYTES_MAX,
+      2 * (deps.transfers?.answers.limitBytes ?? UNREAD_BYTES_MAX),
+    );
+    const http2: Partial<Http2Limits> = { drainTimeoutMs, connectionSendBytesMax, ...headers, ...CONNECTION_LIMITS };
     this.methods = this.#table();
     this.server = new GrpcServer(
       {
         runtime: this.runtime,
         services: this.methods,
         onRequest: deps.onRequest,
+        takeMemory: (kind, bytes, call) => (bytes > SMALL_BODY_BYTES ? this.#takeMemory(kind, bytes, call) : undefined),
         onError: (error, { path }) =>
           log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),
         onConnectionError: (error) => log.debug('a gRPC connection ended', { cause: error.message }),
@@ -91,6 +110,16 @@ export class GrpcApi {
     this.#health.shutDown();
     this.#calls.stop();
     return this.server.close();
+  }
+
+  /** A request cannot wait here: it would keep the connection's window from the requests that have memory. */
+  #takeMemory(kind: 'request' | 'response', bytes: number, { connection, path }: ServerCall) {
+    const { info, transfers } = this.#deps;
+    if (transfers === undefined) return undefined;
+    const user = transfers.userOf(connection);
+    // A share apart from HTTP, whose waiting uploads would take all that becomes free.
+    if (kind === 'request') return transfers.uploads.take(-1 - user, bytes) ?? kvStatus(noRoomForUpload(), info);
+    return transfers.answers.take(user, bytes) ?? kvStatus(noRoomForAnswer(!readPaths.has(path)), info);
   }
 
   #table(): ServiceTable {

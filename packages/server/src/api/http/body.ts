@@ -1,6 +1,8 @@
 /** Reads a request's body: whole and up to a limit, or as a stream. */
 import { Buffer } from 'node:buffer';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
+import { type Release, SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
+import { noRoomForUpload } from '../transfers.js';
 import type { Exchange } from './exchange.js';
 
 /**
@@ -22,23 +24,47 @@ export function collectBody(
   let first: Uint8Array | undefined;
   let more: Uint8Array[] | undefined;
   let bytes = 0;
+  let release: Release | undefined;
+  const refuse = (error: KvorumError) => {
+    request.off('data', onData);
+    request.off('end', onEnd);
+    exchange.fail(error);
+  };
   const onData = (chunk: Uint8Array) => {
     bytes += chunk.length;
-    if (bytes > bytesMax) {
-      request.off('data', onData);
-      request.off('end', onEnd);
-      exchange.fail(tooLarge(bytesMax));
-    } else if (first === undefined) {
-      first = chunk;
-    } else {
+    if (bytes > bytesMax) return refuse(tooLarge(bytesMax));
+    if (first === undefined) first = chunk;
+    else {
       more ??= [first];
       more.push(chunk);
     }
+    if (bytes <= SMALL_BODY_BYTES || release !== undefined || bytes === Number(announced) || exchange.isGone) return;
+    release = reserve(exchange, Number(announced ?? bytesMax));
+    if (release === undefined) refuse(noRoomForUpload());
+    else response.on('close', release);
   };
-  const onEnd = () => done(more === undefined ? (first ?? new Uint8Array(0)) : Buffer.concat(more, bytes));
+  const onEnd = () => {
+    const body = more === undefined ? (first ?? new Uint8Array(0)) : Buffer.concat(more, bytes);
+    more = undefined;
+    release?.();
+    done(body);
+  };
   request.on('data', onData);
   request.on('end', onEnd);
   if (exchange.isContinueExpected) response.writeContinue();
+}
+
+/**
+ * Takes memory for the whole body, so that every upload that runs can finish; the request is paused until there is some.
+ * Undefined if it cannot wait: over HTTP/2, it would keep the connection's window from the uploads that run.
+ */
+function reserve({ request, transfers }: Exchange, bytes: number): Release | undefined {
+  if (transfers === undefined) return () => undefined;
+  const user = transfers.userOf(request.socket);
+  const taken = transfers.uploads.take(user, bytes);
+  if (taken !== undefined || request.httpVersion === '2') return taken;
+  request.pause();
+  return transfers.uploads.wait(user, bytes, () => request.resume());
 }
 
 /** {@link collectBody} as a promise, which stays pending if the request has ended without a whole body. */

@@ -1,11 +1,23 @@
+/** Waits for the reader of a long response. */
 import type { Exchange } from './exchange.js';
 
-/** Resolves when the socket accepts more data, or is closed. */
-export function drained({ response }: Exchange): Promise<void> {
+/** Time for a reader to take a piece for which its user has no memory left. */
+const UNCOUNTED_MS_MAX = 100;
+
+/**
+ * Resolves when the socket accepts more data, or is closed.
+ * @param isCounted false for a response of which a node has only a few
+ */
+export function drained({ clock, request, response, transfers }: Exchange, isCounted = true): Promise<void> {
+  const pool = isCounted ? transfers : undefined;
+  const release = pool?.answers.take(pool.userOf(request.socket), response.writableLength);
+  const timer = pool && release === undefined ? clock.setTimer(UNCOUNTED_MS_MAX, () => response.destroy()) : undefined;
   return new Promise((resolve) => {
     const settle = () => {
       response.off('drain', settle);
       response.off('close', settle);
+      release?.();
+      timer?.cancel();
       resolve();
     };
     response.on('drain', settle);

@@ -11,6 +11,8 @@ import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
+import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
+import { noRoomForAnswer, type Transfers } from '../transfers.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 import { blameCompression } from './request-headers.js';
@@ -50,6 +52,8 @@ export interface ExchangeContext {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: HttpMetrics;
+  /** Undefined: no limit across connections. */
+  readonly transfers?: Transfers | undefined;
   /** While true, every response closes its connection. */
   isDraining: boolean;
 }
@@ -143,9 +147,19 @@ export class Exchange {
     return this.#context.clock;
   }
 
+  get transfers(): Transfers | undefined {
+    return this.#context.transfers;
+  }
+
   /** Sends a whole response. Takes over `headers`. */
   send(status: number, headers: HeaderList, body: Uint8Array | string): void {
     if (this.isGone) return;
+    const { transfers } = this.#context;
+    if (body.length > SMALL_BODY_BYTES && status < 300 && transfers !== undefined) {
+      const release = transfers.answers.take(transfers.userOf(this.request.socket), body.length);
+      if (release === undefined) return this.fail(noRoomForAnswer(this.#isWrite));
+      this.response.on('close', release);
+    }
     const isUnread = hasUnreadBody(this.request);
     this.#status = status;
     if (status === 401) headers.push('WWW-Authenticate', isBrowser(this.request.headers) ? BEARER : BASIC_OR_BEARER);

@@ -1,5 +1,5 @@
 /**
- * Whether the voters' disks have space for more puts. A node sees only its own disk, so a leader whose log grows asks
+ * Whether the voters have disk and memory for more puts. A node sees only its own, so a leader whose log grows asks
  * the other voters. If fewer than a quorum have space, it refuses puts: full disks would stop their nodes, and without
  * a quorum not even deletes work. A cluster without writes asks nothing.
  */
@@ -20,6 +20,8 @@ export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | '
   readonly members: () => Promise<readonly ClusterMember[]>;
   /** Bytes written to this node's log since its start. */
   readonly loggedBytes: () => number;
+  /** Whether the registry names a full node. Memory can fill up long before the log has grown enough for a check. */
+  readonly knowsFullNode?: (() => boolean) | undefined;
   readonly fail: (error: unknown) => void;
   /** Default: each check asks the voters itself. */
   readonly answers?: SharedAnswers | undefined;
@@ -63,15 +65,15 @@ export class VoterSpace {
   readonly #deps: VoterSpaceDeps;
   readonly #askedBytes: number;
   #isRefusing = false;
-  /** Voters with a full disk, as of the last check. */
-  #full: readonly ClusterMember[] = [];
+  /** Which voters are full, in words, as of the last check. */
+  #full: string | undefined;
   #askedAtBytes = Number.MIN_SAFE_INTEGER;
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #asking: Promise<void> | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
-  /** @param reserveBytes this node's `diskReserveBytes`; 0 also turns these checks off */
+  /** @param reserveBytes this node's `diskReserveBytes`; with 0, the growth of the log causes no checks */
   constructor(deps: VoterSpaceDeps, reserveBytes: number) {
     this.#deps = deps;
     this.#askedBytes =
@@ -82,19 +84,21 @@ export class VoterSpace {
    * Whether this node, as leader, refuses puts. Call it before each proposal: it also asks the voters when that is due.
    */
   refusesPuts(): boolean {
-    if (this.#deps.loggedBytes() - this.#askedAtBytes >= this.#askedBytes) void this.#ask();
+    const { clock, knowsFullNode, loggedBytes } = this.#deps;
+    const isDue = knowsFullNode?.() === true && clock.nowMs() - this.#askedAtMs >= SHARED_MS;
+    if (isDue || loggedBytes() - this.#askedAtBytes >= this.#askedBytes) void this.#ask();
     return this.#isRefusing;
   }
 
   /** Why this node refuses puts because of other nodes; undefined if it does not. */
   get refusal(): string | undefined {
-    return this.#isRefusing ? fullDisks(this.#full) : undefined;
+    return this.#isRefusing ? this.#full : undefined;
   }
 
-  /** Nodes with full disks, for the error message of a refused put. Undefined if there are none any more. */
+  /** The full nodes, for the error message of a refused put. Undefined if there are none any more. */
   async explain(): Promise<string | undefined> {
-    if (this.#deps.clock.nowMs() - this.#askedAtMs >= ASK_AGAIN_MS) await this.#ask();
-    return this.#full.length === 0 ? undefined : fullDisks(this.#full);
+    if (this.#full === undefined || this.#deps.clock.nowMs() - this.#askedAtMs >= ASK_AGAIN_MS) await this.#ask();
+    return this.#full;
   }
 
   /** Idempotent. */
@@ -125,10 +129,11 @@ export class VoterSpace {
     const answers = new Map(await Promise.all(asked));
     if (this.#isClosed) return;
     this.#askedAtMs = clock.nowMs();
-    this.#full = voters.filter(({ nodeId }) => hasRoom(answers.get(nodeId)) === false);
+    const full = voters.filter(({ nodeId }) => hasRoom(answers.get(nodeId)) === false);
+    this.#full = full.length === 0 ? undefined : whatIsFull(full, answers);
     const { confState, leader } = shards.membership(shard);
     // If only its own disk is full, a leader refuses puts anyway.
-    const isOtherFull = this.#full.some(({ nodeId }) => nodeId !== self.nodeId);
+    const isOtherFull = full.some(({ nodeId }) => nodeId !== self.nodeId);
     this.#refuse(leader === self.nodeId && isOtherFull && isQuorumShort(confState, answers));
     if (this.#isRefusing) this.#timer = clock.setTimer(ASK_AGAIN_MS, () => void this.#ask());
   }
@@ -138,11 +143,11 @@ export class VoterSpace {
     this.#isRefusing = isRefusing;
     const { log } = this.#deps;
     if (isRefusing) {
-      const disks = fullDisks(this.#full);
+      const disks = this.#full;
       log.warn(`writes are refused, because ${disks}. Free some space; deletes and compaction still work`, {
         disks,
       });
-    } else log.info('writes accepted again: enough voters have free disk space');
+    } else log.info('writes accepted again: enough voters have room');
   }
 }
 
@@ -153,7 +158,8 @@ export function voterSpaceWarnings(
   const reasons = new Set(shards.flatMap(({ voterSpace }) => voterSpace.refusal ?? []));
   return [...reasons].map((reason) => {
     const refusing = shards.filter(({ voterSpace }) => voterSpace.refusal === reason);
-    return `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. Free some space, or enlarge the disks; deletes and compaction still work`;
+    const enlarge = reason.includes('memoryBytes') ? 'give the nodes more' : 'enlarge the disks';
+    return `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. Free some space, or ${enlarge}; deletes and compaction still work`;
   });
 }
 
@@ -175,7 +181,16 @@ function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
   return answer === undefined || 'error' in answer ? undefined : answer.stats.isNoSpace !== true;
 }
 
-function fullDisks(nodes: readonly ClusterMember[]): string {
-  const [disks, are] = nodes.length === 1 ? ['the disk', 'is'] : ['the disks', 'are'];
-  return `${disks} of ${listed(nodes.map(nameOf), 'and')} ${are} almost full (free space is below diskReserveBytes)`;
+function whatIsFull(nodes: readonly ClusterMember[], answers: ReadonlyMap<number, NodeAnswer>): string {
+  const memories: string[] = [];
+  const disks: string[] = [];
+  for (const node of nodes) {
+    const answer = answers.get(node.nodeId);
+    (answer !== undefined && 'stats' in answer && answer.stats.isMemoryFull ? memories : disks).push(nameOf(node));
+  }
+  const [theDisks, are] = disks.length === 1 ? ['the disk', 'is'] : ['the disks', 'are'];
+  const ofDisks = `${theDisks} of ${listed(disks, 'and')} ${are} almost full (free space is below diskReserveBytes)`;
+  const ofMemory = `the memory for keys is full on ${listed(memories, 'and')} (memoryBytes)`;
+  if (memories.length === 0) return ofDisks;
+  return disks.length === 0 ? ofMemory : `${ofDisks}, and ${ofMemory}`;
 }

@@ -211,6 +211,8 @@ const replica = {
   isCorrupt: boolean,
   /** Its state is old, or its node is stopping. Undefined if it does not know the age yet, or has an older version. */
   isBehind: optional(boolean),
+  /** What it counts in its node's budget; 0 while it installs a snapshot. */
+  memoryBytes: optional(number),
   /** Snapshots on their way: how much has been sent, and in what time. */
   sending: list(object({ to: count(1), bytes: count(0), ms: number })),
 };
@@ -232,8 +234,9 @@ const stats = {
   gossipKeys: orElse(object(ringView), undefined),
   /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
   awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
-  /** Its disk is full (`diskReserveBytes`); undefined if the node has an older version. */
+  /** Its disk or memory is full; undefined if the node has an older version. */
   isNoSpace: orElse(boolean, undefined),
+  isMemoryFull: optional(boolean),
   /** Absolute path; undefined if its data is in memory, or the node has an older version. */
   dataDir: orElse(text, undefined),
   /** Problems that only the node itself can know, each as a sentence with what to do. */

@@ -1,6 +1,7 @@
 /**
- * Keeps a node alive while its disk fills up. It tells the registry, so that leaderships, votes and replicas go to other
- * nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends on it.
+ * Keeps a node alive while its disk or memory fills up. It tells the registry, so that leaderships, votes and replicas go
+ * to other nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends
+ * on it.
  */
 import { counted } from '../../cluster/health/words.js';
 import { isFull } from '../../placement/node-choice.js';
@@ -8,26 +9,45 @@ import type { NodeChange } from '../../registry/changes.js';
 import { SYSTEM_SHARD } from '../../registry/placement.js';
 import type { NodeRow } from '../../registry/registry.js';
 import { hasMajorityWithout } from '../../shard/configuration/membership.js';
+import type { IntakeLimit } from '../../shard/intake.js';
 import type { Replica } from '../../shard/replica.js';
+import { isNodeFull } from '../budget.js';
 import type { NodeParts } from '../node-parts.js';
 import { FreeSpace, inMiB } from './free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
+import { fitWhenCaughtUp } from './memory-room.js';
 
 type DiskGuardDeps = IncomingCopiesDeps & Pick<NodeParts, 'lifecycle' | 'ports'>;
 
 /** Disks often fill together. Within this time, in milliseconds, the registry knows of the others. */
 const OTHERS_KNOWN_MS = 3_000;
+/** How often replicas that are paused for memory ask their leaders. */
+const ASK_LEADERS_MS = 2_000;
+
+const MEMORY_FULL =
+  'the memory for keys is full, so writes are refused where this node leads. Delete keys, or give the node more memory (memoryBytes)';
+
+const intakeLines: Readonly<Record<IntakeLimit, string>> = {
+  nothing: 'paused a replica, because the disk or memory is almost full',
+  essential: 'a replica has no room to catch up with puts, because the disk or memory is almost full',
+  everything: 'resumed a paused replica',
+};
 
 /** One per node. */
 export class DiskGuard {
   readonly copies: IncomingCopies;
   readonly #deps: DiskGuardDeps;
   readonly #space: FreeSpace;
-  /** Replicas that were paused since the disk became full. Each has the free bytes from when it was last spare. */
+  /** Replicas that were paused since the node became full. Each has the free disk space from when it was last spare. */
   readonly #behind = new Map<Replica, number>();
   #fullSinceMs: number | undefined;
   /** What the node's row says, or is about to say. */
   #isShort = false;
+  #knowsFullNode = false;
+  #wasMemoryFull = false;
+  /** The replicas that are behind would fit into memory once they have caught up. */
+  #wouldFit = false;
+  #askAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: DiskGuardDeps) {
     this.#deps = deps;
@@ -35,31 +55,37 @@ export class DiskGuard {
     this.copies = new IncomingCopies(deps, this.#space);
   }
 
-  /** Once per tick. Costs nothing while the disk has room. */
+  /** As of the last tick; it may be this one. */
+  get knowsFullNode(): boolean {
+    return this.#knowsFullNode;
+  }
+
+  /** Once per tick. Costs next to nothing while there is room. */
   tick(): void {
-    const { env, lifecycle, loop, storage } = this.#deps;
+    const { env, lifecycle, loop, registry, storage } = this.#deps;
     const { isNoSpace } = storage.nodeLog;
     if (isNoSpace || this.#isShort || this.copies.isActive) this.#space.measure().catch(lifecycle.fail);
     const nowMs = env.clock.nowMs();
     this.copies.tick(nowMs);
-    this.#fullSinceMs = isNoSpace ? (this.#fullSinceMs ?? nowMs) : undefined;
-    if (!isNoSpace && this.#behind.size === 0) return;
-    for (const replica of this.#behind.keys()) if (!isNoSpace || replica.isRemoved) this.#behind.delete(replica);
-    const isLow = this.#space.isBelow(nowMs - (this.#fullSinceMs ?? nowMs) >= OTHERS_KNOWN_MS ? 'pause' : 'catchUp');
+    this.#watchMemory(nowMs);
+    this.#knowsFullNode = [...registry.local().nodes.values()].some(isFull);
+    const hasRoom = !isNodeFull(this.#deps);
+    if (hasRoom && this.#fullSinceMs === undefined) return;
+    this.#fullSinceMs = hasRoom ? undefined : (this.#fullSinceMs ?? nowMs);
+    for (const replica of this.#behind.keys()) if (hasRoom || replica.isRemoved) this.#behind.delete(replica);
+    const areOthersKnown = nowMs - (this.#fullSinceMs ?? nowMs) >= OTHERS_KNOWN_MS;
     for (const replica of loop.all) {
-      const isPaused = isNoSpace && this.#decidePause(replica, isLow);
-      if (isPaused === replica.isPaused) continue;
-      replica.isPaused = isPaused;
-      env.log.info(isPaused ? 'paused a replica, because the disk is almost full' : 'resumed a paused replica', {
-        shard: replica.shard,
-      });
+      const limit = hasRoom ? 'everything' : this.#decide(replica, areOthersKnown);
+      if (limit === replica.intake.limit) continue;
+      replica.intake.limit = limit;
+      env.log.info(intakeLines[limit], { shard: replica.shard });
     }
   }
 
-  /** What this node's row should say about its disk. */
+  /** What this node's row should say about its disk and memory. */
   ownChange(row: NodeRow): NodeChange {
-    const { registry, storage } = this.#deps;
-    const isShort = storage.nodeLog.isNoSpace || (isFull(row) && this.#space.missingBytes('recovered') !== 0);
+    const { registry } = this.#deps;
+    const isShort = isNodeFull(this.#deps) || (isFull(row) && this.#space.missingBytes('recovered') !== 0);
     this.#isShort = isShort && registry.local().nodes.size > 1;
     const tooLarge = this.copies.tooLarge();
     return { isShortOfSpace: this.#isShort || undefined, noRoomFor: tooLarge.length > 0 ? tooLarge : undefined };
@@ -67,11 +93,12 @@ export class DiskGuard {
 
   warnings(): readonly string[] {
     const warnings = this.copies.warnings();
-    const paused = [...this.#behind.keys()].filter(({ isPaused }) => isPaused).length;
+    const paused = [...this.#deps.loop.all].filter(({ isPaused }) => isPaused).length;
+    const lacking = this.#deps.storage.nodeLog.isNoSpace ? 'disk space' : 'memory';
     const missing = this.#isShort ? (this.#space.missingBytes('recovered') ?? 0) : 0;
     if (paused > 0)
       warnings.push(
-        `the node has paused ${counted(paused, 'replica')} for lack of disk space; free some space before you stop another node`,
+        `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; free some space before you stop another node`,
       );
     if (missing > 0 && !this.#deps.storage.nodeLog.isNoSpace)
       warnings.push(
@@ -80,16 +107,38 @@ export class DiskGuard {
     return warnings;
   }
 
-  #decidePause(replica: Replica, isLow: boolean): boolean {
-    if (replica.shard === SYSTEM_SHARD || replica.isLeader) return false;
-    const { bytes = 0 } = this.#space;
-    // A paused replica waits for the whole reserve, because catching up takes space.
-    if ((replica.isPaused || isLow) && this.#isSpare(replica)) {
-      this.#behind.set(replica, bytes);
-      return true;
+  #watchMemory(nowMs: number): void {
+    const { budget, env, lifecycle } = this.#deps;
+    if (budget.isMemoryFull !== this.#wasMemoryFull) {
+      this.#wasMemoryFull = budget.isMemoryFull;
+      this.#wouldFit = false;
+      const fields = { usedBytes: budget.dataBytes, limitBytes: budget.plan.data };
+      if (budget.isMemoryFull) env.log.warn(MEMORY_FULL, fields);
+      else env.log.info('enough memory again; writes accepted', fields);
     }
-    // Its shard needs it, but it may have missed more than fits. It can always try with half of what was left.
-    return this.#space.isBelow('catchUp') && bytes < (this.#behind.get(replica) ?? 0) / 2;
+    if (!budget.isMemoryFull || this.#behind.size === 0 || nowMs < this.#askAtMs) return;
+    this.#askAtMs = nowMs + ASK_LEADERS_MS;
+    fitWhenCaughtUp(this.#deps, [...this.#behind.keys()]).then((wouldFit) => {
+      this.#wouldFit = wouldFit;
+    }, lifecycle.fail);
+  }
+
+  #decide(replica: Replica, areOthersKnown: boolean): IntakeLimit {
+    if (replica.shard === SYSTEM_SHARD || replica.isLeader) return 'everything';
+    const { budget, storage } = this.#deps;
+    const { bytes = 0 } = this.#space;
+    const { isNoSpace } = storage.nodeLog;
+    // A paused replica waits until the node is no longer full, because catching up takes room.
+    const { isPaused } = replica;
+    const isDiskLow = isNoSpace && (isPaused || this.#space.isBelow(areOthersKnown ? 'pause' : 'catchUp'));
+    const isMemoryLow = budget.isMemoryFull && !this.#wouldFit && (isPaused || budget.roomBelow('pause') < 0);
+    if ((isDiskLow || isMemoryLow) && this.#isSpare(replica)) {
+      this.#behind.set(replica, bytes);
+      return 'nothing';
+    }
+    // It may have missed more than fits. It can always try with half of the disk space that was left.
+    const isDiskUsedUp = isNoSpace && this.#space.isBelow('last') && bytes < (this.#behind.get(replica) ?? 0) / 2;
+    return isDiskUsedUp || budget.roomBelow('last') < 0 ? 'essential' : 'everything';
   }
 
   /** Whether other voters with room are a majority. If not, the leader refuses puts, and deletes need this replica. */

@@ -10,8 +10,10 @@ const levels = {
   recovered: 1.25,
   /** Below this, replicas pause if their shard can do without them. Above, deletes still reach them. */
   pause: 0.5,
-  /** Below this, they pause at once, and take no snapshot. The rest is for the system shard. */
+  /** Below this, they pause at once, and take no snapshot. */
   catchUp: 0.25,
+  /** A paused replica that is needed again catches up down to here. The rest is for deletes and the system shard. */
+  last: 0.125,
 } as const;
 
 export type SpaceLevel = keyof typeof levels;

@@ -16,6 +16,7 @@ for (const { error, waitsMs, tooLarge } of cases) {
     const placement = { shards: new Map([[2, { keyspace: 'a' }]]), keyspaces: new Map([['a', {}]]) };
     const deps = {
       env: { clock: { nowMs: () => nowMs } },
+      budget: { roomBelow: () => Number.POSITIVE_INFINITY },
       loop: { shard: () => undefined },
       options: { electionTimeoutMs: 1_000, diskReserveBytes: 0 },
       storage: { nodeLog: { isNoSpace: false } },

@@ -12,8 +12,11 @@ import { StoreError } from '../../storage/revision-store.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import type { NodeParts } from '../node-parts.js';
 import { type FreeSpace, inMiB, type SpaceLevel } from './free-space.js';
+import { askMemory, type MemoryRoomDeps } from './memory-room.js';
 
-export interface IncomingCopiesDeps extends Pick<NodeParts, 'data' | 'env' | 'loop' | 'options' | 'storage'> {
+export interface IncomingCopiesDeps
+  extends MemoryRoomDeps,
+    Pick<NodeParts, 'data' | 'env' | 'loop' | 'options' | 'storage'> {
   readonly registry: Pick<RegistryStore, 'local'>;
 }
 
@@ -32,9 +35,14 @@ const REFUSAL_TIMEOUTS = 3;
 /** Further keyspaces show when these are solved. */
 const WARNINGS_MAX = 3;
 
+/** A copy takes at most this much memory for each byte of its snapshot. */
+const MEMORY_PER_BYTE_MAX = 10;
+
 interface Copy {
   readonly keyspace: string;
   readonly bytes: number;
+  /** What it adds to the node's memory. 0 if that is unknown, or surely fits. */
+  readonly memoryBytes: number;
   readonly level: SpaceLevel;
 }
 
@@ -67,15 +75,19 @@ export class IncomingCopies {
 
   /** The sender of a refused snapshot offers it again. */
   async admit(incoming: IncomingSnapshot, receive: ReceiveSnapshot): Promise<boolean> {
-    const { loop, registry } = this.#deps;
+    const { budget, loop, registry } = this.#deps;
     const { shard, message, chunks } = incoming;
     const keyspace = isPlaced(shard) ? registry.local().placement.shards.get(shard)?.keyspace : DEFAULT_KEYSPACE;
     if (shard === SYSTEM_SHARD || keyspace === undefined) return receive(incoming);
     if (this.#space.isLimited) await this.#space.measure();
+    const bytes = snapshotSizeOf(message.snapshot);
+    const isSmall = bytes * MEMORY_PER_BYTE_MAX < budget.roomBelow('near');
+    const atSender = isSmall ? undefined : (await askMemory(this.#deps, message.from)).get(shard);
     const replica = loop.shard(shard);
+    const memoryBytes = atSender === undefined ? 0 : atSender - budget.bytesOf(replica?.machine);
     const isNew = isPlaced(shard) && replica === undefined;
-    const copy: Copy = { keyspace, bytes: snapshotSizeOf(message.snapshot), level: isNew ? 'newReplica' : 'catchUp' };
-    if (replica?.isPaused === true || !this.#fits(copy)) return this.#refuseLater();
+    const copy: Copy = { keyspace, bytes, memoryBytes, level: isNew ? 'newReplica' : 'catchUp' };
+    if (replica?.intake.limit === 'nothing' || !this.#fits(copy)) return this.#refuseLater();
     if (isNew && this.#isWaiting(keyspace)) return false;
     this.#running.add(copy);
     try {
@@ -118,11 +130,17 @@ export class IncomingCopies {
 
   #fits(copy: Copy): boolean {
     const bytes = [...this.#running].reduce((sum, other) => sum + other.bytes, copy.bytes);
-    if (!this.#space.isBelow(copy.level, bytes)) return !this.#isOutOfRoom(copy);
+    if (!this.#space.isBelow(copy.level, bytes) && this.#fitsMemory(copy)) return !this.#isOutOfRoom(copy);
     const isKnown = this.#isWaiting(copy.keyspace);
     // The planner would also cancel the moves that fit, so those end first.
     if (!isKnown && this.#running.size === 0 && !this.#awaitsVote(copy.keyspace)) this.#noteFailure(copy, 'tooLarge');
     return false;
+  }
+
+  #fitsMemory({ level, memoryBytes }: Copy): boolean {
+    const { budget } = this.#deps;
+    const bytes = [...this.#running].reduce((sum, other) => sum + other.memoryBytes, memoryBytes);
+    return level === 'newReplica' ? bytes < budget.roomBelow('full') : bytes <= Math.max(0, budget.roomBelow('last'));
   }
 
   #awaitsVote(keyspace: string): boolean {
@@ -164,14 +182,18 @@ export class IncomingCopies {
   /** The wait for a copy that was too large ends as soon as it fits. */
   #waiting(): readonly FailedCopy[] {
     const { env, registry } = this.#deps;
-    for (const { keyspace, cause, level, bytes } of this.#failed.values()) {
+    for (const failed of this.#failed.values()) {
+      const { keyspace, cause, level, bytes } = failed;
       const isDropped = keyspace !== DEFAULT_KEYSPACE && !registry.local().placement.keyspaces.has(keyspace);
-      if (isDropped || (cause === 'tooLarge' && !this.#space.isBelow(level, bytes))) this.#failed.delete(keyspace);
+      if (isDropped || (cause === 'tooLarge' && !this.#space.isBelow(level, bytes) && this.#fitsMemory(failed)))
+        this.#failed.delete(keyspace);
     }
     return [...this.#failed.values()].filter(({ untilMs }) => env.clock.nowMs() < untilMs);
   }
 
-  #describe({ keyspace, cause, count, level, bytes }: FailedCopy): string {
+  #describe({ keyspace, cause, count, level, bytes, memoryBytes }: FailedCopy): string {
+    if (cause === 'tooLarge' && !this.#space.isBelow(level, bytes))
+      return `the memory has no room for a copy of a shard of keyspace ${keyspace} (${inMiB(memoryBytes)}); delete keys, or give the node more memory (memoryBytes)`;
     if (cause === 'tooLarge')
       return `the disk has no room for a copy of a shard of keyspace ${keyspace} (${inMiB(bytes)}); free ${inMiB(this.#space.missingBytes(level, bytes) ?? 0)} or more, or enlarge the disk`;
     const advice =

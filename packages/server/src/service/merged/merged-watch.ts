@@ -151,7 +151,8 @@ class Merger {
     const isNext = this.#ready.size === 0 || part === this.#fragmented || part === this.#rereading;
     // A part that skips events it has delivered would have to skip them again.
     const isNeeded = isNext || part.repeated > 0 || bytes === 0;
-    if (isNeeded || this.#readyBytes + 2 * bytes <= READ_AHEAD_BYTES_MAX - this.#deps.totals.keptBytes) {
+    const { keptBytes, keptBytesMax } = this.#deps.totals;
+    if (isNeeded || this.#readyBytes + 2 * bytes <= Math.min(READ_AHEAD_BYTES_MAX, keptBytesMax) - keptBytes) {
       this.#ready.set(part, batch);
       this.#count(bytes);
     } else this.#restart(part).catch((error: unknown) => this.#stop(errorOfShard(error, part.slots)));

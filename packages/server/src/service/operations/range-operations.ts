@@ -117,6 +117,7 @@ async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: numbe
   let reads: WholeReads | undefined;
   try {
     service.reader.requireIntact(() => keysWithUsedValues(txn));
+    service.checkDeletes(txn);
     const outcome = await service.propose(encodeTransaction(txn, undefined, pool), timeoutMs, owner);
     if (outcome.kind !== 'transaction') throw outcomeError(outcome);
     const { revision, succeeded } = outcome;

@@ -33,6 +33,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   check: ({ txn, options }) => checkTxn(txn, options),
   async run(service, { txn, options }, timeoutMs, owner) {
     service.reader.requireIntact(() => keysWithUsedValues(txn));
+    service.checkDeletes(txn);
     const outcome = await service.propose(
       encodeTransaction(txn, stampOf(options.session), service.pool),
       timeoutMs,

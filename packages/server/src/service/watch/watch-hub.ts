@@ -34,7 +34,7 @@ import {
   WATCH_PROGRESS_MS,
 } from './limits.js';
 import { Watcher, type WatcherOptions } from './watcher.js';
-import { WatcherIndex } from './watcher-index.js';
+import { WatcherIndex, weightOf } from './watcher-index.js';
 
 /** Records read, and events handed out, in one slice: some 2 ms. */
 const SLICE_RECORDS_MAX = 500;
@@ -66,10 +66,17 @@ export interface WatchTotals {
   readonly watches: Shares;
   /** Of events that readers have not taken. */
   keptBytes: number;
+  readonly keptBytesMax: number;
 }
 
-export function createWatchTotals(): WatchTotals {
-  return { watches: new Shares(WATCHES_MAX), keptBytes: 0 };
+export function createWatchTotals(
+  { watchesMax, buffer } = { watchesMax: WATCHES_MAX, buffer: WATCHES_BYTES_KEPT },
+): WatchTotals {
+  return {
+    watches: new Shares(Math.min(WATCHES_MAX, watchesMax)),
+    keptBytes: 0,
+    keptBytesMax: Math.min(WATCHES_BYTES_KEPT, buffer),
+  };
 }
 
 /** One per shard that is watched. */
@@ -292,7 +299,10 @@ export class WatchHub {
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
       if (isOwedMore || watcher.isProgressAsked || watcher.reportAt < Number.POSITIVE_INFINITY)
         this.#toNotify.add(watcher);
-      if (!isOwedMore && (watcher.isOverfull || (this.#totals.keptBytes > WATCHES_BYTES_KEPT && watcher.bytes > 0))) {
+      if (
+        !isOwedMore &&
+        (watcher.isOverfull || (this.#totals.keptBytes > this.#totals.keptBytesMax && watcher.bytes > 0))
+      ) {
         this.#lag(watcher);
       }
     }
@@ -426,8 +436,8 @@ export class WatchHub {
     }
   }
 
-  #checkRoom({ connection, owner }: WatcherOptions): void {
-    const isFull = !this.#totals.watches.hasRoom(owner);
+  #checkRoom({ connection, keys, owner }: WatcherOptions): void {
+    const isFull = !this.#totals.watches.hasRoom(owner, weightOf(keys));
     const ofConnection = connection === undefined ? 0 : (this.#perConnection.get(connection) ?? 0);
     if (!isFull && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
     const where = isFull
@@ -447,7 +457,7 @@ export class WatchHub {
 
   #add(watcher: Watcher): void {
     this.#watchers.add(watcher);
-    this.#totals.watches.add(watcher.options.owner?.id, 1);
+    this.#totals.watches.add(watcher.options.owner?.id, weightOf(watcher.options.keys));
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
@@ -456,7 +466,7 @@ export class WatchHub {
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {
     if (!this.#watchers.delete(watcher)) return;
-    this.#totals.watches.add(watcher.options.owner?.id, -1);
+    this.#totals.watches.add(watcher.options.owner?.id, -weightOf(watcher.options.keys));
     const { connection } = watcher.options;
     if (connection !== undefined) {
       const left = (this.#perConnection.get(connection) ?? 1) - 1;

@@ -86,3 +86,15 @@ function deleteFrom<W>(map: Map<string, Set<W>>, name: string, watcher: W): bool
   map.delete(name);
   return true;
 }
+
+/** The copies of a key of this size take as much memory as the rest of its watch. */
+const KEY_BYTES_PER_WATCH = 4_096;
+
+/** As how many watches one counts. */
+export function weightOf(keys: WatchedKeys): number {
+  const bytes =
+    keys.kind === 'range'
+      ? keys.start.length + (keys.end?.length ?? 0)
+      : (keys.kind === 'key' ? keys.key : keys.prefix).length;
+  return 1 + Math.floor(bytes / KEY_BYTES_PER_WATCH);
+}

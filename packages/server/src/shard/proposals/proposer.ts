@@ -373,18 +373,25 @@ function bytesOf(commands: readonly Uint8Array[]): number {
 }
 
 /**
- * The end of the longest group from `start` that fits into one entry; priority commands are separate, because the
- * leader may refuse the rest.
+ * The end of the longest group from `start` that fits into one entry. The leader refuses a group as a whole, so its
+ * commands are of one kind.
  */
 function groupEnd(commands: readonly PendingCommand[], start: number): number {
   let end = start;
   let bytes = 0;
-  const isFirstPriority = isPriority(commands[start]?.bytes ?? noBytes);
+  let kind: ReturnType<typeof kindOf> | undefined;
   while (end < commands.length && end - start < batchCommandsMax) {
     const command = commands[end]?.bytes ?? noBytes;
     bytes += command.length;
-    if (end > start && (bytes > batchBytesMax || isPriority(command) !== isFirstPriority)) break;
+    kind ??= kindOf(command);
+    if (end > start && (bytes > batchBytesMax || kindOf(command) !== kind)) break;
     end += 1;
   }
   return end;
+}
+
+/** An overloaded leader takes only the first kind, and a full one all but the second. */
+function kindOf(command: Uint8Array): 'priority' | 'needsRoom' | 'other' {
+  if (isPriority(command)) return 'priority';
+  return needsRoom(command) ? 'needsRoom' : 'other';
 }

@@ -26,8 +26,8 @@ import { countPages, type PageCounts, pagesBesideReader } from './lmdb-pages.js'
 import { StoreLifecycle } from './store-lifecycle.js';
 import { commitFailure, openFailure, readFailure } from './lmdb-failure.js';
 
-/** Initial address space of an environment; LMDB doubles it when needed. Uses no memory. */
-const MAP_BYTES_INITIAL = 1024 * 1024 * 1024;
+/** Initial address space of an environment; LMDB doubles it when needed. Small, because a node can have hundreds. */
+const MAP_BYTES_INITIAL = 16 * 1024 * 1024;
 
 /** The only key of the `meta` database. */
 const META_KEY = Uint8Array.of(0x6d);

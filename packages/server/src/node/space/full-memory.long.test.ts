@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { DEFAULT_SHARD } from '../../registry/placement.js';
+import { JoiningWorld, votersOf } from '../../testing/joining/joining-world.js';
+import { startNode } from '../start.js';
+
+/** Has 8 MiB for data, which 120 of these keys fill. */
+const SMALL = '64MiB';
+const LARGE = '1GiB';
+const keyOf = (number: number) => Buffer.from(String(number).padEnd(50_000));
+const value = Buffer.from('x');
+
+class Rig extends JoiningWorld {
+  keys = 0;
+
+  static async of(t: TestContext, ...memories: readonly string[]): Promise<Rig> {
+    const rig = new Rig();
+    t.after(() => rig.end());
+    for (const [at, memoryBytes] of memories.entries())
+      await rig.start(at + 1, {
+        memoryBytes,
+        walSegmentBytes: 1 << 20,
+        ...(at === 0 ? { bootstrap: true } : { join: '10.0.0.1' }),
+      });
+    await rig.until(() => votersOf(rig.node(1)).length === Math.min(3, memories.length), 'the voters');
+    await rig.pass(1_000);
+    return rig;
+  }
+
+  node(id: number) {
+    return this.machine(id).life?.node ?? assert.fail();
+  }
+
+  replica(id: number) {
+    return this.machine(id).life?.shards?.shard(DEFAULT_SHARD) ?? assert.fail();
+  }
+
+  async fill(keys: number, keyspace = 'default'): Promise<void> {
+    for (; this.keys < keys; this.keys += 1) {
+      await this.drive(this.node(1).keyspace(keyspace).put(keyOf(this.keys), value));
+      await this.pass(30);
+    }
+  }
+
+  async deleteDownTo(keys: number): Promise<number> {
+    let revision = 0;
+    while (this.keys > keys) ({ revision } = await this.drive(this.node(1).delete(keyOf(--this.keys))));
+    return revision;
+  }
+
+  untilWarning(id: number, pattern: RegExp): Promise<void> {
+    return this.until(() => pattern.test(this.node(id).status().warnings.join()), String(pattern));
+  }
+}
+
+test('nodes warn, then refuse only what adds data, and take it again after deletes', async (t) => {
+  const rig = await Rig.of(t, SMALL, SMALL, SMALL);
+  const lease = await rig.drive(rig.node(1).kv.grantLease(600_000));
+  await rig.fill(105);
+  await rig.untilWarning(2, /is almost full: 7 MiB of 8 MiB, most of it in keyspace default/);
+  await assert.rejects(rig.fill(130), { code: 'NO_SPACE', message: /the memory for keys is full on node 1 / });
+  await rig.pass(3_000);
+  assert.match(await rig.node(1).metricsText(), /kvorum_memory_limit_bytes\{part="data"\} 8388608/);
+  for (const id of [1, 2, 3]) {
+    const { kv } = rig.node(id);
+    const together = [
+      kv.put(value, value),
+      kv.delete(value),
+      kv.put(value, value),
+      kv.keepLease(lease.id),
+      kv.get(value),
+    ];
+    const results = await rig.drive(Promise.allSettled(together));
+    assert.deepEqual(
+      results.map(({ status }) => status),
+      ['rejected', 'fulfilled', 'rejected', 'fulfilled', 'fulfilled'],
+    );
+  }
+  await rig.deleteDownTo(90);
+  for (const id of [1, 2, 3]) await rig.untilWarning(id, /^$/);
+  await rig.fill(91);
+});
+
+test('a directory that is over the budget opens, and its keyspace can be dropped', async (t) => {
+  const rig = await Rig.of(t, LARGE);
+  await rig.drive(rig.node(1).cluster.keyspaces.create('shop', { replicas: 1 }));
+  await rig.fill(200, 'shop');
+  rig.machine(1).kill();
+  const node = await rig.start(1, { memoryBytes: SMALL, bootstrap: true });
+  await rig.untilWarning(1, /is full: 13 MiB of 8 MiB.*kvorum del PREFIX --prefix --keyspace shop/);
+  await assert.rejects(rig.drive(node.put(value, value)), { code: 'NO_SPACE' });
+  const deleteRange = (from: string, to: string) => {
+    const success = [{ kind: 'delete', key: Buffer.from(from), rangeEnd: Buffer.from(to) } as const];
+    return rig.drive(node.keyspace('shop').txn({ compares: [], success, failure: [] }));
+  };
+  await assert.rejects(deleteRange('0', 'a'), { code: 'REQUEST_TOO_LARGE', message: /delete smaller ranges/ });
+  assert.deepEqual((await deleteRange('2', '3')).results, [{ kind: 'delete', deleted: 11 }]);
+  await rig.drive(node.cluster.keyspaces.drop('shop'));
+  await rig.untilWarning(1, /^$/);
+  await rig.drive(node.put(value, value));
+});
+
+test('a small follower pauses, and catches up by itself when the keys fit again', async (t) => {
+  const rig = await Rig.of(t, LARGE, LARGE, SMALL);
+  await rig.fill(175);
+  await rig.untilWarning(3, /paused 1 replica for lack of memory/);
+  await rig.drive(rig.node(1).kv.compact(await rig.deleteDownTo(90)));
+  await rig.untilWarning(3, /^$/);
+  await rig.pass(1_000);
+  assert.deepEqual(rig.replica(3).machine?.stateHashes, rig.replica(1).machine?.stateHashes);
+});
+
+test('a paused follower that is needed again gets deletes, but no more puts', async (t) => {
+  const rig = await Rig.of(t, LARGE, LARGE, SMALL);
+  await rig.fill(175);
+  assert.ok(rig.replica(3).isPaused);
+  rig.machine(2).kill();
+  await rig.deleteDownTo(174);
+  await assert.rejects(rig.fill(200), { code: 'NO_SPACE', message: /the memory for keys is full on node 3 / });
+  await rig.deleteDownTo(170);
+});
+
+test('a node refuses a new replica that does not fit into its memory', async (t) => {
+  const rig = await Rig.of(t, LARGE);
+  const { keyspaces } = rig.node(1).cluster;
+  await rig.drive(keyspaces.create('shop', { replicas: 1 }));
+  await rig.fill(140, 'shop');
+  await rig.start(2, { memoryBytes: SMALL, join: '10.0.0.1' });
+  await rig.drive(keyspaces.alter('shop', { replicas: 2 }));
+  await rig.untilWarning(2, /the memory has no room for a copy of a shard of keyspace shop/);
+});
+
+test('without a disk, values count too', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off', memoryBytes: SMALL });
+  t.after(() => node.close());
+  await assert.rejects(
+    async () => {
+      for (let key = 0; key < 100_000; key += 1) await node.put(String(key), new Uint8Array(4_000));
+    },
+    { code: 'NO_SPACE' },
+  );
+  assert.ok((node.status().shards[1]?.keys ?? Number.NaN) < 50_000);
+});

@@ -1,0 +1,65 @@
+/** Whether the copies that other nodes have of a shard would fit into this node's memory, and what to say if it is full. */
+import { LEASE_BYTES } from '@kvorum/core/kv/lifetimes.js';
+import type { PeersPart } from '../../cluster/cluster-parts.js';
+import { healthCall } from '../../membership/calls/call-table.js';
+import type { Rights } from '../../rights/rights.js';
+import type { NodeBudget } from '../../shard/node-budget.js';
+import type { Replica } from '../../shard/replica.js';
+import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { largestUser } from '../largest-user.js';
+import { inMiB } from './free-space.js';
+
+const ANSWER_MS_MAX = 2_000;
+
+export interface MemoryRoomDeps {
+  readonly budget: NodeBudget;
+  readonly peers: Pick<PeersPart, 'call'>;
+}
+
+/** The memory of a node's replicas, by shard. Empty if it does not answer, or has an older version. */
+export async function askMemory({ peers }: MemoryRoomDeps, nodeId: number): Promise<ReadonlyMap<number, number>> {
+  try {
+    const { replicas = [] } = await peers.call(
+      nodeId,
+      healthCall,
+      { incarnation: '', withReplicas: true },
+      ANSWER_MS_MAX,
+    );
+    return new Map(replicas.flatMap(({ shard, memoryBytes }) => (memoryBytes ? [[shard, memoryBytes]] : [])));
+  } catch (error) {
+    if (!(error instanceof PeerCallError)) throw error;
+    return new Map();
+  }
+}
+
+/** Deletes do not reach paused replicas, so only their leaders can tell whether there is room again. */
+export async function fitWhenCaughtUp(deps: MemoryRoomDeps, replicas: readonly Replica[]): Promise<boolean> {
+  const leaders = new Set(replicas.flatMap(({ leader, isLeader }) => (isLeader ? [] : (leader ?? []))));
+  const answers = new Map(await Promise.all([...leaders].map(async (id) => [id, await askMemory(deps, id)] as const)));
+  const growth = replicas.reduce((sum, { leader = 0, shard, machine }) => {
+    const own = deps.budget.bytesOf(machine);
+    return sum + (answers.get(leader)?.get(shard) ?? own) - own;
+  }, 0);
+  return growth < deps.budget.roomBelow('full');
+}
+
+/** For `health`; undefined while there is enough. */
+export function memoryWarning(
+  budget: NodeBudget,
+  shards: readonly { readonly name: string; readonly replica: Replica }[],
+  rights: Rights,
+): string | undefined {
+  if (budget.roomBelow('near') > 0) return undefined;
+  const byName = new Map<string, number>();
+  for (const { name, replica } of shards) byName.set(name, (byName.get(name) ?? 0) + budget.bytesOf(replica.machine));
+  const [largest = 'default'] = [...byName].sort((a, b) => b[1] - a[1])[0] ?? [];
+  const flag = largest === 'default' ? '' : ` --keyspace ${largest}`;
+  const { machine } = shards.find(({ name }) => name === largest)?.replica ?? {};
+  const hasManyLeases = machine !== undefined && 4 * machine.leaseCount * LEASE_BYTES > budget.bytesOf(machine);
+  const revoke = (owner: string): string => `kvorum lease revoke --owner ${owner}${flag}`;
+  const leases = hasManyLeases ? `. Leases take much of it${largestUser(rights, machine.leaseShares, revoke)}` : '';
+  const [state, effect] = budget.isMemoryFull
+    ? ['full', 'Writes are refused unless other nodes can take over']
+    : ['almost full', 'At the limit, writes are refused'];
+  return `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
+}

@@ -1,0 +1,62 @@
+/**
+ * Divides `memoryBytes` into fixed parts, so that no kind of use can take the room of another: leaked watches stop no
+ * writes, and uploads no reads. Pure. docs/memory.md has the same table.
+ */
+import type { Env } from '../env/env.js';
+import type { ResolvedNodeOptions } from '../options/node-options.js';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** For Node.js, the program, buffers and garbage. */
+const PROCESS_BYTES = 256 * MIB;
+const EMPTY_HEAP_BYTES = 24 * MIB;
+/** An idle one takes about this much. */
+const WATCH_BYTES = 12 * KIB;
+const CONNECTION_BYTES = 16 * KIB;
+/** What `storage: memory` has on the heap for each record. */
+const RECORD_BYTES = 256;
+/** Two of the largest requests. */
+const BUFFER_BYTES_MIN = 8 * MIB;
+
+/** Sizes in bytes. Without a known limit, the parts are infinite. */
+export interface MemoryPlan {
+  readonly total: number;
+  /** Keys, leases and sessions of all replicas. */
+  readonly data: number;
+  /** What a stored record counts in `data` besides its bytes. Undefined if records are on disk. */
+  readonly perRecord: number | undefined;
+  /** Each queue and cache. */
+  readonly buffer: number;
+  /** Request bodies that are arriving; the same again for answers that clients have not read. */
+  readonly transfers: number;
+  readonly garbage: number;
+  /** What an empty node leaves of the heap. */
+  readonly heap: number;
+  readonly watchesMax: number;
+  readonly connectionsMax: number;
+}
+
+export function planMemory(
+  { memory }: Pick<Env, 'memory'>,
+  { memoryBytes, storage }: Pick<ResolvedNodeOptions, 'memoryBytes' | 'storage'>,
+): MemoryPlan {
+  const { limitBytes = Number.POSITIVE_INFINITY, heapBytes = Number.POSITIVE_INFINITY } = memory ?? {};
+  const total = memoryBytes === 'auto' ? limitBytes : memoryBytes;
+  const spare = Math.max(total - PROCESS_BYTES, total / 4);
+  const heap = Math.max(heapBytes - EMPTY_HEAP_BYTES, heapBytes / 4);
+  const data = Math.floor(spare / 2);
+  // Records count for more where they would fill half of the heap before they fill their part.
+  const perRecord = Math.ceil(RECORD_BYTES * (spare > heap ? spare / heap : 1));
+  return {
+    total,
+    data,
+    perRecord: storage === 'memory' ? perRecord : undefined,
+    buffer: Math.max(BUFFER_BYTES_MIN, Math.floor(total / 32)),
+    transfers: Math.max(BUFFER_BYTES_MIN, Math.floor(spare / 12)),
+    garbage: spare / 6,
+    heap,
+    watchesMax: Math.floor(Math.min(spare / 5, heap * 0.4) / WATCH_BYTES),
+    connectionsMax: Math.floor(Math.min(spare / 10, heap / 4) / CONNECTION_BYTES),
+  };
+}

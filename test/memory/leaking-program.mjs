@@ -1,0 +1,68 @@
+/**
+ * A program of the user `shop` that frees nothing, and goes on after every refusal. It runs in a thread of its own, so
+ * that it does not delay the reads that the test judges.
+ */
+import { connect as connectSocket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import { connect } from '../../packages/client/dist/index.js';
+import { HttpClient } from '../crash/lib/http-client.mjs';
+
+/** Far above what a small node allows. They keep this program alive if a node allows everything. */
+const SOCKETS_MAX = 12_000;
+const WATCHES_MAX = 60_000;
+
+const { ports, token } = workerData;
+const addresses = ports.map((port) => `127.0.0.1:${port}`);
+const authorization = `Bearer ${token}`;
+const counts = { keys: 0, leases: 0, watches: 0, sockets: 0 };
+const http = new HttpClient();
+const mostOfValue = Buffer.alloc(1_300_000);
+const ignore = () => undefined;
+
+const writer = await connect(addresses, { token });
+const watchers = await Promise.all(addresses.map((address) => connect(address, { token })));
+await writer.set('shop/large', mostOfValue);
+
+/** Runs `step` this many times at once, again and again. */
+async function repeat(times, pauseMs, step) {
+  for (let next = 0; ; ) {
+    const results = await Promise.allSettled(Array.from({ length: times }, async () => step(next++)));
+    await sleep(results.some(({ status }) => status === 'rejected') ? 500 : pauseMs);
+  }
+}
+
+function request(number, line, header = '') {
+  if (counts.sockets >= SOCKETS_MAX) return undefined;
+  const socket = connectSocket(ports[number % ports.length], '127.0.0.1');
+  counts.sockets += 1;
+  socket.on('error', ignore).on('close', () => (counts.sockets -= 1));
+  socket.setTimeout(70_000, () => socket.destroy());
+  socket.write(`${line} HTTP/1.1\r\nHost: localhost\r\nAuthorization: ${authorization}\r\n${header}\r\n`);
+  return socket;
+}
+
+void repeat(200, 20, async (number) => {
+  await writer.set(`shop/${number}`.padEnd(number % 2 === 0 ? 8_000 : 20, 'x'), '1');
+  counts.keys += 1;
+});
+void repeat(20, 100, async () => {
+  const { status } = await http.send(ports[0], { method: 'POST', path: '/leases?ttl=1h', headers: { authorization } });
+  if (status < 300) counts.leases += 1;
+});
+void repeat(300, 100, async (number) => {
+  if (counts.watches >= WATCHES_MAX) return;
+  const watch = watchers[number % watchers.length].watch({ key: `shop/watched/${number}` });
+  watch[Symbol.asyncIterator]().next().catch(ignore);
+  counts.watches += 1;
+  // The client repeats a refused watch without end.
+  if (await Promise.race([watch.started().then(() => true), sleep(5_000)])) return;
+  counts.watches -= 1;
+  await watch.close();
+});
+void repeat(30, 200, (number) => request(number, 'GET /kv/shop/none')?.resume());
+void repeat(1, 200, (number) => request(number, 'GET /kv/shop/large'));
+void repeat(3, 200, (number) =>
+  request(number, 'PUT /kv/shop/slow', 'Content-Length: 1400000\r\n')?.resume().write(mostOfValue),
+);
+setInterval(() => parentPort.postMessage(counts), 1_000);

@@ -1,0 +1,30 @@
+/** `npm run memory-test`: real nodes with 512 MiB under a load without end. */
+import { parseArgs } from 'node:util';
+import { readInteger, runCommand } from '../crash/lib/command.mjs';
+
+const usage = `usage: npm run memory-test -- [--seconds N | --key-bytes N]
+
+  --seconds N    how long one user adds keys, leases, watches, connections and slow uploads to three nodes (default 600)
+  --key-bytes N  instead, measure how many keys of this size one node takes`;
+
+function readOptions(args) {
+  const options = {
+    seconds: { type: 'string', default: '600' },
+    'key-bytes': { type: 'string' },
+    help: { type: 'boolean' },
+  };
+  const { seconds, 'key-bytes': keyBytes, help } = parseArgs({ args, options }).values;
+  return {
+    isHelp: help,
+    seconds: readInteger('--seconds', seconds, 30, 3_600),
+    keyBytes: keyBytes === undefined ? undefined : readInteger('--key-bytes', keyBytes, 12, 8_000),
+  };
+}
+
+/** The imports need the build. */
+async function run(options, onStarted) {
+  if (options.keyBytes === undefined) return (await import('./campaign.mjs')).runCampaign(options, onStarted);
+  return (await import('./capacity.mjs')).measureCapacity(options, onStarted);
+}
+
+await runCommand({ readOptions, usage, run });
