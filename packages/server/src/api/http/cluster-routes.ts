@@ -8,6 +8,7 @@ import { nodeIdMax } from '../../options/option-table.js';
 import { refusedWith } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { invalid, invalidWith } from './invalid.js';
+import { healthWithoutNames } from './open-warnings.js';
 import { integerIn, parseFlag, parseQuery, parseText, parseTimeout, type QueryParameters } from './query.js';
 import type { Route, RouteDeps } from './route.js';
 
@@ -42,7 +43,10 @@ export const clusterRoutes: readonly Route[] = [
     hint: '/cluster/members',
   },
   {
-    ...read('health', { timeout: parseTimeout }, ({ cluster }, { timeout }) => cluster.health(timeout)),
+    ...read('health', { timeout: parseTimeout }, async ({ cluster, isOpsPort }, { timeout }) => {
+      const health = await cluster.health(timeout);
+      return isOpsPort ? healthWithoutNames(health) : health;
+    }),
     ports: DASHBOARD_PORTS,
     hint: '/cluster/health',
   },

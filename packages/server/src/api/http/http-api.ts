@@ -43,7 +43,7 @@ export class HttpApi {
       isOpsPort: options.opsOnly,
       hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
-      live: new LiveStreams(options.opsOnly ? { ...deps, guard: noChecks } : deps),
+      live: new LiveStreams(options.opsOnly ? { ...deps, guard: noChecks, isOpsPort: true } : deps),
       ready: new ReadyCheck(deps, options),
     };
     this.#options = options;

@@ -11,12 +11,14 @@ import type { Checks } from '../../service/guard.js';
 import { eventStreamHeaders, failureText, RETRY_LINE } from './event-stream.js';
 import type { Exchange } from './exchange.js';
 import { LIVE_MS, LIVE_STREAMS_MAX } from './limits.js';
+import { healthWithoutNames } from './open-warnings.js';
 
 export interface LiveStreamsDeps {
   readonly cluster: ClusterService;
   readonly clock: Clock;
   readonly metrics: Pick<HttpMetrics, 'openDashboards'>;
   readonly guard: Checks;
+  readonly isOpsPort?: boolean;
 }
 
 export class LiveStreams {
@@ -68,13 +70,14 @@ export class LiveStreams {
 
   /** Never rejects. */
   async #report(): Promise<void> {
-    const { cluster, clock } = this.#deps;
+    const { cluster, clock, isOpsPort } = this.#deps;
     const startedMs = clock.nowMs();
     // A placeholder timer, so that a viewer who connects during the request does not start a second one.
     this.#timer = { cancel: () => undefined };
     let text: string;
     try {
-      const [view, health] = await Promise.all([cluster.members(), cluster.health(LIVE_MS)]);
+      const [view, whole] = await Promise.all([cluster.members(), cluster.health(LIVE_MS)]);
+      const health = isOpsPort === true ? healthWithoutNames(whole) : whole;
       text = `event: cluster\ndata: ${JSON.stringify({ ...view, health })}\n\n`;
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);

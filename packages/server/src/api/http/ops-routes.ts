@@ -12,6 +12,7 @@ import type { NodeStatus } from '../../service/kv-service.js';
 import { ETCD_VERSION } from '../etcd/maintenance.js';
 import { isForeignPage } from './cross-site.js';
 import type { Exchange } from './exchange.js';
+import { withoutNames } from './open-warnings.js';
 import type { Route, RouteDeps } from './route.js';
 
 /** Version of the routes and bodies in docs/http-api.md; raised if a change could break a client. */
@@ -33,7 +34,7 @@ export const opsRoutes: readonly Route[] = [
   // `health` as a string, like etcd; then the whole status. Always 200: monitor the status code of `/readyz`.
   {
     ...opsRoute('/health', 'open', (exchange, deps) => {
-      const status = deps.info.status();
+      const status = deps.isOpsPort ? withoutNames(deps.info.status()) : deps.info.status();
       exchange.sendJson(200, { health: String(status.isReady), ...statusFor(exchange, deps, status) });
     }),
     identifies: true,
