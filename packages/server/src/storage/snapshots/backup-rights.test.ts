@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
+import { LEASE_ROWS_START, startSideRow } from '@kvorum/core/kv/side-row.js';
+import { ContentHash } from '@kvorum/core/kv/state-hash.js';
+import type { StoreSnapshot } from '../revision-store.js';
 import { decodeStoredRights, encodeStoredRights } from './backup-rights.js';
 import { verifySnapshot } from './snapshot-decoder.js';
 import { encodeSnapshot } from './snapshot-encoder.js';
@@ -20,6 +24,27 @@ test('rights that could write other rows, or that no transaction can hold, are r
   const error = { code: 'SNAPSHOT_DAMAGED', message: 'invalid users and rights' };
   for (const damage of damages) assert.throws(() => decode({ ...valid, ...damage }), error);
   assert.throws(() => decodeStoredRights(Buffer.from('{')), error);
+});
+
+test('a backup names feature level 5 if a lease is in the reserve, and leaves the quota to the manifest', async () => {
+  const clock = { nowMs: () => 0, defer: queueMicrotask };
+  const details = { wallClockMs: 0, settings: {} };
+  const quota = { maxBytes: 1_000, whenFull: 'refuse' } as const;
+  for (const [place, named] of [
+    [LEASES_MAX - 1, 4],
+    [LEASES_MAX, 5],
+  ] as const) {
+    const [sub, row] = [LEASE_ROWS_START + place, startSideRow(24)];
+    const hash = new ContentHash({ low: 0, high: 0 });
+    hash.add(0, sub, row, 0, row.length);
+    const store: StoreSnapshot = {
+      meta: encodeMeta({ ...INITIAL_META, featureLevel: 5, quota, contentHash: hash.value }),
+      scan: (_main, from, visit) => void (from <= sub && visit(0, sub, row)),
+      close: () => undefined,
+    };
+    const { meta } = await verifySnapshot(encodeSnapshot(clock, store, 1, { details }), 1);
+    assert.deepEqual([meta.featureLevel, meta.quota], [named, undefined]);
+  }
 });
 
 test('a backup names feature level 5 only if a token has more than older versions read', async () => {

@@ -26,7 +26,7 @@ export const SNAPSHOT_FORMAT = 1;
 export const BACKUP_FORMAT = 2;
 /** The format of a manifest with quotas (backup-format.ts), and the newest that this version reads. */
 export const QUOTAS_FORMAT = 3;
-/** The highest feature level that a backup names, so that all readers of format 2 accept it, unless its rights need more. */
+/** The highest feature level that a backup names, so that all readers of format 2 accept it, unless rights or leases need more. */
 export const BACKUP_LEVEL_MAX = 4;
 
 export const SNAPSHOT_MAGIC: Uint8Array = new TextEncoder().encode('kvsnap\r\n');
