@@ -95,6 +95,23 @@ test('writes remove the history of a cache, also if one flush follows the other'
   assert.ok(machine.sizes.historyBytes < 30 * value.length, `${machine.sizes.historyBytes}`);
 });
 
+test('without a quota, too, writes compact during a flush, and a large delete only for a bounded time', async (t) => {
+  const rig = await ShardedRig.open(t, 1, 1, 1);
+  const replica = rig.machine(1).life?.shards?.shard(2) ?? assert.fail('no replica');
+  const machine = replica.machine ?? assert.fail('no state');
+  const { mock } = t.mock.method(machine, 'compactSlice');
+  let written = machine.writtenRecords;
+  for (const name of ['isFlushing', 'isCompacting'] as const) t.mock.getter(machine, name, () => true);
+  t.mock.getter(machine, 'writtenRecords', () => written);
+  for (const more of [3, 0, 1_000_000]) {
+    written += more;
+    replica.state.compactSome();
+  }
+  const slices = mock.calls.map((call) => call.arguments[0]);
+  t.mock.restoreAll();
+  assert.deepEqual(slices, [6, 5_000]);
+});
+
 test('a list that nobody reads does not keep the history of a cache', async (t) => {
   const rig = await ShardedRig.open(t, 1, 1, 1);
   await rig.drive(rig.node(1).cluster.keyspaces.alter('s', { maxBytes: '8MiB', whenFull: 'evict' }));

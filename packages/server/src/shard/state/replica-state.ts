@@ -4,7 +4,7 @@
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
-import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { COMPACT_SLICE_RECORDS_MAX, type StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { FlushPolicy } from '../../storage/stores/flush-policy.js';
 import { Flusher } from '../../storage/stores/flusher.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
@@ -12,6 +12,9 @@ import { type StepLimits, StoreCheck } from '../../storage/stores/store-check.js
 import type { Resources } from '../node-budget.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
+
+/** The longest slice of compaction. One delete of a range can write millions of records. */
+const KEEP_UP_RECORDS_MAX = 5_000;
 
 /** The replica, with the functions that it gets called back by. */
 export type StatefulReplica = Pick<Replica, 'flushed' | 'guard' | 'schedule'>;
@@ -117,10 +120,12 @@ export class ReplicaState {
     const written = machine.writtenRecords - this.#writtenRecords;
     this.#writtenRecords = machine.writtenRecords;
     if (!machine.isCompacting) return;
+    // Under full load, one slice between two flushes removes less than is written, and the history would fill the disk.
+    const forWrites = Math.min(2 * written, KEEP_UP_RECORDS_MAX);
+    const records = Math.max(forWrites, machine.isFlushing ? 0 : COMPACT_SLICE_RECORDS_MAX);
+    if (records === 0) return;
     try {
-      // Under full load, one slice between two flushes removes less than is written, and a cache would fill the disk.
-      if (written > 0 && machine.quota?.whenFull === 'evict') machine.compactSlice(2 * written);
-      if (!machine.isFlushing) this.#compactSlice(machine);
+      this.#compactSlice(machine, records);
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       this.#replica.guard.contradicted(error);
@@ -151,12 +156,12 @@ export class ReplicaState {
     await this.#flusher.stop();
   }
 
-  #compactSlice(machine: StateMachine): void {
+  #compactSlice(machine: StateMachine, records: number): void {
     const { failpoints } = this.#deps;
     failpoints?.hit('compactionBeforeSlice');
-    const isMore = machine.compactSlice();
+    const isMore = machine.compactSlice(records);
     failpoints?.hit('compactionAfterSlice');
-    if (isMore) this.#replica.schedule();
+    if (isMore && !machine.isFlushing) this.#replica.schedule();
   }
 
   #newFlusher(source: StateMachine): Flusher {

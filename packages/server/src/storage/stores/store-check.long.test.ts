@@ -86,7 +86,7 @@ class Bench {
       ];
       this.apply(others[below(random, 16)]?.() ?? encodePut(key, random.bytes(below(random, 40))));
     }
-    if (!machine.isFlushing) machine.compactSlice(1 + below(random, 20));
+    machine.compactSlice(1 + below(random, 20));
     this.flusher.noteApplied();
   }
 
