@@ -91,6 +91,46 @@ test('queues and rate limits refuse a cache, but not a quota', async (t) => {
   assert.equal((await client.keyspace('limited').rateLimit('r', limit)).allowed, true);
 });
 
+test('workers empty a queue that has filled its quota', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  const client = await connect(address);
+  t.after(() => client.close());
+  await kvorum('keyspace create q --replicas 1');
+  const queue = client.keyspace('q').queue('q');
+  await queue.addMany(Array.from({ length: 260 }, (_, at) => at));
+  const take = async () => (await queue.take()) ?? assert.fail('no job');
+  const takeMany = (length: number) => Promise.all(Array.from({ length }, take));
+  // Behind this many held jobs, a worker writes a key to catch up.
+  const held = await takeMany(210);
+  const other = client.keyspace('q').queue('q');
+  held.push((await other.take()) ?? assert.fail('no job'));
+  const { bytes } = (await (await fetch(`http://${address}/keyspaces/q`)).json()) as { bytes: number };
+  await kvorum(`keyspace alter q --max-bytes ${bytes - 200}`);
+  await assert.rejects(queue.add(0), { code: 'NO_SPACE' });
+  await ((await other.take()) ?? assert.fail('no job')).bury(VALUE);
+  await (await take()).retry({ delay: 1 });
+  held.push(...(await takeMany(48)));
+  await assert.rejects(queue.add(0), { code: 'NO_SPACE' });
+  await Promise.all(held.map((job) => job.done()));
+  await queue.add(0);
+});
+
+test('health warns of a nearly full quota, also in one shard, but not of a full cache', async (t) => {
+  const { kvorum } = await withNode(t);
+  const warning = (where: string, name: string): string =>
+    `at least 90 % of the quota is used in ${where}, and writes beyond it fail. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+  for (const [name, flags, length, expected] of [
+    ['a', '1KiB', 850, undefined],
+    ['b', '1KiB --when-full evict', 900, undefined],
+    ['c', '1KiB', 900, warning('keyspace c', 'c')],
+    ['d', '2KiB --shards 2', 900, warning('a shard of keyspaces c and d', 'NAME')],
+  ] as const) {
+    await kvorum(`keyspace create ${name} --replicas 1 --max-bytes ${flags}`);
+    assert.match(await kvorum(`put k ${'v'.repeat(length)} --keyspace ${name}`), /^ok/);
+    assert.equal(/at least 90 %.*/.exec(await kvorum('health'))?.[0], expected);
+  }
+});
+
 test('a backup has format 3 only with a quota, and a restore brings that back', async (t) => {
   const { kvorum } = await withNode(t);
   const folder = await temporaryDirectory();

@@ -70,7 +70,11 @@ class Model {
     const needed = sizeOf(
       [...next.values()].filter((one) => stays(one) || (step.kind !== 'expire' && !old.includes(one))),
     );
-    if (this.quota !== undefined && needed > Math.max(this.quota.maxBytes, sizeOf(old.filter(stays)))) return true;
+    const hasLease = (write: Write): boolean =>
+      write.kind !== 'increment' && (write.kind === 'put' ? write : this.keys.get(write.key))?.lifetime === 'lease';
+    const reserve = step.kind === 'transaction' && step.writes.some(hasLease) ? 65_536 : 0;
+    if (this.quota !== undefined && needed > Math.max(this.quota.maxBytes + reserve, sizeOf(old.filter(stays))))
+      return true;
     this.keys = next;
     return false;
   }
@@ -172,6 +176,23 @@ test('a value of any size fits exactly into the size that it is reported with', 
       command.encodeSetQuota({ maxBytes: free.sizes.liveBytes - less, whenFull: 'refuse' });
     const [, above, , at] = apply(new MemoryStore().open(), limit(1), write, limit(0), write);
     assert.deepEqual([above, at], ['overQuota', 'put'], `${length}`);
+  }
+});
+
+test('transactions with a lease exceed the quota by at most 64 KiB or 1 %', () => {
+  for (const [maxBytes, digits, limit] of [
+    [1_024, 500, 66_560],
+    [10_000_000, 20_000, 10_100_000],
+  ] as const) {
+    const machine = new MemoryStore().open();
+    apply(machine, command.encodeSetQuota({ maxBytes, whenFull: 'refuse' }), command.encodeGrantLease(LEASE, 9));
+    for (let at = 0; at < 600; at += 1)
+      apply(
+        machine,
+        encode({ kind: 'transaction', writes: [{ kind: 'put', key: `${at}`, digits, lifetime: 'lease' }] }),
+      );
+    const left = limit - machine.sizes.liveBytes;
+    assert.ok(left >= 0 && left < digits + 70, `${left}`);
   }
 });
 

@@ -10,6 +10,7 @@ import { cloneBytes } from '../base/bytes.js';
 import type { KeyState } from './key-index.js';
 import { KeyValueSource, keyValueBytes } from './key-value.js';
 import type { KeyBudget, KeyWriter } from './key-writer.js';
+import type { Quota } from './meta.js';
 import type { OverQuotaOutcome } from './outcome.js';
 import { RECORD_HEADER_BYTES } from './record.js';
 import { verifyOutline } from './record-checksums.js';
@@ -22,6 +23,14 @@ import { sizeClassOf, sizeOfClass } from './size-class.js';
  * it is done. After a quota was lowered, later entries do the rest. All replicas must have the same limit.
  */
 export const ENTRY_EVICTIONS_MAX = 2_000;
+
+/**
+ * How far a transaction that writes or deletes a key of a lease may exceed the quota. Workers take and end jobs that
+ * way, so they can empty a full queue. The minimum is room for their largest batch. The same on all replicas, too.
+ */
+function reserveBytes({ maxBytes }: Quota): number {
+  return Math.max(64 * 1024, Math.floor(maxBytes / 100));
+}
 
 /** One per shard. Call it only while the shard has a quota. */
 export class QuotaKeeper {
@@ -63,11 +72,12 @@ export class QuotaKeeper {
   }
 
   /** Undefined if a write with this growth fits. One that adds nothing always does. */
-  refusal(growth: number): OverQuotaOutcome | undefined {
+  refusal(growth: number, mayUseReserve = false): OverQuotaOutcome | undefined {
     const { quota, index, currentRevision: revision } = this.#state;
     assert(quota !== undefined, 'the shard has a quota');
     const keptBytes = index.liveBytes - (quota.whenFull === 'evict' ? index.expiringBytes : 0);
-    return growth <= 0 || keptBytes + growth <= quota.maxBytes ? undefined : { kind: 'overQuota', revision, quota };
+    const bytesMax = quota.maxBytes + (mayUseReserve ? reserveBytes(quota) : 0);
+    return growth <= 0 || keptBytes + growth <= bytesMax ? undefined : { kind: 'overQuota', revision, quota };
   }
 
   /**

@@ -160,6 +160,7 @@ export class TransactionRunner {
     /** By their records, because a key may be deleted twice. */
     const deleted = new Map<string, number>();
     let growth = 0;
+    let hasLease = false;
     this.#located = undefined;
     for (const [at, step] of this.#steps.entries()) {
       if (step.kind === 'increment')
@@ -168,11 +169,14 @@ export class TransactionRunner {
         const isKnown = index.locate(step.key);
         const { length } = step.existing === 'keepValue' ? this.#storedValue() : step.value;
         growth += quota.growth(isKnown, step.key.length, length, step.ttlMs === 'keep' ? 'keep' : step.lease);
-      } else if (step.kind === 'delete' && !isRange(step) && index.locate(step.key))
+        hasLease ||= step.lease !== 0n;
+      } else if (step.kind === 'delete' && !isRange(step) && index.locate(step.key) && !index.state.isTombstone) {
         deleted.set(`${index.state.main}.${index.state.sub}`, quota.keptBytes(index.state));
+        hasLease ||= index.state.leaseLow !== 0 || index.state.leaseHigh !== 0;
+      }
     }
     for (const bytes of deleted.values()) growth -= bytes;
-    return quota.refusal(growth);
+    return quota.refusal(growth, hasLease);
   }
 
   /** Executes steps until one that may pause, and returns that one. */

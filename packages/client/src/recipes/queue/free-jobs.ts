@@ -7,6 +7,7 @@
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';
+import { ClientError } from '../../base/errors.js';
 import type { TxnRows } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
 import type { WatchBatch } from '../../watch/watch-types.js';
@@ -106,7 +107,13 @@ export class FreeJobs {
     if (this.#marked < MARKED_MIN) return this.#startOver();
     // A watch does not tell when it has reached the present, so write a key that it will report. It is not `look`:
     // for a queue named `Q/jobs`, that would be a job of `Q`.
-    const { revision } = await kv.set(`${this.#prefix}look/now`, '', { ttl: 1 });
+    const written = await kv.set(`${this.#prefix}look/now`, '', { ttl: 1 }).catch((error: unknown) => {
+      if (error instanceof ClientError && error.code === 'NO_SPACE') return undefined;
+      throw error;
+    });
+    // Lists also work in a full keyspace.
+    if (written === undefined) return this.#startOver();
+    const { revision } = written;
     if (revision - this.#revision > REVISIONS_PER_MARKED * this.#marked) return this.#startOver();
     let eventsLeft = EVENTS_PER_MARKED * this.#marked;
     const late = new AbortController();

@@ -8,6 +8,8 @@ import { counted, listed, nameOf, namesOf, slotsOf } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
 const SLOT_WARNINGS_MAX = 5;
+/** A warning begins at this share of a quota. */
+const QUOTA_WARNING_PERCENT = 90;
 
 /** A member, and whether it has answered. */
 export interface HoldingNode extends ClusterMember {
@@ -40,6 +42,7 @@ export function keyspaceWarnings(
     ...nodes.flatMap((node) => missingOn(node, up, nodes)),
     ...nodes.flatMap((node) => corruptOn(node, up)),
     ...tooFewNodes(up),
+    ...nearQuota(up),
     ...about(unloaded, (names) => `no data in ${names} since the restore. Load it: kvorum keyspace restore FILE`),
     ...about(loading, (names) => {
       return `restoring ${names}: wait. If kvorum keyspace restore was interrupted, run it again`;
@@ -107,6 +110,20 @@ function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly str
     (names) =>
       `${nameOf(node)} has a corrupt replica of ${names}: it is deleted and copied again. If this repeats, check the node's disk and memory`,
   );
+}
+
+/** The fullest shard counts, because it refuses writes first. A cache is meant to be full. */
+function nearQuota(up: readonly KeyspaceInfo[]): readonly string[] {
+  const full = up.filter(
+    ({ quota, shards }) =>
+      quota?.whenFull === 'refuse' &&
+      shards.some(({ bytes }) => 100 * bytes * shards.length >= QUOTA_WARNING_PERCENT * quota.maxBytes),
+  );
+  const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
+  const name = full.length === 1 ? full[0]?.name : 'NAME';
+  return about(full, (names) => {
+    return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}, and writes beyond it fail. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+  });
 }
 
 function tooFewNodes(up: readonly KeyspaceInfo[]): readonly string[] {
