@@ -4,7 +4,7 @@ import type { ClusterMember, ClusterView } from '../../membership/cluster-servic
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { EMPTY_REGISTRY } from '../../registry/registry.js';
 import { reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
-import { diagnose, type NodeAnswer } from './diagnose.js';
+import { diagnose, type NodeAnswer, withoutTolerance } from './diagnose.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
 
 function view(members: readonly ClusterMember[], wantedVoters = 3): ClusterView {
@@ -320,6 +320,8 @@ for (const { what, view: seen, answers, status, tolerated, warnings } of cases) 
     const health = diagnose(seen, byNode, undefined, { votes, areRightsOn: false });
     assert.deepEqual(health.warnings, warnings);
     assert.deepEqual([health.status, health.toleratedFailures], [status, tolerated]);
+    const unsure = withoutTolerance({ ...health, toleratedFailures: 1, toleratesZoneFailure: true });
+    assert.deepEqual([unsure.toleratedFailures, unsure.toleratesZoneFailure], [0, false]);
     assert.deepEqual(
       health.nodes.map(({ nodeId }) => nodeId),
       seen.members.map(({ nodeId }) => nodeId),

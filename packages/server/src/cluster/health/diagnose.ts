@@ -116,10 +116,11 @@ export function diagnose(
 
 /** For a node whose registry may be old: shards that it does not know may tolerate no failure. */
 export function withoutTolerance(diagnosis: Diagnosis): Diagnosis {
-  if (diagnosis.toleratedFailures === 0 || diagnosis.status === 'down') return diagnosis;
+  if (diagnosis.toleratedFailures === 0) return diagnosis;
+  const tolerance = { toleratedFailures: 0, toleratesZoneFailure: false };
+  if (diagnosis.status === 'down') return { ...diagnosis, ...tolerance };
   const summary = 'The cluster works, but this node cannot tell which failures it survives.';
   const warning = 'this node cannot read the current list of shards; try again in a moment, or ask another node';
-  const tolerance = { toleratedFailures: 0, toleratesZoneFailure: false };
   return { ...diagnosis, ...tolerance, status: 'degraded', summary, warnings: [...diagnosis.warnings, warning] };
 }
 
