@@ -137,7 +137,8 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
   await importLines('{"key":"other","value":""}');
   await dialog.getByText('line 302 has another prefix').waitFor();
   assert.equal(await node.count({ prefix: 'form' }), 2);
-  await importLines('{"key":"form/lock","value":"","hasLease":true}     ');
+  // The export has lost its last mark by the trim above.
+  await importLines('{"key":"form/lock","value":"","hasLease":true}');
   await dialog.getByText('the export is incomplete').waitFor();
   await dialog.getByText('Imported 301 keys. Skipped 1').waitFor();
   await press(page, 'Close');

@@ -27,6 +27,22 @@ test('a list has one JSON line per key, in order, at one revision', async (t) =>
   assert.equal((await api.call('GET', '/kv/?revision=2')).text.split('\n').length, 2);
 });
 
+test('a list with values and lifetimes marks its first and last key as an export does', async (t) => {
+  const api = await startTestApi(t);
+  await fill(api, ['a', 'b', 'c']);
+  for (const [query, wanted] of [
+    ['', 'a     \nb\nc       \n'],
+    ['&limit=2', 'a     \nb       \ncursor\n'],
+    ['&prefix=a', 'a\n'],
+    ['&prefix=none', ''],
+    ['&keys', 'a\nb\nc\n'],
+    ['&preview', 'a\nb\nc\n'],
+  ]) {
+    const { text } = await api.call('GET', `/kv/?lifetimes${query}`);
+    assert.equal(text.replace(/\{"(?:key":")?(\w+).*\}/g, '$1'), wanted);
+  }
+});
+
 test('a preview has the size of a value, and the whole characters in the first 200 bytes of a text', async (t) => {
   const api = await startTestApi(t);
   const values = { a: 'x'.repeat(200), b: 'x'.repeat(201), c: `${'x'.repeat(199)}é`, d: Buffer.of(0xff), e: '' };

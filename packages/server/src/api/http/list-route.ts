@@ -3,6 +3,7 @@
  * every few milliseconds for other work, so that memory and delays stay bounded.
  */
 import { errorBody, keyAfter, keyBytesMax } from '@kvorum/protocol';
+import { exportMarks } from '@kvorum/protocol/internal/export-marks.js';
 import type { Listing, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
@@ -87,8 +88,34 @@ function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Q
   throw invalidWith(other, `${name} and ${other} cannot be combined`, allowed);
 }
 
+/** Both return the text to send. */
+interface Lines {
+  next(json: string): string;
+  end(): string;
+}
+
+const plainLines: Lines = { next: (json) => `${json}\n`, end: () => '' };
+
+/** Marks the first and the last line, so that import notices a cut file. For that, a line waits for the next. */
+function exportLines(): Lines {
+  let waiting = '';
+  let count = 0;
+  const take = (mark: string): string => (count === 0 ? '' : `${waiting}${mark}\n`);
+  return {
+    next(json) {
+      const text = take(count === 1 ? exportMarks.first : '');
+      waiting = json;
+      count += 1;
+      return text;
+    },
+    end: () => take(count > 1 ? exportMarks.last : ''),
+  };
+}
+
 /** The headers are sent after the first page, so that an early failure has its own status. */
-async function sendListing(exchange: Exchange, listing: Listing, { keys, preview, reverse }: Query): Promise<void> {
+async function sendListing(exchange: Exchange, listing: Listing, query: Query): Promise<void> {
+  const { keys, preview, reverse, lifetimes } = query;
+  const lines = lifetimes === true && keys !== true && preview !== true ? exportLines() : plainLines;
   const { response } = exchange;
   const { revision, cursor: shards } = listing;
   const writer = new PacedWriter(exchange);
@@ -101,7 +128,7 @@ async function sendListing(exchange: Exchange, listing: Listing, { keys, preview
     exchange.begin(200, [...headers, 'X-Kvorum-Revision', String(revision)]);
     for (; page.done !== true; page = await pages.next()) {
       for (const row of page.value) {
-        if (!writer.add(`${preview === true ? previewJson(row) : rowJson(row, keys === true)}\n`)) continue;
+        if (!writer.add(lines.next(preview === true ? previewJson(row) : rowJson(row, keys === true)))) continue;
         await writer.flush();
         if (exchange.isGone) return;
       }
@@ -110,13 +137,13 @@ async function sendListing(exchange: Exchange, listing: Listing, { keys, preview
     const nextKey = listing.nextKey();
     const last =
       nextKey === undefined ? '' : `{"cursor":"${encodeCursor({ revision, key: nextKey, shards }, reverse)}"}\n`;
-    response.end(writer.takeRest() + last);
+    response.end(writer.takeRest() + lines.end() + last);
   } catch (error) {
     if (!response.headersSent) throw error;
     if (exchange.isGone) return;
     // The final chunk is never sent, so that clients can tell that the list is incomplete.
-    const line = `${JSON.stringify(errorBody(exchange.publicError(error)))}\n`;
-    response.write(writer.takeRest() + line, () => response.socket?.destroySoon());
+    const failure = lines.next(JSON.stringify(errorBody(exchange.publicError(error)))) + lines.end();
+    response.write(writer.takeRest() + failure, () => response.socket?.destroySoon());
   } finally {
     await pages.return?.();
   }
