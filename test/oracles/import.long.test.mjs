@@ -139,7 +139,7 @@ test('Redis: an almost full one keeps its keys, and notes say why keys may be mi
   skip: !hasRedis && 'Redis is not installed',
 }, async (t) => {
   const { importing, folder } = await setUp(t);
-  const [port, nobody] = await freePorts(2);
+  const [port, primary] = await freePorts(2);
   await startRedis(t, folder, [
     '--bind',
     '127.0.0.1',
@@ -173,8 +173,22 @@ test('Redis: an almost full one keeps its keys, and notes say why keys may be mi
   t.after(() => void proxy.close());
   assert.match((await read(`127.0.0.1:${proxy.address().port}`, '--only', '19')).notes.join(), /evicted \d+ keys?/);
 
-  ask('replicaof', '127.0.0.1', nobody);
+  ask('replicaof', '127.0.0.1', primary);
   assert.match((await read(`127.0.0.1:${port}`, '--only', '19')).notes.join(), /replica .* may be behind/);
+
+  await startRedis(t, folder, [
+    '--bind',
+    '127.0.0.1',
+    '--port',
+    primary,
+    '--save',
+    '',
+    '--repl-diskless-sync-delay',
+    0,
+  ]);
+  // WAIT answers when the replica has the write.
+  spawnSync('redis-cli', ['-p', primary], { input: 'set a 1\nwait 1 30000\n' });
+  assert.match((await read(`127.0.0.1:${port}`)).notes.join(), /replica, so it may lack the latest writes/);
 });
 
 async function startRedis(t, cwd, flags) {

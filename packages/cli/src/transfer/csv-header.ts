@@ -36,6 +36,7 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
   const fits = (row: Header): boolean =>
     named(row).length > 1 && wanted.every((name) => row.names.map(plain).includes(name));
   const isAfterGap = ({ line }: Line): boolean => isEmpty(lines[line - 2]);
+  const keyAt = ({ names }: Header): number => names.map(plain).indexOf(plain(keyColumn ?? 'key'));
   const above: Header[] = [];
   for (const line of lines) {
     const rows = rowsOf(line);
@@ -45,11 +46,14 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
       continue;
     }
     if (isExport(header)) return header;
-    const isSetOff = isAfterGap(line) || (above.every(isProse) && !isProse(header));
-    // One name is found in data by chance, such as ID for Idaho. The pair of key and value hardly is.
-    const isClear = keyColumn === undefined || (isSetOff && header.names.includes(keyColumn));
     const earlier = above.find((other) => rows.some((row) => couldHead(other, row)));
-    if (earlier !== undefined && (!isClear || hasNumber(header))) throw twoHeaders(earlier, header);
+    if (earlier !== undefined) {
+      // A name is found in data by chance, such as ID for Idaho. A header has numbers, such as years, after its key.
+      if (!isAfterGap(line) && hasNumber(header.names.slice(0, keyAt(header)))) throw twoHeaders(earlier, header);
+      note(
+        `line ${earlier.line} is taken as a title; if it is the header, give --key-column one of ${listed(earlier)}`,
+      );
+    }
 
     // If this is a title, the header is the next row, or the first after an empty one.
     const below = lines
@@ -59,8 +63,10 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
       .flatMap((other) => (other === undefined ? [] : rowsOf(other)))
       .find((row) => fits(row) && couldReplace(row, header, keyColumn));
     if (later === undefined) return header;
-    if (later.line === below[0]?.line && width(later) > width(header)) return later;
-    if (isAfterGap(later)) throw twoHeaders(header, later);
+    const asData = { ...later, names: firstRow(start.slice(later.at), header.delimiter) };
+    const couldBeData = asData.names.length >= width(header) && width(asData) <= width(header);
+    if (later.line === below[0]?.line && width(later) > width(header) && !couldBeData) return later;
+    if (isAfterGap(later) && keyAt(later) === 0 && keyAt(header) > 0) throw twoHeaders(header, later);
     note(
       `line ${header.line} is taken as the header, and line ${later.line} as data; if the first is a title, remove it`,
     );
@@ -105,13 +111,12 @@ function couldHead(header: Header, row: Header): boolean {
 function couldReplace(row: Header, first: Header, keyColumn = 'key'): boolean {
   const spellings = [keyColumn, ...first.names.filter((name) => plain(name) === plain(keyColumn))];
   const isRepeat = plain(named(row).join()) === plain(named(first).join());
-  return !isRepeat && !hasNumber(row) && named(row).some((name) => spellings.includes(name));
+  return !isRepeat && !hasNumber(row.names) && named(row).some((name) => spellings.includes(name));
 }
 
 const named = ({ names }: Header): readonly string[] => names.filter((name) => name !== '');
 const width = ({ names }: Header): number => names.findLastIndex((name) => name !== '') + 1;
-const hasNumber = ({ names }: Header): boolean => names.some((name) => /^-?\d[\d.,]*$/.test(name));
-const isProse = ({ text, delimiter }: Header): boolean => text.includes(`${delimiter} `);
+const hasNumber = (names: readonly string[]): boolean => names.some((name) => /^-?\d[\d.,]*$/.test(name));
 const isEmpty = (line: Line | undefined): boolean => /^[\s,;|"]*$/.test(line?.text ?? '');
 const endsInQuotes = (text: string): boolean => text.split('"').length % 2 === 0;
 const listed = (row: Header): string => named(row).slice(0, 12).map(shown).join(', ');

@@ -10,8 +10,6 @@ const SCAN_KEYS_MAX = 1000;
 /** Commands and replies in flight count as memory of Redis, which evicts keys to make room for them. */
 const FLIGHT_BYTES_MAX = 1024 * 1024;
 const FLIGHT_BYTES_MIN = 16 * 1024;
-/** A primary pings its replicas every 10 s by default. */
-const SILENCE_SECONDS_MAX = 15;
 const LINE_BYTES_MAX = 4096;
 /** What PTTL answers for a key that does not exist. */
 const NO_KEY = '-2';
@@ -68,10 +66,12 @@ function noteOtherKeys(info: Info, database: string, { note }: Report): void {
 
 function noteMissingKeys(before: Info, after: Info, { note }: Report): void {
   if (before.size === 0) note('Redis refuses INFO, so it is unknown whether it is up to date, or has evicted keys');
-  const isBehind = (info: Info): boolean =>
-    info.get('master_link_status') === 'down' || Number(info.get('master_last_io_seconds_ago')) > SILENCE_SECONDS_MAX;
-  if ([before, after].some(isBehind))
+  const links = [before, after].map((info) => info.get('master_link_status'));
+  if (links.includes('down'))
     note('this Redis is a replica without contact to its primary, so it may be behind; import from the primary');
+  // Only the primary knows how far behind a replica is.
+  else if (links.includes('up'))
+    note('this Redis is a replica, so it may lack the latest writes; to be sure, import from the primary');
   const evicted = Number(after.get('evicted_keys')) - Number(before.get('evicted_keys'));
   if (evicted > 0)
     note(`Redis evicted ${keysText(evicted)} while it was read, so keys may be missing; raise its maxmemory`);
