@@ -1,6 +1,7 @@
 /**
  * Memory for large bodies on their way from or to clients. A user gets more only while they have less than is free, so
- * one user takes about half of what the others leave.
+ * one user takes about half of what the others leave. A body counts at most a quarter of the limit, so that one huge
+ * answer does not end the watches and reads of its user, who is everybody while rights are off.
  */
 
 /** A smaller body is not counted: it takes no more than its connection. */
@@ -14,8 +15,9 @@ export type Release = () => void;
 export class TransferPool {
   readonly limitBytes: number;
   readonly #byUser = new Map<number, number>();
-  /** At most half of the limit for each user, so that one huge answer does not stop the others. */
+  /** At most half of the limit for each user, whose last body can exceed their share. */
   #countedBytes = 0;
+  #usedBytes = 0;
   /** Oldest first. Each tries to take its bytes. */
   readonly #waiting = new Set<() => void>();
 
@@ -24,18 +26,21 @@ export class TransferPool {
   }
 
   get usedBytes(): number {
-    return [...this.#byUser.values()].reduce((sum, bytes) => sum + bytes, 0);
+    return this.#usedBytes;
   }
 
   /** Undefined if the user has no room. */
   take(user: number, bytes: number): Release | undefined {
     if ((this.#byUser.get(user) ?? 0) >= this.limitBytes - this.#countedBytes) return undefined;
-    this.#add(user, bytes);
+    const counted = Math.min(bytes, Math.floor(this.limitBytes / 4));
+    this.#add(user, counted);
+    this.#usedBytes += bytes;
     let isHeld = true;
     return () => {
       if (!isHeld) return;
       isHeld = false;
-      this.#add(user, -bytes);
+      this.#add(user, -counted);
+      this.#usedBytes -= bytes;
       for (const retry of this.#waiting) retry();
     };
   }
