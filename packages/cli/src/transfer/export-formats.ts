@@ -42,7 +42,7 @@ export const exportFormats = {
 } as const satisfies Record<string, ExportFormat>;
 
 /** A spreadsheet that expects another delimiter also begins cells inside of ours. */
-const FORMULA = /(?:^|[;\t\n])[ "]*[=+\-@＝＋－＠]/;
+const FORMULA = /(?:^|[;\t\n])[ "]*[=+\-@\uff1d\uff0b\uff0d\uff20]/;
 const NEGATIVE_NUMBER = /^-\d+(?:\.\d+)?$/;
 /** Import changes or refuses some control characters, and white space around a cell. */
 const NOT_KEPT = /[^\P{Cc}\t\n]|^\s|\s$/u;
