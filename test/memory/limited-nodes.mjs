@@ -1,6 +1,6 @@
-/** Real nodes on loopback whose memory is limited by `ulimit -d`, and watched through /proc. Linux only. */
+/** Real nodes on loopback whose memory is limited by a cgroup or `ulimit -d`, and watched through /proc. Linux only. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
@@ -22,6 +22,7 @@ export class LimitedNodes {
   /** Resident MiB of any node. `own` leaves out cached files, which the system takes back at a container's limit. */
   peak = { own: 0, all: 0 };
   http = new HttpClient();
+  #cgroups = [];
   #folder = mkdtempSync(join(tmpdir(), 'kvorum-memory-'));
   #sampler = setInterval(() => this.#sample(), SAMPLE_MS);
 
@@ -43,7 +44,7 @@ export class LimitedNodes {
       ];
       // In a container, Node.js takes half of the limit for its heap.
       const env = { ...nodeEnvironment(), NODE_OPTIONS: `--max-old-space-size=${mebibytes >> 1}` };
-      const prefix = ['sh', '-c', `ulimit -c 0 && ulimit -d ${(mebibytes + UNTOUCHED_MIB) * 1024} && exec "$@"`, 'sh'];
+      const prefix = ['sh', '-c', `ulimit -c 0 && ${this.#limit(id, mebibytes)} && exec "$@"`, 'sh'];
       const logPath = join(this.#folder, `node-${id}.log`);
       return new NodeProcess({ id, args, env, prefix, logPath, onEnded: (text) => this.deaths.push(text) });
     });
@@ -86,7 +87,23 @@ export class LimitedNodes {
     clearInterval(this.#sampler);
     this.http.close();
     await Promise.all(this.nodes.map((node) => node.kill()));
+    for (const cgroup of this.#cgroups.splice(0)) rmdirSync(cgroup);
     rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  /** The shell command that limits a node: a cgroup (version 1) below our own, if we may make one. */
+  #limit(id, mebibytes) {
+    const own = /:memory:(.*)/.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? '';
+    const cgroup = join('/sys/fs/cgroup/memory', own, `kvorum-${process.pid}-${id}`);
+    try {
+      mkdirSync(cgroup);
+    } catch (error) {
+      console.log(`node ${id}: no cgroup (${error.code}), so ulimit -d`);
+      return `ulimit -d ${(mebibytes + UNTOUCHED_MIB) * 1024}`;
+    }
+    this.#cgroups.push(cgroup);
+    writeFileSync(join(cgroup, 'memory.limit_in_bytes'), `${mebibytes}M`);
+    return `echo $$ >'${cgroup}/cgroup.procs'`;
   }
 
   #sample() {
