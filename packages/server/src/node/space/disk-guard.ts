@@ -23,6 +23,8 @@ type DiskGuardDeps = IncomingCopiesDeps & Pick<NodeParts, 'lifecycle' | 'ports'>
 const OTHERS_KNOWN_MS = 3_000;
 /** How often replicas that are paused for memory ask their leaders. */
 const ASK_LEADERS_MS = 2_000;
+/** A node that started far over its budget may grow by this part of the memory for data, to reach the deletes. */
+const CATCH_UP_SHARE = 0.1;
 
 const MEMORY_FULL =
   'the memory for keys is full, so writes are refused where this node leads. Delete keys, or give the node more memory (memoryBytes)';
@@ -45,6 +47,8 @@ export class DiskGuard {
   #isShort = false;
   #knowsFullNode = false;
   #wasMemoryFull = false;
+  /** What the data counted when the memory became full. */
+  #fullAtBytes = 0;
   /** The replicas that are behind would fit into memory once they have caught up. */
   #wouldFit = false;
   #askAtMs = Number.NEGATIVE_INFINITY;
@@ -111,6 +115,7 @@ export class DiskGuard {
     const { budget, env, lifecycle } = this.#deps;
     if (budget.isMemoryFull !== this.#wasMemoryFull) {
       this.#wasMemoryFull = budget.isMemoryFull;
+      this.#fullAtBytes = budget.dataBytes;
       this.#wouldFit = false;
       const fields = { usedBytes: budget.dataBytes, limitBytes: budget.plan.data };
       if (budget.isMemoryFull) env.log.warn(MEMORY_FULL, fields);
@@ -138,7 +143,8 @@ export class DiskGuard {
     }
     // It may have missed more than fits. It can always try with half of the disk space that was left.
     const isDiskUsedUp = isNoSpace && this.#space.isBelow('last') && bytes < (this.#behind.get(replica) ?? 0) / 2;
-    return isDiskUsedUp || budget.roomBelow('last') < 0 ? 'essential' : 'everything';
+    const mayGrow = this.#wouldFit && budget.dataBytes < this.#fullAtBytes + CATCH_UP_SHARE * budget.plan.data;
+    return isDiskUsedUp || (budget.roomBelow('last') < 0 && !mayGrow) ? 'essential' : 'everything';
   }
 
   /** Whether other voters with room are a majority. If not, the leader refuses puts, and deletes need this replica. */

@@ -110,6 +110,18 @@ test('a small follower pauses, and catches up by itself when the keys fit again'
   assert.deepEqual(rig.replica(3).machine?.stateHashes, rig.replica(1).machine?.stateHashes);
 });
 
+test('a follower that starts far over its budget gets past a missed put to the deletes', async (t) => {
+  const rig = await Rig.of(t, LARGE, LARGE, LARGE);
+  await rig.fill(200);
+  await rig.pass(6_000);
+  rig.machine(3).kill();
+  await rig.start(3, { memoryBytes: SMALL, walSegmentBytes: 1 << 20, join: '10.0.0.1' });
+  await rig.untilWarning(3, /paused 1 replica for lack of memory/);
+  await rig.fill(201);
+  await rig.drive(rig.node(1).kv.compact(await rig.deleteDownTo(90)));
+  await rig.untilWarning(3, /^$/);
+});
+
 test('a paused follower that is needed again gets deletes, but no more puts', async (t) => {
   const rig = await Rig.of(t, LARGE, LARGE, SMALL);
   await rig.fill(175);
