@@ -55,8 +55,7 @@ void repeat(300, 100, async (number) => {
   const watch = watchers[number % watchers.length].watch({ key: `shop/watched/${number}` });
   watch[Symbol.asyncIterator]().next().catch(ignore);
   counts.watches += 1;
-  // The client repeats a refused watch without end.
-  if (await Promise.race([watch.started().then(() => true), sleep(5_000)])) return;
+  if (await Promise.race([watch.started().then(() => true, ignore), sleep(5_000)])) return;
   counts.watches -= 1;
   await watch.close();
 });
