@@ -244,7 +244,7 @@ async function leaseAndLock(here, { line }) {
   here.write('report.sh', '#!/bin/sh\necho "token $KVORUM_TOKEN"');
   assert.match(await here.run(line('cli: kvorum lock nightly')), /^token \d+$/m);
   here.write('server', '#!/bin/sh\nexec node -e "setInterval(() => {}, 60000)"');
-  assert.match(await here.run(line('cli: kvorum lock deploy')), /runs on without deploy/);
+  assert.match(await here.run(line('cli: kvorum lock deploy')), /runs on without the lock deploy/);
   here.write('scheduler', '#!/bin/sh\necho scheduling; read line');
   const leader = await here.open(line('cli: kvorum elect scheduler "'), /scheduling/);
   const observer = await here.open(line('cli: kvorum elect scheduler'), new RegExp(await here.run('hostname')));
