@@ -91,25 +91,35 @@ interface Change {
   readonly record: Uint8Array | undefined;
 }
 
-/** The store as it would be after `batch`. Each scan must continue where the last one stopped. */
+/** The store as it would be after `batch`. */
 function withBatch(batch: FlushBatch, stored: StoreSnapshot): StoreSnapshot {
   const byKey = new Map<string, Change>();
   for (const { key, record } of [...batch.records(), ...batch.deletes.map((key) => ({ key, record: undefined }))])
     byKey.set(key.join(), { main: revisionKeyMain(key), sub: revisionKeySub(key), record });
   const order = (a: Omit<Change, 'record'>, b: Omit<Change, 'record'>): number => a.main - b.main || a.sub - b.sub;
-  /** The next one is last. */
-  const changes = [...byKey.values()].sort((a, b) => order(b, a));
+  const changes = [...byKey.values()].sort(order);
+  const firstFrom = (main: number, sub: number): number => {
+    let low = 0;
+    for (let high = changes.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      const change = changes[middle];
+      if (change !== undefined && order(change, { main, sub }) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
   return {
     meta: batch.meta,
     close: () => stored.close(),
     scan(fromMain, fromSub, visit) {
       let goesOn = true;
+      let at = firstFrom(fromMain, fromSub);
       /** Visits the changes up to this row, and returns whether one of them replaces it. */
       const visitChanges = (main: number, sub: number): boolean => {
-        for (let next = changes.at(-1); goesOn && next !== undefined; next = changes.at(-1)) {
+        for (let next = changes[at]; goesOn && next !== undefined; next = changes[at]) {
           const position = order(next, { main, sub });
           if (position > 0) break;
-          changes.pop();
+          at += 1;
           if (next.record !== undefined) goesOn = visit(next.main, next.sub, next.record);
           if (position === 0) return true;
         }
