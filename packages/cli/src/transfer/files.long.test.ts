@@ -113,6 +113,8 @@ const noted: readonly (readonly [Text, Keys, RegExp, ...string[]])[] = [
   ['key\tvalue\na\t{"b":""}\nc\t27"\n', { a: '{"b":""}', c: '27"' }, NO_NOTE],
   ['key\tvalue\na\t"x"\nb\t"y" z\n', { a: '"x"', b: '"y" z' }, /quotes stay in the cells, as in line 2/],
   ['key\tvalue\na\t"x\nb\ty"\n', { a: 'x\nb\ty' }, /line 2; .*--quotes keep/],
+  ['key|value\na|"hi"\n', { a: 'hi' }, /line 2; .*--quotes keep/],
+  ['key|value\na|5" disk\n', { a: '5" disk' }, NO_NOTE],
   ['key\tvalue\na\t"x\nb\ty"\n', { a: '"x', b: 'y"' }, NO_NOTE, '--quotes', 'keep'],
   ['A=`"x" #1\\n\ny` # z\nB=``', { A: '"x" #1\\n\ny', B: '' }, NO_NOTE],
   ['A=`x\nB=`y`\nC=`a` b\nD=`z\nE=1', { A: '`x', B: 'y', C: '`a` b', D: '`z', E: '1' }, /backticks.*"A", "C", "D"\n$/],

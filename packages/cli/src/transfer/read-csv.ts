@@ -32,7 +32,8 @@ const MARKED_HEADER = exportFormats.csv.marked(exportFormats.csv.header);
 const ESCAPE = /\\[nrt\\]/g;
 const BACKSLASH_NOTE =
   '\\n, \\r, \\t and \\\\ stay text; if they are escapes, as from jq, MySQL or PostgreSQL: --backslashes unescape';
-const QUOTED_TSV_CELL = /(?:^|\t) *"/;
+/** The start of a quoted cell, by the delimiters with which databases write bare text. */
+const QUOTED_CELL: Readonly<Record<string, RegExp>> = { '\t': /(?:^|\t) *"/, '|': /(?:^|\|) *"/ };
 /** What spreadsheets call a row of sums. */
 const TOTAL = /^(Grand |Sub)?Total$|^Sum$/;
 const QUOTES_HINT = 'Put a cell with a delimiter or a quote in double quotes, and write "" for a quote inside.';
@@ -61,10 +62,11 @@ export async function* readCsv(text: Text, start: string, flags: CsvFlags, repor
 
 /** Spreadsheets quote the cells of TSV as in CSV, and databases don't. One rule holds for the whole file. */
 async function guessQuotes(text: Text, header: Header, flags: CsvFlags, { note }: Report): Promise<'keep' | 'remove'> {
-  if (header.delimiter !== '\t' || QUOTED_TSV_CELL.test(header.text)) return 'remove';
+  const quoted = QUOTED_CELL[header.delimiter];
+  if (quoted === undefined || quoted.test(header.text)) return 'remove';
   let first: number | undefined;
   for await (const lines of linesOf(text())) {
-    first = lines.find(([cells, line]) => line > header.line && QUOTED_TSV_CELL.test(cells))?.[1];
+    first = lines.find(([cells, line]) => line > header.line && quoted.test(cells))?.[1];
     if (first !== undefined) break;
   }
   if (first === undefined) return 'keep';
