@@ -18,6 +18,7 @@ import type { ShardKvService } from '../shard-kv-service.js';
 function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
   const service = {
     propose,
+    checkDeletes: () => undefined,
     reader: { ...reader, requireIntact: () => undefined },
     pool: new BytePool(),
   } as unknown as ShardKvService;

@@ -352,7 +352,7 @@ test('the shards of a node share the limits of watches and of their memory', asy
   await readAll(one, reader);
   assert.equal(reader.events.length, 1);
   one.hub.close();
-  assert.deepEqual({ ...totals, watches: totals.watches.total }, others);
+  assert.deepEqual({ keptBytes: totals.keptBytes, watches: totals.watches.total }, others);
 });
 
 test('a watch from a revision that this replica has not reached never goes back behind it', async () => {
