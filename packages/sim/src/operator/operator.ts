@@ -59,7 +59,12 @@ export class Operator {
       done += 1;
     }
     this.#freeDisk();
-    await signals.reach('nodes become ready', () => signals.whyNotReady(this.members));
+    await signals.reach('nodes become ready', async () => {
+      const why = await signals.whyNotReady(this.members);
+      // A lost node has its grace time again if its successor was removed at once.
+      if (knobs.deadNodeGraceMs > WAIT_MS_MAX && why?.includes('kvorum remove') === true) await this.removeLostNodes();
+      return why;
+    });
   }
 
   /** As `health` advises. A lost node stays in the list for days, unless another one runs at its address. */
