@@ -16,6 +16,7 @@ export {
   gossipPortDefault,
   keyBytesMax,
   peerPortDefault,
+  requestBytesCeiling,
   requestBytesMax,
   txnOperationsMax,
 } from './limits.js';

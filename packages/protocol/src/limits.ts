@@ -4,6 +4,8 @@
 export const keyBytesMax = 64 * 1024;
 /** The maximum size of a request with key, value and framing: 1.5 MiB, as in etcd. */
 export const requestBytesMax = 1536 * 1024;
+/** The largest key and value, together, that any cluster can have. */
+export const requestBytesCeiling = 10 * 1024 * 1024;
 /** The maximum number of comparisons in a transaction, and of operations in each of its branches. */
 export const txnOperationsMax = 128;
 /** The default client port. */

@@ -7,7 +7,7 @@ import { REVISION_KEY_BYTES } from '@kvorum/core/kv/revision.js';
 import type { StoreBatch } from './revision-store.js';
 
 /** Longest record of a store. Above 16 MiB, LMDB would return views of its mapped file. */
-export const RECORD_BYTES_MAX = 8 * 1024 * 1024;
+export const RECORD_BYTES_MAX = 11 * 1024 * 1024;
 
 /** Validated rows: storing them cannot fail because of their content. */
 export interface GatheredBatch {
