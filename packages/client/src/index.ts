@@ -40,7 +40,8 @@ export type { Txn, TxnIncrementOptions, TxnListOptions, TxnResult, TxnRows, TxnT
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
 export type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
-export type { DeadLetter, Job, RetryOptions } from './recipes/queue/job.js';
+export type { DeadLetter } from './recipes/queue/dead-letter.js';
+export type { Job, RetryOptions } from './recipes/queue/job.js';
 export type { Lock, LockOptions } from './recipes/lock.js';
 export type {
   AddManyOptions,

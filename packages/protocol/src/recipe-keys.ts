@@ -10,9 +10,19 @@ export const recipeFolders = { election: 'elections/', lock: 'locks/', queue: 'q
 const indexFolders = { election: 'election-order/', lock: 'lock-order/' } as const;
 const indexParts = ['new', 'at'] as const;
 
-/** The parts of a queue that all versions write. The others only come with these. */
+/** The parts of a queue that all versions write. */
 const jobParts = ['jobs', 'marks', 'tries', 'dead'] as const;
-const queueParts = [...jobParts, 'oversized', 'order', 'ids', 'active'] as const;
+const queueParts = [
+  ...jobParts,
+  'oversized',
+  'order',
+  'ids',
+  'active',
+  'options',
+  'uncounted',
+  'pause',
+  'repeat',
+] as const;
 export type QueuePart = (typeof queueParts)[number];
 
 /** The first character of the ids of those candidates that are in the index. */

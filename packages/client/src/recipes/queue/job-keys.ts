@@ -4,6 +4,7 @@
  * share a queue through them, and ignore the others. So nothing may rely on the others being there, or being cleaned up.
  */
 import { escapeName, queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
+import type { KeyValue } from '../../base/key-value.js';
 
 export interface JobKeys {
   /** The last part of the keys. */
@@ -14,9 +15,13 @@ export interface JobKeys {
   readonly job: string;
   /** Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. */
   readonly mark: string;
-  /** Written by each worker that takes the job, so its version is the number of attempts. */
+  /** Written by each worker that takes the job, so its version is the number of takes. */
   readonly tries: string;
-  /** Holds the dead letter: `{ value, error }` as JSON. */
+  /** Says which takes were no attempts; see {@link triesOf}. Only a job that was taken before can have one. */
+  readonly uncounted: string;
+  /** Holds the job's {@link OwnOptions} as JSON, if it has any. It stays beside a dead letter. */
+  readonly options: string;
+  /** Holds the dead letter: `{ value, error, time }` as JSON. Earlier clients write no time. */
   readonly dead: string;
   /** Exists beside a dead letter that has no room for the value. The value then stays in `job`, marked for ever. */
   readonly oversized: string;
@@ -26,6 +31,21 @@ export interface JobKeys {
   readonly group: string | undefined;
   /** Holds the name of a job that `add` was given an id for. */
   readonly pointer: string | undefined;
+}
+
+/** These replace the options of the worker's queue. */
+export interface OwnOptions {
+  readonly attempts?: number | undefined;
+  /** In milliseconds. */
+  readonly backoff?: number | undefined;
+}
+
+/** What has become of the takes of a job. */
+export interface Tries {
+  /** The attempts, including one that is running. */
+  readonly counted: number;
+  /** The last version of `tries` whose worker reported an end, or 0. */
+  readonly ended: number;
 }
 
 /** Where a job is in its queue. The fields are compared in this order. */
@@ -55,6 +75,8 @@ export function keysOf(prefix: string, name: string): JobKeys {
     job: queueKey(prefix, 'jobs', name),
     mark: queueKey(prefix, 'marks', name),
     tries: queueKey(prefix, 'tries', name),
+    uncounted: queueKey(prefix, 'uncounted', name),
+    options: queueKey(prefix, 'options', name),
     dead: queueKey(prefix, 'dead', name),
     oversized: queueKey(prefix, 'oversized', name),
     // The time counts down, so that the latest one is the first key.
@@ -87,6 +109,37 @@ export function nameIn(key: string, start: string): string | undefined {
 /** {@link JobKeys.pointer} of the job with this id. */
 export function pointerOf(prefix: string, id: string): string {
   return queueKey(prefix, 'ids', escapeName(id));
+}
+
+/** The queue is paused while this key exists. With one part less, that of a queue `Q/jobs` would be a job of `Q`. */
+export function pauseKey(prefix: string): string {
+  return queueKey(prefix, 'pause', 'all');
+}
+
+/** Holds a repeating job. */
+export function repeatKey(prefix: string, name: string): string {
+  return queueKey(prefix, 'repeat', escapeName(name));
+}
+
+export function ownOptionsOf(options: KeyValue | undefined): OwnOptions {
+  return { attempts: numberIn(options, 'attempts') || undefined, backoff: numberIn(options, 'backoff') };
+}
+
+/** `uncounted` holds `{ count, ended }` as JSON. Earlier clients leave it behind when they delete `tries`. */
+export function triesOf(tries: KeyValue | undefined, uncounted: KeyValue | undefined): Tries {
+  if (tries === undefined) return { counted: 0, ended: 0 };
+  const row = uncounted !== undefined && uncounted.modRevision >= tries.createRevision ? uncounted : undefined;
+  return { counted: Math.max(0, tries.version - (numberIn(row, 'count') ?? 0)), ended: numberIn(row, 'ended') ?? 0 };
+}
+
+/** Undefined unless the field is an integer from 0: a key that was edited by hand must not stop the queue. */
+function numberIn(row: KeyValue | undefined, field: string): number | undefined {
+  try {
+    const number = row?.json<Record<string, unknown>>()[field];
+    return typeof number === 'number' && Number.isSafeInteger(number) && number >= 0 ? number : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The time in the name of an {@link JobKeys.order} key, or 0 if it has none. */

@@ -1,9 +1,8 @@
-/** Jobs and dead letters of a queue. */
+/** A job that was taken, and the ways to end its attempt. */
 import { requestBytesMax } from '@kvorum/protocol';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
-import type { RecipeDeps } from '../recipe.js';
 import type { Change, Hold, Holder } from './holder.js';
 import type { JobKeys } from './job-keys.js';
 import { reasonOf } from './reason.js';
@@ -87,47 +86,5 @@ export class Job<T = unknown> {
   #end(changeOf: (keys: JobKeys) => Change): Promise<void> {
     const { holder, hold } = this.#parts;
     return holder.end(hold, changeOf(hold.keys));
-  }
-}
-
-interface LetterParts<T> {
-  readonly kv: RecipeDeps['kv'];
-  readonly keys: JobKeys;
-  readonly value: T;
-  readonly error: string;
-  /** Whether the value is still in the job's own key. */
-  readonly isOversized: boolean;
-}
-
-/** A job that is no longer retried, because it ran out of attempts or was buried. */
-export class DeadLetter<T = unknown> {
-  readonly id: string;
-  readonly value: T;
-  /** Why the last attempt failed. */
-  readonly error: string;
-  readonly #parts: LetterParts<T>;
-
-  constructor(parts: LetterParts<T>) {
-    this.id = parts.keys.id;
-    this.value = parts.value;
-    this.error = parts.error;
-    this.#parts = parts;
-  }
-
-  /** Returns the job to the queue and resets its attempt count. */
-  async retry(): Promise<void> {
-    const { kv, keys, isOversized } = this.#parts;
-    const txn = kv.txn().if(keys.dead, 'version', '>', 0).delete(keys.dead);
-    if (isOversized) txn.delete(keys.mark).delete(keys.oversized);
-    else txn.set(keys.job, JSON.stringify(this.value));
-    await txn.commit();
-  }
-
-  async delete(): Promise<void> {
-    const { kv, keys, isOversized } = this.#parts;
-    const txn = kv.txn().if(keys.dead, 'version', '>', 0).delete(keys.dead);
-    if (isOversized) txn.delete(keys.job).delete(keys.mark).delete(keys.oversized);
-    if (keys.pointer !== undefined) txn.delete(keys.pointer);
-    await txn.commit();
   }
 }

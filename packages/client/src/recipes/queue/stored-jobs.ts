@@ -3,7 +3,7 @@ import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
 import type { RecipeDeps } from '../recipe.js';
-import { DeadLetter } from './job.js';
+import { DeadLetter } from './dead-letter.js';
 import { keysOf, nameIn, pointerOf } from './job-keys.js';
 import { commitRemoval } from './order-keys.js';
 
