@@ -24,6 +24,27 @@ const assert = require('node:assert/strict');
 })();
 `;
 
+/** A node on disk and its client under fake timers. A fake day must not end the lock. */
+const REAL_NODE = `
+test('a node and a client, with fake timers', async () => {
+  runner.useFakeTimers();
+  const options = { dataDir: 'data-' + Math.random(), clientAddress: '127.0.0.1:0' };
+  for (const count of [1, 2]) {
+    const node = await kvorum.startNode(options);
+    const client = await connect(node.clientAddress);
+    const lock = await client.lock('a');
+    runner.advanceTimersByTime(86_400_000);
+    await client.queue('q').add('job', { delay: 20 });
+    await (await client.queue('q').take()).done();
+    expect([(await client.increment('starts')).value, lock.signal.aborted]).toEqual([count, false]);
+    await lock.release();
+    await client.close();
+    await node.close();
+  }
+  runner.useRealTimers();
+});
+`;
+
 /** The tests of an application. They need the names of {@link JEST}. */
 const TESTS = `
 test('client, adapters and node share their classes', async () => {
@@ -60,7 +81,7 @@ test.each(['useRealTimers', 'useFakeTimers'])('a test node, after %s', async (ti
   await worker;
   runner.useRealTimers();
 });
-`;
+${REAL_NODE}`;
 
 export const JEST = `
 for (const name of ${JSON.stringify(ENTRIES)}) require(name);
@@ -74,13 +95,14 @@ ${TESTS}`;
 /** A second file, so that Jest loads the package twice; its timers are fake before that. */
 export const JEST_FAKE_FROM_START = `
 jest.useFakeTimers();
+const [runner, kvorum, { connect }] = [jest, require('kvorum'), require('kvorum/client')];
 test('a test node', async () => {
   const kv = await require('kvorum/testing').testNode();
   await kv.set('code', '1', { ttl: '1m' });
   await kv.advance('1m');
   expect(await kv.count()).toBe(0);
 });
-`;
+${REAL_NODE}`;
 
 export const VITEST = `
 import * as kvorum from 'kvorum';

@@ -1,9 +1,6 @@
 /** The client: it owns the connections and the parts of its keyspaces. Its calls are in `kv-view.ts`. */
 import type { ClientDeps } from './base/deps.js';
-import { invalidArgument } from './base/errors.js';
-import { checkTimeout, type ClientOptions, type ResolvedClientOptions, resolveClientOptions } from './base/options.js';
-import { parseTarget } from './base/target.js';
-import { tlsOf } from './base/tls.js';
+import { checkTimeout, type ResolvedClientOptions } from './base/options.js';
 import { Keyspaces } from './keyspaces.js';
 import type { CallOptions } from './kv/call-options.js';
 import { KvView } from './kv-view.js';
@@ -29,7 +26,7 @@ export class Client extends KvView {
   #closing: Promise<void> | undefined = undefined;
 
   /**
-   * Use {@link connect}, or `createClient` with your own clock, random numbers and connections.
+   * Use `connect` or `createClient`.
    * @param upkeepClock times keep-alives and attempts. A test node stops it, so that it can skip days at once
    */
   constructor(deps: ClientDeps, seeds: readonly string[], options: ResolvedClientOptions, upkeepClock = deps.clock) {
@@ -44,6 +41,7 @@ export class Client extends KvView {
     timeoutMs = this.#options.timeoutMs,
   }: Pick<CallOptions, 'timeoutMs'> = none): Promise<readonly ServerInfo[]> {
     const { resolver, servers } = this.#keyspaces.main;
+    this.#keyspaces.main.use();
     await resolver.refresh(checkTimeout(timeoutMs));
     return servers.list;
   }
@@ -77,20 +75,4 @@ export class Client extends KvView {
     this.#closing ??= this.#keyspaces.close();
     return this.#closing;
   }
-}
-
-/**
- * Creates a client with your own clock, random numbers and connections. Your connections must handle TLS themselves.
- * Returns without waiting for a server; the first calls wait instead.
- */
-export function createClient(target: string | readonly string[], options: ClientOptions, deps: ClientDeps): Client {
-  const parsed = parseTarget(target);
-  const resolved = resolveClientOptions(options);
-  if (tlsOf(parsed, resolved.tls) !== undefined) {
-    throw invalidArgument(
-      'tls',
-      'createClient() does not support TLS; import connect() from kvorum/client and use it instead',
-    );
-  }
-  return new Client(deps, parsed.addresses, resolved);
 }

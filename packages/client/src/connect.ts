@@ -1,4 +1,6 @@
 /** The entry point for programs on Node.js. */
+import type { ClientDeps } from './base/deps.js';
+import { invalidArgument } from './base/errors.js';
 import { type ClientOptions, resolveClientOptions } from './base/options.js';
 import { parseTarget } from './base/target.js';
 import { tlsOf } from './base/tls.js';
@@ -17,7 +19,7 @@ import { createNodeDeps } from './node/node-deps.js';
  * await kv.close();
  */
 export async function connect(target?: string | readonly string[], options: ClientOptions = {}): Promise<Client> {
-  const client = openClient(target, options);
+  const client = createClient(target, options);
   try {
     await client.servers({ timeoutMs: resolveClientOptions(options).connectTimeoutMs });
     return client;
@@ -28,12 +30,23 @@ export async function connect(target?: string | readonly string[], options: Clie
 }
 
 /**
- * Creates a client without waiting for a server; the first calls wait instead. Throws INVALID_ARGUMENT for an invalid
- * target or option.
+ * Returns a client at once. It connects at its first call, and does not keep the process alive before that. Throws
+ * INVALID_ARGUMENT for a wrong target or option; the other errors of {@link connect} come from the calls.
+ * @param deps your own clock, random numbers and connections, which must handle TLS themselves
+ * @example
+ * export const kv = createClient('10.0.0.1:2379');
  */
-export function openClient(target?: string | readonly string[], options: ClientOptions = {}): Client {
+export function createClient(
+  target?: string | readonly string[],
+  options: ClientOptions = {},
+  deps?: ClientDeps,
+): Client {
   const resolved = resolveClientOptions(options);
   const parsed = parseTarget(target);
   const { addresses: seeds } = parsed;
-  return new Client(createNodeDeps({ ...resolved, seeds, tls: tlsOf(parsed, resolved.tls) }), seeds, resolved);
+  const tls = tlsOf(parsed, resolved.tls);
+  if (deps !== undefined && tls !== undefined) {
+    throw invalidArgument('tls', 'createClient() cannot add TLS to your own connections; leave out its third argument');
+  }
+  return new Client(deps ?? createNodeDeps({ ...resolved, seeds, tls }), seeds, resolved);
 }

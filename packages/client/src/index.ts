@@ -14,8 +14,8 @@ export type {
 export { ClientError, type ClientErrorCode, type ClientErrorDetails } from './base/errors.js';
 export type { ClientOptions } from './base/options.js';
 export type { ClientTls, Pem, TlsOption } from './base/tls.js';
-export { type Client, type ClientStats, createClient } from './client.js';
-export { connect } from './connect.js';
+export type { Client, ClientStats } from './client.js';
+export { connect, createClient } from './connect.js';
 export type {
   CallOptions,
   Duration,

@@ -56,9 +56,18 @@ export class KeyspaceParts {
     const untilLevel: VerbDeps['untilLevel'] = (level, limitMs, signal) =>
       servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
     const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);
-    const { keyspace, timeoutMs } = options;
-    const verbs = { keyspace, dispatcher, untilLevel, isSharded, timeoutMs, prefix: KeyPrefix.none, closer };
-    this.verbs = servers.isMain && !servers.isNamed ? verbs : this.#withUse(verbs);
+    const { keyspace, timeoutMs, strictJson } = options;
+    const verbs = {
+      keyspace,
+      dispatcher,
+      untilLevel,
+      isSharded,
+      timeoutMs,
+      strictJson,
+      prefix: KeyPrefix.none,
+      closer,
+    };
+    this.verbs = this.#withUse(verbs);
     servers.onHistoryChanged = () => {
       // Calls first: what the listeners of a lease's signal write belongs to the new history.
       this.dispatcher.leaveHistory();
@@ -69,8 +78,8 @@ export class KeyspaceParts {
 
   /** Call this before each call, list or watch. Only the client's main keyspace has a timer to refresh its servers. */
   use(): void {
-    if (this.servers.isMain) return;
     this.client.onUse(this);
+    if (this.servers.isMain) return;
     const { keyspace, history } = this.servers;
     const id = this.client.deps.historyIdOf?.(keyspace) ?? 0;
     if (id !== 0 && history.id !== 0 && id !== history.id) this.servers.leaveHistory(undefined);

@@ -7,7 +7,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { resolveClientOptions } from './base/options.js';
-import { createClient } from './client.js';
+import { createClient } from './connect.js';
 import { Keyspaces, KEYSPACES_BEFORE_SWEEP } from './keyspaces.js';
 import { KvView } from './kv-view.js';
 import { failure } from './testing/client-error.js';

@@ -27,6 +27,7 @@ export class Keyspaces {
    * which return here with its next call.
    */
   readonly #others = new Set<KeyspaceParts>();
+  #isStarted = false;
   #sweepAt = KEYSPACES_BEFORE_SWEEP;
   #inTurn: Iterator<KeyspaceParts, undefined> = this.#others.values();
 
@@ -39,7 +40,10 @@ export class Keyspaces {
       leases: new Leases(upkeep),
       aborts: new AbortListeners(),
       partsOf: (name) => this.#byName.get(name) ?? this.#create(name),
-      onUse: (parts) => this.#add(parts),
+      onUse: (parts) => {
+        this.#start();
+        this.#add(parts);
+      },
     };
     const { zone, keyspace } = options;
     const servers = new Servers(
@@ -48,7 +52,7 @@ export class Keyspaces {
     );
     this.main = new KeyspaceParts(this.#client, servers);
     this.#byName.set(keyspace, this.main);
-    this.main.resolver.start(() => this.#refreshNext());
+    if (deps.isLazy !== true) this.#start();
   }
 
   get all(): readonly KeyspaceParts[] {
@@ -76,8 +80,14 @@ export class Keyspaces {
     return parts;
   }
 
+  #start(): void {
+    if (this.#isStarted) return;
+    this.#isStarted = true;
+    this.main.resolver.start(() => this.#refreshNext());
+  }
+
   #add(parts: KeyspaceParts): void {
-    if (this.#others.has(parts)) return;
+    if (parts === this.main || this.#others.has(parts)) return;
     if (this.#client.closer.isClosed) {
       void parts.close();
       return;

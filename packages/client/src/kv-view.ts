@@ -66,6 +66,7 @@ export class KvView extends KeyCalls implements Kv {
       set: (key, value, more) => this.set(key, value, more),
       list: (more) => this.list(more),
       watch: (more, show) => this.#watch(more, show),
+      strictJson: verbs.strictJson,
     };
     this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.turns, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
@@ -80,6 +81,7 @@ export class KvView extends KeyCalls implements Kv {
       prefix,
       isSharded,
       isCache: () => parts.servers.isCache,
+      strictJson: verbs.strictJson,
       clock,
       random,
       aborts,

@@ -4,8 +4,7 @@ import { test } from 'node:test';
 import { startNode } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { silentPort } from '@kvorum/server/internal/testing/silent-port.js';
-import { createClient } from './client.js';
-import { connect } from './connect.js';
+import { connect, createClient } from './connect.js';
 import { FakeCluster } from './testing/fake-cluster.js';
 
 test('no call waits for an address that does not answer', async (t) => {

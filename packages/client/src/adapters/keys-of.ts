@@ -1,7 +1,7 @@
 /** What the adapters share: opening a client, and writing keys that expire or many at once. */
 import type { Bytes } from '../base/bytes.js';
 import { invalidArgument } from '../base/errors.js';
-import { openClient } from '../connect.js';
+import { createClient } from '../connect.js';
 import { TTL_MS_MAX, type WriteOptions } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 
@@ -18,7 +18,7 @@ export interface OwnedKv {
 export function keysOf(given: KvOrTarget | undefined): OwnedKv {
   if (isKv(given)) return { kv: given, close: async () => undefined };
   if (given instanceof Promise) throw invalidArgument('kv', 'kv is a promise; add `await` before connect()');
-  const client = openClient(given);
+  const client = createClient(given);
   return { kv: client, close: () => client.close() };
 }
 

@@ -132,7 +132,7 @@ async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string 
       for await (const { type, key } of watch.events()) {
         const item = toText(key).slice(options.prefix.length);
         // An error in the listener must not end the watch.
-        queueMicrotask(() => listener(type === 'put' ? 'update' : 'remove', item));
+        void Promise.resolve().then(() => listener(type === 'put' ? 'update' : 'remove', item));
       }
     } catch (error) {
       const code = error instanceof ClientError ? error.code : undefined;

@@ -19,6 +19,8 @@ export interface ClientClock {
   wallMs?(): number;
   /** Calls `run` once, after at least `delayMs` (≥ 0), never before this call returns. */
   schedule(delayMs: number, run: () => void): Scheduled;
+  /** Calls `run` at the end of this turn of the event loop. Optional. */
+  defer?(run: () => void): void;
 }
 
 export interface ClientRandom {
@@ -103,6 +105,8 @@ export interface ClientDeps {
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly connections: Connections;
+  /** With true, the client opens no connection and starts no timer before its first call. */
+  readonly isLazy?: boolean | undefined;
   /** The error message for calls made after the client was closed. Default: `the client is closed`. */
   readonly whyClosed?: (() => string) | undefined;
   /** The present history id of a keyspace, or 0, for a client that can know it without a request. Optional. */

@@ -1,6 +1,7 @@
 /** Converts values to JSON, and rows from it. */
 import { toText } from './bytes.js';
 import { ClientError } from './errors.js';
+import { checkLosses } from './json-losses.js';
 import { type KeyMeta, type KeyValue, type MetaFields, metaFields } from './key-value.js';
 import { inspectAsJson, inspectSymbol, type KeyField, keyField, printed } from './printing.js';
 
@@ -45,8 +46,8 @@ export class JsonValue<T> implements KeyMeta {
   }
 }
 
-/** Throws INVALID_ARGUMENT if the value can't be written as JSON. */
-export function encodeJson(value: unknown): string {
+/** Throws INVALID_ARGUMENT if the value can't be written as JSON, or if `isStrict` and a part of it would be lost. */
+export function encodeJson(value: unknown, isStrict = false): string {
   let text: unknown;
   let cause: unknown;
   try {
@@ -54,7 +55,10 @@ export function encodeJson(value: unknown): string {
   } catch (error) {
     cause = error;
   }
-  if (typeof text === 'string') return text;
+  if (typeof text === 'string') {
+    checkLosses(value, text, isStrict);
+    return text;
+  }
   const why = cause instanceof Error ? `: ${cause.message}` : '';
   throw new ClientError(
     'INVALID_ARGUMENT',

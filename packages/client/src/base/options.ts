@@ -1,6 +1,6 @@
 /** The options of a client, with their defaults and ranges. */
 import { ClientError } from './errors.js';
-import { readQuantity } from './quantity.js';
+import { readQuantity, wholeMs } from './quantity.js';
 import { checkTls, type TlsOption } from './tls.js';
 
 /** All times are milliseconds, or text with a unit, such as `'5s'`. */
@@ -10,6 +10,11 @@ export interface ClientOptions {
    * session, a write is retried only if the first attempt was certainly not applied. Default true.
    */
   readonly session?: boolean | undefined;
+  /**
+   * Whether to refuse a JSON value with a Set, Map, promise, NaN or Infinity, which JSON cannot hold. Default false: the
+   * process gets one warning for each of these kinds.
+   */
+  readonly strictJson?: boolean | undefined;
   /** The timeout of a call, including retries, unless the call sets its own. Default 10,000. */
   readonly timeoutMs?: number | string | undefined;
   /** The timeout of one attempt of a call that can be retried. Default 3,000. */
@@ -61,6 +66,7 @@ export type ResolvedClientOptions = {
 
 const defaults: ResolvedClientOptions = {
   session: true,
+  strictJson: false,
   timeoutMs: 10_000,
   attemptTimeoutMs: 3_000,
   zone: undefined,
@@ -102,8 +108,9 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
   }
   const resolved = { ...defaults, ...definedOf(options) };
   for (const [name, min, max] of ranges) resolved[name] = integerOf(name, resolved[name], min, max);
-  if (typeof resolved.session !== 'boolean') {
-    throw refused('session', `the option session is ${String(resolved.session)}; allowed: true or false`);
+  for (const name of ['session', 'strictJson'] as const) {
+    if (typeof resolved[name] === 'boolean') continue;
+    throw refused(name, `the option ${name} is ${String(resolved[name])}; allowed: true or false`);
   }
   for (const name of ['keyspace', 'zone'] as const) {
     const value: unknown = resolved[name];
@@ -141,7 +148,8 @@ export function checkTimeout(timeoutMs: number | string): number {
 /** A time may be text. A number without a unit needs no warning there, because the option's name has the unit. */
 function integerOf(name: string, given: number | string, min: number, max: number): number {
   const isText = typeof given === 'string' && name.endsWith('Ms');
-  const value = isText ? readQuantity(given, 'ms') : given;
+  const read = isText ? readQuantity(given, 'ms') : given;
+  const value = typeof read === 'number' && name.endsWith('Ms') ? wholeMs(read) : read;
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
   const shown = typeof given === 'string' ? JSON.stringify(given) : String(given);
   const units = isText ? ", in milliseconds or like '5s'" : '';

@@ -88,6 +88,11 @@ export function readQuantity(given: string, unit: Unit): number | undefined {
   return sum;
 }
 
+/** Rounds a computed time to milliseconds. One above 0 stays above 0, which often has another meaning. */
+export function wholeMs(ms: number): number {
+  return ms > 0 ? Math.max(1, Math.round(ms)) : Math.round(ms);
+}
+
 /** Rounds away the error of binary fractions: 1.1 s is 1100 ms. */
 function times(digits: string, factor: number | undefined): number | undefined {
   return factor === undefined ? undefined : Number((Number(digits) * factor).toFixed(3));

@@ -5,7 +5,8 @@ import fc from 'fast-check';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ClientOptions } from '../base/options.js';
-import { type Client, createClient } from '../client.js';
+import type { Client } from '../client.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { type Fate, type FakeCall, FakeCluster } from '../testing/fake-cluster.js';
 

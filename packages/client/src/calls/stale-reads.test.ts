@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
-import { createClient } from '../client.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { type FakeCall, FakeCluster } from '../testing/fake-cluster.js';
 

@@ -1,7 +1,7 @@
 /** Counts the requests of updates. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createClient } from '../client.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 

@@ -20,6 +20,7 @@ export interface JsonDeps {
   list(options: ListOptions): KeyList;
   watch<Value>(options: WatchOptions, show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>): Watch<Value>;
   readonly updates: Updates;
+  readonly strictJson: boolean;
 }
 
 /** The client's calls, with values encoded as JSON. `T` is not checked at runtime. */
@@ -40,7 +41,7 @@ export class JsonView {
   }
 
   async set(key: Bytes, value: unknown, options: SetOptions = {}): Promise<SetResult> {
-    return this.#client.set(key, encodeJson(value), options);
+    return this.#client.set(key, encodeJson(value, this.#client.strictJson), options);
   }
 
   /** Lists keys with JSON values. Reading fails with INVALID_ARGUMENT at a value that is not JSON. */
@@ -68,7 +69,8 @@ export class JsonView {
     change: (value: T | undefined) => T | Promise<T>,
     options: UpdateOptions = {},
   ): Promise<UpdateResult<T>> {
-    return this.#client.updates.run(key, (old) => change(old?.json<T>()), encodeJson, options);
+    const encode = (value: T): string => encodeJson(value, this.#client.strictJson);
+    return this.#client.updates.run(key, (old) => change(old?.json<T>()), encode, options);
   }
 }
 

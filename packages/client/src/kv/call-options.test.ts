@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Client, createClient } from '../client.js';
+import type { Client } from '../client.js';
 import type { ClientError } from '../base/errors.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { type Duration, durationMs, type WriteOptions, writeFields } from './call-options.js';
+import { type Duration, durationMs, readFields, timeoutOf, writeFields, type WriteOptions } from './call-options.js';
 
 test('a condition with the value undefined is refused: the write would be unconditional', () => {
   const refused = { code: 'INVALID_ARGUMENT', field: 'ifModRevision' };
@@ -144,4 +145,20 @@ test('timeoutMs may be text', async () => {
     assert.match((await cluster.clock.until(failure(start()))).message, new RegExp(` ${ms} ms`));
   }
   await cluster.clock.until(client.close());
+});
+
+test('computed times are rounded, a negative wait means now, and a ttl stays above 0', () => {
+  assert.deepEqual(
+    [1.1 * 3_600_000, 2.5, 0.2, '1.4ms'].map((ms) => durationMs('ttl', ms)),
+    [3_960_000, 3, 1, 1],
+  );
+  assert.deepEqual(
+    [0, -0.2, -250, '-1s'].map((ms) => durationMs('wait', ms, 0)),
+    [0, 0, 0, 0],
+  );
+  for (const ms of [0, -0.2, -250]) assert.throws(() => durationMs('ttl', ms), { field: 'ttl' });
+  for (const ms of [Number.NaN, Number.NEGATIVE_INFINITY])
+    assert.throws(() => durationMs('wait', ms, 0), { field: 'wait' });
+  assert.equal(timeoutOf({ timeoutMs: 1_000 / 3 }, 0), 333);
+  assert.equal(readFields({ consistency: { maxStalenessMs: 1_000 / 3 } }).maxStalenessMs, 333);
 });

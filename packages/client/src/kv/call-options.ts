@@ -4,7 +4,7 @@ import type { IncrementRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 import { checkRevision } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
-import { readNumber, readQuantity } from '../base/quantity.js';
+import { readNumber, readQuantity, wholeMs } from '../base/quantity.js';
 import { checkTimeout } from '../base/options.js';
 import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
@@ -105,8 +105,8 @@ export function readFields(options: ReadOptions, names = readNames): ReadFields 
     throw invalidArgument('consistency', `consistency is ${String(consistency)}; allowed: ${allowed}`);
   }
   const { maxStalenessMs } = consistency;
-  if (Number.isInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= STALENESS_MS_MAX) {
-    return { consistency: Consistency.MAX_STALENESS, maxStalenessMs, revision: asOf };
+  if (Number.isFinite(maxStalenessMs) && maxStalenessMs > 0 && maxStalenessMs <= STALENESS_MS_MAX) {
+    return { consistency: Consistency.MAX_STALENESS, maxStalenessMs: wholeMs(maxStalenessMs), revision: asOf };
   }
   const message = `maxStalenessMs is ${String(maxStalenessMs)}; allowed: an integer from 1 to ${STALENESS_MS_MAX}`;
   throw invalidArgument('consistency', message);
@@ -169,9 +169,11 @@ export function incrementFields({
   return { by, min, max, ttlMs: ttl === undefined ? 0 : durationMs('ttl', ttl) };
 }
 
+/** Rounds fractions. With an `msMin` of 0 it is a time to wait, and a negative one means now. */
 export function durationMs(field: string, duration: Duration, msMin = 1): number {
-  const ms = typeof duration === 'string' ? readQuantity(duration, 'ms') : duration;
-  if (typeof ms === 'number' && Number.isInteger(ms) && ms >= msMin && ms <= TTL_MS_MAX) {
+  const read = typeof duration === 'string' ? readQuantity(duration, 'ms') : duration;
+  const ms = read !== undefined && Number.isFinite(read) ? Math.max(0, wholeMs(read)) : Number.NaN;
+  if (ms >= msMin && ms <= TTL_MS_MAX) {
     if (typeof duration === 'string' && ms > 0) warnIfWithoutUnit(field, duration, ms);
     return ms;
   }

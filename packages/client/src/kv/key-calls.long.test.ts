@@ -4,8 +4,8 @@ import { test, type TestContext } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startNode } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { type Client, createClient } from '../client.js';
-import { connect } from '../connect.js';
+import type { Client } from '../client.js';
+import { connect, createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { TTL_MS_MAX } from './call-options.js';
@@ -39,7 +39,7 @@ test('the ttl has the limits of set, and a forgotten one is not taken as never',
   const { client } = await open(t);
   await client.set('a', '');
   assert.equal((await client.expire('a', TTL_MS_MAX)).existed, true);
-  for (const ttl of [TTL_MS_MAX + 1, 0, -1, 1.5, Number.NaN, '', 'soon', undefined, null]) {
+  for (const ttl of [TTL_MS_MAX + 1, 0, -1, -0.2, Number.NaN, '', 'soon', undefined, null]) {
     const { code, message } = await failure(client.expire('a', ttl as number));
     assert.equal(code, 'INVALID_ARGUMENT');
     assert.match(message, /^ttl is .*; allowed: 1 ms to 100 years, .*, or 'never'$/);

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import { type Client, createClient } from '../client.js';
+import type { Client } from '../client.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { type Fate, FakeCluster } from '../testing/fake-cluster.js';
 

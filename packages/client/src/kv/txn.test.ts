@@ -5,7 +5,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { TxnCompareResult } from '@kvorum/protocol/kvorum/v1/txn.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
-import { createClient } from '../client.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import type { Txn } from './txn.js';

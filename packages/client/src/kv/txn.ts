@@ -260,7 +260,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
           const row = this.#rowsOf(get)?.[0];
           return row && new JsonValue(row);
         }),
-      set: (key, value, options) => this.set(key, encodeJson(value), options),
+      set: (key, value, options) => this.set(key, encodeJson(value, this.#deps.strictJson), options),
     };
   }
 

@@ -21,6 +21,7 @@ export interface VerbDeps {
   readonly isSharded: (options: CallOptions) => boolean | Promise<boolean>;
   /** The default time limit. */
   readonly timeoutMs: number;
+  readonly strictJson: boolean;
   readonly prefix: KeyPrefix;
   readonly closer: Closer;
 }

@@ -1,6 +1,7 @@
 /** Clock, random numbers and connections of a real machine. */
 import { socketConnector } from '@kvorum/grpc/internal/node/connector.js';
 import { createRealClock } from '@kvorum/grpc/internal/node/real-clock.js';
+import { setImmediate, wallMs } from '@kvorum/grpc/internal/node/real-time.js';
 import type { ClientDeps } from '../base/deps.js';
 import type { ClientTls } from '../base/tls.js';
 import { grpcConnections, type GrpcConnectionsOptions } from './grpc-channel.js';
@@ -27,11 +28,13 @@ export function createNodeDeps(options: NodeDepsOptions): ClientDeps {
   return {
     clock: {
       nowMs: () => clock.now(),
-      wallMs: () => Date.now(),
+      wallMs,
       schedule: (delayMs, run) => clock.setTimer(delayMs, run),
+      defer: (run) => void setImmediate(run),
     },
     random: { next: () => Math.random() },
     connections: grpcConnections({ clock, connectorOf }, options),
+    isLazy: true,
   };
 }
 

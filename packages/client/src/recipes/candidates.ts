@@ -134,16 +134,19 @@ export class Candidates {
 
   /** Never rejects. After each call, `#closed` is checked: other code may have ended the lease meanwhile. */
   async #run(): Promise<void> {
-    // Those who arrive in the same turn share the first step.
-    await Promise.resolve();
+    await this.#endOfTurn();
     let waiting: readonly Candidate[] = [];
     try {
       while (this.#hasWork()) {
         waiting = this.#arrived.toArray(STEP_KEYS_MAX);
         const keys = this.#keys ?? (await this.#grant());
-        await (this.#entry === undefined ? this.#joinFirst(keys) : this.#join(keys));
-        await this.#deleteKeys(keys);
-        await this.#advance(keys);
+        if (this.#isHandOver()) await Promise.all([this.#join(keys), this.#advance(keys)]);
+        else {
+          await (this.#entry === undefined ? this.#joinFirst(keys) : this.#join(keys));
+          await this.#deleteKeys(keys);
+          await this.#advance(keys);
+        }
+        await this.#endOfTurn();
       }
     } catch (error) {
       this.#fail(
@@ -152,6 +155,20 @@ export class Candidates {
       );
     }
     this.#isRunning = false;
+  }
+
+  /** Those who arrive or leave in the same turn share a step. */
+  #endOfTurn(): Promise<void> {
+    const { clock } = this.#deps;
+    return new Promise((resolve) => (clock.defer === undefined ? resolve() : clock.defer(resolve)));
+  }
+
+  /**
+   * Whether only the entry's candidate has left, and another is in line. Then the entry stays before all new keys, so they
+   * can be written while it moves, in the same sync.
+   */
+  #isHandOver(): boolean {
+    return this.#line.size > 0 && this.#left.size === 1 && this.#left.first?.place?.id === this.#entry?.id;
   }
 
   #hasWork(): boolean {

@@ -99,12 +99,12 @@ export class ConfigRules {
   }
 
   /** The text to store for a value. Throws INVALID_ARGUMENT. */
-  textOf(name: string, value: unknown): string {
+  textOf(name: string, value: unknown, strictJson: boolean): string {
     if (!this.#defaults.has(name)) {
       const allowed = [...this.#defaults.keys()].join(', ');
       throw invalidArgument('name', `unknown setting ${String(name)}; allowed: ${allowed}`);
     }
-    if (typeof this.#defaults.get(name) !== 'string') return encodeJson(value);
+    if (typeof this.#defaults.get(name) !== 'string') return encodeJson(value, strictJson);
     if (typeof value === 'string' || this.#schema === undefined) return String(value);
     throw invalidArgument('value', `${this.#prefix}${name} is ${show(value)}; allowed: a string, like its default`);
   }

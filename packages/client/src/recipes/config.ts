@@ -111,7 +111,7 @@ export class Config<Values extends object, Input extends object = Values> {
    * writes nothing, if the value is not valid. Fields of the default that the value lacks stay removed.
    */
   async set<Name extends keyof Input & string>(name: Name, value: Input[Name]): Promise<void> {
-    const text = this.#rules.textOf(name, value);
+    const text = this.#rules.textOf(name, value, this.#deps.strictJson);
     const checked = this.#lastCheck.then(async () => {
       await checkConfigPrefix(this.#deps, this.#prefix, {});
       const wanted = this.#rules.toStore(name, text, this.#stored.get(name));

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { startNode } from '@kvorum/server';
-import { createClient } from '../client.js';
-import { connect } from '../connect.js';
+import { connect, createClient } from '../connect.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { type Tap, tappedClient } from '../testing/tapped-client.js';
 

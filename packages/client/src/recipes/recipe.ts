@@ -17,6 +17,7 @@ export interface RecipeDeps {
   readonly isSharded: VerbDeps['isSharded'];
   /** Known once `isSharded` has answered. */
   readonly isCache: () => boolean;
+  readonly strictJson: boolean;
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;

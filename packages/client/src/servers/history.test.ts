@@ -1,7 +1,7 @@
 /** When a client moves to another history, against scripted servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createClient } from '../client.js';
+import { createClient } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 

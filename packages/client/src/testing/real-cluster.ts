@@ -4,7 +4,8 @@ import type { TestContext } from 'node:test';
 import { startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import type { ClientDeps } from '../base/deps.js';
 import { type ClientOptions, resolveClientOptions } from '../base/options.js';
-import { type Client, createClient } from '../client.js';
+import type { Client } from '../client.js';
+import { createClient } from '../connect.js';
 import { createNodeDeps } from '../node/node-deps.js';
 
 /** Resolves when the cluster has a leader. */

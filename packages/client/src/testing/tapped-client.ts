@@ -1,7 +1,8 @@
 /** A client of a real node whose traffic a test can count and disturb, and whose clock it can move. */
 import type { Channel } from '../base/deps.js';
 import { resolveClientOptions } from '../base/options.js';
-import { type Client, createClient } from '../client.js';
+import type { Client } from '../client.js';
+import { createClient } from '../connect.js';
 import { createNodeDeps } from '../node/node-deps.js';
 
 export interface Tap {

@@ -1,5 +1,6 @@
 /** The clock of a real machine. */
 import type { Clock, Timer } from '../base/clock.js';
+import { clearTimeout, performance, setImmediate, setTimeout } from './real-time.js';
 
 /** Longest delay for `setTimeout`; with a longer one it fires at once. */
 const TIMEOUT_MS_MAX = 0x7fffffff;

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { ByteConnection, ByteConnectionHandler } from '../base/byte-connection.js';
 import { DirectSocket } from './direct-socket.js';
+import { setImmediate } from './real-time.js';
 
 /** A connected socket. It has an error handler from the start: without one, a lost connection would end the process. */
 export class SocketConnection implements ByteConnection {

@@ -77,7 +77,7 @@ export class TlsGate {
     socket.once('close', () => {
       if (this.#shaking.get(ends) === socket) this.#shaking.delete(ends);
       this.#closingHost = host;
-      queueMicrotask(() => {
+      void Promise.resolve().then(() => {
         this.#closingHost = '';
       });
     });

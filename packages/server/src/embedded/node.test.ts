@@ -81,3 +81,14 @@ test('every timeoutMs of a node may be text', async (t) => {
     await assert.rejects(call('soon'), { code: 'INVALID_ARGUMENT', message: /^timeoutMs is "soon"; allowed: .*'5s'$/ });
   }
 });
+
+test('a second node for a directory of this process is told so, during and after the start of the first', async () => {
+  const options = { dataDir: await temporaryDirectory(), clientAddress: 'off' };
+  const refusal = { code: 'DATA_DIR_LOCKED', message: /^this process has a node .*globalThis/ };
+  const starting = startNode(options);
+  await assert.rejects(startNode(options), refusal);
+  const first = await starting;
+  await assert.rejects(startNode({ ...options, dataDir: `${options.dataDir}/.` }), refusal);
+  await first.close();
+  await (await startNode(options)).close();
+});

@@ -1,16 +1,17 @@
 /** A node for programs that embed it: the key methods of a client, and the life cycle of the node. */
-import type { ClientDeps, Kv } from '@kvorum/client';
-import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
+import type { ClientDeps, ClientOptions, Kv } from '@kvorum/client';
+import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { createRealEnv } from '../env/real-env.js';
 import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
 import { executeOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
 import { startNode as startServerNode, type StartOptions as ServerOptions } from '../node/start.js';
-import { ADDRESS, ownClientDeps } from './own-client.js';
+import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
+import { startUnlessOpen } from './open-directories.js';
 
 /** The options of a node, with the same names as in a configuration file, and those that only a program can give. */
-export interface StartOptions extends Omit<ServerOptions, 'log'> {
+export interface StartOptions extends Omit<ServerOptions, 'log'>, Pick<ClientOptions, 'strictJson'> {
   /** Where log lines go, such as `console`. Default: no logging. */
   readonly log?: ServerOptions['log'] | PlainLog;
 }
@@ -49,15 +50,16 @@ export interface KvorumNode extends Kv, Pick<ServerNode, NodeParts> {
  * await kv.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<KvorumNode> {
-  const { log, ...others } = options;
+  const { log, strictJson, ...others } = options;
+  const clientOptions = ownClientOptions(strictJson);
   const env = createRealEnv({ log: log === undefined ? silentLog : logOver(log) });
-  const node = await startServerNode(others, { env });
+  const node = await startUnlessOpen(others, () => startServerNode(others, { env }));
   let whyClosed = 'close() was called on this embedded node';
   node.closed.catch((error: Error) => {
     whyClosed = `the node has stopped: ${error.message}`;
   });
   const deps = { ...ownClientDeps({ execute: executeOf(node), info: node, env }), whyClosed: () => whyClosed };
-  return new EmbeddedNode(node, deps);
+  return new EmbeddedNode(node, deps, clientOptions);
 }
 
 /** A client whose only server is the node. */
@@ -69,8 +71,8 @@ class EmbeddedNode extends Client implements KvorumNode {
   readonly clientAddress: string | undefined;
   readonly peerAddress: string | undefined;
 
-  constructor(node: ServerNode, deps: ClientDeps) {
-    super(deps, [ADDRESS], resolveClientOptions({ refreshMs: 3_600_000 }));
+  constructor(node: ServerNode, deps: ClientDeps, options: ResolvedClientOptions) {
+    super(deps, [ADDRESS], options);
     this.#node = node;
     this.cluster = node.cluster;
     this.kv = node.kv;

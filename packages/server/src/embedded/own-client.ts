@@ -15,6 +15,7 @@ import {
 } from '@kvorum/grpc';
 import { historyIdHeader } from '@kvorum/protocol';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import { resolveClientOptions, type ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { kvStatus } from '../api/grpc/kv-errors.js';
 import { kvRows } from '../api/grpc/kv-service-table.js';
 import { listHeaders, listOptions } from '../api/grpc/list.js';
@@ -59,11 +60,17 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
   };
 }
 
+/** The list of servers never changes. */
+export function ownClientOptions(strictJson: boolean | undefined): ResolvedClientOptions {
+  return resolveClientOptions({ refreshMs: 3_600_000, strictJson });
+}
+
 export function clientClock(clock: Clock): ClientClock {
   return {
     nowMs: () => clock.nowMs(),
     wallMs: () => clock.wallMs(),
     schedule: (delayMs, run) => clock.setTimer(delayMs, run),
+    defer: (run) => clock.defer(run),
   };
 }
 

@@ -1,7 +1,7 @@
 /** The package `kvorum/testing`: a real node in memory for the tests of applications, whose time the test moves. */
-import type { ClientClock, ClientDeps, Duration, Kv } from '@kvorum/client';
+import type { ClientClock, ClientDeps, ClientOptions, Duration, Kv } from '@kvorum/client';
 import { closedError } from '@kvorum/client/internal/base/errors.js';
-import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
+import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
 import { assert } from '@kvorum/core/base/assert.js';
@@ -17,7 +17,7 @@ import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import { ADDRESS, clientClock, ownClientDeps } from './own-client.js';
+import { ADDRESS, clientClock, ownClientDeps, ownClientOptions } from './own-client.js';
 import { TestTime, TICK_MS } from './test-time.js';
 
 /** A `Kv` whose time stands still between calls of `advance`. */
@@ -40,7 +40,8 @@ export interface TestNode extends Kv {
  * await kv.advance('2m');
  * assert.equal(await kv.get('code'), undefined);
  */
-export async function testNode(): Promise<TestNode> {
+export async function testNode({ strictJson }: Pick<ClientOptions, 'strictJson'> = {}): Promise<TestNode> {
+  const options = ownClientOptions(strictJson);
   const time = new TestTime();
   const env: Env = {
     clock: time.node,
@@ -62,7 +63,7 @@ export async function testNode(): Promise<TestNode> {
     clock: clientClock(time.program),
     whyClosed: () => 'close() was called on this test node',
   };
-  return new SteppedNode({ node, loop, time }, deps);
+  return new SteppedNode({ node, loop, time }, deps, options);
 }
 
 interface Parts {
@@ -79,8 +80,8 @@ class SteppedNode extends Client implements TestNode {
   #advanced: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(parts: Parts, deps: ClientDeps) {
-    super(deps, [ADDRESS], resolveClientOptions({ refreshMs: 3_600_000 }), neverSuspended(parts.time.upkeep));
+  constructor(parts: Parts, deps: ClientDeps, options: ResolvedClientOptions) {
+    super(deps, [ADDRESS], options, neverSuspended(parts.time.upkeep));
     this.#parts = parts;
     this.#deps = deps;
     const { node, time } = parts;

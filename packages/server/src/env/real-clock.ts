@@ -1,4 +1,13 @@
 /** Time of a real machine, and the end of its loop turns. */
+import {
+  clearInterval,
+  clearTimeout,
+  performance,
+  setImmediate,
+  setInterval,
+  setTimeout,
+  wallMs,
+} from '@kvorum/grpc/internal/node/real-time.js';
 import type { Clock, Timer } from './env.js';
 import { LooseIntervals } from './loose-intervals.js';
 
@@ -11,7 +20,7 @@ export function createRealClock(turn: Turn): Clock {
   const loose = new LooseIntervals({ nowMs, setTimer: startTimer });
   return {
     nowMs,
-    wallMs: () => Date.now(),
+    wallMs,
     setTimer: startTimer,
     setInterval(intervalMs, run, slackMs = 0): Timer {
       const periodMs = Math.min(Math.max(intervalMs, 1), TIMEOUT_MS_MAX);

@@ -5,6 +5,7 @@
  */
 import * as fs from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
+import { setImmediate } from '@kvorum/grpc/internal/node/real-time.js';
 import { DiskError, type LogAppend, type LogWriter } from './disk.js';
 import { asDiskCall } from './disk-failure.js';
 import {

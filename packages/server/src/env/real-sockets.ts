@@ -5,6 +5,7 @@
 import { systemWords } from '@kvorum/protocol';
 import { createServer, Socket } from 'node:net';
 import { listenOn } from '@kvorum/grpc';
+import { clearTimeout, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
 import { errorCode } from './disk-failure.js';
 import { type Address, type Listener, NetworkError } from './network.js';
 import { WRITE_MARK_BYTES } from './real-connection.js';

@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { describeTlsFailure, TlsGate } from '@kvorum/grpc';
+import { clearTimeout, performance, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
 import { errorCode } from './disk-failure.js';
 import { type Address, type Connection, type Listener, NetworkError } from './network.js';
 import { inspectCertificates, objectionTo } from './real-certificates.js';

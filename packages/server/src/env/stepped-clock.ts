@@ -1,9 +1,6 @@
 /** Time that stands still until it is moved, for the node of `kvorum/testing`. It starts no timer of the process. */
-import { setImmediate } from 'node:timers';
+import { setImmediate } from '@kvorum/grpc/internal/node/real-time.js';
 import type { Clock, Timer } from './env.js';
-
-/** Taken when this file loads, because the fake timers of test runners replace it later. */
-const nextTurn = setImmediate;
 
 /** The deferred work of clocks that belong together. Only this work keeps the process alive. */
 export class DeferredWork {
@@ -11,7 +8,7 @@ export class DeferredWork {
 
   add(run: () => void): void {
     this.#count += 1;
-    nextTurn(() => {
+    setImmediate(() => {
       this.#count -= 1;
       run();
     });
@@ -20,7 +17,7 @@ export class DeferredWork {
   /** Resolves with true when no work and no promise callback is left; with false after `turnsMax` loop turns. */
   async finished(turnsMax: number): Promise<boolean> {
     for (let turn = 0; turn < turnsMax; turn += 1) {
-      await new Promise((resolve) => nextTurn(resolve));
+      await new Promise((resolve) => setImmediate(resolve));
       if (this.#count === 0) return true;
     }
     return false;

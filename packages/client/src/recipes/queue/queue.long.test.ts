@@ -477,11 +477,11 @@ test('backoff sets the delay after a failed attempt', async () => {
     const mark = await kv.get(`queues/backoff-${minutes}/marks/${id}`);
     assert.equal(mark?.ttlMs && Math.round(mark.ttlMs / 60_000), minutes);
   }
-  const broken = kv.queue('backoff', { backoff: () => -1 });
+  const broken = kv.queue('backoff', { backoff: () => Number.NaN });
   await broken.add(0);
   assert.match(
     String(await work(broken, 1, () => Promise.reject(new Error('no')))),
-    /^Error: no,ClientError: backoff is -1/,
+    /^Error: no,ClientError: backoff is NaN/,
   );
   assert.equal((await broken.counts()).active, 0);
   assert.throws(() => kv.queue('backoff', { backoff: 'soon' }), { field: 'backoff' });

@@ -125,6 +125,8 @@ class LmdbRevisionStore implements RevisionStore {
     try {
       const pages = this.#pages();
       await this.#root.batch(() => this.#queue(rows));
+      // lmdb may leave this to `queueMicrotask`, which fake timers hold back. Reads would then miss the commit.
+      this.#root.resetReadTxn();
       this.#beforeLastCommit = pages;
     } catch (error) {
       throw await this.#failed(error);
