@@ -101,7 +101,10 @@ const ROWS = {
   'time that a password waits': ['server/src/rights/passwords.ts', 'PASSWORD_WAIT_MS_MAX'],
   'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
   'a job of a queue, as JSON and with its keys': ['protocol/src/limits.ts', 'requestBytesMax'],
-  'the `id` of a job': ['client/src/recipes/queue/queue.ts', 'ID_BYTES_MAX'],
+  'the `id` of a job': ['client/src/recipes/queue/new-job.ts', 'ID_BYTES_MAX'],
+  'the name of a repeating job': ['client/src/recipes/queue/repeating.ts', 'NAME_BYTES_MAX'],
+  'the value of a repeating job, as JSON': ['client/src/recipes/queue/repeating.ts', 'VALUE_BYTES_MAX'],
+  "jobs in one page of a queue's `list`": ['client/src/recipes/queue/job-lists.ts', 'PAGE_JOBS_MAX'],
   "characters of a failed job's error in its dead letter": [
     'client/src/recipes/queue/reason.ts',
     'REASON_CHARACTERS_MAX',

@@ -41,6 +41,9 @@ const ENTRIES = {
   ),
 };
 
+/** Part of the bundle, so that the client loads without any other package. */
+const BUNDLED = ['croner'];
+
 /** The entries that package.json exports, and those of them that have a CommonJS copy. */
 const exported = Object.keys(ENTRIES).filter((name) => /^(kvorum$|protocol\/)/.test(name) || `./${name}` in exports);
 const required = exported.filter((name) => Object.values(exports).some((to) => to.require === `./lib/cjs/${name}.js`));
@@ -76,7 +79,9 @@ async function forV8(text) {
 /** Path → content of all ES modules. */
 async function code() {
   const { outputFiles, metafile } = await bundle(Object.keys(ENTRIES), lib);
-  const foreign = Object.keys(metafile.inputs).filter((path) => !path.startsWith('packages/'));
+  const isBundled = (path) =>
+    path.startsWith('packages/') || BUNDLED.some((name) => path.includes(`node_modules/${name}/`));
+  const foreign = Object.keys(metafile.inputs).filter((path) => !isBundled(path));
   if (foreign.length > 0)
     throw new Error(`missing in the dependencies of the root's package.json: ${foreign.join(', ')}`);
   const imported = Object.values(metafile.inputs).flatMap((input) => input.imports.map(({ path }) => path));
@@ -85,7 +90,13 @@ async function code() {
   );
   if (unused.length > 0)
     throw new Error(`nothing imports these dependencies of the root's package.json: ${unused.join(', ')}`);
-  return outputFiles.map(({ path, text }) => [path, text]);
+  return [...outputFiles.map(({ path, text }) => [path, text]), [join(lib, 'licenses.txt'), licensesOf(BUNDLED)]];
+}
+
+function licensesOf(names) {
+  return names
+    .map((name) => `${name}\n\n${readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8')}`)
+    .join('\n');
 }
 
 /**
@@ -121,13 +132,10 @@ async function dashboard() {
     const [name] = basename(path).split('-');
     page = page.replace(new RegExp(`"${name}\\${extname(path)}"`), `"${basename(path)}"`);
   }
-  const licenses = ['preact', 'uplot'].map(
-    (name) => `${name}\n\n${readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8')}`,
-  );
   return [
     ...outputFiles.map(({ path, text }) => [path, text]),
     [join(lib, 'ui', 'index.html'), page],
-    [join(lib, 'ui', 'licenses.txt'), licenses.join('\n')],
+    [join(lib, 'ui', 'licenses.txt'), licensesOf(['preact', 'uplot'])],
   ];
 }
 

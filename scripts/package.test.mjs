@@ -18,3 +18,8 @@ test('in the package, constants and classes are const, and variables are not', (
 test('its code has only characters that V8 stores in one byte', () => {
   assert.deepEqual(code.match(/[\u0100-\uffff]/g), null);
 });
+
+test('the cron library is bundled, with its licence', () => {
+  assert.equal(code.includes('from "croner"'), false);
+  assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^croner\n\n.*MIT/);
+});

@@ -24,6 +24,7 @@ const PRINTED = {
   Elections: ['only one program does this'],
   'Shared settings': ['maxItems 10 20', '20'],
   Queues: ['sent to ann@example.org'],
+  'Repeating jobs': ['nightly', 'refresh'],
   'A node in your process': ['hello'],
 };
 
@@ -34,7 +35,7 @@ symlinkSync(root, join(folder, 'node_modules', 'kvorum'), 'junction');
 symlinkSync(join(root, 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'), 'junction');
 
 const sections = new Map();
-for (const { heading, code } of ['client', 'recipes', 'embedding'].flatMap(snippetsOf)) {
+for (const { heading, code } of ['client', 'recipes', 'queues', 'embedding'].flatMap(snippetsOf)) {
   if (heading !== 'TLS') sections.set(heading, [...(sections.get(heading) ?? []), code]);
 }
 let files = 0;

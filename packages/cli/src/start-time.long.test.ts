@@ -45,6 +45,7 @@ test('get loads the client and no other command', async (context) => {
     'cli',
     'client',
     'commander',
+    'croner',
     'grpc',
     'protocol',
     'server/dist/node/version.js',

@@ -44,14 +44,14 @@ export type { DeadLetter } from './recipes/queue/dead-letter.js';
 export type { Job, RetryOptions } from './recipes/queue/job.js';
 export type { Lock, LockOptions } from './recipes/lock.js';
 export type {
-  AddManyOptions,
-  AddOptions,
   Queue,
   QueueOptions,
   TakeOptions,
   WorkOptions,
 } from './recipes/queue/queue.js';
-export type { QueueCounts } from './recipes/queue/stored-jobs.js';
+export type { JobInfo, JobListOptions, JobPage, JobState, QueueCounts } from './recipes/queue/job-lists.js';
+export type { AddManyOptions, AddOptions, JobOptions } from './recipes/queue/new-job.js';
+export type { RepeatingJob, RepeatOptions } from './recipes/queue/repeating.js';
 export type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';
 export type { ServerInfo, ServerStats } from './servers/endpoint.js';
 export type { Watch } from './watch/watch.js';

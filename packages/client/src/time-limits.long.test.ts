@@ -47,7 +47,8 @@ const waiting = (call: Row['call'], prepare?: Row['prepare']): Row => ({
 });
 const endless = (call: Row['call'], prepare?: Row['prepare']): Row => ({ ...timed(call, prepare), takes: ['signal'] });
 const withKey = (name: string) => node.set(name, '1');
-const withJob = (name: string) => node.queue(name).add(1);
+const withJob = (name: string) => node.queue(name).add(1, { id: 'a' });
+const withLetter = (name: string) => node.json.set(`queues/${name}/dead/a`, { value: 1, error: '' });
 
 /** The members of `Kv` that take none of the three options. */
 type Unlimited = 'close' | 'config' | 'prefix' | 'keyspace' | typeof Symbol.asyncDispose;
@@ -117,6 +118,17 @@ const rows: Record<Exclude<keyof Kv, Unlimited>, readonly Row[]> = {
     waiting((kv, name, limits) => kv.queue(name).take(limits)),
     waiting((kv, name, limits) => kv.queue(name).take(limits), withJob),
     endless((kv, name, limits) => kv.queue(name).work(() => undefined, { ...limits, onError: () => undefined })),
+    timed((kv, name, limits) => kv.queue(name).add(1, { ...limits, id: 'b' })),
+    timed((kv, name, limits) => kv.queue(name).addMany([1, 2], limits)),
+    timed((kv, name, limits) => kv.queue(name).addTo(kv.txn(), 1, { ...limits, id: 'a' }), withJob),
+    timed((kv, name, limits) => kv.queue(name).repeat('r', 1, { ...limits, every: '1h' })),
+    timed((kv, name, limits) => kv.queue(name).list('waiting', limits), withJob),
+    ...(['get', 'remove', 'retry', 'removeRepeating'] as const).map((method) =>
+      timed((kv, name, limits) => kv.queue(name)[method]('a', limits), withLetter),
+    ),
+    ...(
+      ['counts', 'oldestWaitingMs', 'deadLetters', 'retryAll', 'repeating', 'pause', 'resume', 'isPaused'] as const
+    ).map((method) => timed((kv, name, limits) => kv.queue(name)[method](limits), withLetter)),
   ],
   rateLimit: [
     timed((kv, name, limits) => kv.rateLimit(name, { ...limits, limit: 1, per: '1m' })),

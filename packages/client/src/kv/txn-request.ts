@@ -25,6 +25,7 @@ type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'en
 /** A key, or the start of a range. In a sharded keyspace, the server refuses the transaction unless all have its slot. */
 export function someKeyOf({ compares = [], success = [], failure = [] }: Init<WireTxn>): Uint8Array {
   const step = success[0] ?? failure[0];
+  if (compares.length === 0 && step?.txn !== undefined) return someKeyOf(step.txn);
   const first: ByteFields | undefined = compares[0] ?? step?.get ?? step?.set ?? step?.delete ?? step?.increment;
   return first?.key ?? first?.prefix ?? first?.start ?? firstKey;
 }

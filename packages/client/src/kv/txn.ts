@@ -139,6 +139,11 @@ interface Step {
   readonly resultOf: (result: WireResult) => unknown;
 }
 
+/** The result of a step that the caller has not added itself. Leaving it out keeps the others where their types say. */
+const hidden = Symbol('hidden');
+/** See {@link TxnBuilder.reserve}. */
+const reserved: Step = { operation: {}, resultOf: () => hidden };
+
 /** The types of the results are in {@link Txn}. */
 export class TxnBuilder implements Txn<[], [], 'then'> {
   readonly #deps: VerbDeps;
@@ -193,6 +198,28 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   /** For recipes: deletes the keys from `first` to `last`. */
   deleteAll([first, last]: Span): this {
     return this.#add({ delete: this.#deps.prefix.range({ start: first, end: `${last}\0` }) }, () => undefined);
+  }
+
+  /**
+   * For a queue's `addTo`: keeps the next place of this branch for a nested transaction, which has no result.
+   * `commit()` rejects until the returned function has filled it, so that a forgotten `await` loses no job.
+   */
+  reserve(keyspace: string): (nested: TxnBuilder, onFailure: () => void) => void {
+    if (keyspace !== this.#deps.keyspace) {
+      const message = `a queue of the keyspace "${keyspace}" cannot add a job to a transaction of the keyspace "${this.#deps.keyspace}"; use the same keyspace for both`;
+      throw invalidArgument('txn', message);
+    }
+    const branch = this.#branch;
+    const at = branch.push(reserved) - 1;
+    return (nested, onFailure) => {
+      branch[at] = {
+        operation: { txn: { compares: nested.#compares, success: nested.#success.map(({ operation }) => operation) } },
+        resultOf: ({ txn }) => {
+          if (txn?.succeeded !== true) onFailure();
+          return hidden;
+        },
+      };
+    };
   }
 
   else(): this {
@@ -270,6 +297,9 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     const operationsOf = (steps: readonly Step[]) => steps.map(({ operation }) => operation);
     // A copy, because the caller may add more calls for another commit.
     const [success, failure, guards] = [[...this.#success], [...this.#failure], [...this.#guards]];
+    if (success.includes(reserved) || failure.includes(reserved)) {
+      throw invalidArgument('txn', 'an addTo() of this transaction has not succeeded; await it before commit()');
+    }
     const txn = {
       compares: [...this.#compares],
       success: operationsOf(success),
@@ -377,5 +407,5 @@ function resultOf(
       throw error instanceof ClientError ? lost(error.code, error.message) : error;
     }
   });
-  return { succeeded, revision, results: shown as never };
+  return { succeeded, revision, results: shown.filter((result) => result !== hidden) as never };
 }

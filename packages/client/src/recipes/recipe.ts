@@ -3,6 +3,7 @@ import type { AbortListeners } from '../base/abort-listeners.js';
 import type { ClientClock, ClientRandom } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
+import type { CallOptions } from '../kv/call-options.js';
 import type { VerbDeps } from '../kv/verb-deps.js';
 import type { History } from '../servers/history.js';
 import type { Keys } from './keys.js';
@@ -10,7 +11,9 @@ import type { Keys } from './keys.js';
 export interface RecipeDeps {
   readonly kv: Keys;
   /** Counts the keys with a prefix, except those with a further slash: they belong to a recipe with a longer name. */
-  readonly countShallow: (options: { readonly prefix: string; readonly revision: number }) => Promise<number>;
+  readonly countShallow: (
+    options: CallOptions & { readonly prefix: string; readonly revision: number },
+  ) => Promise<number>;
   readonly keyspace: string;
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
@@ -62,6 +65,11 @@ export function checkName(name: string): string {
 export function checkCount(name: string, count: number): number {
   if (Number.isSafeInteger(count) && count >= 1) return count;
   throw invalidArgument(name, `${name} is ${String(count)}; allowed: a positive integer`);
+}
+
+/** Whole milliseconds since 1970, if the client has a wall clock. */
+export function wallMs({ clock }: Pick<RecipeDeps, 'clock'>): number {
+  return Math.floor(clock.wallMs?.() ?? clock.nowMs());
 }
 
 /** Resolves after `ms`, or as soon as `until` settles or aborts. */

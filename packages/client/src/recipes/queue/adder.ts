@@ -4,7 +4,7 @@
  * A position begins with a time and a revision. Each transaction that adds jobs also writes an `order` key with their
  * time, which stays until all of them are gone. A producer first reads the latest of these keys, and uses that time if
  * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
- * Producers never make each other try again, unless they add the same id.
+ * Producers never make each other try again, unless they add the same id. Each priority has its own range of times.
  *
  * A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
  * millisecond is written before it, and stays until it expires.
@@ -12,45 +12,37 @@
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
-import { ClientError, partlyDone } from '../../base/errors.js';
-import type { RecipeDeps } from '../recipe.js';
+import { ClientError, invalidArgument } from '../../base/errors.js';
+import { type Txn, TxnBuilder } from '../../kv/txn.js';
+import { type RecipeDeps, wallMs } from '../recipe.js';
+import { AddCall } from './add-call.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
+import type { Deadline } from './deadline.js';
 import {
+  CHANCE_STEP,
   type JobKeys,
   keysOf,
   nameAt,
   nameIn,
+  orderName,
   type Position,
   pointerOf,
+  PRIORITY_MS,
+  priorityEndMs,
   shortNameAt,
   timeOfOrder,
 } from './job-keys.js';
-import { withPrefix } from './queue-prefix.js';
-
-export interface NewJob {
-  /** The value as JSON. */
-  readonly json: Uint8Array;
-  readonly id: string | undefined;
-  readonly delayMs: number | undefined;
-}
-
-/** One call of `add` or `addMany`. */
-interface Call {
-  readonly jobs: readonly NewJob[];
-  /** Of the jobs that are stored so far. */
-  readonly ids: string[];
-  readonly resolve: (ids: string[]) => void;
-  readonly reject: (error: unknown) => void;
-}
+import type { JobSettings, NewJob } from './new-job.js';
+import { type QueueCall, withPrefix } from './queue-prefix.js';
 
 interface PlacedJob extends NewJob {
   readonly keys: JobKeys;
-  readonly call: Call;
+  readonly call: AddCall;
   /** The `order` key of a job with a short name. */
   readonly separateOrder?: string | undefined;
 }
 
-/** A position behind all jobs that are waiting below a prefix. */
+/** A position behind all jobs of one priority that are waiting below a prefix. */
 interface End extends Omit<Position, 'index'> {
   readonly prefix: string;
 }
@@ -58,49 +50,84 @@ interface End extends Omit<Position, 'index'> {
 /** Workers of earlier versions don't delete `order` keys. A clock that is behind by less has caught up by then. */
 const ORDER_TTL_MS = 86_400_000;
 /** Such a job fits into a request with any keys, so they need not be measured. */
-const SMALL_JOB_BYTES = requestBytesMax - 5 * keyBytesMax;
+const SMALL_JOB_BYTES = requestBytesMax - 6 * keyBytesMax;
+/** The chance of each transaction's last job. Its jobs may have the same time and revision, and keep their order by this. */
+const chances = new WeakMap<Txn, number>();
 
 export class Adder {
   readonly #deps: RecipeDeps;
   readonly #name: string;
-  readonly #calls = new Batcher<Call>((calls) => this.#addAll(calls));
+  readonly #calls = new Batcher<AddCall>((calls) => this.#addAll(calls));
+  /** Those with `timeoutMs`. Their requests may take longer than the other calls are allowed to wait. */
+  readonly #timedCalls = new Batcher<AddCall>((calls) => this.#addAll(calls));
 
   constructor(deps: RecipeDeps, name: string) {
     this.#deps = deps;
     this.#name = name;
   }
 
-  /** Resolves with the ids. Jobs keep the order of the calls, even if the calls don't wait for each other. */
-  add(jobs: readonly NewJob[]): Promise<string[]> {
+  /** Resolves with the ids. Jobs keep the order of the calls in a batcher, even if those don't wait for each other. */
+  add(jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline): Promise<string[]> {
     if (jobs.length === 0) return Promise.resolve([]);
-    return new Promise((resolve, reject) => this.#calls.push({ jobs, ids: [], resolve, reject }));
+    const call = new AddCall(this.#deps, jobs, settings, deadline);
+    (deadline.leftMs === undefined ? this.#calls : this.#timedCalls).push(call);
+    return call.result;
   }
 
-  async #addAll(calls: readonly Call[]): Promise<void> {
+  /** The job is a nested transaction, so that a duplicate cannot change the caller's branch. Resolves with the id. */
+  async addTo(txn: Txn, job: NewJob, settings: JobSettings, deadline: Deadline): Promise<string> {
+    const { kv, keyspace, random } = this.#deps;
+    if (!(txn instanceof TxnBuilder))
+      throw invalidArgument('txn', 'the first argument of addTo() must be from kv.txn()');
+    const fill = txn.reserve(keyspace);
+    const chance = ((chances.get(txn) ?? random.next()) + CHANCE_STEP) % 1;
+    chances.set(txn, chance);
+    const end = await withPrefix(this.#deps, this.#name, deadline, (call) => this.#end(call, settings.priority));
+    const unused = await this.#unusedIds(end.prefix, [job], deadline);
+    const keys = keysOf(
+      end.prefix,
+      nameAt({ ...end, timeMs: end.timeMs + (settings.delayMs ?? 0), chance, index: 0 }, job.id),
+    );
+    // A second commit of the transaction must not write over a job that is running.
+    const nested = kv.txn().if(keys.job, 'version', '=', 0);
+    // Also true if the job that has this id now ends before the commit.
+    if (keys.pointer !== undefined) nested.if(keys.pointer, 'modRevision', '<', (unused.get(keys.id) ?? 0) + 1);
+    const order = writeJob(nested, keys, job.json, settings);
+    if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
+    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id));
+    return keys.id;
+  }
+
+  async #addAll(calls: readonly AddCall[]): Promise<void> {
+    const open = calls.filter(({ isOver }) => !isOver);
+    const priorities = new Set(open.map(({ settings }) => settings.priority));
+    const callsWith = (priority: number): AddCall[] => open.filter(({ settings }) => settings.priority === priority);
+    await Promise.all([...priorities].map((priority) => this.#addWith(priority, callsWith(priority))));
+  }
+
+  async #addWith(priority: number, calls: readonly AddCall[]): Promise<void> {
     try {
-      const end = await withPrefix(this.#deps, this.#name, (prefix) => this.#end(prefix));
+      const deadline = AddCall.sharedDeadline(this.#deps, calls);
+      const end = await withPrefix(this.#deps, this.#name, deadline, (call) => this.#end(call, priority));
       const fitting = calls.filter((call) => this.#admit(call, end));
       for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, 1)) {
-        while (!(await this.#write(end.prefix, chunk)));
-        for (const { keys, call } of chunk) if (call.ids.push(keys.id) === call.jobs.length) call.resolve(call.ids);
+        while (!(await this.#write(end.prefix, chunk, deadline)));
       }
     } catch (error) {
-      for (const { jobs, ids, reject } of calls) {
-        if (ids.length < jobs.length) reject(ids.length === 0 ? error : partlyAdded(error, ids.length));
-      }
+      for (const call of calls) call.fail(error);
     }
   }
 
-  async #end(prefix: string): Promise<End> {
-    const { kv, clock, random } = this.#deps;
+  async #end({ deps, prefix, deadline }: QueueCall, priority: number): Promise<End> {
+    const { kv, random } = deps;
     const order = queueKey(prefix, 'order');
-    // The keys of a queue named `QUEUE/order` come before `u`, and the times of five centuries after it.
-    for (let start = `${order}u`; ; ) {
-      const list = kv.list({ prefix: order, start, limit: 1, keysOnly: true });
+    // The keys of a queue named `QUEUE/order` come before `v`, and the times of four centuries after it.
+    for (let start = order + (priority === 0 ? 'v' : orderName(priorityEndMs(priority, wallMs(deps)))); ; ) {
+      const list = kv.list({ prefix: order, start, limit: 1, keysOnly: true, ...deadline.step() });
       const key = (await list.toArray())[0]?.keyText() ?? order;
       const name = nameIn(key, order);
       if (name !== undefined) {
-        const timeMs = Math.max(timeOfOrder(name), Math.floor(clock.wallMs?.() ?? clock.nowMs()));
+        const timeMs = Math.max(timeOfOrder(name), wallMs(deps) - priority * PRIORITY_MS);
         return { prefix, timeMs, revision: await list.revision(), chance: random.next() };
       }
       // Skips a queue such as `QUEUE/order/x`.
@@ -109,39 +136,42 @@ export class Adder {
   }
 
   /** Rejects the call if one of its jobs is too large, so that it adds nothing, and the other calls go on. */
-  #admit({ jobs, reject }: Call, end: End): boolean {
-    for (const job of jobs) {
+  #admit(call: AddCall, end: End): boolean {
+    for (const job of call.jobs) {
       if (job.json.length <= SMALL_JOB_BYTES) continue;
       const name = job.id === undefined ? shortNameAt(end) : nameAt({ ...end, index: 0 }, job.id);
-      const bytesMax = this.#roomFor(job, keysOf(end.prefix, name));
+      const bytesMax = this.#roomFor(call.settings, keysOf(end.prefix, name));
       if (job.json.length <= bytesMax) continue;
       const message = `the job has ${job.json.length} bytes as JSON; allowed: up to ${bytesMax} bytes. Store the data elsewhere, and add a job that refers to it`;
-      reject(new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' }));
+      call.fail(new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' }));
       return false;
     }
     return true;
   }
 
   /** The bytes that are left for the value in the transaction that adds only this job. */
-  #roomFor({ delayMs }: NewJob, { name, job, mark, order, pointer }: JobKeys): number {
-    const keys = [job, delayMs === undefined ? order : mark, pointer, pointer].flatMap((key) => key ?? []);
+  #roomFor({ delayMs, own }: JobSettings, { name, job, mark, order, pointer, options }: JobKeys): number {
+    const keys = [job, delayMs === undefined ? order : mark, pointer, pointer, own && options].flatMap(
+      (key) => key ?? [],
+    );
     const keyBytes = keys.reduce((sum, key) => sum + this.#deps.prefix.key(key).length, 0);
-    return requestBytesMax - keyBytes - (pointer === undefined ? 0 : toBytes('id', name).length);
+    return requestBytesMax - keyBytes - (own?.length ?? 0) - (pointer === undefined ? 0 : toBytes('id', name).length);
   }
 
   /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */
-  *#placed(calls: readonly Call[], end: End): Generator<PlacedJob> {
+  *#placed(calls: readonly AddCall[], end: End): Generator<PlacedJob> {
     const { prefix, revision, chance } = end;
     let { timeMs } = end;
     let index = calls.length === 1 && calls[0]?.jobs.length === 1 ? 0 : 1;
     for (const call of calls) {
       for (const job of call.jobs) {
-        const { json, id, delayMs } = job;
-        const position = { timeMs: timeMs + (delayMs ?? 0), revision, chance, index };
+        if (call.isOver) break;
+        const { json, id } = job;
+        const position = { timeMs: timeMs + (call.settings.delayMs ?? 0), revision, chance, index };
         const keys = keysOf(prefix, nameAt(position, id));
         index += 1;
-        if (json.length <= SMALL_JOB_BYTES || json.length <= this.#roomFor(job, keys)) {
-          yield { json, id, delayMs, keys, call };
+        if (json.length <= SMALL_JOB_BYTES || json.length <= this.#roomFor(call.settings, keys)) {
+          yield { json, id, keys, call };
           continue;
         }
         timeMs += 1;
@@ -154,37 +184,44 @@ export class Adder {
   }
 
   /** Writes the jobs that are no duplicates. False, and nothing is written, if one of their ids was added meanwhile. */
-  async #write(prefix: string, chunk: readonly PlacedJob[]): Promise<boolean> {
-    const unused = await this.#unusedIds(prefix, chunk);
-    const txn = this.#deps.kv.txn();
+  async #write(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline): Promise<boolean> {
+    const { kv } = this.#deps;
+    const unused = await this.#unusedIds(prefix, chunk, deadline);
+    for (const { separateOrder } of chunk) {
+      if (separateOrder !== undefined) await kv.set(separateOrder, '', { ttl: ORDER_TTL_MS, ...deadline.step() });
+    }
+    const txn = kv.txn();
+    const written = new Set<JobKeys>();
     let order: string | undefined;
-    for (const { json, id, delayMs, keys, separateOrder } of chunk) {
-      if (separateOrder !== undefined) await this.#deps.kv.set(separateOrder, '', { ttl: ORDER_TTL_MS });
+    for (const { json, id, keys, call } of chunk) {
+      if (call.isOver) continue;
       if (id !== undefined) {
         const modRevision = unused.get(id);
         if (modRevision === undefined) continue;
         unused.delete(id);
-        const pointer = pointerOf(prefix, id);
-        txn.if(pointer, 'modRevision', '=', modRevision).set(pointer, keys.name);
+        txn.if(pointerOf(prefix, id), 'modRevision', '=', modRevision);
       }
-      if (delayMs === undefined) order = keys.order;
-      else txn.set(keys.mark, '', { ttl: delayMs });
-      txn.set(keys.job, json);
+      order = writeJob(txn, keys, json, call.settings) ?? order;
+      written.add(keys);
+      call.isWriting = true;
     }
     if (order !== undefined) txn.set(order, '', { ttl: ORDER_TTL_MS });
-    return (await txn.commit()).succeeded;
+    const succeeded = written.size === 0 || (await txn.commit(deadline.step())).succeeded;
+    for (const { call } of chunk) call.isWriting = false;
+    if (succeeded) for (const { keys, call } of chunk) call.stored(keys.id, !written.has(keys));
+    return succeeded;
   }
 
   /** The given ids that no job or dead letter has, each with the modRevision of its pointer. */
-  async #unusedIds(prefix: string, chunk: readonly PlacedJob[]): Promise<Map<string, number>> {
+  async #unusedIds(prefix: string, chunk: readonly NewJob[], deadline: Deadline): Promise<Map<string, number>> {
     const { kv } = this.#deps;
     const unused = new Map<string, number>();
     const check = async (id: string): Promise<void> => {
-      const pointer = await kv.get(pointerOf(prefix, id));
+      const pointer = await kv.get(pointerOf(prefix, id), deadline.step());
       if (pointer !== undefined) {
         // A worker of an earlier version leaves the pointer behind.
         const { job, dead } = keysOf(prefix, pointer.text());
-        const rows = await kv.getMany([job, dead], { revision: pointer.revision });
+        const rows = await kv.getMany([job, dead], { revision: pointer.revision, ...deadline.step() });
         if (rows.some((row) => row !== undefined)) return;
       }
       unused.set(id, pointer?.modRevision ?? 0);
@@ -194,12 +231,17 @@ export class Adder {
   }
 }
 
-function sizeOf({ json, id, delayMs, keys }: PlacedJob): Size {
-  const operations = 1 + (id === undefined ? 0 : 1) + (delayMs === undefined ? 0 : 1);
-  return { operations, characters: json.length + 2 * operations * keys.job.length };
+/** Returns the `order` key that the transaction must also write, if any. */
+function writeJob(txn: Txn, keys: JobKeys, json: Uint8Array, { delayMs, own }: JobSettings): string | undefined {
+  if (keys.pointer !== undefined) txn.set(keys.pointer, keys.name);
+  if (own !== undefined) txn.set(keys.options, own);
+  if (delayMs !== undefined) txn.set(keys.mark, '', { ttl: delayMs });
+  txn.set(keys.job, json);
+  return delayMs === undefined ? keys.order : undefined;
 }
 
-function partlyAdded(error: unknown, count: number): unknown {
-  if (!(error instanceof ClientError)) return error;
-  return partlyDone(error, `the first ${count} jobs were added; add the others again`);
+function sizeOf({ json, id, keys, call }: PlacedJob): Size {
+  const { delayMs, own } = call.settings;
+  const operations = 1 + (id === undefined ? 0 : 1) + (delayMs === undefined ? 0 : 1) + (own === undefined ? 0 : 1);
+  return { operations, characters: json.length + 2 * operations * keys.job.length };
 }

@@ -50,7 +50,7 @@ export interface Tries {
 
 /** Where a job is in its queue. The fields are compared in this order. */
 export interface Position {
-  /** When the job is due, in milliseconds since 1970. */
+  /** When the job is due, in milliseconds since 1970, less {@link PRIORITY_MS} for each level of its priority. */
   readonly timeMs: number;
   /** A revision from before the job was added. */
   readonly revision: number;
@@ -65,6 +65,13 @@ const TIME_DIGITS = 9;
 const TIME_MS_MAX = 36 ** TIME_DIGITS - 1;
 const CHANCE_DIGITS = 8;
 const ALONE = '00000';
+/** Of all fields of a position. */
+export const POSITION_DIGITS = 31;
+/** Chances that differ by this much have different digits. */
+export const CHANCE_STEP = 2 / 36 ** CHANCE_DIGITS;
+export const PRIORITY_MAX = 9;
+/** Five years. A priority is only an earlier time in the name, so workers of all versions obey it. */
+export const PRIORITY_MS = 5 * 365 * 86_400_000;
 const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+))?$/s;
 
 export function keysOf(prefix: string, name: string): JobKeys {
@@ -80,7 +87,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
     dead: queueKey(prefix, 'dead', name),
     oversized: queueKey(prefix, 'oversized', name),
     // The time counts down, so that the latest one is the first key.
-    order: time && queueKey(prefix, 'order', `${digits(TIME_MS_MAX - Number.parseInt(time, 36), TIME_DIGITS)}${rest}`),
+    order: time && queueKey(prefix, 'order', `${orderName(Number.parseInt(time, 36))}${rest}`),
     group: index === ALONE ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
   };
@@ -148,10 +155,36 @@ export function timeOfOrder(name: string): number {
   return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
 }
 
+/** How the names of jobs with this time begin. */
+export function timeName(timeMs: number): string {
+  return digits(timeMs, TIME_DIGITS);
+}
+
+/** How the names of {@link JobKeys.order} keys with this time begin. */
+export function orderName(timeMs: number): string {
+  return timeName(TIME_MS_MAX - timeMs);
+}
+
+/** The last time in a position that counts as this priority. */
+export function priorityEndMs(priority: number, nowMs: number): number {
+  return Math.max(0, nowMs - (priority - 0.5) * PRIORITY_MS);
+}
+
+/**
+ * What the time in a name means. A name that was written by hand may have none.
+ * @param aboutMs when the job is due, to within two years
+ */
+export function placeOf(name: string, aboutMs: number): { readonly priority: number; readonly dueAtMs?: number } {
+  if (!/^[0-9][0-9a-z]{16}/.test(name)) return { priority: 0 };
+  const timeMs = Number.parseInt(name.slice(0, TIME_DIGITS), 36);
+  const priority = Math.max(0, Math.min(PRIORITY_MAX, Math.round((aboutMs - timeMs) / PRIORITY_MS)));
+  return { priority, dueAtMs: timeMs + priority * PRIORITY_MS };
+}
+
 function randomDigits(chance: number, length: number): string {
   return digits(Math.floor(chance * 36 ** length), length);
 }
 
-function digits(number: number, length: number): string {
+export function digits(number: number | bigint, length: number): string {
   return number.toString(36).padStart(length, '0');
 }

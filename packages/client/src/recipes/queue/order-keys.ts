@@ -4,6 +4,7 @@
  */
 import type { Txn, TxnRows } from '../../kv/txn.js';
 import type { RecipeDeps } from '../recipe.js';
+import type { Deadline } from './deadline.js';
 import type { JobKeys } from './job-keys.js';
 
 interface Removal {
@@ -14,7 +15,12 @@ interface Removal {
 }
 
 /** Commits a transaction that deletes these jobs, with one more operation for each different `order` key. */
-export async function commitRemoval(kv: RecipeDeps['kv'], txn: Txn, jobs: readonly JobKeys[]): Promise<Removal> {
+export async function commitRemoval(
+  kv: RecipeDeps['kv'],
+  txn: Txn,
+  jobs: readonly JobKeys[],
+  deadline?: Deadline,
+): Promise<Removal> {
   const groups = new Map<string, string>();
   for (const { order, group } of jobs) {
     if (order === undefined) continue;
@@ -22,12 +28,13 @@ export async function commitRemoval(kv: RecipeDeps['kv'], txn: Txn, jobs: readon
     else groups.set(group, order);
   }
   for (const prefix of groups.keys()) txn.list({ prefix, limit: 1, keysOnly: true });
-  const { succeeded, results, revision } = await txn.commit();
+  const { succeeded, results, revision } = await txn.commit(deadline?.step());
   const left = succeeded ? (results.slice(results.length - groups.size) as TxnRows[]) : [];
   const unused = [...groups.values()].filter((_, at) => left[at]?.rows.length === 0 && !left[at].more);
   if (unused.length === 0) return { succeeded, results };
   const deleting = kv.txn();
   // A long `addMany` writes its key again with each part.
   for (const order of unused) deleting.if(order, 'modRevision', '<', revision + 1).delete(order);
-  return { succeeded, results, cleanUp: deleting.commit().catch(() => undefined) };
+  const cleanUp = async (): Promise<unknown> => deleting.commit(deadline?.step());
+  return { succeeded, results, cleanUp: cleanUp().catch(() => undefined) };
 }

@@ -6,35 +6,47 @@ import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
-import { type Duration, durationMs } from '../../kv/call-options.js';
-import { checkName, type RecipeDeps } from '../recipe.js';
-import { Adder, type NewJob } from './adder.js';
-import type { DeadLetter } from './dead-letter.js';
+import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
+import type { Txn } from '../../kv/txn.js';
+import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
+import { Adder } from './adder.js';
+import { type DeadLetter, listDeadLetters, retryAllLetters, retryLetter } from './dead-letter.js';
+import { Deadline } from './deadline.js';
 import type { Job } from './job.js';
-import { withPrefix } from './queue-prefix.js';
-import { countJobs, listDeadLetters, type QueueCounts, removeJob } from './stored-jobs.js';
+import { pauseKey, repeatKey } from './job-keys.js';
+import {
+  checkListArguments,
+  countJobs,
+  getJob,
+  type JobInfo,
+  type JobListOptions,
+  type JobPage,
+  type JobState,
+  listJobs,
+  oldestWaitingMs,
+  type QueueCounts,
+} from './job-lists.js';
+import { type AddManyOptions, addNames, type AddOptions, checkId, type NewJob, settingsOf } from './new-job.js';
+import { type QueueCall, withPrefix } from './queue-prefix.js';
+import {
+  checkRepeatName,
+  listRepeating,
+  newRepeat,
+  type RepeatingJob,
+  type RepeatOptions,
+  storeRepeat,
+} from './repeating.js';
+import { removeJob } from './stored-jobs.js';
 import { Taker } from './taker.js';
+import { Ticker } from './ticker.js';
 import { Consumer, type QueueOptions, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
 
 export type { QueueOptions, TakeOptions, WorkOptions };
 
-export interface AddOptions {
-  /** How long to wait before the job becomes available to workers. */
-  readonly delay?: Duration | undefined;
-  /** The job's id, up to 512 bytes. Nothing is added while the queue has a job or dead letter with this id. */
-  readonly id?: string | undefined;
-}
-
-export interface AddManyOptions<T> extends Pick<AddOptions, 'delay'> {
-  /** Returns the id of each job; see {@link AddOptions.id}. */
-  readonly id?: ((value: T) => string) | undefined;
-}
-
-const addNames: ReadonlySet<string> = new Set(['delay', 'id']);
-const ID_BYTES_MAX = 512;
 /** For how many queues a client remembers its {@link Parts}. */
 const REMEMBERED_MAX = 256;
 
+/** Jobs with JSON values of the type `T`, which is not checked at runtime. Each job runs at least once. */
 export class Queue<T = unknown> {
   readonly #deps: RecipeDeps;
   readonly #name: string;
@@ -51,10 +63,17 @@ export class Queue<T = unknown> {
   }
 
   /** Adds a job. Its value is stored as JSON. Resolves with the job's id. */
-  async add(value: T, options: AddOptions = {}): Promise<string> {
+  add(value: T, options?: AddOptions): Promise<string>;
+  async add(value: T, options: AddOptions = {}, third?: unknown): Promise<string> {
+    if (third !== undefined) {
+      throw invalidArgument(
+        'options',
+        'add() takes a value and options, but no name; write add({ name, data }, options)',
+      );
+    }
     checkOptions(options, addNames);
-    const id = options.id === undefined ? undefined : checkId(options.id);
-    const [added = ''] = await this.#parts.adder.add([newJob(value, id, delayOf(options))]);
+    const job = this.#newJob(value, options.id);
+    const [added = ''] = await this.#parts.adder.add([job], settingsOf(options), new Deadline(this.#deps, options));
     return added;
   }
 
@@ -69,8 +88,49 @@ export class Queue<T = unknown> {
     if (id !== undefined && typeof id !== 'function') {
       throw invalidArgument('id', 'the option id of addMany() must be a function that returns the id of each value');
     }
-    const delayMs = delayOf(options);
-    return this.#parts.adder.add(Array.from(values, (value: T) => newJob(value, id && checkId(id(value)), delayMs)));
+    const jobs = Array.from(values, (value: T) => this.#newJob(value, id && checkId(id(value))));
+    return this.#parts.adder.add(jobs, settingsOf(options), new Deadline(this.#deps, options));
+  }
+
+  /**
+   * Adds a job if the current branch of a transaction commits, and resolves with its id. The transaction's `results`
+   * have no entry for it. The queue needs the keyspace of the transaction and, if that is sharded, its tag.
+   * @example
+   * const txn = kv.txn().json.set('orders/7', order);
+   * await emails.addTo(txn, { to: order.email });
+   * await txn.commit();
+   */
+  async addTo(txn: Txn, value: T, options: AddOptions = {}): Promise<string> {
+    checkOptions(options, addNames);
+    const job = this.#newJob(value, options.id);
+    return this.#parts.adder.addTo(txn, job, settingsOf(options), new Deadline(this.#deps, options));
+  }
+
+  /**
+   * Creates or replaces a repeating job. While `work` runs anywhere, each tick adds exactly one job, with the id
+   * `NAME@TIME`. Missed ticks become one job. The same schedule keeps its next tick, so call this at every start.
+   * @example
+   * await reports.repeat('nightly', { days: 1 }, { cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
+   */
+  async repeat(name: string, value: T, options: RepeatOptions): Promise<void> {
+    checkRepeatName(name);
+    const repeat = newRepeat(encodeJson(value), options, wallMs(this.#deps));
+    const { signal, timeoutMs } = options;
+    await this.#call({ signal, timeoutMs }, (call) => storeRepeat(call, name, repeat));
+  }
+
+  /** Lists the repeating jobs by name. */
+  repeating(options: CallOptions = {}): Promise<RepeatingJob<T>[]> {
+    return this.#call(options, listRepeating<T>);
+  }
+
+  /** Ends a repeating job. The jobs that it has added stay. False if there is none with this name. */
+  async removeRepeating(name: string, options: CallOptions = {}): Promise<boolean> {
+    checkRepeatName(name);
+    const { deleted } = await this.#call(options, ({ deps, prefix, deadline }) =>
+      deps.kv.delete(repeatKey(prefix, name), deadline.step()),
+    );
+    return deleted;
   }
 
   /**
@@ -88,23 +148,81 @@ export class Queue<T = unknown> {
    * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
    */
   work(run: (job: Job<T>) => unknown, options: WorkOptions = {}): Promise<void> {
-    return this.#consumer.work(run, options, []);
+    const ticker = new Ticker(this.#deps, this.#name, this.#parts.adder);
+    return this.#consumer.work(run, options, [(signal) => ticker.run(signal)]);
+  }
+
+  /** Stops all workers from taking jobs, until `resume`. Running jobs go on, and jobs can still be added. */
+  async pause(options: CallOptions = {}): Promise<void> {
+    await this.#call(options, ({ deps, prefix, deadline }) => deps.kv.set(pauseKey(prefix), '', deadline.step()));
+  }
+
+  /** Ends a pause, if there is one. */
+  async resume(options: CallOptions = {}): Promise<void> {
+    await this.#call(options, ({ deps, prefix, deadline }) => deps.kv.delete(pauseKey(prefix), deadline.step()));
+  }
+
+  /** Whether any program has paused the queue. */
+  async isPaused(options: CallOptions = {}): Promise<boolean> {
+    const row = await this.#call(options, ({ deps, prefix, deadline }) =>
+      deps.kv.get(pauseKey(prefix), deadline.step()),
+    );
+    return row !== undefined;
   }
 
   /** Counts the jobs in each state, all at one revision. */
-  counts(): Promise<QueueCounts> {
-    return withPrefix(this.#deps, this.#name, (prefix) => countJobs(this.#deps, prefix));
+  counts(options: CallOptions = {}): Promise<QueueCounts> {
+    return this.#call(options, countJobs);
+  }
+
+  /** The age of the oldest waiting job of any priority, from when it first became due. 0 if none is waiting. */
+  oldestWaitingMs(options: CallOptions = {}): Promise<number> {
+    return this.#call(options, oldestWaitingMs);
+  }
+
+  /** Reads a job or dead letter without taking it. Undefined if there is none with this id, as after it is done. */
+  async get(id: string, options: CallOptions = {}): Promise<JobInfo<T> | undefined> {
+    checkId(id);
+    return this.#call(options, (call) => getJob<T>(call, id));
+  }
+
+  /** Reads one page of the jobs in a state, without taking them. */
+  async list(state: JobState, options: JobListOptions = {}): Promise<JobPage<T>> {
+    checkListArguments(state, options);
+    const { signal, timeoutMs } = options;
+    return this.#call({ signal, timeoutMs }, (call) => listJobs<T>(call, state, options));
   }
 
   /** Deletes a waiting or delayed job, or a dead letter. False if there is none with this id, or a worker holds it. */
-  async remove(id: string): Promise<boolean> {
+  async remove(id: string, options: CallOptions = {}): Promise<boolean> {
     checkId(id);
-    return withPrefix(this.#deps, this.#name, (prefix) => removeJob(this.#deps.kv, prefix, id));
+    // Released programs may pass the index of `ids.map(remove)`.
+    return this.#call(typeof options === 'number' ? {} : options, (call) => removeJob(call, id));
   }
 
-  /** Lists the jobs that are no longer retried, oldest first. */
-  deadLetters(): Promise<DeadLetter<T>[]> {
-    return withPrefix(this.#deps, this.#name, (prefix) => listDeadLetters<T>(this.#deps.kv, prefix));
+  /** Reads all jobs that are no longer retried, in the order of delivery. For pages, use `list('dead')`. */
+  deadLetters(options: CallOptions = {}): Promise<DeadLetter<T>[]> {
+    return this.#call(options, listDeadLetters<T>);
+  }
+
+  /** Returns a dead letter to the queue, and resets its attempt count. False if no dead letter has this id. */
+  async retry(id: string, options: CallOptions = {}): Promise<boolean> {
+    checkId(id);
+    return this.#call(options, (call) => retryLetter(call, id));
+  }
+
+  /** Retries all dead letters that exist now, and resolves with their number. Not atomic. */
+  retryAll(options: CallOptions = {}): Promise<number> {
+    return this.#call(options, retryAllLetters);
+  }
+
+  async #call<Result>(options: CallOptions, use: (call: QueueCall) => Promise<Result>): Promise<Result> {
+    checkCallOptions(options);
+    return withPrefix(this.#deps, this.#name, new Deadline(this.#deps, options), use);
+  }
+
+  #newJob(value: T, id: string | undefined): NewJob {
+    return { json: toBytes('value', encodeJson(value)), id: id === undefined ? undefined : checkId(id) };
   }
 }
 
@@ -127,19 +245,4 @@ function partsOf(deps: RecipeDeps, name: string, timeoutMs: number): Parts {
   const [oldest = key] = queues.keys();
   if (queues.size > REMEMBERED_MAX) queues.delete(oldest);
   return parts;
-}
-
-function newJob(value: unknown, id: string | undefined, delayMs: number | undefined): NewJob {
-  return { json: toBytes('value', encodeJson(value)), id, delayMs };
-}
-
-function delayOf({ delay }: Pick<AddOptions, 'delay'>): number | undefined {
-  return delay === undefined ? undefined : durationMs('delay', delay);
-}
-
-function checkId(id: string): string {
-  const bytes = typeof id === 'string' ? toBytes('id', id).length : undefined;
-  if (bytes !== undefined && bytes >= 1 && bytes <= ID_BYTES_MAX) return id;
-  const given = bytes === undefined ? `is of type ${typeof id}` : `has ${bytes} bytes`;
-  throw invalidArgument('id', `the id ${given}; allowed: a string of 1 to ${ID_BYTES_MAX} bytes`);
 }

@@ -1,0 +1,188 @@
+/** Calls that count and show the jobs of a queue. Each reads at one revision. */
+import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
+import { checkOptions } from '../../base/call-options-check.js';
+import { invalidArgument } from '../../base/errors.js';
+import type { KeyValue } from '../../base/key-value.js';
+import type { CallOptions } from '../../kv/call-options.js';
+import { wallMs } from '../recipe.js';
+import { keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
+import { type Found, JobSearch, type KeyReader } from './job-search.js';
+import type { QueueCall } from './queue-prefix.js';
+import { findJob, isHeld } from './stored-jobs.js';
+import { jsonOrText, letterOf } from './stored-values.js';
+
+/** How many jobs a queue has in each state. */
+export interface QueueCounts {
+  /** Available to workers. */
+  readonly waiting: number;
+  /** Waiting for their delay to end, or for their next attempt. */
+  readonly delayed: number;
+  /** Held by a worker. */
+  readonly active: number;
+  /** Dead letters. */
+  readonly dead: number;
+}
+
+/** See {@link QueueCounts}. A job that is done has no state, because it is deleted. */
+export type JobState = keyof QueueCounts;
+
+/** A job as `get` or `list` has read it. Points in time are in milliseconds since 1970. */
+export interface JobInfo<T = unknown> {
+  readonly id: string;
+  readonly state: JobState;
+  readonly value: T;
+  readonly priority: number;
+  /** When a delayed job becomes available, or when any other first did. Missing if its key was written by hand. */
+  readonly dueAtMs?: number;
+  /** The attempts so far, including one that is running. Missing for a dead letter. */
+  readonly attemptsMade?: number;
+  /** The job's own option, if `add` was given one. */
+  readonly attempts?: number;
+  /** The job's own option in milliseconds, if `add` was given one. */
+  readonly backoff?: number;
+  /** Of a dead letter: why the last attempt failed. */
+  readonly error?: string;
+  /** Of a dead letter: when that was. Workers of earlier versions don't store it. */
+  readonly failedAtMs?: number;
+}
+
+/** The options of a queue's `list`. */
+export interface JobListOptions extends CallOptions {
+  /** The most jobs in the page, up to 1,000. Default 100. */
+  readonly limit?: number | undefined;
+  /** The cursor of the page before. It never expires. */
+  readonly cursor?: string | undefined;
+}
+
+/** The result of a queue's `list`. */
+export interface JobPage<T = unknown> {
+  /** In the order of delivery. */
+  readonly jobs: readonly JobInfo<T>[];
+  /** Pass it to `list` for the next page. Undefined on the last. */
+  readonly cursor: string | undefined;
+}
+
+export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satisfies readonly JobState[];
+const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', 'signal', 'timeoutMs']);
+const PAGE_JOBS = 100;
+export const PAGE_JOBS_MAX = 1_000;
+
+export async function countJobs(call: QueueCall): Promise<QueueCounts> {
+  const { deps, prefix, deadline } = call;
+  const revision = await revisionOf(call);
+  const count = async (kind: QueuePart): Promise<number> =>
+    deps.countShallow({ prefix: queueKey(prefix, kind), revision, ...deadline.step() });
+  const [jobs, marks, active, dead, oversized] = await Promise.all([
+    count('jobs'),
+    count('marks'),
+    heldJobs(call, revision),
+    count('dead'),
+    count('oversized'),
+  ]);
+  // Keys that were deleted by hand can leave others behind.
+  const marked = Math.min(jobs, marks);
+  const held = Math.min(marked, active.length);
+  return { waiting: jobs - marked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
+}
+
+export async function oldestWaitingMs(call: QueueCall): Promise<number> {
+  return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
+}
+
+export async function getJob<T>(call: QueueCall, id: string): Promise<JobInfo<T> | undefined> {
+  const revision = await revisionOf(call);
+  const { keys } = await findJob(call, id, revision);
+  if (keys === undefined) return undefined;
+  const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
+  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs });
+}
+
+export function checkListArguments(state: JobState, options: JobListOptions): void {
+  if (!jobStates.includes(state)) {
+    throw invalidArgument('state', `the state is ${JSON.stringify(state)}; allowed: ${jobStates.join(', ')}`);
+  }
+  checkOptions(options, listNames);
+  const { limit = PAGE_JOBS, cursor = '' } = options;
+  if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_JOBS_MAX) {
+    throw invalidArgument('limit', `limit is ${String(limit)}; allowed: an integer from 1 to ${PAGE_JOBS_MAX}`);
+  }
+  if (typeof cursor !== 'string') {
+    throw invalidArgument('cursor', `cursor is of type ${typeof cursor}; allowed: the cursor of the page before`);
+  }
+}
+
+/** The cursor is the name of the last job. */
+export async function listJobs<T>(call: QueueCall, state: JobState, options: JobListOptions): Promise<JobPage<T>> {
+  const { limit = PAGE_JOBS, cursor = '' } = options;
+  const revision = await revisionOf(call);
+  const found =
+    state === 'active'
+      ? (await heldJobs(call, revision)).filter(({ name }) => name > cursor).sort((a, b) => (a.name < b.name ? -1 : 1))
+      : await new JobSearch(readerAt(call, revision), call.prefix)[state](limit + 1, `${cursor}\0`);
+  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf<T>(call, revision, job)));
+  return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
+}
+
+async function revisionOf({ deps, prefix, deadline }: QueueCall): Promise<number> {
+  const any = deps.kv.list({ prefix, limit: 1, keysOnly: true, ...deadline.step() });
+  await any.toArray();
+  return any.revision();
+}
+
+function readerAt({ deps: { kv }, prefix, deadline }: QueueCall, revision: number): KeyReader {
+  return {
+    async list(range, limit) {
+      const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
+      return (await list.toArray()).map((row) => ({ key: row.keyText(), expiresAtMs: row.expiresAtMs }));
+    },
+    count: async (range) => kv.count({ prefix, ...range, revision, ...deadline.step() }),
+  };
+}
+
+/** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
+async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall, revision: number): Promise<Found[]> {
+  const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
+  const taken = claims.flatMap((row) => {
+    const token = nameIn(row.keyText(), queueKey(prefix, 'active'));
+    const names = token === undefined ? [] : row.text().split('/');
+    return names.map((name) => ({ token, name }));
+  });
+  const keys = taken.map(({ name }) => queueKey(prefix, 'marks', name));
+  const marks = await kv.getMany(keys, { revision, ...deadline.step() });
+  return taken.filter(({ token }, at) => marks[at]?.text() === token);
+}
+
+async function infoOf<T>(
+  call: QueueCall,
+  revision: number,
+  { name, expiresAtMs }: Found,
+): Promise<JobInfo<T> | undefined> {
+  const { deps, prefix, deadline } = call;
+  const keys = keysOf(prefix, name);
+  const wanted = [keys.job, keys.dead, keys.mark, keys.tries, keys.uncounted, keys.options];
+  const [job, dead, mark, tries, uncounted, options] = await deps.kv.getMany(wanted, { revision, ...deadline.step() });
+  const letter = dead && letterOf(dead.text());
+  const json = letter?.json ?? job?.text();
+  if (json === undefined) return undefined;
+  const { priority, dueAtMs } = placeOf(name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
+  const details = {
+    dueAtMs: expiresAtMs ?? dueAtMs,
+    attemptsMade: letter ? undefined : triesOf(tries, uncounted).counted,
+    ...ownOptionsOf(options),
+    error: letter?.error,
+    failedAtMs: letter?.failedAtMs,
+  };
+  const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
+  return {
+    id: keys.id,
+    state: letter ? 'dead' : stateOf(mark, tries),
+    value: jsonOrText(json) as T,
+    priority,
+    ...known,
+  };
+}
+
+function stateOf(mark: KeyValue | undefined, tries: KeyValue | undefined): JobState {
+  if (mark === undefined) return 'waiting';
+  return isHeld(mark, tries) ? 'active' : 'delayed';
+}

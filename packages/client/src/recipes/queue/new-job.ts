@@ -1,0 +1,103 @@
+/** The options for adding a job, and their checks. All functions throw INVALID_ARGUMENT. */
+import { toBytes } from '../../base/bytes.js';
+import { invalidArgument } from '../../base/errors.js';
+import { readQuantity } from '../../base/quantity.js';
+import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
+import { checkCount } from '../recipe.js';
+import { type OwnOptions, PRIORITY_MAX } from './job-keys.js';
+
+/** The options that are stored with a job. */
+export interface JobOptions {
+  /** From 0 (default) to 9. A job runs only while none with a higher priority is waiting. */
+  readonly priority?: number | undefined;
+  /** How many attempts this job gets. Default: the option of the worker's queue. */
+  readonly attempts?: number | undefined;
+  /** The delay after each failed attempt of this job. Default: the option of the worker's queue. */
+  readonly backoff?: Duration | undefined;
+}
+
+/** The options of `add` and `addTo`. */
+export interface AddOptions extends JobOptions, CallOptions {
+  /** How long to wait before the job becomes available to workers. Zero or less means now. */
+  readonly delay?: Duration | undefined;
+  /** The job's id, up to 512 bytes. Nothing is added while the queue has a job or dead letter with this id. */
+  readonly id?: string | undefined;
+  /** Called for each job that was not added because of its id, just before the call or the commit resolves. */
+  readonly onDuplicate?: ((id: string) => void) | undefined;
+}
+
+/** The options of `addMany`, which apply to each job. */
+export interface AddManyOptions<T> extends Omit<AddOptions, 'id'> {
+  /** Returns the id of each job; see {@link AddOptions.id}. */
+  readonly id?: ((value: T) => string) | undefined;
+}
+
+export interface NewJob {
+  /** The value as JSON. */
+  readonly json: Uint8Array;
+  readonly id: string | undefined;
+}
+
+/** What the jobs of one call have in common. */
+export interface JobSettings {
+  readonly delayMs: number | undefined;
+  readonly priority: number;
+  /** The value of the `options` key, if one is needed. */
+  readonly own: string | undefined;
+  readonly onDuplicate: AddOptions['onDuplicate'];
+}
+
+export const jobOptionNames = ['priority', 'attempts', 'backoff', 'signal', 'timeoutMs'] as const;
+export const addNames: ReadonlySet<string> = new Set([...jobOptionNames, 'delay', 'id', 'onDuplicate']);
+const ID_BYTES_MAX = 512;
+
+export function settingsOf(options: Omit<AddOptions, 'id'>): JobSettings {
+  const { delay, onDuplicate } = options;
+  const { priority, attempts, backoff } = checkJobOptions(options);
+  if (onDuplicate !== undefined && typeof onDuplicate !== 'function') {
+    throw invalidArgument('onDuplicate', `onDuplicate is of type ${typeof onDuplicate}; allowed: a function`);
+  }
+  const own = attempts === undefined && backoff === undefined ? undefined : JSON.stringify({ attempts, backoff });
+  return {
+    delayMs: delay === undefined ? undefined : delayMs('delay', delay) || undefined,
+    priority,
+    own,
+    onDuplicate,
+  };
+}
+
+export function checkJobOptions({
+  priority = 0,
+  attempts,
+  backoff,
+}: JobOptions): OwnOptions & { readonly priority: number } {
+  if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
+    const given = typeof priority === 'number' ? priority : `of type ${typeof priority}`;
+    throw invalidArgument(
+      'priority',
+      `priority is ${given}; allowed: an integer from 0 (last) to ${PRIORITY_MAX} (first)`,
+    );
+  }
+  if (typeof backoff === 'function' || typeof backoff === 'object') {
+    const message =
+      "the backoff of a job must be a time, such as '30s'; for one that grows, give the workers a function in kv.queue(name, { backoff })";
+    throw invalidArgument('backoff', message);
+  }
+  return {
+    priority,
+    attempts: attempts === undefined ? undefined : checkCount('attempts', attempts),
+    backoff: backoff === undefined ? undefined : delayMs('backoff', backoff),
+  };
+}
+
+export function checkId(id: string, field = 'id', bytesMax = ID_BYTES_MAX): string {
+  const bytes = typeof id === 'string' ? toBytes(field, id).length : undefined;
+  if (bytes !== undefined && bytes >= 1 && bytes <= bytesMax) return id;
+  const given = bytes === undefined ? `is of type ${typeof id}` : `has ${bytes} bytes`;
+  throw invalidArgument(field, `the ${field} ${given}; allowed: a string of 1 to ${bytesMax} bytes`);
+}
+
+function delayMs(field: string, delay: Duration): number {
+  const ms = typeof delay === 'string' ? readQuantity(delay, 'ms') : delay;
+  return typeof ms === 'number' && ms <= 0 ? 0 : durationMs(field, delay, 0);
+}

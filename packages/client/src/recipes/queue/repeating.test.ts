@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import type { Job } from './job.js';
+
+async function start(t: TestContext, keyspace = 'default') {
+  const node = await testNode();
+  if (keyspace !== 'default') await node.cluster.keyspaces.create(keyspace, { shards: 2 });
+  const [jobs, errors, workers]: [Job[], string[], Promise<void>[]] = [[], [], []];
+  t.after(() => Promise.all([node.close(), ...workers]));
+  const open = () => node.keyspace(keyspace).queue('q');
+  const work = () =>
+    workers.push(open().work((job) => jobs.push(job), { onError: (error) => errors.push(String(error)) }));
+  const nextAtMs = async () => (await open().repeating())[0]?.nextAtMs ?? assert.fail();
+  return { node, queue: open(), jobs, errors, work, nextAtMs };
+}
+
+for (const keyspace of ['default', 'sharded']) {
+  test(`${keyspace}: four workers add one job for each tick, until it is removed`, async (t) => {
+    const { node, queue, jobs, errors, work, nextAtMs } = await start(t, keyspace);
+    for (let workers = 0; workers < 4; workers += 1) work();
+    await node.advance(0);
+    await queue.repeat('a/b', 'v', { every: '1s' });
+    const firstMs = await nextAtMs();
+    await node.advance(3_999);
+    assert.deepEqual(await queue.repeating(), [
+      { name: 'a/b', value: 'v', every: 1_000, priority: 0, nextAtMs: firstMs + 3_000 },
+    ]);
+    // One write for each tick, because only one worker passes the comparison.
+    assert.deepEqual(
+      (await node.keyspace(keyspace).list().toArray()).map(({ version }) => version),
+      [4],
+    );
+    assert.deepEqual([await queue.removeRepeating('a/b'), await queue.removeRepeating('a/b')], [true, false]);
+    await node.advance('5s');
+    const ids = [0, 1_000, 2_000].map((ms) => `a/b@${new Date(firstMs + ms).toISOString()}`);
+    assert.deepEqual([jobs.map(({ id }) => id), errors], [ids, []]);
+  });
+}
+
+test('missed ticks become one job, and only another schedule moves the next tick', async (t) => {
+  const { node, queue, jobs, work, nextAtMs } = await start(t);
+  await queue.repeat('r', 'old', { every: '1h' });
+  const firstMs = await nextAtMs();
+  await node.advance('330m');
+  await queue.repeat('r', 'old', { every: '60m' });
+  assert.equal((await node.get('queues/q/repeat/r'))?.version, 1);
+  await queue.repeat('r', 'new', { every: '1h' });
+  assert.equal(await nextAtMs(), firstMs);
+  work();
+  await node.advance(0);
+  assert.deepEqual([jobs.map(({ value }) => value), await nextAtMs()], [['new'], firstMs + 5 * 3_600_000]);
+  await queue.repeat('r', 'sooner', { cron: '* * * * *' });
+  await node.advance('2m');
+  assert.deepEqual(
+    jobs.map(({ value }) => value),
+    ['new', 'sooner', 'sooner'],
+  );
+});
+
+test('the job of a tick has the options of the repeating job', async (t) => {
+  const { node, queue } = await start(t);
+  await queue.repeat('r', null, { every: 100, priority: 3, attempts: 2, backoff: '1s' });
+  const seen: unknown[] = [];
+  const worker = queue.work(async ({ id }) => {
+    const job = await queue.get(id);
+    seen.push(job?.value, job?.priority, job?.attempts, job?.backoff);
+  });
+  await node.advance(100);
+  assert.deepEqual(seen, [null, 3, 2, 1_000]);
+  await Promise.all([node.close(), worker]);
+});
+
+test('an invalid key is reported once, and does not stop the other repeating jobs', async (t) => {
+  const { node, queue, jobs, errors, work } = await start(t);
+  await node.set('queues/q/repeat/a', 'by hand');
+  await node.json.set('queues/q/repeat/b', { cron: '* * * * *', timeZone: 'Mars/Base', nextAtMs: 1, value: 1 });
+  await node.queue('q/repeat').add('of a nested queue');
+  await Promise.all(Array.from({ length: 40 }, (_, at) => queue.repeat(`r${at}`, at, { every: '5s' })));
+  work();
+  await node.advance('10s');
+  assert.equal(jobs.length, 80);
+  assert.deepEqual(errors, [
+    'ClientError: this worker skips the repeating job "a": its key has no valid value; call repeat() again',
+    `ClientError: this worker skips the repeating job "b": unknown timeZone "Mars/Base"; use a name such as 'Europe/Berlin' or 'UTC'`,
+  ]);
+});

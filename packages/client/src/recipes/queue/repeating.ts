@@ -1,0 +1,75 @@
+/** Stores and lists repeating jobs. Each is one key with its next tick, for which `ticker.ts` adds a job. */
+import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { toBytes } from '../../base/bytes.js';
+import { checkOptions } from '../../base/call-options-check.js';
+import { ClientError } from '../../base/errors.js';
+import type { CallOptions } from '../../kv/call-options.js';
+import { nameIn, repeatKey } from './job-keys.js';
+import { checkId, checkJobOptions, jobOptionNames, type JobOptions } from './new-job.js';
+import type { QueueCall } from './queue-prefix.js';
+import { checkSchedule, nextTick, type Schedule } from './schedule.js';
+import { repeatOf, type StoredRepeat } from './stored-values.js';
+
+/** The options of `repeat`: a schedule, and the options of each job. */
+export type RepeatOptions = Schedule & JobOptions & CallOptions;
+
+/** A repeating job with the options that `repeat` was given. Times are in milliseconds. */
+export type RepeatingJob<T = unknown> = Schedule<number> &
+  JobOptions & {
+    readonly name: string;
+    readonly value: T;
+    /** The next tick, in milliseconds since 1970. It is in the past if no worker has run since then. */
+    readonly nextAtMs: number;
+  };
+
+const repeatNames: ReadonlySet<string> = new Set([...jobOptionNames, 'every', 'cron', 'timeZone']);
+/** The name and the time of a tick form the id of its job. */
+const NAME_BYTES_MAX = 256;
+/** Each tick writes the value again, and every worker receives it. */
+const VALUE_BYTES_MAX = 64 * 1024;
+
+export function checkRepeatName(name: string): void {
+  checkId(name, 'name', NAME_BYTES_MAX);
+}
+
+/** Checks the value and the options. */
+export function newRepeat(json: string, options: RepeatOptions, nowMs: number): StoredRepeat {
+  checkOptions(options, repeatNames);
+  const { length } = toBytes('value', json);
+  if (length > VALUE_BYTES_MAX) {
+    const message = `the repeating job has ${length} bytes as JSON; allowed: up to ${VALUE_BYTES_MAX} bytes. Store the data elsewhere, and refer to it`;
+    throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
+  }
+  const schedule = checkSchedule(options);
+  const value: unknown = JSON.parse(json);
+  return { ...schedule, ...checkJobOptions(options), nextAtMs: nextTick(schedule, nowMs), value };
+}
+
+/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one. */
+export async function storeRepeat(
+  { deps, prefix, deadline }: QueueCall,
+  name: string,
+  wanted: StoredRepeat,
+): Promise<void> {
+  const key = repeatKey(prefix, name);
+  for (;;) {
+    const row = await deps.kv.get(key, deadline.step());
+    const old = (row && repeatOf(row.text())) ?? wanted;
+    const isSame = old.every === wanted.every && old.cron === wanted.cron && old.timeZone === wanted.timeZone;
+    const text = JSON.stringify({ ...wanted, nextAtMs: (isSame ? old : wanted).nextAtMs });
+    if (text === row?.text()) return;
+    const txn = deps.kv.txn().if(key, 'modRevision', '=', row?.modRevision ?? 0);
+    if ((await txn.set(key, text).commit(deadline.step())).succeeded) return;
+  }
+}
+
+export async function listRepeating<T>({ deps, prefix, deadline }: QueueCall): Promise<RepeatingJob<T>[]> {
+  const folder = queueKey(prefix, 'repeat');
+  const rows = await deps.kv.list({ prefix: folder, ...deadline.step() }).toArray();
+  return rows.flatMap((row) => {
+    const [name, repeat] = [nameIn(row.keyText(), folder), repeatOf(row.text())];
+    return name === undefined || repeat === undefined
+      ? []
+      : { name: unescapeName(name), ...repeat, value: repeat.value as T };
+  });
+}

@@ -1,0 +1,77 @@
+/**
+ * The values of the keys `dead/NAME` and `repeat/NAME`. The dashboard uses this file, too. A job stays text here,
+ * because parsing would round its numbers.
+ */
+import type { JobKeys, OwnOptions } from './job-keys.js';
+import type { Schedule } from './schedule.js';
+
+export interface Letter {
+  /** The job. Undefined if it is too large for the letter, and has stayed in its own key. */
+  readonly json: string | undefined;
+  readonly error: string;
+  /** Earlier clients store no time. */
+  readonly failedAtMs: number | undefined;
+}
+
+/** The writes of a transaction. Those without a value delete their key. */
+export type Writes = readonly { readonly key: string; readonly value?: string }[];
+
+export type StoredRepeat = Schedule<number> &
+  OwnOptions & {
+    readonly priority: number;
+    readonly nextAtMs: number;
+    readonly value: unknown;
+  };
+
+const BEFORE_JOB = '{"value":';
+/** The latest time that a `Date` can hold. */
+const DATE_MS_MAX = 8.64e15;
+
+/** Undefined for a value that no queue has written. */
+export function letterOf(text: string): Letter | undefined {
+  const { value, error, time } = fieldsOf(text);
+  if (typeof error !== 'string') return undefined;
+  const end = text.lastIndexOf(`,"error":${JSON.stringify(error)}`);
+  // Editing by hand may have changed the spaces.
+  const json = text.startsWith(BEFORE_JOB) && end > 0 ? text.slice(BEFORE_JOB.length, end) : JSON.stringify(value);
+  return { json, error, failedAtMs: isTime(time) ? time : undefined };
+}
+
+/** Returns a dead letter to its place in the queue. */
+export function retryWrites({ dead, job, mark, oversized }: JobKeys, { json }: Letter): Writes {
+  return json === undefined
+    ? [dead, mark, oversized].map((key) => ({ key }))
+    : [{ key: dead }, { key: job, value: json }];
+}
+
+/** Deletes a dead letter, and frees its id. */
+export function deleteWrites({ dead, options, pointer, job, mark, oversized }: JobKeys, { json }: Letter): Writes {
+  const keys = [dead, options, pointer, ...(json === undefined ? [job, mark, oversized] : [])];
+  return keys.flatMap((key) => (key === undefined ? [] : { key }));
+}
+
+/** Undefined for a value that no queue has written. Workers check its options when they use them. */
+export function repeatOf(text: string): StoredRepeat | undefined {
+  const fields = fieldsOf(text);
+  const { every, cron, timeZone, nextAtMs, value } = fields;
+  const hasSchedule = typeof every === 'number' || (typeof cron === 'string' && typeof timeZone === 'string');
+  return hasSchedule && isTime(nextAtMs) && value !== undefined ? (fields as unknown as StoredRepeat) : undefined;
+}
+
+/** A job that another program has written may not be JSON. */
+export function jsonOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+function fieldsOf(text: string): Readonly<Record<string, unknown>> {
+  const parsed = jsonOrText(text);
+  return typeof parsed === 'object' ? { ...parsed } : {};
+}
+
+function isTime(ms: unknown): ms is number {
+  return typeof ms === 'number' && ms >= 0 && ms <= DATE_MS_MAX;
+}
