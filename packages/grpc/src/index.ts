@@ -47,6 +47,7 @@ export {
 } from './server/health.js';
 export type { GrpcServerOptions } from './server/options.js';
 export { type ReflectionOptions, reflectionTable } from './server/reflection.js';
+export type { CountedCall } from './server/call-deps.js';
 export type { ServerCall } from './server/server-call.js';
 export type { OnRequest } from './server/server-connection.js';
 export {

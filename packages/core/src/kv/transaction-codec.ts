@@ -73,7 +73,7 @@ export function encodeTransaction(transaction: Transaction, session?: SessionSta
   return command;
 }
 
-function treeBytes({ compares, success, failure }: Transaction): number {
+export function treeBytes({ compares, success, failure }: Transaction): number {
   let bytes = COUNTS_BYTES + ITEM_HEAD_BYTES * (compares.length + success.length + failure.length);
   for (const { key, rangeEnd, operand } of compares)
     bytes += key.length + (rangeEnd?.length ?? 0) + (operand instanceof Uint8Array ? operand.length : 0);

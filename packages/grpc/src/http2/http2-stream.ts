@@ -17,6 +17,14 @@ export interface Http2Stream {
   sendData(bytes: Uint8Array, end: boolean): boolean;
   /** Returns window for bytes from `onData` that were processed. Until then the peer has to wait. */
   consumed(byteCount: number): void;
+  /**
+   * Gives the stream no more window until `resume`; `consumed` still returns that of the connection, so other streams go
+   * on. Returns how many bytes can still arrive, at most.
+   */
+  pause(): number;
+  resume(): void;
+  /** For data whose memory the caller limits: it does not count for `connectionSendBytesMax`, until the queue is sent. */
+  exemptFromLimit(): void;
   /** Sends RST_STREAM and drops what is queued. `onClose` follows at the end of the turn. */
   reset(code: ErrorCode): void;
 }

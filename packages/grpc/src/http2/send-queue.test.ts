@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { ManualClock } from '../base/testing/manual-clock.js';
 import { sendMessage } from '../grpc/message-output.js';
 import { frameMessage } from '../grpc/message-writer.js';
-import { FrameType } from './frame.js';
+import { ErrorCode } from './error-code.js';
+import { Flag, FrameType } from './frame.js';
 import type { Http2Connection } from './http2-connection.js';
 import type { Http2Limits } from './http2-options.js';
 import { Call, ClientHandler, REQUEST } from './testing/echo.js';
@@ -45,6 +46,40 @@ test('a stream that has sent all its data can continue, even if others keep the 
     clock.settle();
     assert.deepEqual([small.notified, large.notified], [round, 0]);
   }
+});
+
+test('exempt data leaves the limit of the connection to the other streams, also after it is dropped', () => {
+  const { client, clock } = asClient({ connectionSendBytesMax: 1000 });
+  const streams = openWaiting(client, 6).map(({ call }) => call.stream ?? assert.fail());
+  for (const stream of streams.slice(0, 3)) {
+    stream.sendData(new Uint8Array(100), false);
+    stream.exemptFromLimit();
+    stream.sendData(new Uint8Array(5000), false);
+  }
+  streams[0]?.reset(ErrorCode.cancel);
+  const open = [500, 500, 1].map((bytes, at) => {
+    streams[3 + at]?.sendData(new Uint8Array(bytes), false);
+    clock.settle();
+    return client.openStreams;
+  });
+  assert.deepEqual(open, [5, 5, 4]);
+});
+
+test('a paused stream gets no window until it resumes, but its connection does', () => {
+  const { peer, client, clock } = asClient({ streamWindowBytes: 65_535, connectionWindowBytes: 65_535 });
+  const stream = openWaiting(client, 1)[0]?.call.stream ?? assert.fail();
+  const updated = () => {
+    clock.settle();
+    return peer.frames.filter(({ type }) => type === FrameType.windowUpdate).map(({ streamId }) => streamId);
+  };
+  peer.send(frame(FrameType.headers, Flag.endHeaders, 1, [0x88]));
+  for (let count = 0; count < 3; count += 1) {
+    peer.send(frame(FrameType.data, 0, 1, new Uint8Array(16_000)));
+    assert.equal(stream.pause(), 65_535);
+  }
+  assert.deepEqual(updated(), [0]);
+  stream.resume();
+  assert.deepEqual(updated(), [0, 1]);
 });
 
 for (const hasWindow of [true, false]) {

@@ -31,6 +31,8 @@ export class SendQueue {
   #windowBytes = WINDOW_BYTES_DEFAULT;
   #frameBytesMax: number;
   #queuedBytes = 0;
+  /** The part of them that does not count for the connection's limit. */
+  #exemptBytes = 0;
   /** A ring; the head sends next. */
   #head: Stream | undefined;
   #waiting: Stream[] = [];
@@ -75,12 +77,19 @@ export class SendQueue {
     return true;
   }
 
+  exempt(stream: Stream): void {
+    if (!stream.isExempt) this.#exemptBytes += stream.queuedBytes;
+    stream.isExempt = true;
+    if (this.#large === stream) this.#large = undefined;
+  }
+
   /** Whether the stream may queue `byteCount` more bytes without exceeding the connection's limit. */
   mayQueue(stream: Stream, byteCount: number): boolean {
+    if (stream.isExempt) return true;
     const bytesMax = this.#limits.connectionSendBytesMax;
     const largeBytes = this.#large?.queuedBytes ?? 0;
     if (largeBytes === 0) this.#large = (stream.queuedBytes + byteCount) * 2 > bytesMax ? stream : undefined;
-    return stream === this.#large || this.#queuedBytes - largeBytes + byteCount <= bytesMax;
+    return stream === this.#large || this.#queuedBytes - this.#exemptBytes - largeBytes + byteCount <= bytesMax;
   }
 
   /** Writes data at once if it may bypass the queue: nothing is waiting, and all windows have room. */
@@ -107,8 +116,7 @@ export class SendQueue {
       stream.queueHead = 0;
     }
     stream.queue.push(bytes.length <= COPY_BYTES_MAX ? Buffer.from(bytes) : bytes);
-    stream.queuedBytes += bytes.length;
-    this.#queuedBytes += bytes.length;
+    this.#count(stream, bytes.length);
     if (stream.sendWindowBytes > 0) this.#enter(stream);
     if (this.#isBelow(stream, 1)) return true;
     if (!stream.wantsWritable) {
@@ -121,8 +129,7 @@ export class SendQueue {
   /** Drops the queued data of a stream. */
   drop(stream: Stream): void {
     this.#leave(stream);
-    this.#queuedBytes -= stream.queuedBytes;
-    stream.queuedBytes = 0;
+    this.#count(stream, -stream.queuedBytes);
     stream.queue = undefined;
     stream.trailers = undefined;
     if (stream.wantsWritable) {
@@ -144,7 +151,8 @@ export class SendQueue {
    */
   takeWritable(): readonly Stream[] {
     if (this.#waiting.length === 0) return NONE;
-    let turns = this.#queuedBytes * 2 <= this.#limits.connectionSendBytesMax ? this.#waiting.length : 1;
+    const limitedBytes = this.#queuedBytes - this.#exemptBytes;
+    let turns = limitedBytes * 2 <= this.#limits.connectionSendBytesMax ? this.#waiting.length : 1;
     const writable = this.#waiting.filter((stream) => {
       if (this.#isBelow(stream, 2)) return true;
       if (stream.queuedBytes > 0 || turns === 0) return false;
@@ -155,6 +163,14 @@ export class SendQueue {
     this.#waiting = this.#waiting.filter((stream) => !writable.includes(stream));
     for (const stream of writable) stream.wantsWritable = false;
     return writable;
+  }
+
+  #count(stream: Stream, byteCount: number): void {
+    stream.queuedBytes += byteCount;
+    this.#queuedBytes += byteCount;
+    if (!stream.isExempt) return;
+    this.#exemptBytes += byteCount;
+    stream.isExempt = stream.queuedBytes > 0;
   }
 
   /** Whether the queued bytes are below the marks, or below half of them. */
@@ -172,8 +188,7 @@ export class SendQueue {
     const length = Math.min(bytes.length - start, stream.sendWindowBytes, this.#windowBytes, this.#frameBytesMax);
     stream.sendWindowBytes -= length;
     this.#windowBytes -= length;
-    this.#queuedBytes -= length;
-    stream.queuedBytes -= length;
+    this.#count(stream, -length);
     stream.stalledLooks = 0;
     const isEmpty = stream.queuedBytes === 0;
     const isEnd = isEmpty && stream.isEnding && stream.trailers === undefined;

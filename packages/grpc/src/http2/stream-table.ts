@@ -103,10 +103,14 @@ export class StreamTable {
     stream.unconsumedBytes -= bytes;
     this.giveBack(bytes);
     const window = stream.receiveWindow;
-    if (window === undefined || stream.isRemoteEnded || !window.consume(bytes)) return;
+    if (window === undefined || stream.isRemoteEnded || !window.consume(bytes) || stream.isPaused) return;
     const { nowMs, bytesMax } = { nowMs: this.#owner.nowMs(), bytesMax: this.#limits.streamWindowBytesMax };
     this.#output.windowUpdate(stream.id, window.takeIncrement(nowMs, this.#owner.roundTripMs, bytesMax));
     this.#owner.schedule();
+  }
+
+  exemptFromLimit(stream: Stream): void {
+    this.queue.exempt(stream);
   }
 
   reset(stream: Stream, code: ErrorCode): void {

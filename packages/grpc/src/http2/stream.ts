@@ -12,6 +12,7 @@ export interface StreamOwner {
   sendHeaders(stream: Stream, headers: HeaderList, end: boolean): void;
   sendData(stream: Stream, bytes: Uint8Array, end: boolean): boolean;
   consumed(stream: Stream, byteCount: number): void;
+  exemptFromLimit(stream: Stream): void;
   reset(stream: Stream, code: ErrorCode): void;
 }
 
@@ -44,6 +45,7 @@ export class Stream implements Http2Stream {
   unconsumedBytes = 0;
   /** Created with the first DATA frame that is not the last. */
   receiveWindow: ReceiveWindow | undefined = undefined;
+  isPaused = false;
 
   /** How much may be sent; negative after the peer has lowered its setting. */
   sendWindowBytes: number;
@@ -52,6 +54,8 @@ export class Stream implements Http2Stream {
   queueHead = 0;
   queueOffset = 0;
   queuedBytes = 0;
+  /** See `exemptFromLimit`. */
+  isExempt = false;
   /** Trailers that wait for the queue. */
   trailers: HeaderList | undefined = undefined;
   /** RST_STREAM(NO_ERROR) was requested, but this side's END_STREAM is still waiting. */
@@ -81,6 +85,20 @@ export class Stream implements Http2Stream {
 
   consumed(byteCount: number): void {
     this.#owner.consumed(this, byteCount);
+  }
+
+  pause(): number {
+    this.isPaused = true;
+    return this.receiveWindow?.sizeBytes ?? 0;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.consumed(0);
+  }
+
+  exemptFromLimit(): void {
+    this.#owner.exemptFromLimit(this);
   }
 
   reset(code: ErrorCode): void {

@@ -82,6 +82,10 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     return this.#client;
   }
 
+  get stream(): Http2Stream {
+    return this.#stream;
+  }
+
   get path(): string {
     return this.#head.path;
   }
@@ -161,7 +165,8 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     }
     this.#input.push(bytes, isEnd);
     const { awaitedBytes } = this.#input;
-    if (awaitedBytes > 0 && !this.#isOver) this.#releaseRequest ??= this.#takeMemory('request', awaitedBytes);
+    if (awaitedBytes > 0 && !this.#isOver)
+      this.#releaseRequest ??= this.#deps.takeMemory?.('request', awaitedBytes, this);
   }
 
   onWritable(): void {
@@ -231,8 +236,9 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       return false;
     }
     this.#freeResponse();
-    if (!this.#isOver) this.#releaseResponse = this.#takeMemory('response', payload.length);
+    if (!this.#isOver) this.#releaseResponse = this.#deps.takeMemory?.('response', payload.length, this);
     if (this.#isOver) return false;
+    if (this.#releaseResponse !== undefined) this.#stream.exemptFromLimit();
     if (!this.#isStarted) this.#start(undefined);
     const hasRoom = this.#output?.send(payload, false) ?? sendMessage(this.#stream, payload, false, false);
     if (hasRoom) this.#freeResponse();
@@ -252,14 +258,6 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     const known = error instanceof GrpcError ? error : new GrpcError(code, message, { cause: error });
     this.#finish(known);
     if (known !== error) this.#deps.onError(error, this);
-  }
-
-  /** Ends the call if there is none. */
-  #takeMemory(kind: 'request' | 'response', bytes: number): (() => void) | undefined {
-    const taken = this.#deps.takeMemory?.(kind, bytes, this);
-    if (typeof taken !== 'object') return taken;
-    this.onError(taken);
-    return undefined;
   }
 
   #freeRequest(): void {

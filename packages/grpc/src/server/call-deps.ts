@@ -1,18 +1,22 @@
 /** What all calls of a server share. Only types. */
 import type { Runtime } from '../base/runtime.js';
 import type { GrpcError } from '../grpc/status.js';
+import type { Http2Stream } from '../http2/http2-stream.js';
 import type { CompleteServerOptions } from './options.js';
 import type { ServerCall } from './server-call.js';
 
+/** A call, as the owner of the memory sees it. */
+export interface CountedCall extends ServerCall {
+  readonly stream: Pick<Http2Stream, 'pause' | 'resume'>;
+  /** Ends the call. */
+  onError(error: GrpcError): void;
+}
+
 /**
- * Takes memory for a request that is still arriving, or for a response until it is sent. Returns what gives it back,
- * nothing if the message is not counted, or the error that ends the call.
+ * Takes memory for a request that is still arriving, or for a response until it is sent. Returns what gives it back, or
+ * nothing if the message is not counted. Without memory, it pauses the stream or ends the call.
  */
-export type TakeMemory = (
-  kind: 'request' | 'response',
-  bytes: number,
-  call: ServerCall,
-) => (() => void) | GrpcError | undefined;
+export type TakeMemory = (kind: 'request' | 'response', bytes: number, call: CountedCall) => (() => void) | undefined;
 
 export interface CallDeps {
   readonly takeMemory?: TakeMemory | undefined;

@@ -1,4 +1,5 @@
 /** Runs requests on this node's replicas of placed shards, for its own clients and for other nodes. */
+import type { Receiver } from '../service/answer-room.js';
 import type { GetOptions } from '../service/kv-service.js';
 import type { KeyRequest } from '../service/operations/key-operations.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
@@ -49,7 +50,14 @@ export class LocalReplicas {
    * Resolves with the result of a checked request, or with a `Source` if that is a stream. May throw. Pass errors
    * through `failureOf`.
    */
-  run(shard: number, operation: AnyOperation, request: unknown, timeoutMs: number, owner?: Owner): Promise<unknown> {
+  run(
+    shard: number,
+    operation: AnyOperation,
+    request: unknown,
+    timeoutMs: number,
+    owner?: Owner,
+    receiver?: Receiver,
+  ): Promise<unknown> {
     const local = this.serving(shard);
     if (local === undefined)
       throw new ReplicaFailure('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));
@@ -61,7 +69,7 @@ export class LocalReplicas {
       throw new ReplicaFailure('wrongShard', 'its replica is catching up', false, ahead);
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
     const { streaming } = operation;
-    const result = operation.run(local.service, request, timeoutMs, owner);
+    const result = operation.run(local.service, request, timeoutMs, owner, receiver);
     return streaming === undefined ? result : result.then((stream) => streaming.split(stream));
   }
 }

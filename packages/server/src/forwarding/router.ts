@@ -76,6 +76,7 @@ interface Routed extends Wanted {
   /** The caller may reuse the request's bytes after the call, so later attempts need this copy. */
   readonly encoded: Uint8Array;
   readonly owner: Owner | undefined;
+  readonly receiver: Call['receiver'];
   readonly budget: ReadBudget | undefined;
   readonly sinceMs: number;
   /** Only for a write of a batch. */
@@ -219,6 +220,7 @@ export class Router {
       operation,
       encoded: this.#encode(request),
       owner,
+      receiver: call.receiver,
       budget: budgetOf(operation, request),
       sinceMs,
       order,
@@ -303,6 +305,7 @@ export class Router {
         original ?? withBudget(operation, decode(encoded), budget),
         timeoutMs,
         owner,
+        routed.receiver,
       );
     metrics.forwardedRequests += 1;
     const result = this.#holders

@@ -8,11 +8,13 @@ import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { ClientPort } from '../api/client-port.js';
 import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
+import { Transfers } from '../api/transfers.js';
 import type { Log } from '../env/env.js';
 import { ownKubernetes } from '../env/kubernetes-api.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
+import { everybody } from '../shard/transfer-pool.js';
 import { waitForRepair } from './damage-at-start.js';
 import { isNodeFull, withinMemory } from './budget.js';
 import { connectionsBeside, withinDescriptors } from './descriptors.js';
@@ -193,7 +195,6 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { clock, log } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections } = node.options;
   if (clientAddress === undefined) return;
-  const { uploads, answers } = node.budget;
   const { runner = podRunner(node) } = node.deps;
   const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = new ClientPort(
@@ -201,11 +202,9 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...services,
       ...signInParts(node),
       certificates: security.client,
-      transfers: {
-        uploads,
-        answers,
-        userOf: (connection) => ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER,
-      },
+      transfers: new Transfers(node.budget, clock, (connection) =>
+        guard.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
+      ),
       isDiskFull: () => isNodeFull(node),
     },
     {

@@ -4,6 +4,7 @@
  */
 import type { KvorumError } from '@kvorum/protocol';
 import type { Caller } from '../rights/caller.js';
+import type { Receiver } from './answer-room.js';
 import type { WriteOrder } from './batch.js';
 import type { Checks, Start } from './guard.js';
 import type { Operation } from './operation.js';
@@ -26,6 +27,8 @@ export interface Call {
   readonly slot?: number | undefined;
   /** The same for all writes of a batch. `default` needs none, because its writes are never repeated. */
   readonly order?: WriteOrder | undefined;
+  /** Undefined: a large result does not wait for memory. */
+  readonly receiver?: Receiver | undefined;
 }
 
 export function isDefaultKeyspace(name: string): boolean {
@@ -62,7 +65,7 @@ export function createExecute({ findService, route, guard, refusal, tracer }: Ex
       return route(operation, request, call, owner);
     }
     if (owner === undefined) operation.check?.(request);
-    return operation.run(service, request, checkTimeout(timeoutMs), owner);
+    return operation.run(service, request, checkTimeout(timeoutMs), owner, call.receiver);
   };
   const execute: Execute = (operation, request, call) => {
     try {

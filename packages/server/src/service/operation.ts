@@ -2,6 +2,7 @@
 import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter } from '@kvorum/protocol';
+import type { Receiver } from './answer-room.js';
 import type { Shards } from './merged/shards.js';
 import type { Owner } from './owner.js';
 import type { ShardKvService } from './shard-kv-service.js';
@@ -46,6 +47,7 @@ export interface Operation<Request, Result> {
     request: Request,
     timeoutMs: number | undefined,
     owner?: Owner,
+    receiver?: Receiver,
   ) => Promise<Result>;
   /** Required if the result is a stream. Other requests and results are plain data, so that they can be forwarded. */
   readonly streaming?: Streaming<Request, Result>;

@@ -82,7 +82,7 @@ export class RangeReader {
     this.#machine = machine;
   }
 
-  get #heldBytes(): number {
+  get heldBytes(): number {
     return this.#answerBytes + this.#sortBytes;
   }
 
@@ -90,7 +90,7 @@ export class RangeReader {
     const { key, rangeEnd, filter, sortBy = 'key', countOnly } = query;
     const packer = new RowPacker(query.field);
     if (rangeEnd === undefined) {
-      if (this.#isSliceOver()) yield this.#heldBytes;
+      if (this.#isSliceOver()) yield this.heldBytes;
       const row = this.#get(key, at);
       if (row !== undefined && countOnly !== true && passes(row, filter)) this.#pack(packer, row, query);
       return { pages: packer.finish(), rows: packer.count, count: row === undefined ? 0 : 1, isMore: false };
@@ -102,7 +102,7 @@ export class RangeReader {
     const { best, count } = yield* this.#best(range, query, at, limit + 1);
     for (const ranked of best) {
       if (packer.count === limit) break;
-      if (this.#isSliceOver()) yield this.#heldBytes;
+      if (this.#isSliceOver()) yield this.heldBytes;
       const row = this.#get(Buffer.from(ranked.key, 'latin1'), at);
       if (row !== undefined) this.#pack(packer, row, query);
     }
@@ -177,7 +177,7 @@ export class RangeReader {
       else rightAt += 1;
       merged.push(next);
       this.#cost += 0.5 + bytesOf(next) / BYTES_PER_COST;
-      if (this.#isSliceOver()) yield this.#heldBytes;
+      if (this.#isSliceOver()) yield this.heldBytes;
     }
     return merged;
   }
@@ -193,7 +193,7 @@ export class RangeReader {
     take: (rows: readonly Row[]) => number,
   ): Sliced<Uint8Array | undefined> {
     for (let rest = range, wanted = first; ; ) {
-      if (this.#isSliceOver()) yield this.#heldBytes;
+      if (this.#isSliceOver()) yield this.heldBytes;
       const rowsMax = Math.min(wanted, SLICE_ROWS_MAX);
       const { rows, nextKey, cost } = this.#machine.range(rest, { revision, subEnd, keysOnly, reverse, rowsMax });
       this.#cost += GET_COST + cost + rows.length;
@@ -207,7 +207,7 @@ export class RangeReader {
   *#count({ start, end }: KeyRange, { revision, subEnd }: ReadPoint): Sliced<number> {
     let count = 0;
     for (let from: Uint8Array | undefined = start; from !== undefined; this.#cost += COUNT_COST) {
-      if (this.#isSliceOver()) yield this.#heldBytes;
+      if (this.#isSliceOver()) yield this.heldBytes;
       const slice = this.#machine.count({ start: from, end }, revision, COUNT_KEYS_MAX, subEnd);
       count += slice.count;
       from = slice.nextKey;

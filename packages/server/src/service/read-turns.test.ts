@@ -37,12 +37,15 @@ test('a turn has a limited number of slices, and a short read does not wait for 
   assert.deepEqual(new Set(await Promise.all(long)), new Set(['done']));
 });
 
-test('large reads beyond the shared memory are refused, but not the oldest or small ones', async () => {
+test('large reads beyond the shared memory wait, but not the oldest or small ones', async () => {
   const { clock, read } = startTurns();
   const most = ANSWER_BYTES_MAX;
+  const reads = { oldest: [1, 1, 1, 1, most], second: [most, most], third: [most / 2, most / 2], small: [9, 9, 9] };
   for (let round = 0; round < 2; round += 1) {
-    const reads = [read(1, most, most), read(most, most, most), read(1, most / 2), read(100, 100)];
-    for (let turn = 0; turn < 6; turn += 1) clock.runDeferred();
-    assert.deepEqual(await Promise.all(reads), ['done', 'TOO_MANY_REQUESTS', 'done', 'done']);
+    const ends: string[] = [];
+    const all = Object.entries(reads).map(([name, held]) => read(...held).then((end) => ends.push(`${name} ${end}`)));
+    for (let turn = 0; turn < 12; turn += 1) clock.runDeferred();
+    await Promise.all(all);
+    assert.deepEqual(ends, ['small done', 'oldest done', 'second done', 'third done']);
   }
 });

@@ -1,10 +1,9 @@
 /** Lets the whole reads of a shard share the event loop and memory, however many of them come at once. */
-import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
 
 /** The rows of one answer, and what a sort keeps in memory for it. All later reads together get as much again. */
 export const ANSWER_BYTES_MAX = 1 << 30;
-/** A read that holds less is never refused. */
+/** A read that holds less never waits for memory. */
 const SMALL_BYTES = 64 * 1024;
 /** The time of a turn for reads that have begun, and again for new ones: those are mostly short. */
 export const TURN_MS = 5;
@@ -55,14 +54,18 @@ export class ReadTurns {
     });
   }
 
-  /** The oldest read is never refused, so one of them always ends. */
   #pause(read: Read, bytes: number): void {
     this.#bytes += bytes - read.bytes;
     read.bytes = bytes;
-    const [oldest = read] = this.#holding.add(read);
-    if (read !== oldest && bytes >= SMALL_BYTES && this.#bytes - oldest.bytes > ANSWER_BYTES_MAX)
-      throw new KvorumError('TOO_MANY_REQUESTS', 'too many large reads are running; try again in a moment');
+    this.#holding.add(read);
     this.#begun.add(read);
+  }
+
+  /** The oldest read never waits, so one of them always ends. */
+  #lacksMemory(read: Read): boolean {
+    if (read.bytes < SMALL_BYTES) return false;
+    const [oldest = read] = this.#holding;
+    return read !== oldest && this.#bytes - oldest.bytes > ANSWER_BYTES_MAX;
   }
 
   #runSlice(read: Read): void {
@@ -89,6 +92,7 @@ export class ReadTurns {
     for (const read of waiting) {
       if (left === 0 || this.#spentMs >= TURN_MS) return;
       left -= 1;
+      if (this.#lacksMemory(read)) continue;
       waiting.delete(read);
       this.#runSlice(read);
     }

@@ -182,6 +182,20 @@ export class ShardReader {
     });
   }
 
+  /** Reads after a wait. Until then, `revision` and the points within it stay readable. */
+  async after<T>(wait: Promise<void>, machine: StateMachine, revision: number, read: () => T): Promise<T> {
+    const kept = machine.keepHistory();
+    const pins = [revision - 1, revision].filter((at) => at >= kept.revision).map((at) => machine.pin(at, kept));
+    kept.release();
+    try {
+      await wait;
+      this.requireSame(machine);
+      return this.now(read);
+    } finally {
+      for (const pin of pins) pin.release();
+    }
+  }
+
   /** Lets other work run between two slices of a long read. */
   nextTurn(): Promise<void> {
     return new Promise((resolve) => this.#clock.defer(resolve));

@@ -1,72 +1,133 @@
 /**
- * Memory for large bodies on their way from or to clients. A user gets more only while they have less than is free, so
- * one user takes about half of what the others leave. A body counts at most a quarter of the limit, so that one huge
- * answer does not end the watches and reads of its user, who is everybody while rights are off.
+ * Memory for large bodies on their way from or to clients. An account takes about half of what the others leave, or
+ * three quarters while rights are off. A body counts at most half of that, so that one huge answer does not stop the
+ * other reads of its user. What requests hold while they wait for room has the same limit again, with the same shares.
  */
 
 /** A smaller body is not counted: it takes no more than its connection. */
 export const SMALL_BODY_BYTES = 16 * 1024;
-/** What a connection has read ahead while its upload waits. */
-const WAITING_BYTES = 128 * 1024;
+/** How long a request waits for room. */
+export const ROOM_MS_MAX = 60_000;
+
+/** An account is the id of a user, or this while rights are off. */
+export const everybody = Number.POSITIVE_INFINITY;
+
+/** For those bodies of a user that must not depend on the queue of their first account. */
+export function secondAccount(user: number): number {
+  return -1 - user;
+}
 
 /** Gives the memory back, or ends the wait for it. Idempotent. */
 export type Release = () => void;
 
 export class TransferPool {
   readonly limitBytes: number;
-  readonly #byUser = new Map<number, number>();
-  /** At most half of the limit for each user, whose last body can exceed their share. */
-  #countedBytes = 0;
+  readonly #bodies: Accounts;
+  readonly #waiting: Accounts;
   #usedBytes = 0;
-  /** Oldest first. Each tries to take its bytes. */
-  readonly #waiting = new Set<() => void>();
+  /** By account, the oldest first. None is empty. */
+  readonly #queues = new Map<number, Set<() => void>>();
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
+    this.#bodies = new Accounts(limitBytes);
+    this.#waiting = new Accounts(limitBytes);
   }
 
   get usedBytes(): number {
     return this.#usedBytes;
   }
 
-  /** Undefined if the user has no room. */
-  take(user: number, bytes: number): Release | undefined {
-    if ((this.#byUser.get(user) ?? 0) >= this.limitBytes - this.#countedBytes) return undefined;
-    const counted = Math.min(bytes, Math.floor(this.limitBytes / 4));
-    this.#add(user, counted);
+  get hasWaiters(): boolean {
+    return this.#queues.size > 0;
+  }
+
+  hasRoom(account: number): boolean {
+    return this.#bodies.hasRoom(account);
+  }
+
+  /** The last limit, for the answer of a write that has happened and cannot wait. */
+  mayExceed(account: number): boolean {
+    return this.#bodies.bytesOf(account) < 2 * this.limitBytes;
+  }
+
+  mayWait(account: number): boolean {
+    return this.#waiting.hasRoom(account);
+  }
+
+  /** Counts a body, whether or not there is room. */
+  take(account: number, bytes: number): Release {
+    const counted = Math.min(bytes, Math.ceil((this.limitBytes * shareOf(account)) / 2));
+    this.#bodies.add(account, counted);
     this.#usedBytes += bytes;
     let isHeld = true;
     return () => {
       if (!isHeld) return;
       isHeld = false;
-      this.#add(user, -counted);
+      this.#bodies.add(account, -counted);
       this.#usedBytes -= bytes;
-      for (const retry of this.#waiting) retry();
+      this.#wake();
     };
   }
 
-  /** After `take` has failed: takes the bytes when there is room. Undefined if too many wait. */
-  wait(user: number, bytes: number, onTaken: () => void): Release | undefined {
-    if (this.#waiting.size * WAITING_BYTES >= this.limitBytes) return undefined;
-    let release: Release | undefined;
-    const retry = (): void => {
-      release = this.take(user, bytes);
-      if (release === undefined) return;
-      this.#waiting.delete(retry);
-      onTaken();
+  /**
+   * For an account without room. `onRoom` must take its bytes before it returns.
+   * @param heldBytes the memory of the request meanwhile
+   */
+  wait(account: number, heldBytes: number, onRoom: () => void): Release {
+    const queue = this.#queues.get(account) ?? new Set();
+    const leave = (): void => {
+      if (!queue.delete(wake)) return;
+      if (queue.size === 0) this.#queues.delete(account);
+      this.#waiting.add(account, -heldBytes);
     };
-    this.#waiting.add(retry);
-    return () => {
-      this.#waiting.delete(retry);
-      release?.();
+    const wake = (): void => {
+      leave();
+      onRoom();
     };
+    this.#queues.set(account, queue.add(wake));
+    this.#waiting.add(account, heldBytes);
+    return leave;
   }
 
-  #add(user: number, bytes: number): void {
-    const before = this.#byUser.get(user) ?? 0;
-    const half = Math.ceil(this.limitBytes / 2);
-    this.#countedBytes += Math.min(half, before + bytes) - Math.min(half, before);
-    if (before + bytes === 0) this.#byUser.delete(user);
-    else this.#byUser.set(user, before + bytes);
+  #wake(): void {
+    for (const [account, queue] of this.#queues) {
+      for (const wake of queue) {
+        if (!this.hasRoom(account)) break;
+        wake();
+      }
+    }
+  }
+}
+
+function shareOf(account: number): number {
+  return Number.isFinite(account) ? 1 / 2 : 3 / 4;
+}
+
+class Accounts {
+  readonly #limitBytes: number;
+  readonly #bytes = new Map<number, number>();
+  /** At most its share of the limit for each account, whose last body can exceed that. */
+  #countedBytes = 0;
+
+  constructor(limitBytes: number) {
+    this.#limitBytes = limitBytes;
+  }
+
+  bytesOf(account: number): number {
+    return this.#bytes.get(account) ?? 0;
+  }
+
+  hasRoom(account: number): boolean {
+    const share = shareOf(account);
+    return this.bytesOf(account) * (1 - share) < (this.#limitBytes - this.#countedBytes) * share;
+  }
+
+  add(account: number, bytes: number): void {
+    const before = this.bytesOf(account);
+    const most = Math.ceil(this.#limitBytes * shareOf(account));
+    this.#countedBytes += Math.min(most, before + bytes) - Math.min(most, before);
+    if (before + bytes === 0) this.#bytes.delete(account);
+    else this.#bytes.set(account, before + bytes);
   }
 }

@@ -28,6 +28,19 @@ export class FakeStream implements Http2Stream {
     this.consumedBytes += byteCount;
   }
 
+  pause(): number {
+    this.log.push('pause');
+    return 0;
+  }
+
+  resume(): void {
+    this.log.push('resume');
+  }
+
+  exemptFromLimit(): void {
+    this.log.push('exempt');
+  }
+
   reset(code: number): void {
     this.log.push(`reset ${code}`);
   }

@@ -107,8 +107,9 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   const requests = fromJson(types.request, Buffer.from(buffer, byteOffset, length).toString());
   try {
     if (method.kind === 'unary') {
-      const response = await method.handle(onlyRequest(method, requests), call);
-      await sendPieces(exchange, jsonOf(exchange, types.response, method.response.encode(response)));
+      const response = method.response.encode(await method.handle(onlyRequest(method, requests), call));
+      if (exchange.countAnswer(response.length, call))
+        await sendPieces(exchange, jsonOf(exchange, types.response, response));
     } else await sendStream(exchange, method, types.response, responsesOf(method, requests, call));
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
@@ -197,7 +198,7 @@ async function sendPieces(exchange: Exchange, pieces: AsyncIterable<string>): Pr
       if (piece.length < LIST_CHUNK_CHARS) return exchange.sendJsonText(200, piece);
       exchange.begin(200, ['Content-Type', 'application/json']);
     }
-    if (!response.write(piece)) await drained(exchange);
+    if (!response.write(piece)) await drained(exchange, false);
   }
   response.end('\n');
 }

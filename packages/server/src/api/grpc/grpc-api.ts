@@ -2,6 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import {
+  type CountedCall,
   createRuntime,
   GrpcServer,
   gzip,
@@ -10,18 +11,16 @@ import {
   type OnRequest,
   reflectionTable,
   type Runtime,
-  type ServerCall,
   type ServiceTable,
   ServingStatus,
   Status,
 } from '@kvorum/grpc';
-import { grpcStatus } from '@kvorum/protocol';
+import { grpcStatus, type KvorumError } from '@kvorum/protocol';
 import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
 import type { Timer } from '../../env/env.js';
 import { refused } from '../../service/refused.js';
-import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
+import { type Release, SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import { HEADER_BYTES_MAX } from '../http/limits.js';
-import { noRoomForAnswer, noRoomForUpload, type Transfers } from '../transfers.js';
 import { kvStatus } from './kv-errors.js';
 import {
   CONNECTION_LIMITS,
@@ -36,8 +35,6 @@ import { ServedCalls, type ServedCallsDeps } from './served-calls.js';
 export interface GrpcApiDeps extends ServedCallsDeps {
   /** Answers requests that are not gRPC. */
   readonly onRequest?: OnRequest | undefined;
-  /** Undefined: no limit across connections. */
-  readonly transfers?: Transfers | undefined;
 }
 
 export interface GrpcApiOptions {
@@ -48,7 +45,7 @@ export interface GrpcApiOptions {
 /** The services whose health is reported; the empty name means the whole server. */
 const services = new Set(['', ...methodTable.flatMap((row) => (row.kind === 'builtIn' ? [] : [row.service]))]);
 
-const readPaths = new Set(methodTable.flatMap(({ access, path }) => (access === 'read' ? path : [])));
+const writePaths = new Set(methodTable.flatMap(({ access, path }) => (access === 'write' ? path : [])));
 
 export class GrpcApi {
   /** Takes connections. */
@@ -112,14 +109,18 @@ export class GrpcApi {
     return this.server.close();
   }
 
-  /** A request cannot wait here: it would keep the connection's window from the requests that have memory. */
-  #takeMemory(kind: 'request' | 'response', bytes: number, { connection, path }: ServerCall) {
+  #takeMemory(kind: 'request' | 'response', bytes: number, call: CountedCall): Release | undefined {
     const { info, transfers } = this.#deps;
-    if (transfers === undefined) return undefined;
-    const user = transfers.userOf(connection);
-    // A share apart from HTTP, whose waiting uploads would take all that becomes free.
-    if (kind === 'request') return transfers.uploads.take(-1 - user, bytes) ?? kvStatus(noRoomForUpload(), info);
-    return transfers.answers.take(user, bytes) ?? kvStatus(noRoomForAnswer(!readPaths.has(path)), info);
+    const { stream, path } = call;
+    const refuse = (error: KvorumError): void => call.onError(kvStatus(error, info));
+    if (kind === 'request') {
+      const upload = { pause: () => stream.pause(), resume: () => stream.resume(), refuse };
+      return transfers?.takeUpload(call, 'grpc', bytes, upload);
+    }
+    const taken = transfers?.takeAnswer(call, bytes, writePaths.has(path));
+    if (typeof taken !== 'object') return taken;
+    refuse(taken);
+    return undefined;
   }
 
   #table(): ServiceTable {

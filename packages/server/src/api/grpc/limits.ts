@@ -10,7 +10,7 @@ export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
  * repeats the reads one by one even if it does not know this limit.
  */
 export const BATCH_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
-/** Answers that wait on one connection, beside one large answer. Less if the node has little memory. */
+/** Small answers that wait on one connection; `Transfers` limits the large ones. Less if the node has little memory. */
 export const UNREAD_BYTES_MAX = 128 * 1024 * 1024;
 /** Keys in the answer of GetLease: without a limit, and with one. */
 export const LEASE_KEYS_BYTES_MAX = 64 * 1024 * 1024;

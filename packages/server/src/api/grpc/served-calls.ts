@@ -8,6 +8,7 @@ import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller, Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
+import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
 import { WriteOrder } from '../../service/batch.js';
 import { type Execute, isDefaultKeyspace } from '../../service/execute.js';
 import type { Checks } from '../../service/guard.js';
@@ -17,6 +18,7 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
+import type { Transfers } from '../transfers.js';
 import { kvStatus } from './kv-errors.js';
 import type { MethodCall, MethodRow, PortServices, ServedInfo } from './method-row.js';
 
@@ -34,6 +36,8 @@ export interface ServedCallsDeps {
   readonly admin?: RightsAdmin | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
+  /** Undefined: no limit across connections. */
+  readonly transfers?: Transfers | undefined;
 }
 
 /** The calls of one port, or of an embedded node's client. */
@@ -102,7 +106,7 @@ export function publicError(cause: unknown, log: Log): KvorumError {
 type UnaryAnswer = (request: unknown, call: MethodCall) => unknown;
 
 /** One call, from its start until it is counted. */
-class ServedCall implements MethodCall {
+class ServedCall implements MethodCall, Receiver {
   readonly server: ServerCall;
   caller: Caller = 'anonymous';
   readonly #calls: ServedCalls;
@@ -113,6 +117,7 @@ class ServedCall implements MethodCall {
   #closers: (() => void)[] | undefined;
   #historyId: string | undefined;
   #order: WriteOrder | undefined;
+  #room: AnswerRoom | undefined;
   #isDefaultChecked = false;
 
   constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall) {
@@ -148,12 +153,28 @@ class ServedCall implements MethodCall {
     return this.#calls.deps.info;
   }
 
+  get transfers(): Transfers | undefined {
+    return this.#calls.deps.transfers;
+  }
+
+  /** Only for the KV services: a lock or an election would keep the room of its reads for as long as it waits. */
+  get room(): AnswerRoom | undefined {
+    const { server, transfers } = this;
+    if (this.#room !== undefined || transfers === undefined || !this.#row.service.endsWith('.KV')) return this.#room;
+    const room = transfers.openRoom(server);
+    if (server.isOver) room.close();
+    else server.signal.addEventListener('abort', () => room.close());
+    this.#room = room;
+    return room;
+  }
+
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
     const { deps } = this.#calls;
     this.#checkHistory(keyspace);
     const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs, this.#row.deadlineMsMax);
     if (!isDefaultKeyspace(keyspace)) this.#order ??= new WriteOrder();
-    const call = { keyspace, caller: this.caller, timeoutMs, historyId: this.#historyId, order: this.#order };
+    const { caller } = this;
+    const call = { keyspace, caller, timeoutMs, historyId: this.#historyId, order: this.#order, receiver: this };
     if (this.#span === undefined) return deps.execute(operation, request, call);
     return this.#span.run(() => deps.execute(operation, request, call));
   }
@@ -281,6 +302,8 @@ class ServedCall implements MethodCall {
     answers[code] = (answers[code] ?? 0) + 1;
     latencyMs.observe(clock.nowMs() - this.#startMs);
     if (this.#span !== undefined) endSpan(this.#span, failure);
+    // By then, a large response has taken the room over.
+    if (this.#room !== undefined) clock.defer(this.#room.close.bind(this.#room));
     if (this.#closers === undefined) return;
     for (const close of this.#closers) {
       this.server.signal.removeEventListener('abort', close);

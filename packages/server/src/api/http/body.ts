@@ -2,8 +2,10 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { type Release, SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
-import { noRoomForUpload } from '../transfers.js';
 import type { Exchange } from './exchange.js';
+
+/** What a connection of HTTP/1 has read ahead while its upload waits. */
+const WAITING_BYTES = 128 * 1024;
 
 /**
  * Calls `done` once with the whole body; never if the client disconnects before. A body above `bytesMax` gets
@@ -39,9 +41,8 @@ export function collectBody(
       more.push(chunk);
     }
     if (bytes <= SMALL_BODY_BYTES || release !== undefined || bytes === Number(announced) || exchange.isGone) return;
-    release = reserve(exchange, Number(announced ?? bytesMax));
-    if (release === undefined) refuse(noRoomForUpload());
-    else response.on('close', release);
+    release = reserve(exchange, Number(announced ?? bytesMax), refuse);
+    if (release !== undefined) response.on('close', release);
   };
   const onEnd = () => {
     const body = more === undefined ? (first ?? new Uint8Array(0)) : Buffer.concat(more, bytes);
@@ -54,17 +55,16 @@ export function collectBody(
   if (exchange.isContinueExpected) response.writeContinue();
 }
 
-/**
- * Takes memory for the whole body, so that every upload that runs can finish; the request is paused until there is some.
- * Undefined if it cannot wait: over HTTP/2, it would keep the connection's window from the uploads that run.
- */
-function reserve({ request, transfers }: Exchange, bytes: number): Release | undefined {
-  if (transfers === undefined) return () => undefined;
-  const user = transfers.userOf(request.socket);
-  const taken = transfers.uploads.take(user, bytes);
-  if (taken !== undefined || request.httpVersion === '2') return taken;
-  request.pause();
-  return transfers.uploads.wait(user, bytes, () => request.resume());
+/** Over HTTP/2, a paused request would keep the connection's window from the other requests, so its stream pauses. */
+function reserve(exchange: Exchange, bytes: number, refuse: (error: KvorumError) => void): Release | undefined {
+  const { request, transfers } = exchange;
+  const { stream } = request;
+  const pause = (): number => {
+    if (stream !== undefined) return stream.pause();
+    request.pause();
+    return WAITING_BYTES;
+  };
+  return transfers?.takeUpload(exchange, 'http', bytes, { pause, resume: () => (stream ?? request).resume(), refuse });
 }
 
 /** {@link collectBody} as a promise, which stays pending if the request has ended without a whole body. */

@@ -6,17 +6,17 @@ const UNCOUNTED_MS_MAX = 100;
 
 /**
  * Resolves when the socket accepts more data, or is closed.
- * @param isCounted false for a response of which a node has only a few
+ * @param isCounted false for a response of which a node has only a few, or that is counted as a whole
  */
-export function drained({ clock, request, response, transfers }: Exchange, isCounted = true): Promise<void> {
-  const pool = isCounted ? transfers : undefined;
-  const release = pool?.answers.take(pool.userOf(request.socket), response.writableLength);
-  const timer = pool && release === undefined ? clock.setTimer(UNCOUNTED_MS_MAX, () => response.destroy()) : undefined;
+export function drained(exchange: Exchange, isCounted = true): Promise<void> {
+  const { clock, response, transfers } = exchange;
+  const taken = isCounted ? transfers?.takeAnswer(exchange, response.writableLength, false) : undefined;
+  const timer = typeof taken === 'object' ? clock.setTimer(UNCOUNTED_MS_MAX, () => response.destroy()) : undefined;
   return new Promise((resolve) => {
     const settle = () => {
       response.off('drain', settle);
       response.off('close', settle);
-      release?.();
+      if (typeof taken === 'function') taken();
       timer?.cancel();
       resolve();
     };

@@ -5,14 +5,16 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
+import type { Http2Stream } from '@kvorum/grpc';
 import { errorBody, type ErrorCode, errorTable, historyIdHeader, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
 import type { Caller } from '../../rights/caller.js';
+import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
 import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
-import { noRoomForAnswer, type Transfers } from '../transfers.js';
+import type { Transfers } from '../transfers.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 import { blameCompression } from './request-headers.js';
@@ -21,6 +23,8 @@ import { blameCompression } from './request-headers.js';
 export interface HttpRequest
   extends Readable,
     Pick<IncomingMessage, 'complete' | 'headers' | 'httpVersion' | 'method' | 'url'> {
+  /** Only with HTTP/2. */
+  readonly stream?: Pick<Http2Stream, 'pause' | 'resume' | 'exemptFromLimit'>;
   readonly socket: {
     readonly remoteAddress?: string | undefined;
     readonly remotePort?: number | undefined;
@@ -70,7 +74,7 @@ const BASIC_OR_BEARER = `Basic realm="kvorum", charset="UTF-8", ${BEARER}`;
 /** With a name after it, this selects the keyspace of a data route. */
 export const KEYSPACE_PREFIX = '/ks/';
 
-export class Exchange {
+export class Exchange implements Receiver {
   readonly request: HttpRequest;
   readonly response: HttpResponse;
   readonly isContinueExpected: boolean;
@@ -95,6 +99,10 @@ export class Exchange {
   readonly #startedMs: number;
   #status = 0;
   #isWrite = false;
+  #room: AnswerRoom | undefined;
+  /** Of the last operation. */
+  #timeoutMs: number | undefined;
+  #isAnswerCounted = false;
 
   constructor(context: ExchangeContext, request: HttpRequest, response: HttpResponse, isContinueExpected: boolean) {
     this.#context = context;
@@ -140,7 +148,9 @@ export class Exchange {
   ): Promise<Result> {
     const { keyspace = '' } = this;
     const historyId = keyspace === '' ? undefined : this.request.headers[historyIdHeader]?.toString();
-    return this.#context.execute(operation, request, { keyspace, caller: this.caller, timeoutMs, historyId });
+    const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this };
+    this.#timeoutMs = timeoutMs;
+    return this.#context.execute(operation, request, call);
   }
 
   get clock(): Clock {
@@ -151,15 +161,39 @@ export class Exchange {
     return this.#context.transfers;
   }
 
+  get connection(): object {
+    return this.request.socket;
+  }
+
+  get room(): AnswerRoom | undefined {
+    if (this.#room !== undefined) return this.#room;
+    this.#room = this.transfers?.openRoom(this, this.#timeoutMs);
+    if (this.isGone) this.#room?.close();
+    else this.response.on('close', () => this.#room?.close());
+    return this.#room;
+  }
+
+  /**
+   * Counts a large answer, once, until it is sent. False if the request has failed for lack of memory.
+   * @param call the one that has read it
+   */
+  countAnswer(bytes: number, call: { readonly connection: object } = this): boolean {
+    const { transfers } = this;
+    if (bytes <= SMALL_BODY_BYTES || transfers === undefined || this.#isAnswerCounted || this.isGone) return true;
+    const taken = transfers.takeAnswer(call, bytes, this.#isWrite);
+    if (typeof taken === 'object') {
+      this.fail(taken);
+      return false;
+    }
+    this.#isAnswerCounted = true;
+    this.response.on('close', taken);
+    this.request.stream?.exemptFromLimit();
+    return true;
+  }
+
   /** Sends a whole response. Takes over `headers`. */
   send(status: number, headers: HeaderList, body: Uint8Array | string): void {
-    if (this.isGone) return;
-    const { transfers } = this.#context;
-    if (body.length > SMALL_BODY_BYTES && status < 300 && transfers !== undefined) {
-      const release = transfers.answers.take(transfers.userOf(this.request.socket), body.length);
-      if (release === undefined) return this.fail(noRoomForAnswer(this.#isWrite));
-      this.response.on('close', release);
-    }
+    if (this.isGone || (status < 300 && !this.countAnswer(body.length))) return;
     const isUnread = hasUnreadBody(this.request);
     this.#status = status;
     if (status === 401) headers.push('WWW-Authenticate', isBrowser(this.request.headers) ? BEARER : BASIC_OR_BEARER);

@@ -82,13 +82,13 @@ class StreamRequest extends Readable implements HttpRequest {
   readonly headers: IncomingHttpHeaders;
   readonly socket: HttpRequest['socket'];
   complete: boolean;
-  readonly #stream: Http2Stream;
+  readonly stream: Http2Stream;
   /** Bytes that were not yet returned to the client's flow-control window. */
   #heldBytes = 0;
 
   constructor(stream: Http2Stream, list: HeaderList, isEnd: boolean, socket: HttpRequest['socket']) {
     super();
-    this.#stream = stream;
+    this.stream = stream;
     this.socket = socket;
     this.complete = isEnd;
     const fields = new Map<string, string>();
@@ -118,7 +118,7 @@ class StreamRequest extends Readable implements HttpRequest {
   }
 
   #giveBack(): void {
-    if (this.#heldBytes > 0) this.#stream.consumed(this.#heldBytes);
+    if (this.#heldBytes > 0) this.stream.consumed(this.#heldBytes);
     this.#heldBytes = 0;
   }
 }

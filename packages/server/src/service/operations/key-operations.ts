@@ -1,12 +1,15 @@
 /** Operations on one key. */
+import { cloneBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeDelete, encodeExpire, encodeIncrement, encodePut, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
 import { DamagedValueError } from '@kvorum/core/kv/errors.js';
+import { type Receiver, roomFor } from '../answer-room.js';
 import type * as Kv from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
+import type { Owner } from '../owner.js';
 import { answerFull, outcomeError, tooOldNodes } from '../public-errors.js';
 import {
   checkIncrement,
@@ -152,13 +155,16 @@ function readKey(
   service: ShardKvService,
   request: KeyRequest<Kv.GetOptions>,
   timeoutMs: number | undefined,
+  _owner?: Owner,
+  receiver?: Receiver,
 ): Promise<Kv.GetResult> {
   const { reader, clock } = service;
   const sinceMs = clock.nowMs();
   return reader
-    .read(request.options, timeoutMs, (machine) => findKey(service, request, machine))
+    .read(request.options, timeoutMs, (machine) => findKey(service, request, machine, receiver))
     .then(
-      ({ result, isExpired }) => (isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : result),
+      ({ result, isExpired, whole }) =>
+        isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : (whole ?? result),
       async (error: unknown) => {
         const isDamaged = error instanceof KvorumError && error.cause instanceof DamagedValueError;
         if (!isDamaged || request.isAfterDamage === true) throw error;
@@ -169,20 +175,61 @@ function readKey(
     );
 }
 
+interface Found {
+  readonly result: Kv.GetResult;
+  readonly isExpired: boolean;
+  /** Set if `result` lacks its value, which waits for memory. */
+  readonly whole?: Promise<Kv.GetResult>;
+}
+
 function findKey(
-  { reader, pool }: ShardKvService,
-  { key, options }: KeyRequest<Kv.GetOptions>,
+  service: ShardKvService,
+  request: KeyRequest<Kv.GetOptions>,
   machine: StateMachine,
-): { readonly result: Kv.GetResult; readonly isExpired: boolean } {
+  receiver?: Receiver,
+): Found {
+  const { reader, pool } = service;
+  const { key, options } = request;
   const { revision, budget } = options;
   if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
   const row = reader.now(() => machine.get(key, revision));
   if (row === undefined) return { result: { kv: undefined, revision: machine.currentRevision }, isExpired: false };
   if (budget !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
-  const value = pool.allocate(row.value.length);
+  const { length } = row.value;
+  const wait = roomFor(receiver, length)?.take(length, { bytes: key.length, isWritten: false });
+  if (wait !== undefined)
+    return withValueAfter(wait, service, request, machine, foundOf(service, request, machine, row, EMPTY_BYTES));
+  const value = pool.allocate(length);
   value.set(row.value);
+  return foundOf(service, request, machine, row, value);
+}
+
+function withValueAfter(
+  wait: Promise<void>,
+  { reader }: ShardKvService,
+  { key, options }: KeyRequest<Kv.GetOptions>,
+  machine: StateMachine,
+  found: Found,
+): Found {
+  const { revision = machine.currentRevision } = options;
+  const whole = reader.after(wait, machine, revision, () => {
+    const row = machine.get(key, revision);
+    return { ...found.result, kv: row && keyValueOf(row, key, cloneBytes(row.value)) };
+  });
+  // Nobody awaits it if the key has expired, or the read is repeated.
+  whole.catch(() => undefined);
+  return { ...found, whole };
+}
+
+function foundOf(
+  { reader }: ShardKvService,
+  { key, options }: KeyRequest<Kv.GetOptions>,
+  machine: StateMachine,
+  row: Row,
+  value: Uint8Array,
+): Found {
   const result = { kv: keyValueOf(row, key, value), revision: machine.currentRevision };
-  if (revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
+  if (options.revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
   const lifetime =
     row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - reader.time().keyMs) } : { lease: row.lease };
   return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, reader.expiryTime(options)) };

@@ -3,7 +3,8 @@
  * holds a pin while it reads, so a compaction can't take rows from it, not even one in the same log entry.
  */
 import { hasOperation, OWN_OPERATIONS_MAX, type Operation, keysWithUsedValues } from '@kvorum/core/kv/transaction.js';
-import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
+import { encodeTransaction, treeBytes } from '@kvorum/core/kv/transaction-codec.js';
+import { checkMayWait, type Receiver } from '../answer-room.js';
 import type { ReadOptions } from '../kv-service.js';
 import { pinned } from './list-operations.js';
 import { defineOperation, touched } from '../operation.js';
@@ -36,7 +37,7 @@ export const rangeOperations = {
       }
       checkQuery(query);
     },
-    async run(service, query, timeoutMs) {
+    async run(service, query, timeoutMs, _owner, receiver) {
       const { reader, held, clock } = service;
       const { consistency = 'linearizable' } = query;
       const beganMs = clock.nowMs();
@@ -44,10 +45,9 @@ export const rangeOperations = {
       const { machine, pin } = await pinned(service, { consistency }, timeoutMs, ranges);
       const reads = new WholeReads(machine, pin.revision, machine.keepHistory());
       try {
-        const { pages, rows, count, isMore, nextKey } = await reader.inSlices(
-          machine,
-          reader.now(() => reads.range(query)),
-        );
+        const request = () => ({ bytes: query.key.length + (query.rangeEnd?.length ?? 0), isWritten: false });
+        const found = await reads.run(reader, () => reads.range(query), receiver, request);
+        const { pages, rows, count, isMore, nextKey } = found;
         // Its reader is likely to ask for the next page, at this revision.
         if (isMore && nextKey !== undefined && query.revision === undefined) held.leave(pin.revision, beganMs);
         return { revision: pin.revision, pages, rows, count, isMore, nextKey };
@@ -71,8 +71,10 @@ export const rangeOperations = {
       checkQueries(txn.success);
       checkQueries(txn.failure);
     },
-    run: (service, { txn, consistency = 'linearizable' }, timeoutMs, owner) =>
-      isReadOnly(txn) ? readTxn(service, txn, { consistency }, timeoutMs) : writeTxn(service, txn, timeoutMs, owner),
+    run: (service, { txn, consistency = 'linearizable' }, timeoutMs, owner, receiver) =>
+      isReadOnly(txn)
+        ? readTxn(service, txn, { consistency }, timeoutMs, receiver)
+        : writeTxn(service, txn, timeoutMs, owner, receiver),
   }),
 };
 
@@ -97,11 +99,18 @@ function checkQueries(operations: readonly WholeOperation[]): void {
   }
 }
 
-async function readTxn(service: ShardKvService, txn: WholeTxn, options: Freshness, timeoutMs: number | undefined) {
+async function readTxn(
+  service: ShardKvService,
+  txn: WholeTxn,
+  options: Freshness,
+  timeoutMs: number | undefined,
+  receiver?: Receiver,
+) {
   const { machine, pin } = await pinned(service, options, timeoutMs, () => rangesOf(txn));
   const reads = new WholeReads(machine, pin.revision, machine.keepHistory());
   try {
-    const { succeeded, results } = await service.reader.inSlices(machine, reads.evaluate(txn));
+    const request = () => ({ bytes: treeBytes(txn), isWritten: false });
+    const { succeeded, results } = await reads.run(service.reader, () => reads.evaluate(txn), receiver, request);
     return { revision: pin.revision, succeeded, results };
   } finally {
     reads.release();
@@ -109,7 +118,13 @@ async function readTxn(service: ShardKvService, txn: WholeTxn, options: Freshnes
   }
 }
 
-async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: number | undefined, owner?: Owner) {
+async function writeTxn(
+  service: ShardKvService,
+  txn: WholeTxn,
+  timeoutMs: number | undefined,
+  owner?: Owner,
+  receiver?: Receiver,
+) {
   const { shard, reader, pool } = service;
   const before = shard.machine();
   // Taken before the proposal: when the outcome arrives, a compaction may have passed the transaction already.
@@ -118,6 +133,7 @@ async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: numbe
   try {
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);
+    checkMayWait(receiver, txn);
     const outcome = await service.propose(encodeTransaction(txn, undefined, pool), timeoutMs, owner);
     if (outcome.kind !== 'transaction') throw outcomeError(outcome);
     const { revision, succeeded } = outcome;
@@ -131,7 +147,9 @@ async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: numbe
         revision,
         machine === before && kept !== undefined ? kept : machine.keepHistory(),
       );
-      await reader.inSlices(machine, reads.complete(steps.reads));
+      const request = () => ({ bytes: treeBytes(txn), isWritten: true });
+      const found = await reads.run(reader, reads.complete.bind(reads, steps.reads), receiver, request);
+      for (const [at, rows] of found.entries()) steps.reads[at]?.fill(rows);
       return { revision, succeeded, results: steps.results };
     } catch (error) {
       throw readsFailed(revision, error);

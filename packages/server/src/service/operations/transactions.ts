@@ -4,7 +4,8 @@ import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { incrementsIn, keysWithUsedValues, type Transaction } from '@kvorum/core/kv/transaction.js';
-import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
+import { encodeTransaction, treeBytes } from '@kvorum/core/kv/transaction-codec.js';
+import { checkMayWait, type Receiver, roomFor } from '../answer-room.js';
 import { withoutHistory } from './key-operations.js';
 import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange } from '../operation.js';
@@ -31,9 +32,10 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   // Without a key it does nothing, so it needs no session, and has no revision.
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
   check: ({ txn, options }) => checkTxn(txn, options),
-  async run(service, { txn, options }, timeoutMs, owner) {
+  async run(service, { txn, options }, timeoutMs, owner, receiver) {
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);
+    checkMayWait(receiver, txn);
     const outcome = await service.propose(
       encodeTransaction(txn, stampOf(options.session), service.pool),
       timeoutMs,
@@ -42,7 +44,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
     if (outcome.kind === 'transactionRefused')
       throw transactionRefused(outcome, incrementsIn(txn)[outcome.increment]?.key);
     if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
-    return resultOf(service.reader, txn, outcome);
+    return resultOf(service.reader, txn, outcome, receiver);
   },
 });
 
@@ -83,20 +85,36 @@ export function leasesOf({ success, failure }: Transaction): bigint[] {
   });
 }
 
-function resultOf(reader: ShardReader, txn: Txn, outcome: TransactionOutcome): TxnResult {
-  const { revision, succeeded } = outcome;
+function resultOf(
+  reader: ShardReader,
+  txn: Txn,
+  outcome: TransactionOutcome,
+  receiver: Receiver | undefined,
+): TxnResult | Promise<TxnResult> {
+  const { revision } = outcome;
+  const fail = (error: unknown): never => {
+    throw readsFailed(revision, error);
+  };
   try {
     const machine = reader.machine();
-    return reader.now(() => {
-      try {
-        return { succeeded, results: new TxnReader(outcome, machine).results(txn), revision, isCompacted: false };
-      } catch (error) {
-        if (!(error instanceof CompactedError)) throw error;
-        return { succeeded, results: new TxnReader(outcome, undefined).results(txn), revision, isCompacted: true };
-      }
-    });
+    const [result, bytes] = reader.now(() => readResult(txn, outcome, machine));
+    const wait = roomFor(receiver, bytes)?.take(bytes, { bytes: treeBytes(txn), isWritten: true });
+    if (wait === undefined) return result;
+    return reader.after(wait, machine, revision, () => readResult(txn, outcome, machine)[0]).catch(fail);
   } catch (error) {
-    throw readsFailed(revision, error);
+    return fail(error);
+  }
+}
+
+/** The result, and the bytes of its rows. */
+function readResult(txn: Txn, outcome: TransactionOutcome, machine: StateMachine | undefined): [TxnResult, number] {
+  const { revision, succeeded } = outcome;
+  const reader = new TxnReader(outcome, machine);
+  try {
+    return [{ succeeded, results: reader.results(txn), revision, isCompacted: machine === undefined }, reader.bytes];
+  } catch (error) {
+    if (!(error instanceof CompactedError)) throw error;
+    return readResult(txn, outcome, undefined);
   }
 }
 
@@ -114,6 +132,10 @@ class TxnReader {
   constructor(outcome: TransactionOutcome, machine: StateMachine | undefined) {
     this.#outcome = outcome;
     this.#machine = machine;
+  }
+
+  get bytes(): number {
+    return BYTES_MAX - this.#bytesLeft;
   }
 
   results({ success, failure }: Txn, succeeded = this.#outcome.succeeded): readonly TxnOperationResult[] {

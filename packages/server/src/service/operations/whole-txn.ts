@@ -5,9 +5,11 @@ import type { Pin } from '@kvorum/core/kv/read-types.js';
 import { SUB_END } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { type Compare, type DeleteOperation, isCompactedRead, type PutOperation } from '@kvorum/core/kv/transaction.js';
+import { type AnswerRoom, type Receiver, roomFor, type WaitingRequest } from '../answer-room.js';
 import type { PackedRows } from '../packed-rows.js';
 import { type RangeQuery, RangeReader, type RangeRows } from '../range-reader.js';
 import type { Sliced } from '../read-turns.js';
+import type { ShardReader } from '../shard-reader.js';
 
 /** The keys of its reads, and of writes with `prevKv`, are used after the first `await`. */
 export interface WholeTxn {
@@ -40,7 +42,7 @@ export class WholeReads {
   readonly #machine: StateMachine;
   readonly #revision: number;
   readonly #kept: Pin;
-  readonly #reader: RangeReader;
+  #reader: RangeReader;
   #pin: Pin | undefined;
 
   /**
@@ -52,6 +54,45 @@ export class WholeReads {
     this.#revision = revision;
     this.#kept = kept;
     this.#reader = new RangeReader(machine);
+  }
+
+  /**
+   * Runs the reads in slices. If a large answer has no room, they start again when it has.
+   * @param request called only for a large answer
+   */
+  run<Result>(
+    shard: ShardReader,
+    start: () => Sliced<Result>,
+    receiver: Receiver | undefined,
+    request: () => WaitingRequest,
+  ): Promise<Result> {
+    return shard
+      .inSlices(this.#machine, this.#attempt(start, receiver, request))
+      .then((first) =>
+        'result' in first ? first.result : first.wait.then(() => shard.inSlices(this.#machine, start())),
+      );
+  }
+
+  *#attempt<Result>(
+    start: () => Sliced<Result>,
+    receiver: Receiver | undefined,
+    request: () => WaitingRequest,
+  ): Sliced<{ readonly result: Result } | { readonly wait: Promise<void> }> {
+    const work = start();
+    let room: AnswerRoom | undefined;
+    for (let step = work.next(); ; step = work.next()) {
+      if (room === undefined) {
+        const { heldBytes } = this.#reader;
+        room = roomFor(receiver, heldBytes);
+        const wait = room?.take(step.done === true ? heldBytes : Number.POSITIVE_INFINITY, request());
+        if (wait !== undefined) {
+          this.#reader = new RangeReader(this.#machine);
+          return { wait };
+        }
+      }
+      if (step.done === true) return { result: step.value };
+      yield step.value;
+    }
   }
 
   /** A read outside the log. */
@@ -78,9 +119,11 @@ export class WholeReads {
     return { succeeded, results };
   }
 
-  /** Completes the results of a transaction that went through the log. */
-  *complete(reads: readonly DueRead[]): Sliced<void> {
-    for (const { query, subEnd, fill } of reads) fill(yield* this.#read(query, subEnd));
+  /** The rows for a transaction that went through the log. */
+  *complete(reads: readonly DueRead[]): Sliced<RangeRows[]> {
+    const found: RangeRows[] = [];
+    for (const { query, subEnd } of reads) found.push(yield* this.#read(query, subEnd));
+    return found;
   }
 
   release(): void {

@@ -1,0 +1,126 @@
+/**
+ * The memory for the large answer of one call. A read that finds none drops its rows, keeps its revision readable, and
+ * reads them again when there is room. A call that has room never waits for more, so calls cannot block each other.
+ */
+import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
+import { KvorumError } from '@kvorum/protocol';
+import type { Clock } from '../env/env.js';
+import { type Release, ROOM_MS_MAX, SMALL_BODY_BYTES, type TransferPool } from '../shard/transfer-pool.js';
+
+/** The wait of a write that has happened. It has a limit only because it delays compaction. */
+export const WRITTEN_MS_MAX = 300_000;
+/** What an answer counts until its size is known. */
+const GROWING_BYTES = 64 * 1024 * 1024;
+/** The memory of a waiting request, besides its keys and values. */
+const REQUEST_BYTES = 4 * 1024;
+
+/** The call that sends a result to a client. Its room is created at the first use, which small answers never make. */
+export interface Receiver {
+  readonly transfers: { readonly answers: TransferPool } | undefined;
+  readonly room: AnswerRoom | undefined;
+}
+
+export interface WaitingRequest {
+  /** Its keys and values. */
+  readonly bytes: number;
+  /** It has happened, so it may wait however many do. */
+  readonly isWritten: boolean;
+}
+
+/** Undefined if an answer of this size needs none. */
+export function roomFor(receiver: Receiver | undefined, bytes: number): AnswerRoom | undefined {
+  return bytes > SMALL_BODY_BYTES ? receiver?.room : undefined;
+}
+
+/** Throws if too many answers of the user wait. Call it before the proposal: afterwards, a refusal is too late. */
+export function checkMayWait(receiver: Receiver | undefined, txn: Transaction): void {
+  if (receiver?.transfers?.answers.hasWaiters !== true || receiver.room?.mayWait !== false) return;
+  if (hasOperation(txn, (each) => each.kind === 'get' || ('prevKv' in each && each.prevKv === true)))
+    throw noRoomForAnswer({ mayHaveHappened: false });
+}
+
+export function noRoomForAnswer(details: { readonly mayHaveHappened?: boolean } = {}): KvorumError {
+  const message = 'too many large answers are unread for the memory of this node; read them, or ask for fewer at once';
+  return new KvorumError('TOO_MANY_REQUESTS', message, details);
+}
+
+export class AnswerRoom {
+  readonly #pool: TransferPool;
+  readonly #user: number;
+  readonly #clock: Clock;
+  readonly #readMsMax: number;
+  /** What the call has taken, or waits for. */
+  #bytes = 0;
+  #release: Release | undefined;
+  /** Ends the wait of each read; a batch has several. */
+  readonly #waits = new Set<(hasRoom: boolean) => void>();
+  #isClosed = false;
+
+  constructor(pool: TransferPool, user: number, clock: Clock, readMsMax = ROOM_MS_MAX) {
+    this.#pool = pool;
+    this.#user = user;
+    this.#clock = clock;
+    this.#readMsMax = readMsMax;
+  }
+
+  get mayWait(): boolean {
+    return this.#pool.mayWait(this.#user);
+  }
+
+  /**
+   * Takes room for more bytes of the answer. Returns a promise only if it has to wait, or fails.
+   * @param bytes infinite if that is not known yet
+   */
+  take(bytes: number, request: WaitingRequest): Promise<void> | undefined {
+    if (this.#isClosed) return Promise.reject(noRoomForAnswer());
+    this.#bytes += Number.isFinite(bytes) ? bytes : Math.min(GROWING_BYTES, Math.ceil(this.#pool.limitBytes / 2));
+    if (this.#release === undefined && !this.#pool.hasRoom(this.#user)) return this.#wait(request);
+    this.#hold();
+    return undefined;
+  }
+
+  /** Exchanges the room for that of the encoded message, which the caller then releases. Undefined without room. */
+  handOver(bytes: number): Release | undefined {
+    if (this.#release === undefined) return undefined;
+    const release = this.#pool.take(this.#user, bytes);
+    this.#free();
+    return release;
+  }
+
+  /** Call it when the call is over. Idempotent. */
+  close(): void {
+    this.#isClosed = true;
+    for (const end of this.#waits) end(false);
+    this.#free();
+  }
+
+  #wait({ bytes, isWritten }: WaitingRequest): Promise<void> {
+    if (!isWritten && !this.mayWait) return Promise.reject(noRoomForAnswer());
+    return new Promise((resolve, reject) => {
+      const end = (hasRoom: boolean): void => {
+        this.#waits.delete(end);
+        leave();
+        timer.cancel();
+        if (hasRoom) resolve();
+        else reject(noRoomForAnswer());
+      };
+      const leave = this.#pool.wait(this.#user, REQUEST_BYTES + bytes, () => this.#hold());
+      const timer = this.#clock.setTimer(isWritten ? WRITTEN_MS_MAX : this.#readMsMax, () => end(false));
+      this.#waits.add(end);
+    });
+  }
+
+  /** Takes before it releases, so that nobody else gets the room in between. */
+  #hold(): void {
+    const before = this.#release;
+    this.#release = this.#pool.take(this.#user, this.#bytes);
+    for (const end of this.#waits) end(true);
+    before?.();
+  }
+
+  #free(): void {
+    this.#release?.();
+    this.#release = undefined;
+    this.#bytes = 0;
+  }
+}
