@@ -1,7 +1,6 @@
 /** The options for adding a job, and their checks. All functions throw INVALID_ARGUMENT. */
 import { toBytes } from '../../base/bytes.js';
 import { invalidArgument } from '../../base/errors.js';
-import { readQuantity } from '../../base/quantity.js';
 import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount } from '../recipe.js';
 import { type OwnOptions, PRIORITY_MAX } from './job-keys.js';
@@ -59,7 +58,7 @@ export function settingsOf(options: Omit<AddOptions, 'id'>): JobSettings {
   }
   const own = attempts === undefined && backoff === undefined ? undefined : JSON.stringify({ attempts, backoff });
   return {
-    delayMs: delay === undefined ? undefined : delayMs('delay', delay) || undefined,
+    delayMs: delay === undefined ? undefined : durationMs('delay', delay, 0) || undefined,
     priority,
     own,
     onDuplicate,
@@ -86,7 +85,7 @@ export function checkJobOptions({
   return {
     priority,
     attempts: attempts === undefined ? undefined : checkCount('attempts', attempts),
-    backoff: backoff === undefined ? undefined : delayMs('backoff', backoff),
+    backoff: backoff === undefined ? undefined : durationMs('backoff', backoff, 0),
   };
 }
 
@@ -95,9 +94,4 @@ export function checkId(id: string, field = 'id', bytesMax = ID_BYTES_MAX): stri
   if (bytes !== undefined && bytes >= 1 && bytes <= bytesMax) return id;
   const given = bytes === undefined ? `is of type ${typeof id}` : `has ${bytes} bytes`;
   throw invalidArgument(field, `the ${field} ${given}; allowed: a string of 1 to ${bytesMax} bytes`);
-}
-
-function delayMs(field: string, delay: Duration): number {
-  const ms = typeof delay === 'string' ? readQuantity(delay, 'ms') : delay;
-  return typeof ms === 'number' && ms <= 0 ? 0 : durationMs(field, delay, 0);
 }

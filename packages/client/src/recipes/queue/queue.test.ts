@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { startNode } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { connect } from '../../connect.js';
 import { failure } from '../../testing/client-error.js';
 import { tappedClient } from '../../testing/tapped-client.js';
 import { type JobState, jobStates } from './job-lists.js';
@@ -18,7 +19,7 @@ async function tapped(t: TestContext) {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const tap = tappedClient(node.clientAddress ?? '');
   t.after(() => tap.client.close().then(() => node.close()));
-  return { tap, queue: tap.client.queue('q') };
+  return { node, tap, queue: tap.client.queue('q') };
 }
 
 const next = async (queue: Queue) => (await queue.take({ wait: 0 })) ?? assert.fail('no job is free');
@@ -259,4 +260,17 @@ test('wrong arguments fail, and write nothing', async (t) => {
   assert.equal(await kv.count(), 0);
   await queue.repeat('n'.repeat(256), 'v'.repeat(65_534), every);
   await queue.list('dead', { limit: 1_000 });
+});
+
+test('strictJson covers all ways to add a job', async (t) => {
+  const { node } = await tapped(t);
+  const kv = await connect(node.clientAddress ?? '', { strictJson: true });
+  const [queue, value] = [kv.queue('q'), { to: new Set([1]) }];
+  const calls = [
+    queue.add(value),
+    queue.addMany([value]),
+    queue.addTo(kv.txn(), value),
+    queue.repeat('r', value, { every: '1h' }),
+  ];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'INVALID_ARGUMENT' }))).finally(() => kv.close());
 });

@@ -114,7 +114,7 @@ export class Queue<T = unknown> {
    */
   async repeat(name: string, value: T, options: RepeatOptions): Promise<void> {
     checkRepeatName(name);
-    const repeat = newRepeat(encodeJson(value), options, wallMs(this.#deps));
+    const repeat = newRepeat(encodeJson(value, this.#deps.strictJson), options, wallMs(this.#deps));
     const { signal, timeoutMs } = options;
     await this.#call({ signal, timeoutMs }, (call) => storeRepeat(call, name, repeat));
   }
@@ -222,7 +222,10 @@ export class Queue<T = unknown> {
   }
 
   #newJob(value: T, id: string | undefined): NewJob {
-    return { json: toBytes('value', encodeJson(value)), id: id === undefined ? undefined : checkId(id) };
+    return {
+      json: toBytes('value', encodeJson(value, this.#deps.strictJson)),
+      id: id === undefined ? undefined : checkId(id),
+    };
   }
 }
 
