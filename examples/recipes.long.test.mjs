@@ -1,6 +1,7 @@
 // Runs the examples of recipes as their READMEs say, with one node.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
@@ -80,4 +81,16 @@ test('work queue: a worker does the jobs that another program added', async (t) 
   assert.equal(await start(t, 'work-queue', 'add', 'one', 'broken', 'two').next(), undefined);
   assert.deepEqual([await next(), await next()], ['sent one', 'sent two']);
   assert.match(await nextError(), /^job \w+ failed: Error: attempt 1 failed$/);
+});
+
+test('orders: an order gets one e-mail job, and the report repeats', async (t) => {
+  for (const said of ['order 7 placed', 'order 7 exists already'])
+    assert.equal(await start(t, 'orders', 'order', '7', 'ann@example.org').next(), said);
+  assert.equal((await node.queue('confirmations').counts()).waiting, 1);
+  const { child, next } = start(t, 'orders', 'work', '* * * * * *');
+  const lines = new Set();
+  while (lines.size < 2) lines.add((await next()) ?? assert.fail('the worker has ended'));
+  assert.deepEqual([...lines].sort(), ['confirmed order 7 to ann@example.org', 'orders so far: 1']);
+  child.kill('SIGTERM');
+  assert.deepEqual(await once(child, 'exit'), [0, null]);
 });
