@@ -24,6 +24,7 @@ const PRINTED = {
   Elections: ['only one program does this'],
   'Shared settings': ['maxItems 10 20', '20'],
   Queues: ['sent to ann@example.org'],
+  Alerting: ['queue_oldest_waiting_seconds{queue="emails"} 0'],
   'Repeating jobs': ['nightly', 'refresh'],
   'A node in your process': ['hello'],
 };

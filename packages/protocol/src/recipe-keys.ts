@@ -113,6 +113,11 @@ export function queueNameIn(rest: string): string | undefined {
   return inQueue.exec(rest)?.[1];
 }
 
+/** The name that a program gave to a recipe in a sharded keyspace, where the client stores `ann` as `{ann}`. */
+export function untaggedName(stored: string): string {
+  return /^\{([^{}]+)\}$/.exec(stored)?.[1] ?? stored;
+}
+
 /** Whether a key is from a lock, an election or a job. `elections/2024/results` names no lease, so it is not. */
 export function isClaimOrJobKey(key: string): boolean {
   return claimOrJob.test(key);

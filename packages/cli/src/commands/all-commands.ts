@@ -25,6 +25,7 @@ export const commandGroups: readonly CommandGroup[] = [
   { names: ['lease'], load: async ({ terminal }) => [(await import('./lease.js')).leaseCommand(terminal)] },
   { names: ['txn'], load: async ({ terminal }) => [(await import('./txn.js')).txnCommand(terminal)] },
   { names: ['lock', 'elect'], load: async (deps) => (await import('./lock.js')).lockCommands(deps) },
+  { names: ['queue'], load: async ({ terminal }) => [(await import('./queue.js')).queueCommand(terminal)] },
   { names: ['watch'], load: async ({ terminal }) => [(await import('./watch.js')).watchCommand(terminal)] },
   { names: ['import'], load: async ({ terminal }) => [(await import('./import.js')).importCommand(terminal)] },
   { names: ['export'], load: async ({ terminal }) => [(await import('./export.js')).exportCommand(terminal)] },

@@ -31,6 +31,8 @@ const commands: readonly (readonly [args: readonly string[], out: RegExp])[] = [
   [['lease', 'revoke', '9'], /^lease revoked/],
   [['lock', 'l', '--', 'true'], /^$/],
   [['elect', 'e', 'me', '--', 'true'], /^$/],
+  [['queue', 'add', 'q', '1', '--id', 'j'], /^j\n$/],
+  [['queue', 'list'], /\nq +1 /],
   [['bench', 'put', '--requests', '5', '--json'], /"failures":\{\}/],
 ];
 

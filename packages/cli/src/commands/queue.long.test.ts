@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { startNode } from '@kvorum/server/internal/embedded/index.js';
+import { run } from '../testing/run.js';
+
+async function start(t: TestContext) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const env: Record<string, string> = { KVORUM_ENDPOINTS: node.clientAddress ?? '' };
+  const kvorum = (line: string, stdin = '') => run(line.split(' '), { env, stdin });
+  const ok = async (line: string, stdin = '') => {
+    const { code, out, err } = await kvorum(line, stdin);
+    assert.equal(code, 0, `${line}: ${err}`);
+    return out.replaceAll(/20[\d-]{8}T[\d:]{8}Z/g, 'YYYY-MM-DDThh:mm:ssZ');
+  };
+  return { node, env, kvorum, ok };
+}
+
+test('adds, shows, pauses and retries', async (t) => {
+  const { node, kvorum, ok } = await start(t);
+  assert.equal(
+    await ok('queue add q - --id a --delay 1h --priority 3 --attempts 2 --backoff 5s', '{"to": "ann"}\n'),
+    'a\n',
+  );
+  assert.equal(await ok('queue add q 1 --id a --delay -5s --json'), '{"id":"a","added":false}\n');
+  await node.queue('q').repeat('nightly', 1, { cron: '30 2 * * *' });
+  for (const id of 'bc') await node.json.set(`queues/q/dead/${id}`, { value: 'v', error: 'no\n at x', time: 1.8e12 });
+  assert.match(await ok('queue pause q'), / yes\n$/);
+  assert.deepEqual((await ok('queue show q --limit 1')).split('\n'), [
+    'QUEUE  WAITING  DELAYED  ACTIVE  DEAD  OLDEST  PAUSED',
+    'q      0        1        0       2     -       yes',
+    '',
+    'JOB  STATE    PRIORITY  TIME                  VALUE         ERROR',
+    'a    delayed  3         YYYY-MM-DDThh:mm:ssZ  {"to":"ann"}',
+    'b    dead     0         YYYY-MM-DDThh:mm:ssZ  "v"           no',
+    '(there are more jobs; list them with --state)',
+    '',
+    'REPEATING  SCHEDULE          NEXT                  VALUE',
+    'nightly    30 2 * * * (UTC)  YYYY-MM-DDThh:mm:ssZ  1',
+    '',
+  ]);
+  assert.match(await ok('queue show q a'), /\nattempts allowed {2}2\nbackoff +5s\n/);
+  assert.equal(await ok('queue retry q b'), 'dead letters retried: 1\n');
+  assert.deepEqual(await kvorum('queue retry q b'), {
+    code: 1,
+    out: '',
+    err: 'kvorum: the queue "q" has no dead letter with the id "b"\n',
+  });
+  assert.equal(await ok('queue retry q --all --json'), '{"retried":1}\n');
+  await ok('queue resume q');
+  assert.equal(await node.queue('q').isPaused(), false);
+});
+
+test('--max-age fails for an old job', async (t) => {
+  const { node, kvorum, ok } = await start(t);
+  await node.set(`queues/q/jobs/${(Date.now() - 3 * 3_600_000).toString(36).padStart(9, '0')}abcdefgh`, '1');
+  assert.match(await ok('queue list --max-age 4h'), / 3h +no\n$/);
+  const { code, err } = await kvorum('queue list q empty --max-age 2h');
+  assert.deepEqual([code, err.split('\n')[0]], [1, 'kvorum: jobs have waited longer than 2h in: q']);
+});
+
+test('in a sharded keyspace below a prefix, a grant on one queue is enough', async (t) => {
+  const { node, env, kvorum, ok } = await start(t);
+  await node.cluster.keyspaces.create('s', { shards: 2 });
+  const app = node.keyspace('s').prefix('app/');
+  await app.queue('a').addMany(Array.from({ length: 1_002 }, (_, at) => at));
+  await app.queue('{t}/b').pause();
+  const at = '--keyspace s --prefix app/';
+  assert.match(await ok(`queue list ${at}`), /\na +1002 .* no\n\{t\}\/b +0 .* yes\n$/);
+  await ok('role add r');
+  await ok(`role grant r read ${at}queues/{a}/`);
+  await ok('user add u --role r --no-password');
+  const token = await ok('token create t --for u');
+  await ok('auth enable', 'secret');
+  env['KVORUM_AUTH_TOKEN'] = token;
+  assert.match((await kvorum(`queue list ${at}`)).err, /Add the names of the queues/);
+  await ok(`queue show a ${at}`);
+  const lines = (await ok(`queue show a --state waiting --limit 1001 --json ${at}`)).trim().split('\n');
+  assert.equal(lines.length, 1_001);
+  assert.match(lines.at(-1) ?? '', /"value":1000,/);
+  for (const line of ['pause a', 'add a 1', 'show b'])
+    assert.equal((await kvorum(`queue ${line} ${at}`)).code, 9, line);
+});
+
+test('no control character of a program reaches the terminal', async (t) => {
+  const { node, kvorum } = await start(t);
+  const text = 'a\u001b[2J\u009b\r';
+  const queue = node.queue(text);
+  await queue.add(text, { id: text });
+  await (await queue.take())?.bury(text);
+  await queue.repeat(text, text, { every: '1h' });
+  for (const line of [
+    'list',
+    `show ${text}`,
+    `show ${text} ${text}`,
+    `show ${text} x${text}`,
+    `add ${text} 1 --id ${text}`,
+  ]) {
+    for (const json of ['', ' --json']) {
+      const { out, err } = await kvorum(`queue ${line}${json}`);
+      assert.match(out + err, /^[ -~\n]*u001b[ -~\n]*$/);
+    }
+  }
+});
+
+test('wrong arguments change nothing', async (t) => {
+  const { node, kvorum } = await start(t);
+  const adds = ['hello', '-', '[12345678901234567890]', '1 --delay 5', '1 --priority 10', '1 --id='].map(
+    (rest) => `add q ${rest}`,
+  );
+  for (const line of [...adds, 'pause ', 'retry q', 'retry q a --all', 'show q a --limit 1', 'show q --state done']) {
+    assert.equal((await kvorum(`queue ${line}`)).code, 2, line);
+  }
+  assert.equal(await node.count(), 0);
+});

@@ -1,0 +1,265 @@
+/** `kvorum queue`: shows and manages job queues. */
+import type { AddOptions, JobState, Kv, Queue } from '@kvorum/client';
+import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/job-keys.js';
+import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { keyAfter, prefixEnd, requestBytesMax } from '@kvorum/protocol';
+import { queueNameIn, recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { integer } from '@kvorum/server/options/option-kinds.js';
+import { Command, Option } from 'commander';
+import { showJson } from '../bytes-text.js';
+import { explainFailure } from '../client/client-failure.js';
+import { withClient } from '../client/connection.js';
+import { CommandError, usageError } from '../command-error.js';
+import { readInput } from '../input.js';
+import { printLine, printLines, printPaced } from '../output.js';
+import type { Terminal } from '../terminal.js';
+import { addDataFlags, type ClientFlags, inKeyspace, limitOption, numberOption, readTtl } from './client-flags.js';
+import { jobLines, jobTable, type QueueSummary, queueTable, repeatingTable, showText } from './queue-text.js';
+
+interface QueueFlags extends ClientFlags {
+  readonly prefix?: string;
+}
+
+interface ShowFlags extends QueueFlags {
+  readonly state?: JobState;
+  readonly limit?: number;
+}
+
+const EXAMPLES = `
+Examples:
+  kvorum queue list
+  kvorum queue add emails '{"to":"ann@example.org"}' --delay 10m
+  kvorum queue show emails --state dead
+  kvorum queue retry emails --all`;
+
+const JOBS_SHOWN = 5;
+const KEYS_PER_REQUEST = 200;
+const QUEUES_AT_ONCE = 16;
+
+export function queueCommand(terminal: Terminal): Command {
+  const parent = new Command('queue')
+    .summary('show job queues; add, retry and pause their jobs')
+    .description('Manages the queues that programs use with kv.queue(NAME).')
+    .addHelpText('after', EXAMPLES);
+  const commands = [listCommand, showCommand, addCommand, retryCommand].map((create) => create(terminal));
+  for (const command of [...commands, ...pauseCommands(terminal)]) {
+    command.option('--prefix <text>', 'for queues that programs use below kv.prefix(TEXT)');
+    parent.addCommand(addDataFlags(terminal, command, 'time limit for each answer (default: 10s)'));
+  }
+  return parent;
+}
+
+function listCommand(terminal: Terminal): Command {
+  return new Command('list')
+    .alias('ls')
+    .summary('count the jobs of queues, and show how long the oldest has waited')
+    .argument('[names...]', 'only these queues (default: all that are not empty)')
+    .option('--max-age <duration>', 'exit code 1 if a job has waited longer than this, such as 5m', readTtl)
+    .addHelpText('after', '\nExamples:\n  kvorum queue list\n  kvorum queue list emails --max-age 5m')
+    .action((given: readonly string[], flags: QueueFlags & { readonly maxAge?: number }) =>
+      withKv(terminal, flags, async (kv) => {
+        const names = given.length > 0 ? [...given] : await findQueues(kv).catch(hintAtDenial);
+        const queues: QueueSummary[] = [];
+        while (names.length > 0) {
+          queues.push(...(await Promise.all(names.splice(0, QUEUES_AT_ONCE).map((name) => summaryOf(kv, name)))));
+        }
+        const none = `no queues${inKeyspace(flags)}; those below kv.prefix() need --prefix`;
+        print(terminal, flags, { queues }, queues.length === 0 ? [none] : queueTable(queues));
+        const { maxAge = Number.POSITIVE_INFINITY } = flags;
+        const late = queues.filter(({ oldestWaitingMs }) => oldestWaitingMs > maxAge).map(({ name }) => showText(name));
+        if (late.length === 0) return;
+        throw new CommandError(
+          'failed',
+          `jobs have waited longer than ${showQuantity(maxAge, 'ms')} in: ${late.join(', ')}`,
+          {
+            code: 'JOBS_TOO_OLD',
+            hint: 'Check that the queue is not paused, and that enough workers run.',
+          },
+        );
+      }),
+    );
+}
+
+function showCommand(terminal: Terminal): Command {
+  return namedCommand('show', 'show a queue with its first jobs and its repeating jobs, or one job')
+    .argument('[id]', 'show only this job, with its whole value and error')
+    .addOption(
+      new Option('--state <state>', 'list only the jobs in this state; with --json, one per line').choices(jobStates),
+    )
+    .addOption(limitOption('--limit <n>', `jobs of each state (default: ${JOBS_SHOWN}; with --state: all)`))
+    .addHelpText('after', '\nExamples:\n  kvorum queue show emails\n  kvorum queue show emails --state dead --json')
+    .action((name: string, id: string | undefined, flags: ShowFlags) => {
+      const { state, limit } = flags;
+      if (id !== undefined && (state ?? limit) !== undefined)
+        throw usageError('the id of a job cannot be combined with --state or --limit');
+      return withKv(terminal, flags, async (kv) => {
+        const queue = kv.queue(name);
+        if (state !== undefined) return printJobs(terminal, flags, queue, state);
+        if (id === undefined) return printQueue(terminal, flags, queue, await summaryOf(kv, name));
+        const job = await queue.get(id);
+        if (job === undefined) throw notFound('job', name, id, flags);
+        print(terminal, flags, job, jobLines(job));
+      });
+    });
+}
+
+function addCommand(terminal: Terminal): Command {
+  return namedCommand('add', 'add a job and print its id')
+    .argument('<value>', 'the job as JSON, or "-" to read it from stdin')
+    .option('--id <id>', 'add nothing while a job or dead letter has this id')
+    .option('--delay <duration>', 'time until workers get the job, such as 10m', readDelay)
+    .addOption(
+      numberOption('--priority <n>', `0 (default) to ${PRIORITY_MAX} (first)`, integer(0, PRIORITY_MAX, 'count')),
+    )
+    .addOption(limitOption('--attempts <n>', 'attempts of this job (default: as the worker says)'))
+    .option('--backoff <duration>', 'delay after a failed attempt (default: as the worker says)', readDelay)
+    .addHelpText('after', `\nExample:\n  kvorum queue add emails '{"to":"ann@example.org"}' --id welcome-ann`)
+    .action(async (name: string, text: string, flags: QueueFlags & AddOptions) => {
+      const value = readJob(text === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(text));
+      const { delay, priority, attempts, backoff } = flags;
+      let added = true;
+      const options = { id: flags.id, delay, priority, attempts, backoff, onDuplicate: () => (added = false) };
+      const id = await withKv(terminal, flags, (kv) => kv.queue(name).add(value, options));
+      print(terminal, flags, { id, added }, [showText(id)]);
+      if (!added && flags.json !== true) printLine(terminal.stderr, '(not added: a job or dead letter has this id)');
+    });
+}
+
+function retryCommand(terminal: Terminal): Command {
+  return namedCommand('retry', 'return dead letters to their queue')
+    .argument('[id]', 'id of the dead letter')
+    .option('--all', 'all dead letters of the queue')
+    .addHelpText('after', '\nExamples:\n  kvorum queue retry emails welcome-ann\n  kvorum queue retry emails --all')
+    .action(async (name: string, id: string | undefined, flags: QueueFlags & { readonly all?: boolean }) => {
+      if ((id === undefined) === (flags.all === undefined))
+        throw usageError('give either the id of a dead letter or --all');
+      const retried = await withKv(terminal, flags, async (kv) => {
+        if (id === undefined) return kv.queue(name).retryAll();
+        if (await kv.queue(name).retry(id)) return 1;
+        throw notFound('dead letter', name, id, flags);
+      });
+      print(terminal, flags, { retried }, [`dead letters retried: ${retried}`]);
+    });
+}
+
+/** They print the queue's counts, in which a mistyped name shows. */
+function pauseCommands(terminal: Terminal): Command[] {
+  const summaries = [
+    ['pause', 'stop workers from taking jobs; running jobs go on'],
+    ['resume', 'let workers take jobs again'],
+  ] as const;
+  return summaries.map(([verb, summary]) =>
+    namedCommand(verb, summary)
+      .addHelpText('after', `\nExample:\n  kvorum queue ${verb} emails`)
+      .action((name: string, flags: QueueFlags) =>
+        withKv(terminal, flags, async (kv) => {
+          // Read first: an error after the write would say that nothing was changed.
+          const queue = { ...(await summaryOf(kv, name)), paused: verb === 'pause' };
+          await kv.queue(name)[verb]();
+          print(terminal, flags, queue, queueTable([queue]));
+        }),
+      ),
+  );
+}
+
+function namedCommand(name: string, summary: string): Command {
+  return new Command(name).summary(summary).argument('<name>', 'name of the queue');
+}
+
+function withKv<T>(terminal: Terminal, flags: QueueFlags, run: (kv: Kv) => Promise<T>): Promise<T> {
+  return withClient(terminal, flags, (client) => run(client.prefix(flags.prefix ?? '')));
+}
+
+function print({ stdout }: Terminal, { json }: QueueFlags, result: object, lines: readonly string[]): void {
+  printLines(stdout, json === true ? [showJson(result)] : lines);
+}
+
+/** Skips the rest of each large folder, so the number of jobs does not matter. */
+async function findQueues(kv: Kv): Promise<string[]> {
+  const prefix = recipeFolders.queue;
+  const names = new Set<string>();
+  let start: Uint8Array | undefined;
+  do {
+    const rows = await kv.list({ prefix, start, limit: KEYS_PER_REQUEST, keysOnly: true }).toArray();
+    const found = rows.map((row) => queueNameIn(row.keyText().slice(prefix.length)));
+    // Only a list of several slots has no revision. There, the client puts braces around each name.
+    for (const name of found) if (name !== undefined) names.add(rows[0]?.revision === 0 ? untaggedName(name) : name);
+    const last = rows[KEYS_PER_REQUEST - 1]?.key;
+    start =
+      last && (found.at(-1) ? prefixEnd(last.subarray(0, Buffer.from(last).lastIndexOf('/') + 1)) : keyAfter(last));
+  } while (start !== undefined);
+  return [...names].sort();
+}
+
+function hintAtDenial(cause: unknown): never {
+  const error = explainFailure(cause);
+  if (!(error instanceof CommandError) || error.code !== 'PERMISSION_DENIED') throw error;
+  const { exit, message, code, fields } = error;
+  throw new CommandError(exit, message, {
+    code,
+    fields,
+    cause,
+    hint: 'Add the names of the queues that you may read, or --prefix.',
+  });
+}
+
+async function summaryOf(kv: Kv, name: string): Promise<QueueSummary> {
+  const queue = kv.queue(name);
+  const [counts, oldestWaitingMs, paused] = await Promise.all([
+    queue.counts(),
+    queue.oldestWaitingMs(),
+    queue.isPaused(),
+  ]);
+  return { name, ...counts, oldestWaitingMs, paused };
+}
+
+async function printQueue(terminal: Terminal, flags: ShowFlags, queue: Queue, summary: QueueSummary): Promise<void> {
+  const pages = await Promise.all(jobStates.map((state) => queue.list(state, { limit: flags.limit ?? JOBS_SHOWN })));
+  const jobs = pages.flatMap((page) => page.jobs);
+  const repeating = await queue.repeating();
+  print(terminal, flags, { ...summary, jobs, repeating }, [
+    ...queueTable([summary]),
+    ...(jobs.length === 0 ? [] : ['', ...jobTable(jobs)]),
+    ...(pages.some(({ cursor }) => cursor !== undefined) ? ['(there are more jobs; list them with --state)'] : []),
+    ...(repeating.length === 0 ? [] : ['', ...repeatingTable(repeating)]),
+  ]);
+}
+
+async function printJobs({ stdout, stderr }: Terminal, flags: ShowFlags, queue: Queue, state: JobState): Promise<void> {
+  let left = flags.limit ?? Number.POSITIVE_INFINITY;
+  let cursor: string | undefined;
+  do {
+    const page = await queue.list(state, { cursor, limit: Math.min(left, PAGE_JOBS_MAX) });
+    const lines =
+      flags.json === true ? page.jobs.map(showJson) : jobTable(page.jobs).slice(cursor === undefined ? 0 : 1);
+    for (const line of lines) await printPaced(stdout, `${line}\n`);
+    left -= page.jobs.length;
+    ({ cursor } = page);
+  } while (cursor !== undefined && left > 0);
+  if (cursor !== undefined && flags.json !== true)
+    printLine(stderr, `(there are more jobs than --limit ${flags.limit})`);
+}
+
+function notFound(what: string, name: string, id: string, flags: QueueFlags): CommandError {
+  const message = `the queue ${showJson(name)}${inKeyspace(flags)} has no ${what} with the id ${showJson(id)}`;
+  return new CommandError('failed', message, { code: 'NOT_FOUND' });
+}
+
+/** A script may compute a delay of zero or less, which means now. */
+function readDelay(text: string): number {
+  return /^(?:0|-\d+)(?:ms|[smhd])?$/.test(text) ? 0 : readTtl(text);
+}
+
+function readJob(bytes: Uint8Array): unknown {
+  const refuseRounded = (_key: string, value: unknown): unknown => {
+    if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
+    throw usageError('the job has a number beyond 2^53, which may lose digits', 'Put it in double quotes.');
+  };
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes), refuseRounded);
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw usageError('the job is not valid JSON', `Write an object like '{"to":"ann"}', or text like '"hello"'.`);
+  }
+}
