@@ -92,3 +92,12 @@ test('a second node for a directory of this process is told so, during and after
   await first.close();
   await (await startNode(options)).close();
 });
+
+test('a node on disk writes, closes and starts again under fake timers', async (t) => {
+  const options = { dataDir: await temporaryDirectory(), clientAddress: 'off' };
+  t.mock.timers.enable();
+  for (const starts of [1, 2]) {
+    const node = await startNode(options);
+    assert.equal((await node.increment('starts').finally(() => node.close())).value, starts);
+  }
+});

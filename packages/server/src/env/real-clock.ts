@@ -53,6 +53,18 @@ function startTimer(delayMs: number, run: () => void): Timer {
   return { cancel: () => clearTimeout(handle) };
 }
 
+/** For a library that starts its work with the global `setImmediate`. If that is fake, the work starts at once. */
+export function despiteFakeTimers<T>(call: () => T): T {
+  const found = globalThis.setImmediate;
+  if (found === setImmediate) return call();
+  Object.assign(globalThis, { setImmediate: (run: () => void): void => run() });
+  try {
+    return call();
+  } finally {
+    globalThis.setImmediate = found;
+  }
+}
+
 /**
  * The end of a loop turn. Node delivers all available input (poll phase) and then runs immediates (check phase): there
  * the deferred work of the node runs, and after it the corked sockets send. So input that arrived together is handled

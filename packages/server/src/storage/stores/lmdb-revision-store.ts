@@ -16,6 +16,7 @@
  */
 import { ABORT, open, type Database, type RootDatabase, type Transaction } from 'lmdb';
 import { assert } from '@kvorum/core/base/assert.js';
+import { despiteFakeTimers } from '../../env/real-clock.js';
 import { gatherBatch, type GatheredBatch } from '../gathered-batch.js';
 import { REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub, writeRevisionKey } from '@kvorum/core/kv/revision.js';
 import type { RevisionStore, RowVisitor, StoreBatch, StoreKind, StoreSnapshot } from '../revision-store.js';
@@ -124,7 +125,7 @@ class LmdbRevisionStore implements RevisionStore {
     const leave = this.#life.enter();
     try {
       const pages = this.#pages();
-      await this.#root.batch(() => this.#queue(rows));
+      await despiteFakeTimers(() => this.#root.batch(() => this.#queue(rows)));
       // lmdb may leave this to `queueMicrotask`, which fake timers hold back. Reads would then miss the commit.
       this.#root.resetReadTxn();
       this.#beforeLastCommit = pages;
