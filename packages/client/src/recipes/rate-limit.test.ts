@@ -98,6 +98,15 @@ test('within a window, an allowed call is one request, and a refused one writes 
   assert.deepEqual([await ask(kv, hourly), writes()], [[false, 0, 1, 1], before]);
 });
 
+test('the first call for a name is one write', async (t) => {
+  const kv = await testNode();
+  t.after(() => kv.close());
+  assert.deepEqual(await ask(kv, { ...daily, cost: 2 }), [true, 3, 0, 24]);
+  const [period, counter] = await kv.list().toArray();
+  assert.deepEqual([period?.text(), counter?.text(), counter?.modRevision], ['86400000', '2', period?.modRevision]);
+  assert.deepEqual(await ask(kv, daily), [true, 2, 0, 24]);
+});
+
 test('a window that begins with a costly call keeps its counter from other periods', async (t) => {
   const kv = await testNode();
   t.after(() => kv.close());

@@ -16,7 +16,7 @@ import type { KeyValue } from '../base/key-value.js';
 import { LinkedSet } from '../base/linked-set.js';
 import { type CallOptions, type Duration, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
-import { checkCount, checkName, type RecipeDeps, refuseCache } from './recipe.js';
+import { checkCount, checkName, needsNewKeys, type RecipeDeps, refuseCache } from './recipe.js';
 
 export interface RateLimitOptions extends CallOptions {
   readonly limit: number;
@@ -43,6 +43,8 @@ interface Window {
   /** Whether the key is `limits/NAME`. */
   readonly isReserved: boolean;
   readonly history: History;
+  /** Whether the call that found it has begun it, and was counted. */
+  readonly isBegun?: boolean;
   /** On the client's clock. */
   readonly endMs: number;
   count: number;
@@ -61,9 +63,9 @@ const OUTLIVE_MS = 1_000;
 /** Servers differ a little in how much time they see left. */
 const TTL_SLACK_MS = 250;
 /** How many windows a client remembers. */
-const WINDOWS_MAX = 10_000;
+const WINDOWS_MAX = 100_000;
 
-/** The newest windows that a client has seen. */
+/** The newest windows that a client has seen. The oldest are forgotten when they end. */
 class Windows {
   readonly #byId = new Map<string, Window>();
   readonly #ids = new LinkedSet<string>();
@@ -72,14 +74,15 @@ class Windows {
     return this.#byId.get(id);
   }
 
-  add(window: Window): void {
+  add(window: Window, nowMs: number): void {
     this.#byId.set(window.id, window);
     this.#ids.delete(window.id);
     this.#ids.add(window.id);
-    const oldest = this.#ids.first;
-    if (oldest === undefined || this.#ids.size <= WINDOWS_MAX) return;
-    this.#ids.delete(oldest);
-    this.#byId.delete(oldest);
+    for (let oldest = this.#ids.first; oldest !== undefined; oldest = this.#ids.first) {
+      if (this.#ids.size <= WINDOWS_MAX && (this.#byId.get(oldest)?.endMs ?? 0) > nowMs) return;
+      this.#ids.delete(oldest);
+      this.#byId.delete(oldest);
+    }
   }
 }
 
@@ -100,9 +103,9 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
   const { kv, clock, history } = deps;
   const windows = allWindows.get(deps) ?? new Windows();
   allWindows.set(deps, windows);
-  const read = async (): Promise<Window> => {
-    const found = await readWindow(deps, wanted);
-    windows.add(found);
+  const read = async (firstCount?: number): Promise<Window> => {
+    const found = await readWindow(deps, wanted, firstCount);
+    windows.add(found, clock.nowMs());
     return found;
   };
   const leftMs = ({ endMs }: Window): number => Math.max(1, Math.min(perMs, Math.ceil(endMs - clock.nowMs())));
@@ -110,7 +113,9 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
   const isOpen = known?.history === history() && known.count > 0 && known.endMs > clock.nowMs();
   if (!isOpen || (known?.count ?? 0) + cost > limit) known = undefined;
   for (; ; known = undefined) {
-    let window = known ?? (await read());
+    let window = known ?? (await read(cost));
+    if (window !== known && window.isBegun === true)
+      return { allowed: true, remaining: limit - cost, retryAfterMs: 0, resetMs: perMs };
     const { key, count, history: readIn } = window;
     if (count + cost > limit) {
       const resetMs = leftMs(window);
@@ -131,8 +136,11 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
   }
 }
 
-/** Finds the counter of this period. If `limits/NAME` is free, reserves it. */
-async function readWindow(deps: RecipeDeps, limit: Limit): Promise<Window> {
+/**
+ * Finds the counter of this period. If `limits/NAME` is free, reserves it.
+ * @param firstCount if the name has no keys, its counter begins with this, in the same write
+ */
+async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): Promise<Window> {
   const { kv, clock, history, isSharded } = deps;
   const { name, perMs, call } = limit;
   const { firstKey, periodKey, ownKey } = rateLimitKeys(name, perMs);
@@ -154,9 +162,22 @@ async function readWindow(deps: RecipeDeps, limit: Limit): Promise<Window> {
     const isOwnOlder = own !== undefined && (period === undefined || own.createRevision < period.createRevision);
     if (isTaken || isOwnOlder) return windowOf(ownKey, own);
     if ((period?.ttlMs ?? 0) >= Math.min(firstMs + OUTLIVE_MS, TTL_MS_MAX / 2)) return windowOf(firstKey, first);
+    const ttl = Math.min(firstMs + 2 * OUTLIVE_MS, TTL_MS_MAX);
+    if (firstCount !== undefined && (first ?? own ?? period) === undefined) {
+      const txn = kv
+        .txn()
+        .if(firstKey, 'version', '=', 0)
+        .if(ownKey, 'version', '=', 0)
+        .if(periodKey, 'version', '=', 0);
+      txn.set(periodKey, `${perMs}`, { ttl }).set(firstKey, `${firstCount}`, { ttl: perMs });
+      const result = await txn.commit(call()).catch((error: unknown) => {
+        if (!needsNewKeys(error, deps, seen.history)) throw error;
+      });
+      if (result?.succeeded === true) return { ...windowOf(firstKey, first), count: firstCount, isBegun: true };
+      continue;
+    }
     const condition = period === undefined ? { ifAbsent: true } : { ifModRevision: period.modRevision };
     try {
-      const ttl = Math.min(firstMs + 2 * OUTLIVE_MS, TTL_MS_MAX);
       await kv.set(periodKey, `${perMs}`, { ...call(), ...condition, ttl });
       if (period !== undefined || (await kv.get(ownKey, call())) === undefined) return windowOf(firstKey, first);
     } catch (error) {
