@@ -92,14 +92,23 @@ export class KeyspaceParts {
     return this.dispatcher.close();
   }
 
+  /** By the last answer of a server. The regular refresh of the servers notices when the level has risen. */
+  hasLevel(level: number, options: CallOptions): boolean | Promise<boolean> {
+    return this.#whenKnown(options, () => this.servers.featureLevel >= level);
+  }
+
   #isSharded(options: CallOptions): boolean | Promise<boolean> {
-    if (!this.servers.isNamed) return false;
+    return this.servers.isNamed && this.#whenKnown(options, () => this.servers.shards !== undefined);
+  }
+
+  /** A promise only until a server has described the keyspace. */
+  #whenKnown(options: CallOptions, answer: () => boolean): boolean | Promise<boolean> {
     const { signal } = options;
     const asked = this.verbs.untilLevel(1, timeoutOf(options, this.verbs.timeoutMs), signal);
-    if (asked === undefined) return this.servers.shards !== undefined;
+    if (asked === undefined) return answer();
     return asked.then(() => {
       if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
-      return this.servers.shards !== undefined;
+      return answer();
     });
   }
 

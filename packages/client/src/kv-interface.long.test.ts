@@ -78,6 +78,8 @@ test('the result of keyspace() returns the same, and each of its requests names 
   await client.keyspace('app').leases();
   await client.close();
   assert.deepEqual(wrong, []);
+  // Only a worker that finds no job calls this.
+  unused.delete(kvMethods.waitUnclaimed.path);
   // The first two are for sharded keyspaces.
   const neverCalled = [kvMethods.streamBatch, kvMethods.getShards, kvMethods.getLease].map(({ path }) => path);
   assert.deepEqual(unused, new Set(neverCalled), 'the steps reach every method that the client uses');

@@ -4,6 +4,7 @@ import { Closer } from './base/closer.js';
 import type { KeyPrefix } from './base/key-prefix.js';
 import type { KeyspaceParts } from './keyspace-parts.js';
 import type { CallOptions, ReadOptions, UpdateOptions } from './kv/call-options.js';
+import { CLAIM_LEVEL, waitUnclaimed } from './kv/claims.js';
 import { KeyCalls } from './kv/key-calls.js';
 import { type JsonDeps, JsonView } from './json/json-view.js';
 import type { KeyValue } from './base/key-value.js';
@@ -77,6 +78,8 @@ export class KvView extends KeyCalls implements Kv {
     this.#recipes = {
       kv: this,
       countShallow,
+      canClaim: (options = none) => parts.hasLevel(CLAIM_LEVEL, options),
+      waitUnclaimed: (range, signal) => waitUnclaimed(() => this.#listDeps(), range, signal),
       keyspace,
       prefix,
       isSharded,

@@ -19,6 +19,7 @@ export {
   requestBytesCeiling,
   requestBytesMax,
   txnOperationsMax,
+  waitUnclaimedMsMax,
 } from './limits.js';
 export { hasTag, slotCount, slotOf, slotOfLease, slotOfRange } from './slots.js';
 export { systemWords } from './system-words.js';

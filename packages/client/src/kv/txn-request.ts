@@ -26,7 +26,8 @@ type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'en
 export function someKeyOf({ compares = [], success = [], failure = [] }: Init<WireTxn>): Uint8Array {
   const step = success[0] ?? failure[0];
   if (compares.length === 0 && step?.txn !== undefined) return someKeyOf(step.txn);
-  const first: ByteFields | undefined = compares[0] ?? step?.get ?? step?.set ?? step?.delete ?? step?.increment;
+  const first: ByteFields | undefined =
+    compares[0] ?? step?.get ?? step?.set ?? step?.delete ?? step?.increment ?? step?.claim;
   return first?.key ?? first?.prefix ?? first?.start ?? firstKey;
 }
 

@@ -1,6 +1,11 @@
-/** Transactions. */
+/**
+ * Transactions.
+ *
+ * Longer than 400 lines because the builder stands beside the interface that gives its results their types.
+ */
 import type { Init } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import {
   type Txn as WireTxn,
   type TxnCompare,
@@ -25,6 +30,7 @@ import {
   type LifetimeOptions,
   lifetimeFields,
 } from './call-options.js';
+import { CLAIM_LEVEL, claimMessage, type ClaimOptions, type ClaimResult } from './claims.js';
 import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
@@ -222,6 +228,15 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     };
   }
 
+  /** For recipes: marks the first unclaimed keys, and returns them. It must be the last step of its branch. */
+  claim(options: ClaimOptions): this {
+    return this.#add({ claim: claimMessage(this.#deps.prefix, options) }, ({ claim }): ClaimResult => {
+      if (claim === undefined) throw unfitting();
+      const keys = claim.keys.flatMap(({ row, tries }) => (row === undefined ? [] : { row: this.#rowOf(row), tries }));
+      return { keys, areNeighbours: claim.areNeighbours };
+    });
+  }
+
   else(): this {
     this.#branch = this.#failure;
     return this;
@@ -309,17 +324,21 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
     const hasIncrement = [...success, ...failure].some(({ operation }) => operation.increment !== undefined);
-    const level = hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL;
+    const hasClaim = [success, failure].some((steps) => steps.at(-1)?.operation.claim !== undefined);
+    const level = hasClaim ? CLAIM_LEVEL : hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL;
     const call = { path, lane: Lane.singleWrite, encode, level, target: guards[0]?.key ?? someKeyOf(txn) };
     const answer = response.decode(await singleCall(this.#deps, call, options));
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
     return resultOf(own, own.succeeded ? success : failure);
   }
 
-  /** Copies the rows, because views would keep the whole response in memory. */
   #rowsOf(found: WireResult['get']): KeyValue[] | undefined {
-    const { prefix } = this.#deps;
-    return found?.keys.map((row) => new KeyValue(prefix.strip(copyOf(row.key)), copyOf(row.value), row, row.revision));
+    return found?.keys.map((row) => this.#rowOf(row));
+  }
+
+  /** A copy, because views would keep the whole response in memory. */
+  #rowOf(row: GetResponse): KeyValue {
+    return new KeyValue(this.#deps.prefix.strip(copyOf(row.key)), copyOf(row.value), row, row.revision);
   }
 
   #add(operation: Step['operation'], resultOf: Step['resultOf']): this {

@@ -4,6 +4,7 @@ import type { ClientClock, ClientRandom } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { CallOptions } from '../kv/call-options.js';
+import type { ClaimRange } from '../kv/claims.js';
 import type { VerbDeps } from '../kv/verb-deps.js';
 import type { History } from '../servers/history.js';
 import type { Keys } from './keys.js';
@@ -14,6 +15,10 @@ export interface RecipeDeps {
   readonly countShallow: (
     options: CallOptions & { readonly prefix: string; readonly revision: number },
   ) => Promise<number>;
+  /** Whether all nodes can claim, as far as the client knows. A promise only until a server has told, like `isSharded`. */
+  readonly canClaim: (options?: CallOptions) => boolean | Promise<boolean>;
+  /** Resolves when the range has an unclaimed key, when the client is in another history, or when the signal aborts. */
+  readonly waitUnclaimed: (range: ClaimRange, signal: AbortSignal) => Promise<void>;
   readonly keyspace: string;
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;

@@ -97,6 +97,8 @@ export const FLAG_KEEP_LIFETIME = 64;
 export const FLAG_EXPIRED = 128;
 /** A transaction `needsLevel4`. All bits are in use, so it has that of FLAG_LEASE, which only a put has. */
 export const FLAG_LEVEL_4 = 1;
+/** A transaction has a claim. This is the bit of FLAG_IF_ABSENT. */
+export const FLAG_CLAIM = 4;
 
 export const SESSION_STAMP_BYTES = 24;
 

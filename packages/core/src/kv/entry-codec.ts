@@ -13,13 +13,20 @@
  */
 import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
-import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_LEVEL_4, FLAG_SESSION } from './command.js';
+import {
+  COMMAND_HEAD_BYTES,
+  COMMAND_TRANSACTION,
+  FLAG_CLAIM,
+  FLAG_EXPIRED,
+  FLAG_LEVEL_4,
+  FLAG_SESSION,
+} from './command.js';
 import { CommandFields, decodeCaller } from './command-fields.js';
 import { commandRow, levelWithFlags, needsRoom } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
 import { CALLER_NONE } from './owners.js';
-import { needsLevel4, OWN_OPERATIONS_MAX, transactionProblem } from './transaction.js';
+import { hasClaim, needsLevel4, OWN_OPERATIONS_MAX, transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 export const BATCH_FORMAT = 1;
@@ -74,6 +81,7 @@ export function checkCommand(command: Uint8Array): void {
   if (type !== COMMAND_TRANSACTION) return;
   const transaction = new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND');
   if (needsLevel4(transaction) !== ((flags & FLAG_LEVEL_4) !== 0)) refuse('bad transaction: wrong flag for its level');
+  if (hasClaim(transaction) !== ((flags & FLAG_CLAIM) !== 0)) refuse('bad transaction: wrong flag for its claim');
   const problem = transactionProblem(transaction, (flags & FLAG_SESSION) === 0 ? OWN_OPERATIONS_MAX : undefined);
   if (problem !== undefined) refuse(`bad transaction: ${problem}`);
 }

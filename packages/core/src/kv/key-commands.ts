@@ -6,6 +6,7 @@ import {
   COMMAND_INCREMENT,
   COMMAND_PUT,
   COMMAND_TRANSACTION,
+  FLAG_CLAIM,
   FLAG_EXPIRED,
   FLAG_IF_ABSENT,
   FLAG_IF_MOD_REVISION,
@@ -76,10 +77,11 @@ export const keyCommands = {
     flags: [
       [FLAG_SESSION, 3],
       [FLAG_LEVEL_4, 4],
+      [FLAG_CLAIM, 5],
     ],
     needsRoom: transactionStores,
     decode: decodeStamp,
-    run: (execution) => runOnce(execution, runTransaction),
+    run: (execution) => ((execution.fields.flags & FLAG_CLAIM) === 0 ? runOnce : runCopying)(execution, runTransaction),
   },
   [COMMAND_EXPIRE]: {
     level: 4,
@@ -90,7 +92,7 @@ export const keyCommands = {
     // The new record has the whole value.
     needsRoom: true,
     decode: decodeExpire,
-    run: runExpire,
+    run: (execution) => runCopying(execution, changeDeadline),
   },
 } satisfies Record<number, CommandRow>;
 
@@ -165,10 +167,13 @@ function decodeExpire(fields: CommandFields): void {
   fields.check(fields.restEnd === fields.restStart, 'bytes after the key');
 }
 
-/** The session does not store `entryFull`, so that the write can be repeated with the same sequence. */
-function runExpire(execution: Execution): Outcome | Task {
+/**
+ * For a command that can write far more than its own bytes. The session does not store `entryFull`, so that the write
+ * can be repeated with the same sequence.
+ */
+function runCopying(execution: Execution, write: Parameters<typeof runOnce>[1]): Outcome | Task {
   if (!execution.mayCopy) return { kind: 'entryFull', revision: execution.state.currentRevision };
-  return runOnce(execution, changeDeadline);
+  return runOnce(execution, write);
 }
 
 /** Writes the key again, with its value and a new deadline. */

@@ -1,6 +1,6 @@
 /**
  * Writes new versions of keys: writes the record directly into the memory ring, and updates the key index, the content
- * hash, deadlines and leases. The applier decides what a command does.
+ * hash, deadlines, leases and the cache of prefixes. The applier decides what a command does.
  */
 import { assert } from '../base/assert.js';
 import { EMPTY_BYTES } from '../base/bytes.js';
@@ -67,6 +67,7 @@ export class KeyWriter {
     this.#writeRecord(sub, 0, deadlineMs);
     if (isKnown) index.update();
     else index.insert(source.keyBytes, source.keyStart, source.keyEnd);
+    if (!isLive) this.#state.prefixes.listeners.notify(source.keyBytes, source.keyStart, source.keyEnd, true);
   }
 
   /**
@@ -153,6 +154,7 @@ export class KeyWriter {
     key.createRevision = 0;
     key.version = 0;
     key.isTombstone = true;
+    this.#state.prefixes.listeners.notify(bytes, start, end, false);
     this.#writeRecord(sub, isExpired ? RECORD_TOMBSTONE | RECORD_EXPIRED : RECORD_TOMBSTONE, 0);
     index.update();
   }

@@ -38,7 +38,7 @@ export function namesForeignLease(execution: Execution, { compares, success, fai
   const isIn = (operation: Operation): boolean =>
     operation.kind === 'transaction'
       ? namesForeignLease(execution, operation.transaction)
-      : operation.kind === 'put' && isForeign(operation.lease);
+      : (operation.kind === 'put' || operation.kind === 'claim') && isForeign(operation.lease);
   const isCompared = compares.some(({ operand }) => typeof operand === 'bigint' && isForeign(operand));
   return isCompared || success.some(isIn) || failure.some(isIn);
 }

@@ -88,6 +88,7 @@ export interface EntryFullOutcome {
  * - put: the key's version, then its createRevision
  * - delete: number of deleted keys
  * - increment: the new value
+ * - claim: number of keys, the `sub` of the first mark, then 1 if the keys are neighbours, else 0
  * - transaction: 1 if its comparisons held, else 0
  */
 export interface TransactionOutcome {

@@ -1,9 +1,10 @@
 /**
  * Reads of one shard, at any revision that is not compacted. They run in slices, so that long reads don't block the
- * event loop. Reads change nothing but the index's position.
+ * event loop. Reads change nothing but the index's position and the cache of prefixes.
  */
 import { CompactedError, FutureRevisionError } from './errors.js';
 import { cloneBytes, EMPTY_BYTES } from '../base/bytes.js';
+import { endOfPrefix, hasPrefix, SLASH } from './claims/claim.js';
 import { gapEndAt } from './gaps.js';
 import type { CountSlice, Due, KeyRange, Pin, RangeOptions, RangeSlice, Row, ShardTimes } from './read-types.js';
 import { leaseOf, RowReader } from './row-reader.js';
@@ -28,7 +29,6 @@ const RECORD_READ_COST = 8;
 /** Cost of finding a key from the root of the index. */
 const SEEK_COST = 8;
 const SCANNED_BYTES_PER_COST = 256;
-const SLASH = 0x2f;
 
 /** Reads a shard's state. */
 export class Reader {
@@ -101,15 +101,26 @@ export class Reader {
     return { count: index.count(range.start, nextKey ?? range.end) + correction, nextKey };
   }
 
-  /** Counts the keys without a slash after their first `prefixBytes`. It skips the others, one whole prefix at a time. */
+  /**
+   * Counts the keys without a slash after their first `prefixBytes`. It skips the others, one whole prefix at a time. If
+   * there are none, it remembers that, and needs no scan the next time.
+   */
   countShallow(range: KeyRange, prefixBytes: number, revision: number, costMax: number): CountSlice {
     const at = this.#readable(revision, SUB_END);
-    const { index, recordReads } = this.#state;
+    const { index, prefixes, recordReads } = this.#state;
+    const { start, end } = range;
+    const prefix = start.subarray(0, prefixBytes);
+    if (end !== undefined && prefixes.isFlat(prefix, end, at)) return this.count(range, at, costMax);
     const scan = { changedAfter: at, withLive: true, reverse: false };
     let count = 0;
     let looked = 0;
-    for (let isThere = index.seek(range.start, scan); isThere && index.isBelow(range.end); ) {
-      if (this.#cost(looked, recordReads) >= costMax) return { count, nextKey: index.copyKey() };
+    let isFlat = true;
+    let nextKey: Uint8Array | undefined;
+    for (let isThere = index.seek(start, scan); isThere && index.isBelow(end); ) {
+      if (this.#cost(looked, recordReads) >= costMax) {
+        nextKey = index.copyKey();
+        break;
+      }
       const slashAt = index.indexInKey(SLASH, prefixBytes);
       looked += (slashAt < 0 ? 1 : SEEK_COST) + Math.floor((slashAt < 0 ? ~slashAt : slashAt) / SCANNED_BYTES_PER_COST);
       if (slashAt < 0) {
@@ -117,12 +128,20 @@ export class Reader {
         if (this.#existsAt(at, SUB_END)) count += 1;
         isThere = index.next(scan);
       } else {
-        const afterPrefix = index.copyKey().subarray(0, slashAt + 1);
-        afterPrefix[slashAt] = SLASH + 1;
-        isThere = index.seek(afterPrefix, scan);
+        isFlat = false;
+        isThere = index.seek(endOfPrefix(index.copyKey(), slashAt), scan);
       }
     }
-    return { count, nextKey: undefined };
+    if (isFlat && looked > 0 && end !== undefined) prefixes.noteFlat(prefix, { start, end: nextKey ?? end }, at);
+    return { count, nextKey };
+  }
+
+  /** The row of the record {revision, sub}, if there is one and its key has this prefix. */
+  writtenRow(revision: number, sub: number, prefix: Uint8Array): Row | undefined {
+    const at = this.#readable(revision, SUB_END);
+    const record = sub >= 0 && sub < SUB_END ? this.#state.record(at, sub) : undefined;
+    const row = record && this.#rows.read(record);
+    return row !== undefined && hasPrefix(row.key, prefix) ? row : undefined;
   }
 
   pin(revision: number | undefined, kept?: Pin): Pin {

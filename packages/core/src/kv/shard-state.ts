@@ -1,5 +1,6 @@
 /** The state that apply, reads, compaction and flush of one shard share. Each field has one writer. */
 import { assert } from '../base/assert.js';
+import { PrefixCache } from './claims/prefix-cache.js';
 import { CorruptError } from './errors.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
@@ -20,6 +21,7 @@ export class ShardState {
   readonly sessions: Sessions;
   readonly lifetimes: Lifetimes;
   readonly pins = new Pins();
+  readonly prefixes = new PrefixCache();
   /** Written by a restore, before the shard runs. */
   gaps: readonly RevisionGap[];
   /** Written by apply. */

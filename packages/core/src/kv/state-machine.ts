@@ -8,12 +8,15 @@
  * Longer than 400 lines because it is the whole interface of a shard's state, with a comment on each member.
  */
 import { Applier } from './applier.js';
+import type { ClaimRange } from './claims/claim.js';
+import { countUnclaimed } from './claims/unclaimed.js';
 import { Compactor } from './compactor.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
 import { type FlushBatch, FlushBatcher } from './flush-batch.js';
 import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type IndexPart, indexPart } from './index-items.js';
+import type { KeyBudget } from './key-writer.js';
 import { type Hash64, INITIAL_META, type Quota, type ShardMeta, type StateHashes } from './meta.js';
 import type { ApplyResult } from './outcome.js';
 import type { RecordStore } from './ports.js';
@@ -211,8 +214,8 @@ export class StateMachine {
 
   /** Memory for keys, lifetimes and sessions. It is counted, not measured, so it falls as soon as they are removed. */
   get memoryBytes(): number {
-    const { index, lifetimes, sessions } = this.#state;
-    return index.bytesInUse + lifetimes.bytesNeeded + sessions.bytesInUse;
+    const { index, lifetimes, sessions, prefixes } = this.#state;
+    return index.bytesInUse + lifetimes.bytesNeeded + sessions.bytesInUse + prefixes.bytes;
   }
 
   /** About the part of that for deleted keys, which a compaction frees. */
@@ -370,6 +373,24 @@ export class StateMachine {
    */
   countShallow(range: KeyRange, prefixBytes: number, revision: number, costMax = SLICE_COST_MAX): CountSlice {
     return this.#reader.countShallow(range, prefixBytes, revision, costMax);
+  }
+
+  /** See {@link countUnclaimed}. While `isApplying`, it sees changes that reads do not see yet. */
+  countUnclaimed(range: ClaimRange, countMax: number, budget: KeyBudget): number | undefined {
+    return countUnclaimed(this.#state, range, countMax, budget);
+  }
+
+  /**
+   * Calls `listener` during each write after which the range may have another unclaimed key; it must read only later.
+   * Returns a function that stops listening.
+   */
+  listenForUnclaimed(range: ClaimRange, listener: () => void): () => void {
+    return this.#state.prefixes.listeners.listenForUnclaimed(range, listener);
+  }
+
+  /** See {@link Reader.writtenRow}. @throws CompactedError, FutureRevisionError, CorruptError */
+  writtenRow(revision: number, sub: number, prefix: Uint8Array): Row | undefined {
+    return this.#reader.writtenRow(revision, sub, prefix);
   }
 
   /**

@@ -11,6 +11,9 @@
  * | 4 | key length u32, 8: rangeEnd length u32, 0 for none, 12: length of the rest u32 |
  * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment, revision of a get as i64, or 0 |
  * | 24 | key, rangeEnd, rest: the value compared or put, by, min and max of an increment as i64, or a transaction |
+ *
+ * A claim has its limit as detail, its lease as number, `prefix` as key and `marks` as rangeEnd. Its rest is another item,
+ * whose key, rangeEnd and rest are `tries`, `namesKey` and `value`.
  */
 import type { BytePool } from '../base/byte-pool.js';
 import {
@@ -25,8 +28,10 @@ import {
   writeU32,
   writeU64,
 } from '../base/bytes.js';
+import { claimBytes, type ClaimOperation } from './claims/claim.js';
 import {
   COMMAND_TRANSACTION,
+  FLAG_CLAIM,
   FLAG_LEVEL_4,
   FLAG_SESSION,
   INCREMENT_BYTES,
@@ -43,6 +48,7 @@ import { DecodeError } from './errors.js';
 import { leaseOf } from './row-reader.js';
 import {
   type Compare,
+  hasClaim,
   type IncrementOperation,
   needsLevel4,
   type Operation,
@@ -53,7 +59,7 @@ import {
 
 const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease', 'signedLease'] as const;
 const RESULTS = ['equal', 'greater', 'less', 'notEqual'] as const;
-const OPERATIONS = ['get', 'put', 'delete', 'transaction', 'increment'] as const;
+const OPERATIONS = ['get', 'put', 'delete', 'transaction', 'increment', 'claim'] as const;
 const EXISTING = [undefined, 'replaceValue', 'keepValue'] as const;
 
 /** What the number of a put means. */
@@ -67,7 +73,10 @@ const ITEM_HEAD_BYTES = 24;
 /** Encodes the command of a transaction for which `transactionProblem` returns undefined. */
 export function encodeTransaction(transaction: Transaction, session?: SessionStamp, pool?: BytePool): Uint8Array {
   const stampBytes = session === undefined ? 0 : SESSION_STAMP_BYTES;
-  const flags = (session === undefined ? 0 : FLAG_SESSION) | (needsLevel4(transaction) ? FLAG_LEVEL_4 : 0);
+  const flags =
+    (session === undefined ? 0 : FLAG_SESSION) |
+    (needsLevel4(transaction) ? FLAG_LEVEL_4 : 0) |
+    (hasClaim(transaction) ? FLAG_CLAIM : 0);
   const command = startCommand(COMMAND_TRANSACTION, flags, stampBytes + treeBytes(transaction), pool);
   writeTree(command, writeStamp(command, session), transaction);
   return command;
@@ -84,6 +93,7 @@ export function treeBytes({ compares, success, failure }: Transaction): number {
 
 function contentBytes(operation: Operation): number {
   if (operation.kind === 'transaction') return treeBytes(operation.transaction);
+  if (operation.kind === 'claim') return ITEM_HEAD_BYTES + claimBytes(operation);
   if (operation.kind === 'increment') return operation.key.length + INCREMENT_BYTES;
   const rest = operation.kind === 'put' ? operation.value : operation.rangeEnd;
   return operation.key.length + (rest?.length ?? 0);
@@ -117,6 +127,14 @@ function writeOperation(bytes: Uint8Array, at: number, operation: Operation): nu
   if (operation.kind === 'transaction') {
     const start = writeItem(bytes, at, kind, EMPTY_BYTES);
     const end = writeTree(bytes, start, operation.transaction);
+    writeU32(bytes, at + 12, end - start);
+    return end;
+  }
+  if (operation.kind === 'claim') {
+    bytes[at + 1] = operation.limit;
+    writeLease(bytes, at + 16, operation.lease);
+    const start = writeItem(bytes, at, kind, operation.prefix, operation.marks);
+    const end = writeItem(bytes, start, 0, operation.tries ?? EMPTY_BYTES, operation.namesKey, operation.value);
     writeU32(bytes, at + 12, end - start);
     return end;
   }
@@ -262,6 +280,7 @@ export class TransactionDecoder {
     const kind = OPERATIONS[this.#kind];
     this.#check(kind !== undefined, 'unknown operation');
     if (kind === 'put') return this.#detail < 16 ? this.#put(this.#detail) : this.#putOnExisting();
+    if (kind === 'claim') return this.#claim();
     this.#check(this.#detail === 0, 'unknown detail');
     if (kind === 'increment') return this.#increment();
     if (kind !== 'get') this.#checkNoNumber();
@@ -310,6 +329,19 @@ export class TransactionDecoder {
     const ttlMs = this.#number(TTL_MS_MAX);
     const [by, min, max] = [this.#signed(0), this.#signed(8), this.#signed(16)];
     return { kind: 'increment', key: this.#key, by, min, max, ttlMs: ttlMs === 0 ? undefined : ttlMs };
+  }
+
+  #claim(): ClaimOperation {
+    const [prefix, marks, limit, lease, end] = [this.#key, this.#rangeEnd, this.#detail, this.#lease(), this.#at];
+    this.#check(marks !== undefined, 'a claim has two prefixes');
+    this.#at = this.#restStart;
+    this.#next();
+    this.#check(this.#at === end && this.#kind === 0 && this.#detail === 0, 'bad options of a claim');
+    this.#checkNoNumber();
+    const namesKey = this.#rangeEnd;
+    this.#check((namesKey?.length ?? 0) <= KEY_BYTES_MAX, 'key length out of range');
+    const tries = this.#key.length === 0 ? undefined : this.#key;
+    return { kind: 'claim', prefix, marks, limit, value: this.#value(), lease, tries, namesKey };
   }
 
   #signed(offsetInRest: number): number {

@@ -3,6 +3,8 @@
  * range deletes it may pause. Until it is done `currentRevision` does not change, so none of its writes is visible.
  */
 import { cloneBytes, compareBytes } from '../base/bytes.js';
+import type { ClaimOperation } from './claims/claim.js';
+import { runClaim } from './claims/run-claim.js';
 import { limitOf } from './command.js';
 import type { Execution, Task } from './execution.js';
 import { Comparisons, type RangedCompare } from './comparisons.js';
@@ -102,8 +104,8 @@ export class TransactionRunner {
     this.#reads = [];
     this.#at = 0;
     this.#subs = 0;
-    const range = this.#advance();
-    return range === undefined ? this.#finish() : this.#deleteRanges(range);
+    const long = this.#advance();
+    return long === undefined ? this.#finish() : this.#runInSlices(long);
   }
 
   /** The first step that can't run, checked before anything is written. */
@@ -118,10 +120,10 @@ export class TransactionRunner {
           : gapEndAt(gaps, step.revision);
         if (readable !== undefined) return this.#refusal('compacted', readable);
       }
-      if (step.kind !== 'put') continue;
+      if (step.kind !== 'put' && step.kind !== 'claim') continue;
       if (step.lease !== 0n && lifetimes.leases.get(step.lease) === undefined)
         return { kind: 'leaseNotFound', revision };
-      if (step.existing === undefined) continue;
+      if (step.kind === 'claim' || step.existing === undefined) continue;
       this.#located = undefined;
       if (!index.locate(step.key) || index.state.isTombstone) return this.#refusal('keyMissing');
       if (step.existing !== 'keepValue') continue;
@@ -180,7 +182,7 @@ export class TransactionRunner {
   }
 
   /** Executes steps until one that may pause, and returns that one. */
-  #advance(): RangeDelete | undefined {
+  #advance(): RangeDelete | ClaimOperation | undefined {
     const main = this.#state.currentRevision + 1;
     for (; this.#at < this.#steps.length; this.#at += 1) {
       const step = this.#steps[this.#at];
@@ -191,20 +193,29 @@ export class TransactionRunner {
         this.#put(step, main, this.#subs);
         this.#subs += 1;
       } else if (step.kind === 'increment') this.#increment(step, main);
-      else if (isRange(step)) return step;
+      else if (step.kind === 'claim' || isRange(step)) return step;
       else this.#deleted(this.#deleteKey(step.key, main));
     }
     return undefined;
   }
 
-  *#deleteRanges(first: RangeDelete): Task<Result> {
+  *#runInSlices(first: RangeDelete | ClaimOperation): Task<Result> {
     const main = this.#state.currentRevision + 1;
-    for (let range: RangeDelete | undefined = first; range !== undefined; range = this.#advance()) {
+    for (let step: typeof first | undefined = first; step !== undefined; step = this.#advance()) {
+      if (step.kind === 'claim') return yield* this.#claim(step);
       this.#located = undefined;
-      this.#deleted(yield* this.#writer.deleteRange(range.key, limitOf(range.rangeEnd), main, this.#subs));
+      this.#deleted(yield* this.#writer.deleteRange(step.key, limitOf(step.rangeEnd), main, this.#subs));
       this.#at += 1;
     }
     return this.#finish();
+  }
+
+  /** Earlier writes cannot be undone. After them, a claim for which the quota has no room is empty instead of refused. */
+  *#claim(claim: ClaimOperation): Task<Result> {
+    const { keys, records, areNeighbours, overQuota } = yield* runClaim(this.#execution, claim, this.#subs);
+    this.#results.push(keys, this.#subs, areNeighbours ? 1 : 0);
+    this.#subs += records;
+    return overQuota !== undefined && this.#subs === 0 ? overQuota : this.#finish();
   }
 
   #deleted(keys: number): void {

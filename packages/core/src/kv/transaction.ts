@@ -3,6 +3,7 @@
  * when one doesn't. Also their limits.
  */
 import { compareBytes } from '../base/bytes.js';
+import { type ClaimOperation, claimProblem } from './claims/claim.js';
 import { limitOf } from './command.js';
 
 /**
@@ -28,7 +29,13 @@ export interface Transaction {
  * The operations of a branch run in order, all at one revision; each sees the effects of those before it. No key may be
  * written twice.
  */
-export type Operation = GetOperation | PutOperation | DeleteOperation | IncrementOperation | NestedTransaction;
+export type Operation =
+  | GetOperation
+  | PutOperation
+  | DeleteOperation
+  | IncrementOperation
+  | ClaimOperation
+  | NestedTransaction;
 
 /** Marks where a read happens. The values are read afterwards, as of that point (`TransactionOutcome`). */
 export interface GetOperation {
@@ -103,8 +110,27 @@ export type CompareTarget =
 export type TransactionProblem = 'tooManyOperations' | 'tooDeep' | 'duplicateKey';
 
 /** Checks a transaction before it is proposed; undefined when it is valid. */
-export function transactionProblem(transaction: Transaction, operationsMax?: number): TransactionProblem | undefined {
-  return sizeProblem(transaction, operationsMax) ?? (writesKeyTwice(transaction) ? 'duplicateKey' : undefined);
+export function transactionProblem(
+  transaction: Transaction,
+  operationsMax?: number,
+): TransactionProblem | 'badClaim' | undefined {
+  const problem = sizeProblem(transaction, operationsMax) ?? (hasBadClaim(transaction) ? 'badClaim' : undefined);
+  return problem ?? (writesKeyTwice(transaction) ? 'duplicateKey' : undefined);
+}
+
+/** Whether a claim is invalid, or anywhere but at the end of an outermost branch. */
+export function hasBadClaim({ success, failure }: Transaction): boolean {
+  return success.some(isBadClaim) || failure.some(isBadClaim);
+}
+
+function isBadClaim(operation: Operation, at: number, branch: readonly Operation[]): boolean {
+  if (isNested(operation)) return hasOperation(operation.transaction, ({ kind }) => kind === 'claim');
+  return operation.kind === 'claim' && (at < branch.length - 1 || claimProblem(operation) !== undefined);
+}
+
+/** Of a valid transaction. */
+export function hasClaim({ success, failure }: Transaction): boolean {
+  return success.at(-1)?.kind === 'claim' || failure.at(-1)?.kind === 'claim';
 }
 
 /** The first part of that check, which reads no keys. */
@@ -133,7 +159,7 @@ export function keysWithUsedValues({ compares, success, failure }: Transaction, 
   return keys;
 }
 
-/** Whether any branch puts or increments a key. */
+/** Whether any branch puts, increments or claims a key. */
 export function storesData(transaction: Transaction): boolean {
   return hasOperation(transaction, isStoring);
 }
@@ -181,7 +207,7 @@ export function incrementsIn(
 }
 
 function isStoring({ kind }: Operation): boolean {
-  return kind === 'put' || kind === 'increment';
+  return kind === 'put' || kind === 'increment' || kind === 'claim';
 }
 
 function nestedIn({ success, failure }: Transaction): readonly Transaction[] {
@@ -240,6 +266,9 @@ function writesOf(operations: readonly Operation[], path: Write['path'], found: 
     if (operation.kind === 'transaction') {
       writesOf(operation.transaction.success, [...path, { at, isSuccess: true }], found);
       writesOf(operation.transaction.failure, [...path, { at, isSuccess: false }], found);
+    } else if (operation.kind === 'claim') {
+      const { namesKey: key, value, lease } = operation;
+      if (key !== undefined) found.push({ operation: { kind: 'put', key, value, lease, ttlMs: undefined }, path });
     } else if (operation.kind !== 'get') found.push({ operation, path });
   }
   return found;

@@ -25,6 +25,7 @@ import * as empty from '../google/protobuf/empty.js';
 import * as status from '../google/rpc/status.js';
 import * as auth from '../kvorum/v1/auth.js';
 import * as batch from '../kvorum/v1/batch.js';
+import * as claim from '../kvorum/v1/claim.js';
 import * as error from '../kvorum/v1/error.js';
 import * as lease from '../kvorum/v1/lease.js';
 import * as read from '../kvorum/v1/read.js';
@@ -37,7 +38,7 @@ import * as everything from './everything.js';
 
 const folder = fileURLToPath(new URL('../..', import.meta.url));
 const modules: Readonly<Record<string, readonly object[]>> = {
-  '.kvorum.v1': [auth, batch, error, lease, read, servers, session, txn, watch, write],
+  '.kvorum.v1': [auth, batch, claim, error, lease, read, servers, session, txn, watch, write],
   '.kvorum.testing': [everything],
   '.api': [api],
   '.etcdserverpb': [

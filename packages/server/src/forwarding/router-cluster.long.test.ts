@@ -173,6 +173,9 @@ async function useStreams(send: Send, note: (work: Promise<unknown>) => Promise<
   await note(send(operations.watch, {}).then(firstBatch));
   for (const revision of [4, 4, 99]) await note(send(operations.compact, { revision }));
   await note(send(operations.watch, { fromRevision: 1 }));
+  await send(operations.put, { key: bytes('j/1'), value: key, options: {} });
+  const wait = await send(operations.waitUnclaimed, { prefix: bytes('j/'), marks: bytes('m/') });
+  await note(collect(wait.answers));
   const backup = await send(operations.backup, {});
   await note(send(operations.backup, {}));
   await note(collect(backup.chunks).then((chunks) => [backup.revision, Buffer.concat(chunks).length > 1.5 * MIB]));

@@ -11,7 +11,7 @@ import type { WholeOperation, WholeTxn } from './operations/whole-txn.js';
 
 const REQUESTS = 2_500;
 /** The caller may use `b/` and `d/`, read `c/`, and write `e/`. The hidden keys lie directly beside those. */
-const hiddenKeys = ['\0', 'a', 'b', 'b.', 'b0', 'c', 'c0', 'd0', 'e', 'e0', 'z'];
+const hiddenKeys = ['\0', 'a', 'b', 'b.', 'b0', 'c', 'c0', 'd0', 'e', 'e0', 'z', 'z/1'];
 const ownKeys = ['b/', 'b/1', 'b/2', 'b/2/x', 'c/', 'c/1', 'd/', 'd/1', 'e/', 'e/1'];
 /** The first is another user's, the second has no owner. Both have hidden keys. */
 const leases = [1n, 2n, 3n, 4n];
@@ -80,11 +80,21 @@ class Dice {
   /** With previous values instead of increments. */
   whole({ compares, success, failure }: Txn): WholeTxn {
     const convert = (operation: TxnOperation): WholeOperation[] => {
-      if (operation.kind === 'increment') return [];
+      if (operation.kind === 'increment' || operation.kind === 'claim') return [];
       if (operation.kind === 'transaction') return [{ ...operation, transaction: this.whole(operation.transaction) }];
       return [operation.kind === 'get' ? operation : { ...operation, prevKv: this.maybe(true) }];
     };
     return { compares, success: success.flatMap(convert), failure: failure.flatMap(convert) };
+  }
+
+  claimRange() {
+    return { prefix: bytes(this.pick(['b/', 'c/', 'z/'])), marks: bytes(this.pick(['d/', 'd/', 'z/'])) };
+  }
+
+  claim(): Txn {
+    const fields = { limit: 2, value: this.value(), lease: this.maybe(this.pick(leases)) ?? 0n };
+    const keys = { ...this.claimRange(), tries: this.maybe(bytes('z/')), namesKey: this.maybe(this.key()) };
+    return { compares: [], success: [{ kind: 'claim', ...keys, ...fields }], failure: [] };
   }
 
   bounds() {
@@ -109,7 +119,11 @@ const requests: {
   increment: (run, dice) => run(operations.increment, { key: dice.key(), options: { max: 5 } }),
   expire: (run, dice) =>
     run(operations.expire, { key: dice.key(), ttlMs: dice.pick([HOUR_MS, 'never'] as const), options: {} }),
-  txn: (run, dice) => run(operations.txn, { txn: dice.txn(2), options: {} }),
+  txn: (run, dice) => run(operations.txn, { txn: dice.maybe(dice.claim()) ?? dice.txn(2), options: {} }),
+  waitUnclaimed: async (run, dice) => {
+    (await run(operations.waitUnclaimed, dice.claimRange())).close();
+    return 'allowed';
+  },
   wholeTxn: (run, dice) => run(operations.wholeTxn, { txn: dice.whole(dice.txn(2)) }),
   range: (run, dice) => {
     const range = { key: dice.key(), rangeEnd: dice.maybe(dice.end()), countOnly: dice.maybe(true) };

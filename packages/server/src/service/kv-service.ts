@@ -3,6 +3,7 @@
  *
  * Longer than 400 lines because it is the reference of `node.kv` and `node.status()`, with a comment on each field.
  */
+import type { ClaimOperation } from '@kvorum/core/kv/claims/claim.js';
 import type {
   Compare,
   DeleteOperation,
@@ -115,6 +116,7 @@ export type TxnOperation =
   | PutOperation
   | DeleteOperation
   | IncrementOperation
+  | ClaimOperation
   | { readonly kind: 'transaction'; readonly transaction: Txn };
 
 export interface TxnBranchResult {
@@ -130,7 +132,21 @@ export type TxnOperationResult =
   | { readonly kind: 'put'; readonly createRevision: number; readonly version: number }
   | { readonly kind: 'delete'; readonly deleted: number }
   | { readonly kind: 'increment'; readonly value: number }
+  | { readonly kind: 'claim'; readonly keys: readonly ClaimedKey[]; readonly areNeighbours: boolean }
   | ({ readonly kind: 'transaction' } & TxnBranchResult);
+
+export interface ClaimedKey {
+  readonly kv: KeyValue;
+  /** The new version of its key below `tries`, or 0. */
+  readonly tries: number;
+}
+
+export interface UnclaimedWait {
+  /** Read only the first: whether the range has an unclaimed key. After false, ask again. */
+  readonly answers: AsyncIterable<boolean>;
+  /** Idempotent. */
+  readonly close: () => void;
+}
 
 export interface TxnResult extends TxnBranchResult {
   /** The revision of all writes; the newest one if there were none. */

@@ -31,6 +31,8 @@ export interface Operation<Request, Result> {
   readonly onlyKey?: (request: Request) => Uint8Array | undefined;
   /** The leases that it uses; 0n is none. In a sharded keyspace, they must have the slot of its keys. */
   readonly leases?: (request: Request) => readonly bigint[];
+  /** Whether a read is refused like a write if one of its ranges has several slots. */
+  readonly needsOneSlot?: true;
   /** A key that it does not touch, and that only chooses the slot. */
   readonly slotKey?: (request: Request) => Uint8Array | undefined;
   /**

@@ -4,11 +4,13 @@
  * was written.
  */
 import { keyBytesMax, type KvorumError, requestBytesMax } from '@kvorum/protocol';
+import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import {
   TRANSACTION_DEPTH_MAX,
   TRANSACTION_OPERATIONS_MAX,
+  hasBadClaim,
   sizeProblem,
   type Transaction,
   writesKeyTwice,
@@ -167,6 +169,8 @@ export function checkTxnSize(txn: Transaction, operationsMax: number): void {
   const problem = sizeProblem(txn, operationsMax);
   if (problem !== undefined) throw txnRefused(problem);
   checkTotalBytes(checkTxnParts(txn), 'transaction');
+  if (hasBadClaim(txn))
+    throw refused('txn', 'a claim is in the wrong place', 'last in a branch of the outermost transaction');
   if (writesKeyTwice(txn)) throw txnRefused('duplicateKey');
 }
 
@@ -187,6 +191,11 @@ function checkTxnParts({ compares, success, failure }: Transaction): number {
       bytes += checkTxnParts(operation.transaction);
       continue;
     }
+    if (operation.kind === 'claim') {
+      checkClaimRange(operation);
+      bytes += claims.claimBytes(operation);
+      continue;
+    }
     if (operation.kind === 'increment') {
       checkKey(operation.key);
       checkIncrementFields(operation);
@@ -199,6 +208,24 @@ function checkTxnParts({ compares, success, failure }: Transaction): number {
     bytes += operation.key.length + (rest?.length ?? 0);
   }
   return bytes;
+}
+
+const claimProblems = {
+  limit: ['limit', 'the limit of the claim is invalid', `1 to ${claims.CLAIM_KEYS_MAX} keys`],
+  value: ['value', 'the value of the marks is too long', `up to ${claims.MARK_VALUE_BYTES_MAX} bytes`],
+  noSlash: ['prefix', 'prefix, marks or tries does not end with a slash', 'prefixes such as "jobs/"'],
+  longPrefix: ['marks', 'marks or tries is too long', `up to ${claims.PREFIX_EXCESS_BYTES_MAX} bytes more than prefix`],
+  overlap: ['prefix', 'prefix, marks, tries and names_key overlap', 'none of them begins with another'],
+} as const;
+
+/** Of a wait, or of a claim with its other fields. */
+export function checkClaimRange(range: claims.ClaimRange & Partial<claims.ClaimOperation>): void {
+  for (const prefix of [range.prefix, range.marks]) checkPrefix(prefix);
+  for (const key of [range.tries, range.namesKey]) if (key !== undefined) checkKey(key);
+  const problem = claims.claimProblem(range);
+  if (problem === undefined) return;
+  const [field, message, allowed] = claimProblems[problem];
+  throw refused(field, message, allowed);
 }
 
 export function checkRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): void {

@@ -20,7 +20,7 @@ export function slotOfRequest<Request>(operation: Operation<Request, unknown>, r
   for (const range of operation.ranges(request)) {
     const slot = slotOfRange(range.start, range.end);
     if (slot !== undefined) first = inOneSlot(first, { slot, name: range.start });
-    else if (operation.access === 'write') throw rangeOfSeveralSlots(range);
+    else if (operation.access === 'write' || operation.needsOneSlot) throw rangeOfSeveralSlots(range);
     else return undefined;
   }
   const key = operation.slotKey?.(request);

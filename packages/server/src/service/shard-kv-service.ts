@@ -24,7 +24,8 @@ import { touched } from './operation.js';
 import { refusedWith } from './refused.js';
 import { checkTimeout } from './request-checks.js';
 import { ShardReader } from './shard-reader.js';
-import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
+import { UnclaimedWaits } from './unclaimed-waits.js';
+import { createWatchTotals, WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
 
 export interface GetRequest {
   readonly key: Uint8Array;
@@ -71,6 +72,7 @@ export class ShardKvService {
   readonly reader: ShardReader;
   readonly held: HeldRevisions;
   readonly hub: WatchHub;
+  readonly waits: UnclaimedWaits;
   /** Commands and the values of gets are short-lived, so they can share memory blocks. */
   readonly pool = new BytePool();
   readonly #options: ServiceOptions;
@@ -85,6 +87,7 @@ export class ShardKvService {
     this.reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal);
     this.held = new HeldRevisions(clock);
     this.hub = new WatchHub(deps);
+    this.waits = new UnclaimedWaits({ shard, clock, watches: (deps.watchTotals ?? createWatchTotals()).watches });
   }
 
   /** Sends a command to the shard, and resolves with its outcome. One that names a lease or session needs its `caller`. */
@@ -179,6 +182,7 @@ export class ShardKvService {
   close(): void {
     this.held.close();
     this.hub.close();
+    this.waits.close();
   }
 
   async #submitAtLevel(command: Uint8Array, level: number, timeoutMs: number | undefined): Promise<Outcome> {

@@ -2,6 +2,7 @@
  * Results that are streams, as plain data: a head, then items. So they can come from another node, and go on at another
  * replica when theirs moves or dies. The rows of such operations name their {@link Streaming}.
  */
+import type { ClaimRange } from '@kvorum/core/kv/claims/claim.js';
 import { keyAfter, KvorumError } from '@kvorum/protocol';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import type * as Kv from './kv-service.js';
@@ -149,6 +150,12 @@ export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, numbe
     const { requestProgress, keyspaceId: historyId } = source;
     return { fromRevision, historyId, batches: batches(), requestProgress, close };
   },
+};
+
+export const waitStreaming: Streaming<ClaimRange, Kv.UnclaimedWait, undefined, boolean> = {
+  guarded: ({ answers, close }, gate) => ({ answers: gate(answers, close), close }),
+  split: ({ answers, close }) => sourceOf(undefined, answers, close),
+  join: (source, range) => ({ answers: source.items(() => range), close: source.close }),
 };
 
 /** A backup cannot continue on another replica, whose stream has other bytes: its reader starts the shard again. */

@@ -25,7 +25,8 @@ export async function performWhole(node: KvorumNode, request: TxnRequest): Promi
 
 function wholeOf(step: TxnStep): WholeOperation {
   const operation = operationOf(step);
-  if (operation.kind === 'increment' || operation.kind === 'transaction') throw new Error('the workload has none');
+  if (operation.kind === 'increment' || operation.kind === 'claim' || operation.kind === 'transaction')
+    throw new Error('the workload has none');
   return operation.kind === 'put' ? { ...operation, prevKv: true } : operation;
 }
 

@@ -7,6 +7,7 @@ import { type GrantLeaseRequest, decodeGrantLeaseRequest, encodeGrantLeaseReques
 import { type OpenSessionRequest, decodeOpenSessionRequest, encodeOpenSessionRequest, type OpenSessionResponse, decodeOpenSessionResponse, encodeOpenSessionResponse, type KeepAliveSessionRequest, decodeKeepAliveSessionRequest, encodeKeepAliveSessionRequest, type KeepAliveSessionResponse, decodeKeepAliveSessionResponse, encodeKeepAliveSessionResponse, type CloseSessionRequest, decodeCloseSessionRequest, encodeCloseSessionRequest, type CloseSessionResponse, decodeCloseSessionResponse, encodeCloseSessionResponse } from './session.js';
 import { type SetRequest, decodeSetRequest, encodeSetRequest, type SetResponse, decodeSetResponse, encodeSetResponse, type DeleteRequest, decodeDeleteRequest, encodeDeleteRequest, type DeleteResponse, decodeDeleteResponse, encodeDeleteResponse, type IncrementRequest, decodeIncrementRequest, encodeIncrementRequest, type IncrementResponse, decodeIncrementResponse, encodeIncrementResponse, type ExpireRequest, decodeExpireRequest, encodeExpireRequest, type ExpireResponse, decodeExpireResponse, encodeExpireResponse } from './write.js';
 import { type TxnRequest, decodeTxnRequest, encodeTxnRequest, type TxnResponse, decodeTxnResponse, encodeTxnResponse } from './txn.js';
+import { type WaitUnclaimedRequest, decodeWaitUnclaimedRequest, encodeWaitUnclaimedRequest, type WaitUnclaimedResponse, decodeWaitUnclaimedResponse, encodeWaitUnclaimedResponse } from './claim.js';
 import { type WatchRequest, decodeWatchRequest, encodeWatchRequest, type WatchResponse, decodeWatchResponse, encodeWatchResponse } from './watch.js';
 
 /**
@@ -164,4 +165,11 @@ export const kvMethods = {
     request: { encode: encodeListLeasesRequest, decode: decodeListLeasesRequest },
     response: { encode: encodeListLeasesResponse, decode: decodeListLeasesResponse },
   } satisfies MethodShape<ListLeasesRequest, ListLeasesResponse>,
+  /** Waits until a prefix has an unclaimed key, and sends one message. Each new or freed key wakes one caller. */
+  waitUnclaimed: {
+    path: '/kvorum.v1.KV/WaitUnclaimed',
+    kind: 'serverStream',
+    request: { encode: encodeWaitUnclaimedRequest, decode: decodeWaitUnclaimedRequest },
+    response: { encode: encodeWaitUnclaimedResponse, decode: decodeWaitUnclaimedResponse },
+  } satisfies MethodShape<WaitUnclaimedRequest, WaitUnclaimedResponse>,
 } as const;

@@ -3,6 +3,7 @@ import type { Init } from '../../wire/message.js';
 import { EMPTY_BYTES, ProtoReader } from '../../wire/proto-reader.js';
 import { type GetResponse, readGetResponse, writeGetResponse } from './read.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
+import { type TxnClaim, readTxnClaim, writeTxnClaim, type TxnClaimed, readTxnClaimed, writeTxnClaimed } from './claim.js';
 import { type TxnIncrement, readTxnIncrement, writeTxnIncrement, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse } from './write.js';
 
 export const TxnCompareResult = {
@@ -205,6 +206,7 @@ export interface TxnOperation {
   readonly delete: TxnDelete | undefined;
   readonly txn: Txn | undefined;
   readonly increment: TxnIncrement | undefined;
+  readonly claim: TxnClaim | undefined;
 }
 
 const emptyTxnOperation: TxnOperation = {
@@ -213,6 +215,7 @@ const emptyTxnOperation: TxnOperation = {
   delete: undefined,
   txn: undefined,
   increment: undefined,
+  claim: undefined,
 };
 
 export function encodeTxnOperation(message: Init<TxnOperation>): Uint8Array {
@@ -221,6 +224,7 @@ export function encodeTxnOperation(message: Init<TxnOperation>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnOperation(writer: ProtoWriter, message: Init<TxnOperation>): void {
+  if (message.claim) writer.message(50, message.claim, writeTxnClaim);
   if (message.increment) writer.message(42, message.increment, writeTxnIncrement);
   if (message.txn) writer.message(34, message.txn, writeTxn);
   if (message.delete) writer.message(26, message.delete, writeTxnDelete);
@@ -238,18 +242,20 @@ export function readTxnOperation(reader: ProtoReader, base: TxnOperation = empty
   let delete_: TxnDelete | undefined = base.delete;
   let txn: Txn | undefined = base.txn;
   let increment: TxnIncrement | undefined = base.increment;
+  let claim: TxnClaim | undefined = base.claim;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readTxnGet, get); set = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
-      case 18: set = reader.message(readTxnSet, set); get = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
-      case 26: delete_ = reader.message(readTxnDelete, delete_); get = undefined; set = undefined; txn = undefined; increment = undefined; break;
-      case 34: txn = reader.message(readTxn, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
-      case 42: increment = reader.message(readTxnIncrement, increment); get = undefined; set = undefined; delete_ = undefined; txn = undefined; break;
+      case 10: get = reader.message(readTxnGet, get); set = undefined; delete_ = undefined; txn = undefined; increment = undefined; claim = undefined; break;
+      case 18: set = reader.message(readTxnSet, set); get = undefined; delete_ = undefined; txn = undefined; increment = undefined; claim = undefined; break;
+      case 26: delete_ = reader.message(readTxnDelete, delete_); get = undefined; set = undefined; txn = undefined; increment = undefined; claim = undefined; break;
+      case 34: txn = reader.message(readTxn, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; claim = undefined; break;
+      case 42: increment = reader.message(readTxnIncrement, increment); get = undefined; set = undefined; delete_ = undefined; txn = undefined; claim = undefined; break;
+      case 50: claim = reader.message(readTxnClaim, claim); get = undefined; set = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, txn, increment };
+  return { get, set, delete: delete_, txn, increment, claim };
 }
 
 /** Reads one key, or those with a prefix or in [start, end). */
@@ -430,8 +436,8 @@ export interface TxnResponse {
   /** One result for each operation of the branch that was carried out, in the same order. */
   readonly results: readonly TxnResult[];
   /**
-   * The transaction was carried out long ago, and what it read has since been compacted. The results of its reads have
-   * no keys.
+   * The transaction was carried out long ago, and what it read has since been compacted. The results of its reads and
+   * its claim have no keys.
    */
   readonly readsCompacted: boolean;
   /** The revision of all writes, or the newest one if there were none. */
@@ -485,6 +491,7 @@ export interface TxnResult {
   readonly delete: DeleteResponse | undefined;
   readonly txn: TxnResponse | undefined;
   readonly increment: IncrementResponse | undefined;
+  readonly claim: TxnClaimed | undefined;
 }
 
 const emptyTxnResult: TxnResult = {
@@ -493,6 +500,7 @@ const emptyTxnResult: TxnResult = {
   delete: undefined,
   txn: undefined,
   increment: undefined,
+  claim: undefined,
 };
 
 export function encodeTxnResult(message: Init<TxnResult>): Uint8Array {
@@ -501,6 +509,7 @@ export function encodeTxnResult(message: Init<TxnResult>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnResult(writer: ProtoWriter, message: Init<TxnResult>): void {
+  if (message.claim) writer.message(50, message.claim, writeTxnClaimed);
   if (message.increment) writer.message(42, message.increment, writeIncrementResponse);
   if (message.txn) writer.message(34, message.txn, writeTxnResponse);
   if (message.delete) writer.message(26, message.delete, writeDeleteResponse);
@@ -518,18 +527,20 @@ export function readTxnResult(reader: ProtoReader, base: TxnResult = emptyTxnRes
   let delete_: DeleteResponse | undefined = base.delete;
   let txn: TxnResponse | undefined = base.txn;
   let increment: IncrementResponse | undefined = base.increment;
+  let claim: TxnClaimed | undefined = base.claim;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readTxnKeys, get); set = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
-      case 18: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
-      case 26: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; txn = undefined; increment = undefined; break;
-      case 34: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
-      case 42: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; txn = undefined; break;
+      case 10: get = reader.message(readTxnKeys, get); set = undefined; delete_ = undefined; txn = undefined; increment = undefined; claim = undefined; break;
+      case 18: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; txn = undefined; increment = undefined; claim = undefined; break;
+      case 26: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; txn = undefined; increment = undefined; claim = undefined; break;
+      case 34: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; claim = undefined; break;
+      case 42: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; txn = undefined; claim = undefined; break;
+      case 50: claim = reader.message(readTxnClaimed, claim); get = undefined; set = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, txn, increment };
+  return { get, set, delete: delete_, txn, increment, claim };
 }
 
 export interface TxnKeys {

@@ -77,6 +77,15 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   },
   getLease: { access: 'user', answer: getLease },
   listLeases: { access: 'user', answer: listLeases },
+  waitUnclaimed: {
+    access: 'read',
+    async *answer({ keyspace, prefix, marks }, call) {
+      const wait = await call.execute(operations.waitUnclaimed, keyspace, { prefix, marks });
+      call.onClose(wait.close);
+      const first = await wait.answers[Symbol.asyncIterator]().next();
+      yield { found: first.value === true };
+    },
+  },
 });
 
 /** Fails with KEY_NOT_FOUND if the key does not exist; the error has the revision of the read. */

@@ -59,7 +59,7 @@ function compareOf(message: TxnCompare): Compare {
 }
 
 function operationOf(message: TxnOperationMessage): TxnOperation {
-  const { get, set, delete: removed, increment, txn } = message;
+  const { get, set, delete: removed, increment, claim, txn } = message;
   if (get !== undefined) {
     const { key, rangeEnd } = rangeOf(get);
     // The keys of reads are copied, because they are used after the first `await`. Writes are encoded before that.
@@ -86,8 +86,13 @@ function operationOf(message: TxnOperationMessage): TxnOperation {
       ttlMs: ttlMs === 0 ? undefined : ttlMs,
     };
   }
+  if (claim !== undefined) {
+    const { prefix, marks, limit, value, lease } = claim;
+    const [tries, namesKey] = [claim.tries, claim.namesKey].map((key) => (key.length === 0 ? undefined : key.slice()));
+    return { kind: 'claim', prefix: prefix.slice(), marks: marks.slice(), limit, value, lease, tries, namesKey };
+  }
   if (txn !== undefined) return { kind: 'transaction', transaction: txnOf(txn) };
-  throw refused('operation', 'empty operation', 'one of get, set, delete, increment and txn');
+  throw refused('operation', 'empty operation', 'one of get, set, delete, increment, claim and txn');
 }
 
 interface RangeFields {
@@ -123,6 +128,10 @@ function resultResponse(result: TxnOperationResult, revision: number): Init<TxnR
       return { delete: { ok: true, revision, deleted: result.deleted } };
     case 'increment':
       return { increment: { value: result.value, revision } };
+    case 'claim': {
+      const keys = result.keys.map(({ kv, tries }) => ({ row: rowResponse(kv, revision, false), tries }));
+      return { claim: { keys, areNeighbours: result.areNeighbours } };
+    }
     case 'transaction':
       return { txn: txnResponse(result, revision, false) };
   }

@@ -58,6 +58,9 @@ const readingWrites = [
   { kind: 'delete', key, rangeEnd: undefined, prevKv: true },
 ] as const;
 
+const jobs = { prefix: bytes('j/'), marks: bytes('m/') };
+const claim = { kind: 'claim', ...jobs, limit: 1, value: key, lease: 0n, tries: bytes('t/'), namesKey: key } as const;
+
 const examples = [
   example(operations.get, { key, options: {} }, 'read k..k\0'),
   example(operations.put, { key, value: key, options: {} }, 'write k..k\0'),
@@ -77,6 +80,12 @@ const examples = [
       'write k..k\0',
     ),
   ),
+  example(
+    operations.txn,
+    { txn: { compares: [], success: [], failure: [claim] }, options: {} },
+    ...['read j/..j0', 'read m/..m0', 'write m/..m0', 'read t/..t0', 'write t/..t0', 'write k..k\0'],
+  ),
+  example(operations.waitUnclaimed, jobs, 'read j/..j0', 'read m/..m0'),
   example(operations.hashRecords, {}, 'read ..'),
   example(operations.list, {}, 'read ..'),
   example(operations.list, { prefix: key, from: bytes('k1'), end: bytes('k5') }, 'read k1..k5'),

@@ -1,6 +1,7 @@
 /** The table of operations. A new one is a row in the file of its subject, or here if there is none. */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeCompact } from '@kvorum/core/kv/command.js';
+import { waitUnclaimed } from './claims.js';
 import { keyOperations } from './key-operations.js';
 import type { Backup, BackupOptions, CompactResult, Watch, WatchOptions } from '../kv-service.js';
 import { leaseOperations } from './lease-operations.js';
@@ -46,6 +47,7 @@ export const operations = {
   ...sessionOperations,
   ...rangeOperations,
   txn,
+  waitUnclaimed,
   hashRecords,
 
   /** Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others. */

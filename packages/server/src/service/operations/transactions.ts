@@ -6,10 +6,11 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { incrementsIn, keysWithUsedValues, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction, treeBytes } from '@kvorum/core/kv/transaction-codec.js';
 import { checkMayWait, type Receiver, roomFor } from '../answer-room.js';
+import { claimedKeys, rangesOfClaim } from './claims.js';
 import { withoutHistory } from './key-operations.js';
 import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange } from '../operation.js';
-import { outcomeError, readsFailed, transactionRefused } from '../public-errors.js';
+import { notWritten, outcomeError, readsFailed, transactionRefused } from '../public-errors.js';
 import { checkTxn } from '../request-checks.js';
 import { stampOf } from '../shard-kv-service.js';
 import { copyRow, type ShardReader } from '../shard-reader.js';
@@ -43,6 +44,8 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
     );
     if (outcome.kind === 'transactionRefused')
       throw transactionRefused(outcome, incrementsIn(txn)[outcome.increment]?.key);
+    if (outcome.kind === 'entryFull')
+      throw notWritten('TOO_MANY_REQUESTS', 'too many keys are being claimed at once; try again in a moment');
     if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
     return resultOf(service.reader, txn, outcome, receiver);
   },
@@ -52,6 +55,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
 export function rangesOf({ compares, success, failure }: Txn | WholeTxn): TouchedRange[] {
   const ofOperations = [...success, ...failure].flatMap((operation) => {
     if (operation.kind === 'transaction') return rangesOf(operation.transaction);
+    if (operation.kind === 'claim') return rangesOfClaim(operation);
     if (operation.kind === 'get') return touched('read', operation.key, operation.rangeEnd);
     const write = touched('write', operation.key, operation.kind === 'delete' ? operation.rangeEnd : undefined);
     const isRead =
@@ -81,7 +85,7 @@ function hiderOf(txn: Txn, mayRead: (key: Uint8Array) => boolean): (branch: TxnB
 export function leasesOf({ success, failure }: Transaction): bigint[] {
   return [...success, ...failure].flatMap((operation) => {
     if (operation.kind === 'transaction') return leasesOf(operation.transaction);
-    return operation.kind === 'put' ? (operation.lease ?? []) : [];
+    return operation.kind === 'put' || operation.kind === 'claim' ? (operation.lease ?? []) : [];
   });
 }
 
@@ -153,6 +157,12 @@ class TxnReader {
         return { kind: 'delete', deleted: number };
       case 'increment':
         return { kind: 'increment', value: number };
+      case 'claim': {
+        const marks = { revision: this.#outcome.revision, count: number, firstSub: this.#next() };
+        const keys = this.#machine === undefined ? [] : claimedKeys(this.#machine, operation, marks);
+        for (const { kv } of keys) this.#bytesLeft -= kv.key.length + kv.value.length;
+        return { kind: 'claim', keys, areNeighbours: this.#next() === 1 };
+      }
       case 'transaction':
         return {
           kind: 'transaction',

@@ -1,0 +1,90 @@
+/** Executes the `claim` step, after all other steps of its transaction. It writes the marks, the tries, then the names. */
+import { EMPTY_BYTES } from '../../base/bytes.js';
+import type { Execution } from '../execution.js';
+import type { OverQuotaOutcome } from '../outcome.js';
+import { RECORD_HEADER_BYTES } from '../record.js';
+import { CLAIM_BYTES_MAX, type ClaimOperation, movedKey, SLASH, successorOf } from './claim.js';
+import { type Unclaimed, UnclaimedSearch } from './unclaimed.js';
+
+export interface ClaimEffect {
+  readonly keys: number;
+  readonly records: number;
+  /** No other key lies between the first and the last. */
+  readonly areNeighbours: boolean;
+  /** Set if the quota had no room for the next key. */
+  readonly overQuota: OverQuotaOutcome | undefined;
+}
+
+/** Pauses like a range delete. @param firstSub the number of records that the transaction has written */
+export function* runClaim(execution: Execution, claim: ClaimOperation, firstSub: number): Generator<void, ClaimEffect> {
+  const { state, writer } = execution;
+  const { chosen, triesKeys, overQuota } = yield* choose(execution, claim);
+  const [first, last] = [chosen[0], chosen.at(-1)];
+  if (first === undefined || last === undefined) return { keys: 0, records: 0, areNeighbours: true, overQuota };
+  let records = 0;
+  const put = (key: Uint8Array, value: Uint8Array, leaseLow = 0, leaseHigh = 0): void => {
+    writer.source.setKey(key, 0, key.length);
+    writer.source.setValue(value, 0, value.length);
+    writer.source.setLease(leaseLow, leaseHigh);
+    writer.put(state.index.locate(key), state.currentRevision + 1, firstSub + records, 0);
+    execution.countCopy(RECORD_HEADER_BYTES + key.length + value.length);
+    records += 1;
+  };
+  const [low, high] = [Number(claim.lease & 0xffff_ffffn), Number(claim.lease >> 32n)];
+  for (const { mark } of chosen) put(mark, claim.value, low, high);
+  for (const key of triesKeys) put(key, EMPTY_BYTES);
+  if (claim.namesKey !== undefined) put(claim.namesKey, joinedNames(chosen, claim.prefix.length), low, high);
+  const areNeighbours = first === last || state.index.count(first.key, successorOf(last.key)) === chosen.length;
+  return { keys: chosen.length, records, areNeighbours, overQuota };
+}
+
+/** The first unclaimed keys, as many as the limits and the quota allow. */
+function* choose({ state, budget, quota }: Execution, claim: ClaimOperation) {
+  const { prefix, tries, namesKey, value, lease, limit } = claim;
+  const { index, currentRevision } = state;
+  const growthOf = (key: Uint8Array | undefined, valueBytes: number, itsLease: bigint): number =>
+    key === undefined || state.quota === undefined
+      ? 0
+      : quota.growth(index.locate(key), key.length, valueBytes, itsLease);
+  const search = new UnclaimedSearch(state, claim);
+  const chosen: Unclaimed[] = [];
+  const triesKeys: Uint8Array[] = [];
+  let overQuota: OverQuotaOutcome | undefined;
+  for (let bytes = 0, namesBytes = -1, growth = 0; chosen.length < limit; ) {
+    const found = search.next(budget);
+    if (found === undefined) break;
+    if (found === 'paused') {
+      yield;
+      continue;
+    }
+    const { key, mark } = found;
+    const triesKey = tries && movedKey(key, prefix, tries);
+    if (found.isChanged || (triesKey !== undefined && index.locate(triesKey) && index.state.main > currentRevision)) {
+      search.leave(found);
+      budget.spend(key.length);
+      continue;
+    }
+    bytes += found.recordBytes + mark.length + value.length + (triesKey?.length ?? 0);
+    namesBytes += key.length - prefix.length + 1;
+    growth += growthOf(mark, value.length, lease) + growthOf(triesKey, 0, 0n);
+    overQuota = state.quota && quota.refusal(growth + growthOf(namesKey, namesBytes, lease), lease !== 0n);
+    if (overQuota !== undefined || (chosen.length > 0 && bytes + namesBytes > CLAIM_BYTES_MAX)) {
+      search.leave(found);
+      break;
+    }
+    chosen.push(found);
+    if (triesKey !== undefined) triesKeys.push(triesKey);
+  }
+  search.end();
+  return { chosen, triesKeys, overQuota };
+}
+
+function joinedNames(chosen: readonly Unclaimed[], prefixBytes: number): Uint8Array {
+  const joined = new Uint8Array(chosen.reduce((sum, { key }) => sum + key.length - prefixBytes + 1, -1)).fill(SLASH);
+  let at = 0;
+  for (const { key } of chosen) {
+    joined.set(key.subarray(prefixBytes), at);
+    at += key.length - prefixBytes + 1;
+  }
+  return joined;
+}
