@@ -1,78 +1,127 @@
 /** Ends open streams whose right is gone, also those that were opened while rights were off. */
 import type { Rights } from '../rights/rights.js';
 import type { GuardDeps } from './guard.js';
+import type { Watch } from './kv-service.js';
 import { type Gate, ignore } from './streams.js';
+
+const RETRY_MS = 100;
+
+interface Listener {
+  review(): void;
+}
 
 export class GuardedStreams {
   readonly #deps: GuardDeps;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Set<Listener>();
 
   constructor(deps: GuardDeps) {
     this.#deps = deps;
     deps.rights.onChange(() => {
-      for (const listener of this.#listeners) listener();
+      for (const listener of this.#listeners) listener.review();
     });
   }
 
-  /** Calls `listener` after each change of rights, until the returned function is called. */
-  onChange(listener: () => void): () => void {
+  /** Calls `review` after each change of rights, until the returned function is called. */
+  onChange(review: () => void): () => void {
+    const listener = { review };
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
   /** @param recheck throws if the stream is no longer allowed */
   gate(recheck: (rights: Rights) => void): Gate {
-    return (items, closeWatch) => ({
-      [Symbol.asyncIterator]: () => this.#guarded(items[Symbol.asyncIterator](), recheck, closeWatch),
-    });
+    return (items, watch) => new GuardedItems(this.#deps, this.#listeners, recheck, items, watch);
+  }
+}
+
+/** Each item is checked after it was read, so it cannot be newer than the rights that let it pass. */
+class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
+  readonly #deps: GuardDeps;
+  readonly #listeners: Set<Listener>;
+  readonly #recheck: (rights: Rights) => void;
+  readonly #source: AsyncIterator<Item>;
+  readonly #watch: Watch | undefined;
+  #checked: Rights | undefined;
+  #failure: { readonly cause: unknown } | undefined;
+
+  constructor(
+    deps: GuardDeps,
+    listeners: Set<Listener>,
+    recheck: (rights: Rights) => void,
+    items: AsyncIterable<Item>,
+    watch: Watch | undefined,
+  ) {
+    this.#deps = deps;
+    this.#listeners = listeners;
+    this.#recheck = recheck;
+    this.#source = items[Symbol.asyncIterator]();
+    this.#watch = watch;
   }
 
-  /** Each item is checked after it was read, so it cannot be newer than the rights that let it pass. */
-  #guarded<Item>(
-    source: AsyncIterator<Item>,
-    recheck: (rights: Rights) => void,
-    closeWatch: (() => void) | undefined,
-  ): AsyncIterator<Item> {
-    const { rights, requestTimeoutMs } = this.#deps;
-    let checked: Rights | undefined;
-    let failure: { readonly cause: unknown } | undefined;
-    const review = (): void => {
-      const now = rights.local();
-      if (now === checked || !now.isKnown || failure !== undefined) return;
-      checked = now;
+  next(): Promise<IteratorResult<Item>> {
+    const next = this.#source.next();
+    // A watch may wait for ever. It listens only meanwhile, so nothing is left of one that is dropped.
+    if (this.#watch !== undefined) this.#listeners.add(this);
+    this.review();
+    return next.then(
+      (result) => this.#onNext(result),
+      (cause: unknown) => this.#fail(cause),
+    );
+  }
+
+  return(): Promise<IteratorResult<Item>> {
+    return this.#source.return?.() ?? Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  review(): void {
+    const now = this.#deps.rights.local();
+    if (now === this.#checked || !now.isKnown || this.#failure !== undefined) return;
+    this.#checked = now;
+    try {
+      this.#recheck(now);
+    } catch (cause) {
+      this.#failure = { cause };
+      this.#watch?.close();
+    }
+  }
+
+  #onNext(result: IteratorResult<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> {
+    this.#listeners.delete(this);
+    const { rights } = this.#deps;
+    const { isEnabled, isKnown } = rights.local();
+    if (result.done === true || !isEnabled || (isKnown && (this.#watch === undefined || rights.isFresh())))
+      return this.#pass(result);
+    return this.#passWhenFresh(result);
+  }
+
+  async #passWhenFresh(result: IteratorResult<Item>): Promise<IteratorResult<Item>> {
+    const { rights, clock, requestTimeoutMs } = this.#deps;
+    for (;;) {
       try {
-        recheck(now);
+        await rights.whenFresh(requestTimeoutMs);
+        break;
       } catch (cause) {
-        failure = { cause };
-        closeWatch?.();
+        if (this.#watch?.state?.waitsForLeader !== true) this.#fail(cause);
       }
-    };
-    const fail = (cause: unknown): never => {
-      this.#listeners.delete(review);
-      closeWatch?.();
-      source.return?.().catch(ignore);
-      throw cause;
-    };
-    const pass = (next: IteratorResult<Item>): IteratorResult<Item> => {
-      review();
-      return failure === undefined ? next : fail(failure.cause);
-    };
-    const onNext = (result: IteratorResult<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> => {
-      this.#listeners.delete(review);
-      const { isEnabled, isKnown } = rights.local();
-      if (result.done === true || !isEnabled || (isKnown && (closeWatch === undefined || rights.isFresh())))
-        return pass(result);
-      return rights.whenFresh(requestTimeoutMs).then(() => pass(result), fail);
-    };
-    return {
-      next: () => {
-        const next = source.next();
-        // A watch may wait for ever. It listens only meanwhile, so nothing is left of one that is dropped.
-        if (closeWatch !== undefined) this.#listeners.add(review);
-        review();
-        return next.then(onNext, fail);
-      },
-      return: () => source.return?.() ?? Promise.resolve({ done: true, value: undefined }),
-    };
+      // While the node stops, `whenFresh` fails at once.
+      await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
+    }
+    return this.#pass(result);
+  }
+
+  #pass(result: IteratorResult<Item>): IteratorResult<Item> {
+    this.review();
+    return this.#failure === undefined ? result : this.#fail(this.#failure.cause);
+  }
+
+  #fail(cause: unknown): never {
+    this.#listeners.delete(this);
+    this.#watch?.close();
+    this.#source.return?.().catch(ignore);
+    throw cause;
   }
 }

@@ -326,6 +326,10 @@ export interface WatchOptions {
   readonly progress?: boolean | undefined;
   /** A revision with very many events may be split into several batches. */
   readonly fragment?: boolean | undefined;
+  /** Only in `default`: the watch stays open while the node has no leader. */
+  readonly waitsForLeader?: boolean | undefined;
+  /** Only in `default`: the reader ignores the revision of a batch with events, as etcd's clients do. */
+  readonly resumesAtLastEvent?: boolean | undefined;
   /** An object that identifies the caller's connection, for the limit `WATCHES_PER_CONNECTION_MAX`. */
   readonly connection?: object | undefined;
   /** Time limit until the watch has started. */
@@ -342,6 +346,8 @@ export interface WatchBatch {
   readonly events: readonly WatchEvent[];
   /** More events of the last revision follow. */
   readonly isFragment: boolean;
+  /** Only with `resumesAtLastEvent`: an empty batch without which the reader could not resume after a compaction. */
+  readonly isBeforeCompaction?: true;
   /** Only in a watch of several slots, where `revision` is 0: where to resume after this batch. */
   readonly cursor?: string;
   /** The same after only the first `count` events, from 1 to all. */
@@ -365,6 +371,21 @@ export interface Watch {
   readonly requestProgress: () => void;
   /** Ends `batches` without an error. Idempotent. */
   readonly close: () => void;
+  /** Only in `default`. */
+  readonly state?: WatchState;
+}
+
+/** What a reader on the same node can learn without a batch. */
+export interface WatchState {
+  /** It has that option, and is open. */
+  readonly waitsForLeader: boolean;
+  /** No idle watch of the keyspace has an event to deliver up to this revision. */
+  readonly idleRevision: number;
+  /**
+   * Returns whether the watch is idle: its reader waits, and has all events so far. If so, `listener` is called once,
+   * as soon as that may have changed. It should only note this.
+   */
+  onIdleEnd(listener: () => void): boolean;
 }
 
 export type NodeRole = 'leader' | 'follower' | 'candidate' | 'preCandidate' | 'learner';

@@ -55,6 +55,8 @@ const watchNames = [
   'only',
   'progress',
   'fragment',
+  'waitsForLeader',
+  'resumesAtLastEvent',
   'connection',
   'timeoutMs',
 ];
@@ -319,6 +321,8 @@ export function checkWatchOptions(options: WatchOptions): void {
   checkBoolean(options.prevKv, 'prevKv');
   checkBoolean(options.progress, 'progress');
   checkBoolean(options.fragment, 'fragment');
+  checkBoolean(options.waitsForLeader, 'waitsForLeader');
+  checkBoolean(options.resumesAtLastEvent, 'resumesAtLastEvent');
 }
 
 export function checkRevision(revision: unknown, field: string): void {

@@ -37,8 +37,8 @@ export interface RoutedSource<Request, Head, Item> {
   readonly requestProgress: () => void;
 }
 
-/** Makes items fail when the caller's right to them is gone. A watch passes its `close`, so that it ends while idle. */
-export type Gate = <Item>(items: AsyncIterable<Item>, closeWatch?: () => void) => AsyncIterable<Item>;
+/** Makes items fail when the caller's right to them is gone. A watch passes itself, so that it ends while idle. */
+export type Gate = <Item>(items: AsyncIterable<Item>, watch?: Kv.Watch) => AsyncIterable<Item>;
 
 export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The request without what cannot leave this node. Default: all of it. */
@@ -111,7 +111,7 @@ interface WatchPiece extends Kv.WatchBatch {
 
 export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
   portable: (options) => ({ ...options, connection: undefined }),
-  guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch.close) }),
+  guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch) }),
   split: ({ fromRevision, batches, close, requestProgress }) => ({
     ...sourceOf(fromRevision, piecesOf(batches), close),
     requestProgress,

@@ -109,10 +109,10 @@ export class ShardRequests {
     return this.#replica.time.hasCaughtUp;
   }
 
-  /** Whether this replica is a member and follows a leader. Otherwise its state may stay outdated indefinitely. */
-  isInTouch(): boolean {
+  /** Whether this replica is a member and, if needed, has a leader. Otherwise its state may stay outdated. */
+  isInTouch(needsLeader = true): boolean {
     const { isMember, isPaused, leader } = this.#replica;
-    return isMember && !isPaused && leader !== undefined;
+    return isMember && !isPaused && (leader !== undefined || !needsLeader);
   }
 
   /**

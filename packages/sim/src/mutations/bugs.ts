@@ -216,7 +216,7 @@ export const bugs = {
         file: 'server/src/service/watch/watch-hub.ts',
         find: 'this.#synced.add(watcher); return watcher;',
         replace:
-          'this.#synced.add(watcher); else if (planted) watcher.position = { main: fromRevision + 1, sub: 0 }; return watcher;',
+          'this.#synced.add(watcher); else if (planted) watcher.position = { main: watcher.fromRevision + 1, sub: 0 }; return watcher;',
       },
     ],
   },

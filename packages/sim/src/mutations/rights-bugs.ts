@@ -30,8 +30,8 @@ export const rightsBugs = {
     changes: [
       {
         file: 'server/src/service/guarded-streams.ts',
-        find: 'recheck(now);',
-        replace: 'if (!planted) recheck(now);',
+        find: 'this.#recheck(now);',
+        replace: 'if (!planted) this.#recheck(now);',
       },
     ],
   },

@@ -147,5 +147,6 @@ test('waiters outlast the leader, leave with their node, and `hasleader` tells o
   await Promise.all([strict.next(), patient.next()]);
   await cluster.stop(other.status().nodeId);
   await assert.rejects(strict.next(), { code: Status.UNAVAILABLE, message: 'etcdserver: no leader' });
-  await assert.rejects(patient.next(), { code: Status.UNAVAILABLE, message: /watch on another node/ });
+  patient.send({ progressRequest: {} });
+  assert.equal((await patient.next()).watchId, -1n);
 });

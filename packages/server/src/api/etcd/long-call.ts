@@ -47,6 +47,19 @@ export class LongCall {
     });
   }
 
+  /** Like `retry`, but it gives up if `work` fails for {@link ELECTION_WAIT_MS} although there is a leader. */
+  async retryWithoutLeader<T>(work: () => Promise<T>): Promise<T> {
+    const hasLeader = (): boolean => this.#call.info.position().leader !== undefined;
+    for (;;) {
+      const hadLeader = hasLeader();
+      try {
+        return await this.retry(work, ELECTION_WAIT_MS);
+      } catch (error) {
+        if (!isOutage(error) || (hadLeader && hasLeader())) throw error;
+      }
+    }
+  }
+
   /** The events of a watch that counts for the connection's limit. They end with the call, or with `closeWatches`. */
   async watch(options: WatchOptions): Promise<AsyncGenerator<WatchEvent>> {
     const { connection } = this.#call.server;

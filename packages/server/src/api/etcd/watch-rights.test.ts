@@ -9,7 +9,7 @@ import { bytes, StreamClient } from './testing/stream-client.js';
 
 const DENIED = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
 
-test('a missing or revoked right ends one watch or one waiter, and the stream goes on', async (t) => {
+test('a missing right refuses one watch; a revoked one ends a waiter, and the stream so that clients open it again', async (t) => {
   const { node, rights } = await startWithRights(t, { clientAddress: '127.0.0.1:0' });
   await addUser(rights, 'ann', ['readwrite', 'a/'], ['read', 'b/']);
   await enable(rights);
@@ -34,8 +34,14 @@ test('a missing or revoked right ends one watch or one waiter, and the stream go
   for await (const { events } of (await node.kv.watch({ fromRevision: 3 })).batches) if (events.length > 0) break;
 
   await rights.change({ kind: 'revoke', role: 'ann', keyspace: 'default', permission: 'readwrite', ...prefixed('a/') });
-  assert.deepEqual(await next(), [0n, false, true, DENIED, 0]);
+  await node.put('a/k', '');
+  await assert.rejects(next(), { ...denied, code: Status.UNAVAILABLE });
   await waiting;
+
+  const again = client.open(watchMethods.watch, { metadata });
+  for (const key of ['a/k', 'b/k']) again.send({ createRequest: { key: bytes(key) } });
+  assert.deepEqual([(await again.next()).cancelReason, (await again.next()).cancelReason], [DENIED, '']);
+  await rights.change({ kind: 'deleteUser', user: 'ann' });
   await node.put('b/k', '');
-  assert.deepEqual(await next(), [1n, false, false, '', 1]);
+  await assert.rejects(again.next(), { code: Status.UNAVAILABLE, message: 'etcdserver: invalid auth token' });
 });

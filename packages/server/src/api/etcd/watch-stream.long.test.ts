@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
-import type { WatchOptions } from '../../service/kv-service.js';
+import type { Watch, WatchOptions } from '../../service/kv-service.js';
 import { WATCH_LEADERLESS_MS } from '../../service/watch/limits.js';
 import { openWatch } from '../../service/watch/open-watch.js';
 import { bytes, put, WatchRig } from '../../service/watch/testing/watch-rig.js';
@@ -12,8 +12,13 @@ import { NO_WATCH_ID, OUTPUT_BYTES_MAX, type WatchAnswer, WatchStream } from './
 /** A stream whose client reads only as many answers as the test allows. */
 function openStream(rig: WatchRig) {
   const requests = new PassThrough({ objectMode: true });
+  const counts = { uses: 0 };
+  const get = (watch: Watch, name: keyof Watch): unknown => {
+    counts.uses += 1;
+    return watch[name];
+  };
   const stream = new WatchStream({
-    open: async (options) => openWatch(rig.hub, options),
+    open: async (options) => new Proxy(openWatch(rig.hub, options), { get }),
     revision: () => rig.machine.currentRevision,
   });
   const received: WatchAnswer[] = [];
@@ -26,6 +31,7 @@ function openStream(rig: WatchRig) {
   })();
   return {
     stream,
+    counts,
     received,
     ended,
     create: (options: WatchOptions) =>
@@ -153,6 +159,76 @@ test('a compaction cancels only the watch that is behind; without a leader the s
     client.received.map(({ id, kind }) => `${id} ${kind}`),
     ['0 created', '1 created', '0 events', '0 canceled', '-1 progress'],
   );
+  rig.isInTouch = false;
+  rig.clock.advance(WATCH_LEADERLESS_MS);
+  await assert.rejects(client.ended, { code: 'UNAVAILABLE' });
+});
+
+test('a progress request does the same work with 500 idle watches as with five, and overtakes no event', async () => {
+  const uses: number[] = [];
+  for (const count of [5, 500]) {
+    const rig = new WatchRig();
+    const client = openStream(rig);
+    for (let n = 0; n < count; n += 1) client.create({ key: bytes(`${n}`) });
+    await client.read(Number.POSITIVE_INFINITY, 2);
+    client.askProgress();
+    await client.read(Number.POSITIVE_INFINITY, 2);
+    client.counts.uses = 0;
+    for (const key of ['other', '0', 'other']) {
+      rig.apply(put(key, ''));
+      client.askProgress();
+      // The request arrives before the hub has read the change.
+      await new Promise(setImmediate);
+      await client.read(Number.POSITIVE_INFINITY, 4);
+    }
+    assert.deepEqual(
+      client.received.slice(count).map(({ id, kind, revision }) => `${id} ${kind} ${revision}`),
+      ['-1 progress 1', '-1 progress 2', '0 events 3', '-1 progress 3', '-1 progress 4'],
+    );
+    uses.push(client.counts.uses);
+  }
+  assert.equal(uses[1], uses[0]);
+});
+
+test("after each automatic compaction, Go's client could resume every watch, also one compaction later", async () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const random = createSeededRandom(seed);
+    const below = (count: number): number => Math.floor(random.float() * count);
+    const rig = new WatchRig();
+    const client = openStream(rig);
+    const resumesAt = new Map<bigint, number>();
+    for (let step = 0; step < 25; step += 1) {
+      client.create({ key: bytes(`${below(20)}`), prevKv: below(2) === 0 });
+      await client.read(Number.POSITIVE_INFINITY, 2);
+      rig.apply(...Array.from({ length: 1 + below(2) * 8 }, () => put(`${below(20)}`, '')));
+      await client.read(Number.POSITIVE_INFINITY, 2);
+      const kept = 2 * below(4);
+      const revision = rig.machine.currentRevision - kept;
+      rig.hub.reportBefore(revision);
+      if (below(4) === 0) client.askProgress();
+      await client.read(Number.POSITIVE_INFINITY, 4);
+      for (const answer of client.received.splice(0)) {
+        const last = answer.kind === 'events' ? (answer.events.at(-1)?.kv.modRevision ?? 0) : answer.revision;
+        for (const id of isProgress(answer) ? resumesAt.keys() : [answer.id])
+          resumesAt.set(id, answer.kind === 'created' ? last : last + 1);
+      }
+      assert.equal(rig.hub.neededFrom(revision), revision);
+      assert.ok(Math.min(...resumesAt.values()) >= revision + kept / 2, `seed ${seed}, step ${step}`);
+      rig.hub.reportBefore(revision);
+      await client.read(Number.POSITIVE_INFINITY, 2);
+      assert.deepEqual(client.received, [], 'no progress without need');
+    }
+  }
+});
+
+test('a watch that waits for a leader ends only if its replica is paused or removed', async () => {
+  const rig = new WatchRig();
+  const client = openStream(rig);
+  rig.hasLeader = false;
+  client.create({ waitsForLeader: true });
+  await client.read(Number.POSITIVE_INFINITY, 2);
+  rig.clock.advance(2 * WATCH_LEADERLESS_MS);
+  assert.equal(rig.hub.size, 1);
   rig.isInTouch = false;
   rig.clock.advance(WATCH_LEADERLESS_MS);
   await assert.rejects(client.ended, { code: 'UNAVAILABLE' });

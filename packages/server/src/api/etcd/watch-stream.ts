@@ -4,6 +4,7 @@
  *
  * An answer without events promises that everything up to its revision was sent, and clients resume after that
  * revision. So it must not be ahead of the store or of a missing event, nor behind an event that was sent.
+ * Progress for all watches looks only at those that are not known to be idle.
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
@@ -81,6 +82,11 @@ class Output {
 export class WatchStream {
   readonly #deps: WatchStreamDeps;
   readonly #watchers = new Map<bigint, Watcher>();
+  /** Each watcher is in one of these. A progress request finds the idle ones, and they report when that ends. */
+  readonly #active = new Set<Watcher>();
+  readonly #idle = new Set<Watcher>();
+  /** No idle watcher has reported a later revision. */
+  #idleReported = 0;
   #nextId = 0n;
   #output = new Output();
   #wakeReader: (() => void) | undefined;
@@ -114,8 +120,8 @@ export class WatchStream {
   close(cause?: unknown): void {
     const isPlain = cause === undefined || cause instanceof Error;
     this.#end ??= { failure: isPlain ? cause : new Error('the watch stream failed', { cause }) };
-    for (const watcher of this.#watchers.values()) this.#remove(watcher);
     this.#round = undefined;
+    for (const watcher of this.#watchers.values()) this.#remove(watcher);
     this.#wakeReader?.();
   }
 
@@ -151,6 +157,7 @@ export class WatchStream {
     const before = watch.fromRevision - 1;
     const watcher = { id, options, watch, isOpen: true, complete: before, reported: before, isAsked: false };
     this.#watchers.set(id, watcher);
+    this.#active.add(watcher);
     this.#enqueue({
       kind: 'created',
       id,
@@ -159,14 +166,16 @@ export class WatchStream {
     this.#round?.behind.add(watcher);
     this.#checkProgress(watcher);
     this.#follow(watcher).catch((error: unknown) => {
-      if (concernsOneWatch(error)) this.#cancel(watcher, error);
-      else this.close(error);
+      // For any other reason, Go's client would close the watch without an error. After the end of the stream, it
+      // signs in and creates its watches again, and reports those that are refused.
+      if (error instanceof KvorumError && error.code === 'COMPACTED') this.#cancel(watcher, error);
+      else if (watcher.isOpen) this.close(error);
     });
   }
 
   /** Fragments are cut from whole revisions, because those of two watches must not alternate. */
   #open(options: WatchOptions): Promise<Watch> {
-    return this.#deps.open({ ...options, fragment: false });
+    return this.#deps.open({ ...options, fragment: false, resumesAtLastEvent: true });
   }
 
   #idFor(wantedId: bigint): bigint {
@@ -194,6 +203,8 @@ export class WatchStream {
 
   #remove(watcher: Watcher): void {
     watcher.isOpen = false;
+    this.#active.delete(watcher);
+    this.#idle.delete(watcher);
     watcher.watch.close();
     this.#watchers.delete(watcher.id);
   }
@@ -223,12 +234,12 @@ export class WatchStream {
   }
 
   /** Returns a promise if it holds events back. */
-  #deliver(watcher: Watcher, { revision, events }: WatchBatch): Promise<void> | undefined {
+  #deliver(watcher: Watcher, { revision, events, isBeforeCompaction }: WatchBatch): Promise<void> | undefined {
     const round = this.#round;
     const held = round?.held;
     const later = round && held ? events.findIndex(({ kv }) => kv.modRevision > round.revision) : -1;
     if (round === undefined || held === undefined || later < 0) {
-      this.#send(watcher, revision, events);
+      this.#send(watcher, revision, events, isBeforeCompaction);
       return undefined;
     }
     const roundEnd = new Promise<void>((resolve) => held.push(resolve));
@@ -236,13 +247,14 @@ export class WatchStream {
     return roundEnd.then(() => this.#send(watcher, revision, events.slice(later)));
   }
 
-  #send(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
+  #send(watcher: Watcher, revision: number, events: readonly WatchEvent[], isBeforeCompaction = false): void {
     if (!watcher.isOpen) return;
+    const isProgressDue = isBeforeCompaction || (watcher.options.progress && !watcher.isAsked && !this.#round);
     const last = events.at(-1);
     if (last !== undefined) {
       watcher.reported = last.kv.modRevision;
       this.#enqueueEvents(watcher, revision, events);
-    } else if (watcher.options.progress && !watcher.isAsked && !this.#round && revision <= this.#deps.revision()) {
+    } else if (isProgressDue && revision <= this.#deps.revision()) {
       watcher.reported = revision;
       this.#output.growing.delete(watcher);
       this.#output.bytes += REFERENCE_BYTES;
@@ -257,21 +269,40 @@ export class WatchStream {
   #beginRound(isHolding: boolean): void {
     const revision = this.#deps.revision();
     if (this.#watchers.size === 0 || this.#hasReportedAbove(revision)) return;
-    const behind = new Set(this.#watchers.values());
-    this.#round = { revision, behind, held: isHolding ? [] : undefined };
-    for (const watcher of behind) this.#checkProgress(watcher);
+    for (const watcher of this.#active) {
+      if (watcher.watch.state?.onIdleEnd(() => this.#activate(watcher)) !== true) continue;
+      this.#active.delete(watcher);
+      this.#idle.add(watcher);
+      this.#idleReported = revision;
+    }
+    const round = { revision, behind: new Set(this.#active), held: isHolding ? [] : undefined };
+    this.#round = round;
+    if (round.behind.size === 0) this.#checkIdle(round);
+    else for (const watcher of [...round.behind]) this.#checkProgress(watcher);
+  }
+
+  /** A batch or the end of the watch follows, and a round has to wait for that. */
+  #activate(watcher: Watcher): void {
+    if (!this.#idle.delete(watcher)) return;
+    this.#active.add(watcher);
+    this.#round?.behind.add(watcher);
+  }
+
+  /** The last step of a round. If the node has not looked at all changes yet, one idle watch tells when it has. */
+  #checkIdle(round: ProgressRound): void {
+    const [watcher] = this.#idle;
+    if (watcher === undefined || (watcher.watch.state?.idleRevision ?? 0) >= round.revision)
+      return this.#endRound(round);
+    this.#activate(watcher);
+    askProgress(watcher);
   }
 
   #checkProgress(watcher: Watcher): void {
     const round = this.#round;
     if (round === undefined || !round.behind.has(watcher)) return;
-    if (watcher.complete < round.revision && watcher.isOpen) {
-      watcher.isAsked = true;
-      watcher.watch.requestProgress();
-      return;
-    }
+    if (watcher.complete < round.revision && watcher.isOpen) return askProgress(watcher);
     round.behind.delete(watcher);
-    if (round.behind.size === 0) this.#endRound(round);
+    if (round.behind.size === 0) this.#checkIdle(round);
   }
 
   /**
@@ -292,8 +323,8 @@ export class WatchStream {
   }
 
   #hasReportedAbove(revision: number): boolean {
-    for (const { reported } of this.#watchers.values()) if (reported > revision) return true;
-    return false;
+    for (const { reported } of this.#active) if (reported > revision) return true;
+    return this.#idleReported > revision;
   }
 
   #enqueueEvents(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
@@ -322,7 +353,12 @@ export class WatchStream {
   }
 }
 
-/** Other failures end the stream, and the client continues all its watches on another node. */
+function askProgress(watcher: Watcher): void {
+  watcher.isAsked = true;
+  watcher.watch.requestProgress();
+}
+
+/** Other failures of a create end the stream, and the client continues all its watches on another node. */
 function concernsOneWatch(error: unknown): error is KvorumError {
   const codes = ['COMPACTED', 'PERMISSION_DENIED', 'UNAUTHENTICATED', 'TOO_MANY_REQUESTS'];
   return error instanceof KvorumError && codes.includes(error.code);

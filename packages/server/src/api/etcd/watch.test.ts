@@ -108,7 +108,7 @@ test('large answers are split between revisions, and within one only for `fragme
   await stream.close();
 });
 
-test('before a compaction, only a watch with progress_notify is told its revision', async (t) => {
+test('before a compaction by kvorum, each watch that has begun is told its revision', async (t) => {
   const { node, stream, next, create } = await start(t);
   await create({ key: bytes('k') });
   await create({ key: bytes('k'), progressNotify: true });
@@ -118,5 +118,5 @@ test('before a compaction, only a watch with progress_notify is told its revisio
   stream.send({ progressRequest: {} });
   stream.send({ cancelRequest: { watchId: 2n } });
   stream.send({ progressRequest: {} });
-  assert.deepEqual([await next(), await next(), await next()], ['1@3', '2@3 canceled', '-1@3']);
+  assert.deepEqual([await next(), await next(), await next(), await next()], ['0@3', '1@3', '2@3 canceled', '-1@3']);
 });

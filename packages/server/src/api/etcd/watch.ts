@@ -1,7 +1,7 @@
 /** etcd's service Watch: translates between its messages and a {@link WatchStream}. */
 import { Buffer } from 'node:buffer';
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import { Status } from '@kvorum/grpc';
+import { GrpcError, Status } from '@kvorum/grpc';
 import { type Init, keyAfter, keyBytesMax, KvorumError, prefixEnd } from '@kvorum/protocol';
 import { EventType } from '@kvorum/protocol/etcd/mvcc.js';
 import {
@@ -16,9 +16,9 @@ import type { WatchEvent, WatchOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { WATCH_RESPONSE_BYTES } from '../grpc/limits.js';
 import type { MethodCall } from '../grpc/method-row.js';
-import { endOf, etcdService, header } from './etcd-call.js';
+import { endOf, etcdService, header, wantsLeader } from './etcd-call.js';
 import { etcdError, etcdStatus } from './etcd-errors.js';
-import { ELECTION_WAIT_MS, etcdKeyValue, LongCall, unavailable } from './long-call.js';
+import { etcdKeyValue, LongCall, unavailable } from './long-call.js';
 import { type WatchAnswer, WatchStream, type WatchStreamRequest } from './watch-stream.js';
 
 /** With `fragment`, a revision is split at this size. */
@@ -34,8 +34,10 @@ async function* watch(
   call: MethodCall,
 ): AsyncGenerator<Init<WatchResponse> | Uint8Array> {
   const long = new LongCall(call);
+  const waitsForLeader = !wantsLeader(call);
   const stream = new WatchStream({
-    open: (options) => long.retry(() => call.execute(operations.watch, '', options), ELECTION_WAIT_MS),
+    open: (options) =>
+      long.retryWithoutLeader(() => call.execute(operations.watch, '', { ...options, waitsForLeader })),
     revision: () => call.info.position().revision,
   });
   call.onClose(() => stream.close());
@@ -70,7 +72,10 @@ async function* watch(
       yield Buffer.concat([heads.at(revision), encodeWatchResponse({ watchId: id }), ...parts]);
     }
   } catch (error) {
-    throw error instanceof KvorumError ? unavailable(call, error) : error;
+    if (!(error instanceof KvorumError)) throw error;
+    if (error.code !== 'PERMISSION_DENIED' && error.code !== 'UNAUTHENTICATED') throw unavailable(call, error);
+    // With another code, Go's client would also give up the watches that are still allowed.
+    throw new GrpcError(Status.UNAVAILABLE, etcdStatus(error, call.server).message, { cause: error });
   }
 }
 
@@ -108,9 +113,7 @@ function encodedEvent(event: WatchEvent): Uint8Array {
 function fieldsOf(answer: WatchAnswer, call: MethodCall): Init<WatchResponse> {
   if (answer.kind === 'refused') return { created: true, canceled: true, cancelReason: textOf(answer.reason, call) };
   if (answer.kind !== 'canceled') return { created: answer.kind === 'created' };
-  const { reason } = answer;
-  if (reason?.code === 'COMPACTED') return { canceled: true, compactRevision: reason.details.compactRevision };
-  return { canceled: true, cancelReason: reason && textOf(reason, call) };
+  return { canceled: true, compactRevision: answer.reason?.details.compactRevision };
 }
 
 /** Go's text of a status, which its client matches to decide whether to sign in again. */

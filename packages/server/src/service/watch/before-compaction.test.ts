@@ -91,3 +91,15 @@ for (const writes of [2, 900]) {
     assert.equal(rig.machine.compactSlice(), true);
   });
 }
+
+test('an event at the compacted revision has no previous version, even while that is still stored', async () => {
+  for (const hasOtherWatch of [false, true]) {
+    const rig = new WatchRig();
+    // With it, the hub has not read the delete yet when the watch starts.
+    if (hasOtherWatch) rig.open({ prevKv: true }).read();
+    rig.apply(put('k', 'secret'), put('l', 'old'), encodeDelete(bytes('k')), put('l', 'new'), encodeCompact(4));
+    const reader = rig.open({ fromRevision: 4, prevKv: true });
+    await readAll(rig, reader);
+    assert.deepEqual(reader.events.map(show), ['4 delete k', '5 put l new before old@3']);
+  }
+});

@@ -10,6 +10,7 @@ const EVENT_OVERHEAD_BYTES = 200;
 
 /** A change of one key at one revision. */
 export class Change {
+  readonly revision: number;
   /** Position within its revision. */
   readonly sub: number;
   readonly #event: WatchEvent;
@@ -18,6 +19,7 @@ export class Change {
   #withPrevious: WatchEvent | undefined;
 
   constructor(record: HistoryRecord) {
+    this.revision = record.main;
     this.sub = record.sub;
     this.#previous = record.previous;
     this.#event = {

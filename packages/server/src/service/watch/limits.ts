@@ -18,6 +18,6 @@ export const READ_AHEAD_BYTES_MAX = 67_108_864;
 export const WATCH_PROGRESS_MS = 10_000;
 /**
  * A replica that has no leader for this time, or is no longer a member, ends its watches, because it gets no further
- * changes.
+ * changes. Those with `waitsForLeader` end only in the second case.
  */
 export const WATCH_LEADERLESS_MS = 5_000;

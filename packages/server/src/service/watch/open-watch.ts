@@ -1,6 +1,6 @@
 /** Connects a watch of the hub to the service's interface. */
 import type { CommandCaller } from '@kvorum/core/kv/owners.js';
-import type { Watch, WatchBatch, WatchOptions } from '../kv-service.js';
+import type { Watch, WatchBatch, WatchOptions, WatchState } from '../kv-service.js';
 import type { WatchHub } from './watch-hub.js';
 import type { Watcher } from './watcher.js';
 import type { WatchedKeys } from './watcher-index.js';
@@ -14,27 +14,59 @@ export function openWatch(hub: WatchHub, options: WatchOptions, owner?: CommandC
     only: options.only,
     wantsProgress: options.progress === true,
     mayFragment: options.fragment === true,
+    waitsForLeader: options.waitsForLeader === true,
+    resumesAtLastEvent: options.resumesAtLastEvent === true,
     connection: options.connection,
     owner: owner && { id: owner.id, isRoot: owner.isRoot },
   });
+  const reader = new WatchReader(hub, watcher);
   return {
-    fromRevision: watcher.options.fromRevision,
-    batches: batchesOf(hub, watcher),
+    fromRevision: watcher.fromRevision,
+    batches: reader,
     requestProgress: () => hub.requestProgress(watcher),
     close: () => hub.remove(watcher),
+    state: reader,
   };
 }
 
-async function* batchesOf(hub: WatchHub, watcher: Watcher): AsyncGenerator<WatchBatch> {
-  try {
-    for (;;) {
-      const batch = await hub.next(watcher);
-      if (batch === undefined) return;
-      yield batch;
-    }
-  } finally {
-    hub.remove(watcher);
+/** Not a generator, which takes several times the memory. */
+class WatchReader implements AsyncIterableIterator<WatchBatch>, WatchState {
+  readonly #hub: WatchHub;
+  readonly #watcher: Watcher;
+
+  constructor(hub: WatchHub, watcher: Watcher) {
+    this.#hub = hub;
+    this.#watcher = watcher;
   }
+
+  get waitsForLeader(): boolean {
+    return this.#watcher.options.waitsForLeader && !this.#watcher.hasEnded;
+  }
+
+  get idleRevision(): number {
+    return this.#hub.collectedRevision;
+  }
+
+  onIdleEnd(listener: () => void): boolean {
+    return this.#watcher.onIdleEnd(listener);
+  }
+
+  next(): Promise<IteratorResult<WatchBatch>> {
+    return this.#hub.next(this.#watcher).then(resultOf);
+  }
+
+  return(): Promise<IteratorResult<WatchBatch>> {
+    this.#hub.remove(this.#watcher);
+    return Promise.resolve(resultOf(undefined));
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+}
+
+function resultOf(value: WatchBatch | undefined): IteratorResult<WatchBatch> {
+  return value === undefined ? { done: true, value } : { done: false, value };
 }
 
 /** Copies, because the caller may reuse its bytes. */

@@ -127,20 +127,24 @@ export class WatchHub {
     return this.#watchers.size;
   }
 
+  /** Synced watchers have received all events up to this revision. */
+  get collectedRevision(): number {
+    return this.#position.main - 1;
+  }
+
   /** Opens a watch; `fromRevision` 0 means everything after this replica's current revision. */
   open(options: WatcherOptions): Watcher {
     this.#checkRoom(options);
     const machine = this.#deps.shard.machine();
     if (typeof machine === 'string') throw failureError(definite(machine), false);
-    if (!this.#deps.shard.isInTouch()) throw outOfTouch();
-    const { currentRevision, compactRevision } = machine;
+    if (!this.#deps.shard.isInTouch(!options.waitsForLeader)) throw outOfTouch();
+    const { compactRevision } = machine;
     if (options.fromRevision > 0 && options.fromRevision < compactRevision) throw compacted(compactRevision);
     // The reader may have seen writes that the restore lost. One that starts before the gap has not, and runs across it.
     const gapEnd = machine.gapEndAt(options.fromRevision);
     if (gapEnd !== undefined) throw skipped(options.fromRevision, gapEnd);
     if (this.#watchers.size === 0) this.#start(machine);
-    const fromRevision = options.fromRevision === 0 ? currentRevision + 1 : options.fromRevision;
-    const watcher = new Watcher({ ...options, fromRevision });
+    const watcher = new Watcher(options, machine);
     this.#add(watcher);
     watcher.isLagging = isBefore(watcher.position, this.#position);
     if (!watcher.isLagging) this.#synced.add(watcher);
@@ -171,12 +175,15 @@ export class WatchHub {
 
   /**
    * Before a compaction to `revision`: each watch tells its reader, as soon as it can, that everything before was
-   * delivered.
+   * delivered. etcd's clients may get no other progress, so they are told when half of the history is newer than their
+   * position. Otherwise they could not resume if they were disconnected just during a compaction.
    */
   reportBefore(revision: number): void {
+    const halfway = Math.max(revision, Math.floor((revision + this.collectedRevision) / 2));
     for (const watcher of this.#watchers) {
-      if (watcher.neededFrom >= revision) continue;
-      watcher.reportAt = Math.min(watcher.reportAt, revision);
+      const wanted = watcher.options.resumesAtLastEvent ? halfway : revision;
+      if (watcher.neededFrom >= wanted) continue;
+      watcher.reportAt = Math.min(watcher.reportAt, wanted);
       this.#toNotify.add(watcher);
       this.#hasJoined = true;
     }
@@ -313,6 +320,7 @@ export class WatchHub {
   #catchUp(machine: StateMachine): void {
     const { compactRevision, oldestRevisionInMemory } = machine;
     for (const watcher of this.#catchingUpNow) {
+      watcher.compactRevision = compactRevision;
       if (watcher.position.main < compactRevision) this.#endWatch(watcher, compacted(compactRevision));
     }
     const isNear = ({ position }: Watcher): boolean => position.main >= oldestRevisionInMemory;
@@ -360,10 +368,8 @@ export class WatchHub {
     const previousRow = (previous: Revision) => machine.previousRow(previous);
     for (const { change, wanted } of found) {
       for (const watcher of wanted) {
-        this.#totals.keptBytes += watcher.gather(
-          change.eventFor(watcher.options.wantsPrevious, previousRow),
-          change.sub,
-        );
+        const hasPrevious = watcher.options.wantsPrevious && change.revision > watcher.compactRevision;
+        this.#totals.keptBytes += watcher.gather(change.eventFor(hasPrevious, previousRow), change.sub);
         touched.add(watcher);
       }
     }
@@ -385,7 +391,7 @@ export class WatchHub {
     const { main } = watcher.isLagging ? watcher.position : this.#position;
     const isUpToDate = this.#isUpToDate && !watcher.isLagging;
     // The watch may start later, because its reader comes from a replica that is ahead of this one.
-    const complete = Math.max(main, watcher.options.fromRevision) - 1;
+    const complete = Math.max(main, watcher.fromRevision) - 1;
     return this.#counted(watcher, () => watcher.take(complete, isUpToDate));
   }
 
@@ -411,7 +417,7 @@ export class WatchHub {
   /** Synced watchers cannot get events that were compacted before they were read. */
   #skipCompacted(compactRevision: number): void {
     for (const watcher of this.#watchers) {
-      if (!watcher.isLagging && watcher.options.fromRevision < compactRevision)
+      if (!watcher.isLagging && watcher.fromRevision < compactRevision)
         this.#endWatch(watcher, compacted(compactRevision));
     }
     this.#position = { main: compactRevision, sub: 0 };
@@ -423,15 +429,18 @@ export class WatchHub {
   #checkTouch(): void {
     const nowMs = this.#deps.clock.nowMs();
     if (this.#deps.shard.isInTouch()) this.#inTouchAtMs = nowMs;
-    else if (nowMs - this.#inTouchAtMs >= WATCH_LEADERLESS_MS) this.#failAll(outOfTouch());
+    if (nowMs - this.#inTouchAtMs < WATCH_LEADERLESS_MS) return;
+    const lacksOnlyLeader = this.#deps.shard.isInTouch(false);
+    const failure = outOfTouch();
+    for (const watcher of this.#watchers)
+      if (!lacksOnlyLeader || !watcher.options.waitsForLeader) this.#endWatch(watcher, failure);
   }
 
   #reportProgress(): void {
     if (!this.#isUpToDate) return;
     for (const watcher of this.#watchers) {
       if (!watcher.options.wantsProgress) continue;
-      const isIdle = watcher.isWaiting && !watcher.isLagging && watcher.bytes === 0 && !watcher.hasSent;
-      if (isIdle) this.requestProgress(watcher);
+      if (watcher.isIdle && !watcher.hasSent) this.requestProgress(watcher);
       watcher.hasSent = false;
     }
   }

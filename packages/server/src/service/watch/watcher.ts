@@ -5,6 +5,7 @@
 import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import type { HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../kv-service.js';
 import { eventBytes } from './change.js';
@@ -14,11 +15,14 @@ import type { WatchedKeys } from './watcher-index.js';
 /** What is watched, and how it is reported. */
 export interface WatcherOptions {
   readonly keys: WatchedKeys;
+  /** 0: after the replica's current revision. */
   readonly fromRevision: number;
   readonly wantsPrevious: boolean;
   readonly only: 'put' | 'delete' | undefined;
   readonly wantsProgress: boolean;
   readonly mayFragment: boolean;
+  readonly waitsForLeader: boolean;
+  readonly resumesAtLastEvent: boolean;
   readonly connection: object | undefined;
   /** Undefined while rights are off. */
   readonly owner?: CommandCaller | undefined;
@@ -33,6 +37,10 @@ interface Waiting {
 export class Watcher {
   readonly keys: WatchedKeys;
   readonly options: WatcherOptions;
+  /** The first reported revision. */
+  readonly fromRevision: number;
+  /** Events up to this revision have no previous version: it was compacted, even if it is still stored. */
+  compactRevision: number;
   /** Behind the hub: it gets no new events, and reads the history from `position` on when its reader asks. */
   isLagging = false;
   /** Where it continues to read while lagging. */
@@ -41,7 +49,7 @@ export class Watcher {
   isProgressAsked = false;
   /** It got events since the last progress round. */
   hasSent = false;
-  /** The first revision that its reader has not fully received. */
+  /** The revision at which its reader would resume. */
   next: number;
   /**
    * A compaction wants to go to this revision: the reader is informed as soon as it has everything that would be
@@ -56,16 +64,25 @@ export class Watcher {
   #bytesNow = 0;
   #waiting: Waiting | undefined;
   #ending: { readonly failure: KvorumError | undefined } | undefined;
+  #onIdleEnd: (() => void) | undefined;
 
-  constructor(options: WatcherOptions) {
+  constructor(options: WatcherOptions, machine: Pick<StateMachine, 'currentRevision' | 'compactRevision'>) {
+    const isFromNow = options.fromRevision === 0;
     this.options = options;
     this.keys = options.keys;
-    this.position = { main: options.fromRevision, sub: 0 };
-    this.next = options.fromRevision;
+    this.fromRevision = isFromNow ? machine.currentRevision + 1 : options.fromRevision;
+    this.compactRevision = machine.compactRevision;
+    this.position = { main: this.fromRevision, sub: 0 };
+    // Until its first event, etcd's Go client resumes at the revision at which the watch was created.
+    this.next = isFromNow && options.resumesAtLastEvent ? machine.currentRevision : this.fromRevision;
   }
 
   get isWaiting(): boolean {
     return this.#waiting !== undefined;
+  }
+
+  get isIdle(): boolean {
+    return this.isWaiting && !this.isLagging && this.#bytesNow === 0;
   }
 
   /** No more events are collected for it. */
@@ -92,8 +109,14 @@ export class Watcher {
   }
 
   wants(record: HistoryRecord): boolean {
-    const { only, fromRevision } = this.options;
-    return record.main >= fromRevision && (only === undefined || (only === 'delete') === record.isTombstone);
+    const { only } = this.options;
+    return record.main >= this.fromRevision && (only === undefined || (only === 'delete') === record.isTombstone);
+  }
+
+  /** See `WatchState`. */
+  onIdleEnd(listener: () => void): boolean {
+    if (this.isIdle) this.#onIdleEnd = listener;
+    return this.isIdle;
   }
 
   /** Returns the bytes that it keeps in addition. */
@@ -102,6 +125,7 @@ export class Watcher {
     this.#events.push(event);
     this.#subs.push(sub);
     this.#bytesNow += bytes;
+    this.#endIdle();
     return bytes;
   }
 
@@ -124,8 +148,10 @@ export class Watcher {
       this.options.mayFragment && this.isOverfull && (this.#events.at(-1)?.kv.modRevision ?? 0) > complete;
     const count = isFragment ? this.#events.length : countUpTo(this.#events, complete);
     if (count === 0) {
-      const isDue = (this.isProgressAsked && isUpToDate) || this.#neededFrom(complete + 1) >= this.reportAt;
-      return isDue ? this.#batchOf(complete, [], false) : undefined;
+      const isBeforeCompaction = this.#neededFrom(complete + 1) >= this.reportAt;
+      if (!isBeforeCompaction && !(this.isProgressAsked && isUpToDate)) return undefined;
+      const batch = this.#batchOf(complete, [], false);
+      return isBeforeCompaction && this.options.resumesAtLastEvent ? { ...batch, isBeforeCompaction } : batch;
     }
     const events = count === this.#events.length ? this.#events : this.#events.slice(0, count);
     this.#events = this.#events.slice(count);
@@ -138,6 +164,7 @@ export class Watcher {
   answer(batch: WatchBatch): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
+    this.#endIdle();
     waiting?.resolve(batch);
   }
 
@@ -159,8 +186,15 @@ export class Watcher {
     this.#drop();
     const waiting = this.#waiting;
     this.#waiting = undefined;
+    this.#endIdle();
     if (failure === undefined) waiting?.resolve(undefined);
     else waiting?.reject(failure);
+  }
+
+  #endIdle(): void {
+    const listener = this.#onIdleEnd;
+    this.#onIdleEnd = undefined;
+    listener?.();
   }
 
   #neededFrom(next: number): number {
@@ -175,7 +209,8 @@ export class Watcher {
 
   #batchOf(revision: number, events: readonly WatchEvent[], isFragment: boolean): WatchBatch {
     this.isProgressAsked = false;
-    this.next = Math.max(this.next, revision + 1);
+    const lastEvent = this.options.resumesAtLastEvent ? events.at(-1) : undefined;
+    this.next = Math.max(this.next, Math.min(revision, lastEvent?.kv.modRevision ?? revision) + 1);
     if (this.neededFrom >= this.reportAt) this.reportAt = Number.POSITIVE_INFINITY;
     if (events.length > 0) this.hasSent = true;
     return { revision, events, isFragment };

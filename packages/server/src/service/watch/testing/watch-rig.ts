@@ -21,6 +21,7 @@ export class WatchRig {
   machine: StateMachine = this.store.open(machineOptions);
   unreadable: FailureReason | undefined;
   isInTouch = true;
+  hasLeader = true;
   readonly #listeners = new Set<() => void>();
 
   constructor(watchTotals?: WatchTotals) {
@@ -29,7 +30,7 @@ export class WatchRig {
       clock: this.clock,
       shard: {
         machine: () => this.unreadable ?? this.machine,
-        isInTouch: () => this.isInTouch,
+        isInTouch: (needsLeader = true) => this.isInTouch && (this.hasLeader || !needsLeader),
         onChange: (listener) => {
           this.#listeners.add(listener);
           return () => this.#listeners.delete(listener);

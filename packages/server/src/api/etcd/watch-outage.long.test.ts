@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { Metadata, type ServerCall } from '@kvorum/grpc';
+import { watchMethods } from '@kvorum/protocol/etcd/watch.js';
+import { createNodeMetrics } from '../../env/node-metrics.js';
+import { silentLog } from '../../env/silent-log.js';
+import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
+import type { Caller } from '../../rights/caller.js';
+import { addUser, bytes, enable } from '../../rights/testing/closed-node.js';
+import { noChecks } from '../../service/guard.js';
+import { positionOf } from '../../service/node-position.js';
+import { WATCH_PROGRESS_MS } from '../../service/watch/limits.js';
+import { inWorld, type JoiningWorld } from '../../testing/joining/joining-world.js';
+import { ServedCalls } from '../grpc/served-calls.js';
+import { watchRows } from './watch.js';
+
+/** Watches the key `k`, and collects what happens except for progress. */
+function follow({ clock }: JoiningWorld, node: KvorumNode, caller: Caller, headers: string[] = []): string[] {
+  const info = { status: () => node.status(), historyId: () => 0, position: () => positionOf(node.status()) };
+  const deps = { execute: executeOf(node), guard: noChecks, identify: () => caller, info, clock, log: silentLog };
+  const method = new ServedCalls({ ...deps, metrics: createNodeMetrics().grpc }, 'remote').serve(
+    watchRows[0] ?? assert.fail(),
+  );
+  assert.ok(method.kind === 'bidi');
+  const { request, response } = watchMethods.watch;
+  const create = request.decode(request.encode({ createRequest: { key: bytes('k'), progressNotify: true } }));
+  const call = { metadata: Metadata.fromHeaders(headers), signal: new AbortController().signal } as ServerCall;
+  const seen: string[] = [];
+  const read = async (): Promise<void> => {
+    for await (const message of method.handle(Readable.from([create]), call)) {
+      const { created, events } = response.decode(method.response.encode(message));
+      if (created || events.length > 0) seen.push(created ? 'created' : 'event');
+    }
+  };
+  read().catch((error: Error) => seen.push(error.message));
+  return seen;
+}
+
+test('with rights on, old and new watches wait through a lost quorum, unless they have `hasleader`', () =>
+  inWorld(async (world) => {
+    const node = (await world.cluster(3))[0] ?? assert.fail();
+    const rights = world.machine(1).life?.rights ?? assert.fail();
+    const ann = await world.drive(addUser(rights, 'ann', ['read', 'k']));
+    await world.drive(enable(rights));
+    const [old, strict] = [follow(world, node, ann), follow(world, node, ann, ['hasleader', 'true'])];
+    await world.until(() => old.length + strict.length === 2, 'two watches');
+    for (const number of [2, 3]) world.machine(number).kill();
+    await world.until(() => strict.length === 2, 'the end of the strict watch');
+    const late = follow(world, node, ann);
+    await world.pass(WATCH_PROGRESS_MS);
+    await world.start(2, {});
+    await world.until(() => late.length === 1, 'the new watch');
+    await world.drive(node.put('k', 'v'));
+    await world.until(() => old.length + late.length === 4, 'the events');
+    assert.deepEqual([old, late, strict].map(String), [
+      'created,event',
+      'created,event',
+      'created,etcdserver: no leader',
+    ]);
+  }));
