@@ -53,7 +53,8 @@ export async function fetchStatus(
   endpoint: Omit<Endpoint, 'address'>,
   timeoutMs: number,
 ): Promise<{ status: SeenStatus; raw: unknown }> {
-  const answer = await ask(endpoint, 'GET', '/health', timeoutMs);
+  // With `strictHealth`, only this parameter gets the status.
+  const answer = await ask(endpoint, 'GET', '/health?status', timeoutMs);
   // The credentials were refused, or could not be checked.
   if ([401, 403, 429, 503].includes(answer.status)) throw await readAnswerError(answer);
   const foreignAnswer = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;

@@ -88,7 +88,7 @@ class FakeNode implements NodeHandle {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (request.url === '/health') send(response, 200, await this.#status());
+    if (request.url === '/health?status') send(response, 200, await this.#status());
     else send(response, 404, { error: { code: 'ROUTE_NOT_FOUND', message: 'no such route' } });
   }
 

@@ -10,12 +10,11 @@ import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { ConnectionLimit } from './connection-limit.js';
 import { GrpcApi } from './grpc/grpc-api.js';
-import type { PortServices } from './grpc/method-row.js';
 import { listenError } from './listen-error.js';
 import { HttpApi, type HttpApiDeps } from './http/http-api.js';
 import { type CompleteHttpOptions, type HttpApiOptions, httpDefaults } from './http/options.js';
 
-export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'>, Pick<PortServices, 'isDiskFull'> {
+export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'> {
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;

@@ -16,7 +16,11 @@ export class OpsPort {
   readonly #address: Address;
   #listening: Listening | undefined;
 
-  constructor(deps: HttpApiDeps, address: Address, options: Pick<HttpApiOptions, 'drainTimeoutMs' | 'hostNames'>) {
+  constructor(
+    deps: HttpApiDeps,
+    address: Address,
+    options: Pick<HttpApiOptions, 'drainTimeoutMs' | 'hostNames' | 'strictHealth'>,
+  ) {
     this.#api = new HttpApi(deps, { ...httpDefaults, ...options, opsOnly: true });
     this.#api.server.maxConnections = OPS_CONNECTIONS_MAX;
     this.#address = address;

@@ -104,7 +104,8 @@ export interface ShardMetrics {
   proposals: number;
   failedProposals: number;
   appliedCommands: number;
-  leaderChanges: number;
+  /** By shard. */
+  readonly leaderChanges: Map<number, number>;
   readIndexRounds: number;
   /** Reads of entries from the log on disk. */
   logReads: number;
@@ -204,7 +205,7 @@ export function createNodeMetrics(): NodeMetrics {
       proposals: 0,
       failedProposals: 0,
       appliedCommands: 0,
-      leaderChanges: 0,
+      leaderChanges: new Map(),
       readIndexRounds: 0,
       logReads: 0,
       logReadBytes: 0,

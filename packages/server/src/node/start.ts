@@ -184,16 +184,21 @@ async function openOpsPort(node: RunningNode): Promise<void> {
   const { backups, cluster, execute, guard, info, metrics, options, ports } = node;
   const { clock, log } = node.env;
   if (options.opsAddress === undefined) return;
-  const services = { execute, guard, backups, info, cluster, clock, log, metrics: metrics.http };
-  const { drainTimeoutMs } = options;
-  ports.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
+  const isDiskFull = (): boolean => isNodeFull(node);
+  const services = { execute, guard, backups, info, cluster, clock, log, isDiskFull, metrics: metrics.http };
+  const { drainTimeoutMs, strictHealth } = options;
+  ports.opsPort = new OpsPort(services, options.opsAddress, {
+    drainTimeoutMs,
+    strictHealth,
+    hostNames: hostNamesOf(options),
+  });
   log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await ports.opsPort.start()) });
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
   const { backups, cluster, execute, guard, info, metrics, ports, security, tracer } = node;
   const { clock, log } = node.env;
-  const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections } = node.options;
+  const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, strictHealth } = node.options;
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
   const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
@@ -210,6 +215,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
     {
       ...clientAddress,
       demoRoutes,
+      strictHealth,
       drainTimeoutMs,
       connectionsMax: maxConnections,
       hostNames: hostNamesOf(node.options),

@@ -36,7 +36,7 @@ export async function openWaitingPorts(
   options: ResolvedNodeOptions,
 ): Promise<WaitingPorts> {
   const { clientAddress, opsAddress, demoRoutes, maxConnections } = options;
-  const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options) };
+  const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options), strictHealth: options.strictHealth };
   const startMs = clock.nowMs();
   let text = 'this node has not joined a cluster yet, and will look for one in a moment';
   const refusal = (): KvorumError => new KvorumError('UNAVAILABLE', text, { mayHaveHappened: false });

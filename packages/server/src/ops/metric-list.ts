@@ -11,6 +11,7 @@ import { grpcMethodMetrics, grpcStatusNames, httpRouteMetrics } from '../env/nod
 import type { ProcessStats } from '../env/process-probe.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
+import { etcdMetricRows } from './etcd-metric-rows.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
 import { keyspaceMetricRows } from './keyspace-metric-rows.js';
 import { memoryMetricRows } from './memory-metric-rows.js';
@@ -86,6 +87,7 @@ export const metricList: readonly MetricRow[] = [
   },
   counter('kvorum_log_lost_lines_total', 'Log lines that could not be written.', ({ counts }) => counts.log.lostLines),
   ...processRows(),
+  ...etcdMetricRows,
 ];
 
 function nodeRows(): MetricRow[] {
@@ -170,10 +172,8 @@ function shardCounterRows(): MetricRow[] {
       'Commands from the Raft log that this node has applied.',
       ({ counts }) => counts.shard.appliedCommands,
     ),
-    counter(
-      'kvorum_shard_leader_changes_total',
-      'Changes of leader that this node has seen.',
-      ({ counts }) => counts.shard.leaderChanges,
+    counter('kvorum_shard_leader_changes_total', 'Changes of leader that this node has seen.', ({ counts }) =>
+      [...counts.shard.leaderChanges.values()].reduce((sum, count) => sum + count, 0),
     ),
     counter(
       'kvorum_shard_read_index_rounds_total',

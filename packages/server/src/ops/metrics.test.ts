@@ -51,6 +51,28 @@ test('status values are gauges, and disappear with their subject', async () => {
   assert.match(text, /^kvorum_process_event_loop_delay_seconds\{quantile="0.99"\} \d/m);
 });
 
+test("etcd's metrics describe the keyspace default, so that one failover is one change of leader", async () => {
+  const { counts, info, metrics, probe } = registry();
+  counts.shard.leaderChanges.set(0, 4).set(1, 2).set(7, 3);
+  counts.shard.failedProposals = 5;
+  counts.wal.syncMs.observe(500);
+  counts.store.flushMs.observe(250);
+  const text = await metrics.text();
+  probe.close();
+  const { liveBytes, historyBytes } = info.status().shards.at(-1) ?? assert.fail();
+  assert.match(text, /^kvorum_shard_leader_changes_total 9$/m);
+  assert.deepEqual(text.match(/^etcd_\w+(?<!_count) .*/gm), [
+    'etcd_server_has_leader 1',
+    'etcd_server_is_leader 1',
+    'etcd_server_leader_changes_seen_total 2',
+    'etcd_server_proposals_failed_total 5',
+    `etcd_mvcc_db_total_size_in_bytes ${liveBytes + historyBytes}`,
+    `etcd_mvcc_db_total_size_in_use_in_bytes ${liveBytes + historyBytes}`,
+    'etcd_disk_wal_fsync_duration_seconds_sum 0.5',
+    'etcd_disk_backend_commit_duration_seconds_sum 0.25',
+  ]);
+});
+
 test('label values are escaped, and numbers have the spelling of Prometheus', () => {
   assert.equal(sampleLine('m', { a: 'x"\\\n', b: '' }, 1e21), 'm{a="x\\"\\\\\\n",b=""} 1e+21\n');
   const lines = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, Number.NaN, -0].map((n) => sampleLine('m', {}, n));

@@ -163,6 +163,9 @@ export interface NodeOptions {
    * demonstrations. Default false.
    */
   readonly demoRoutes?: boolean | undefined;
+
+  /** `/health` answers as in etcd: with 503 while the node is not ready, or has an alarm. Default false. */
+  readonly strictHealth?: boolean | undefined;
   /**
    * Creates OpenTelemetry spans for calls; the program must register an SDK. Continues the trace in `traceparent`.
    * Default false.

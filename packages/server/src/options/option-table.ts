@@ -335,6 +335,12 @@ export const optionTable = {
     description:
       'also serve /Set/{key}/{value}, /Get, /Delete, /isLeader and /Health; only for trying kvorum, because a GET request can write',
   }),
+  strictHealth: option({
+    group: 'Network',
+    kind: boolean(),
+    default: false,
+    description: 'answer /health as etcd does: with 503 while this node is not ready, or has an alarm',
+  }),
   tracing: option({
     group: 'Network',
     kind: boolean(),

@@ -175,7 +175,8 @@ export class ShardLoop {
   roleChanged({ shard, leader, role, raw }: Replica): void {
     if (leader !== undefined) {
       this.hasHadLeader = true;
-      this.#deps.metrics.leaderChanges += 1;
+      const { leaderChanges } = this.#deps.metrics;
+      leaderChanges.set(shard, (leaderChanges.get(shard) ?? 0) + 1);
     }
     this.#deps.log.info('role changed', {
       event: logEvents.roleChanged,

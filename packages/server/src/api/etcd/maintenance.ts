@@ -4,8 +4,9 @@ import type { Init } from '@kvorum/protocol';
 import { maintenanceMethods, type SnapshotResponse } from '@kvorum/protocol/etcd/maintenance.js';
 import { AlarmAction, type AlarmMember, AlarmType, type StatusResponse } from '@kvorum/protocol/etcd/status.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import type { NodeStatus } from '../../service/kv-service.js';
 import { EtcdEnding } from '../../storage/snapshots/etcd-ending.js';
-import type { MethodCall } from '../grpc/method-row.js';
+import type { MethodCall, PortServices } from '../grpc/method-row.js';
 import { etcdService, header } from './etcd-call.js';
 import { etcdError, unsupported } from './etcd-errors.js';
 import { hashKvRow } from './hash-kv.js';
@@ -77,12 +78,18 @@ function statusOf(call: MethodCall): Init<StatusResponse> {
 
 /** Those of this node. */
 function alarmsOf({ info, services }: MethodCall): readonly AlarmMember[] {
-  const { nodeId, shards } = info.status();
+  const status = info.status();
+  return alarmNames(status, services).map((name) => ({ memberID: BigInt(status.nodeId), alarm: AlarmType[name] }));
+}
+
+export function alarmNames(
+  { shards }: NodeStatus,
+  { isDiskFull }: Pick<PortServices, 'isDiskFull'>,
+): ('NOSPACE' | 'CORRUPT')[] {
   const isCorrupt = shards.some(
     ({ keyspace, corruption }) => keyspace === DEFAULT_KEYSPACE && corruption !== undefined,
   );
-  const alarms = [...(services.isDiskFull?.() ? [AlarmType.NOSPACE] : []), ...(isCorrupt ? [AlarmType.CORRUPT] : [])];
-  return alarms.map((alarm) => ({ memberID: BigInt(nodeId), alarm }));
+  return [...(isDiskFull?.() ? ['NOSPACE' as const] : []), ...(isCorrupt ? ['CORRUPT' as const] : [])];
 }
 
 /** A backup of all keyspaces. Its size is not known in advance, so `remainingBytes` is an estimate until it is 0. */

@@ -24,7 +24,10 @@ import { HttpWatches } from './watch-streams.js';
 /** Interval of checks for running requests while draining, in milliseconds. */
 const DRAIN_LOOK_MS = 5;
 
-export type HttpApiDeps = Omit<RouteDeps, 'isDraining' | 'isOpsPort' | 'hostNames' | 'watches' | 'live' | 'ready'>;
+export type HttpApiDeps = Omit<
+  RouteDeps,
+  'isDraining' | 'isOpsPort' | 'strictHealth' | 'hostNames' | 'watches' | 'live' | 'ready'
+>;
 
 export class HttpApi {
   readonly #deps: RouteDeps;
@@ -41,6 +44,7 @@ export class HttpApi {
       ...deps,
       isDraining: false,
       isOpsPort: options.opsOnly,
+      strictHealth: options.strictHealth,
       hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
       live: new LiveStreams(options.opsOnly ? { ...deps, guard: noChecks, isOpsPort: true } : deps),

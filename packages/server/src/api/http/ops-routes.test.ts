@@ -53,3 +53,28 @@ test('many probes share one readiness check', async (t) => {
   await uncached.call('HEAD', '/readyz');
   assert.equal(uncached.info.readyChecks, 2);
 });
+
+test("with strictHealth, /health has etcd's answers, and the status only on request", async (t) => {
+  const api = await startTestApi(t, { strictHealth: true, readyCacheMs: 0 });
+  const expect = async (query: string, reason: string): Promise<void> => {
+    const { status, text } = await api.call('GET', `/health${query}`);
+    assert.deepEqual([status, text], [reason ? 503 : 200, `{"health":"${!reason}","reason":"${reason}"}\n`], query);
+  };
+  const notReady = 'RANGE ERROR:this node is not ready; to see the reason: kvorum health';
+  await expect('?other=%', '');
+  api.isDiskFull = true;
+  for (const query of ['', '?serializable=true', '?exclude=CORRUPT']) await expect(query, 'ALARM NOSPACE');
+  await expect('?exclude=CORRUPT&exclude=NOSPACE', '');
+  api.isDiskFull = false;
+  const position = api.info.position();
+  api.info.notReady = new KvorumError('UNAVAILABLE', 'the keyspace "secret" is catching up');
+  api.info.position = () => position;
+  await expect('', notReady);
+  api.info.position = () => ({ ...position, leader: undefined });
+  await expect('?serializable=false', 'RAFT NO LEADER');
+  await expect('?serializable=true', '');
+  const { status, text } = await api.call('GET', '/health?status');
+  assert.deepEqual([status, JSON.parse(text).nodeId], [200, 1]);
+  api.info.isAlive = false;
+  await expect('?serializable=true', notReady);
+});

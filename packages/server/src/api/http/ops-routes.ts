@@ -1,6 +1,6 @@
 /**
  * Routes for operators and their tools: `/livez /readyz /health /version /metrics`. All but `/readyz` work without a
- * quorum. Their query string is ignored, because probes and scrapers add to it.
+ * quorum. Unknown query parameters are ignored, because probes and scrapers add them.
  */
 import { isEarly } from '../../rights/caller.js';
 import process from 'node:process';
@@ -9,7 +9,7 @@ import { rightsUnknown } from '../../rights/rights-error.js';
 import type { Access } from '../../service/access.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { NodeStatus } from '../../service/kv-service.js';
-import { ETCD_VERSION } from '../etcd/maintenance.js';
+import { alarmNames, ETCD_VERSION } from '../etcd/maintenance.js';
 import { isForeignPage } from './cross-site.js';
 import type { Exchange } from './exchange.js';
 import { withoutNames } from './open-warnings.js';
@@ -17,6 +17,8 @@ import type { Route, RouteDeps } from './route.js';
 
 /** Version of the routes and bodies in docs/http-api.md; raised if a change could break a client. */
 const HTTP_PROTOCOL_VERSION = 1;
+
+const NOT_READY = 'this node is not ready; to see the reason: kvorum health';
 
 export const opsRoutes: readonly Route[] = [
   opsRoute('/livez', 'open', (exchange, { info }) => {
@@ -27,13 +29,18 @@ export const opsRoutes: readonly Route[] = [
     await deps.ready.check().catch((error: unknown) => {
       if (!(error instanceof KvorumError) || mayKnow(exchange, deps, 'observe')) throw error;
       // The reason may name a keyspace.
-      throw new KvorumError(error.code, 'this node is not ready; to see the reason: kvorum health');
+      throw new KvorumError(error.code, NOT_READY);
     });
     exchange.sendText(200, 'ok\n');
   }),
-  // `health` as a string, like etcd; then the whole status. Always 200: monitor the status code of `/readyz`.
+  // `health` as a string, like etcd; then the whole status. Always 200, unless `strictHealth` is set.
   {
-    ...opsRoute('/health', 'open', (exchange, deps) => {
+    ...opsRoute('/health', 'open', async (exchange, deps) => {
+      const query = new URLSearchParams(exchange.query);
+      if (deps.strictHealth && !query.has('status')) {
+        const reason = await unhealthyReason(query, deps);
+        return exchange.sendJson(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
+      }
       const status = deps.isOpsPort ? withoutNames(deps.info.status()) : deps.info.status();
       exchange.sendJson(200, { health: String(status.isReady), ...statusFor(exchange, deps, status) });
     }),
@@ -48,6 +55,24 @@ export const opsRoutes: readonly Route[] = [
     exchange.send(200, ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8'], await info.metricsText());
   }),
 ];
+
+/** In etcd's words and order; empty if the node is healthy. Anybody may read it, so it names no keyspace. */
+async function unhealthyReason(query: URLSearchParams, deps: RouteDeps): Promise<string> {
+  const { info, ready } = deps;
+  const status = info.status();
+  const alarm = alarmNames(status, deps).find((name) => !query.getAll('exclude').includes(name));
+  if (alarm !== undefined) return `ALARM ${alarm}`;
+  const notReady = `RANGE ERROR:${NOT_READY}`;
+  if (query.get('serializable') === 'true') return info.isLive() && status.shards.length > 0 ? '' : notReady;
+  if (info.position().leader === undefined) return 'RAFT NO LEADER';
+  try {
+    await ready.check();
+    return '';
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return notReady;
+  }
+}
 
 /** For open routes that say more to some callers. */
 function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps, access: 'user' | 'observe'): boolean {

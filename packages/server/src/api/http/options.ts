@@ -31,6 +31,8 @@ export const httpDefaults = {
   readyTimeoutMs: 1_000,
   /** Serves `/Set /Get /Delete /isLeader /Health`, which change data by GET. */
   demoRoutes: false,
+  /** `/health` answers as in etcd. */
+  strictHealth: false,
   /** Serves `/livez /readyz /health /version /metrics` and nothing else. */
   opsOnly: false,
   /** Whether clients use TLS. */

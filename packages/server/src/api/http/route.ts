@@ -30,6 +30,9 @@ export interface RouteDeps extends ExchangeContext {
   readonly admin?: RightsAdmin | undefined;
   /** The ops port, which is open even while rights are on. */
   readonly isOpsPort: boolean;
+  readonly strictHealth: boolean;
+  /** Whether this node refuses puts for lack of disk space or memory. */
+  readonly isDiskFull?: (() => boolean) | undefined;
   readonly hostNames: HostNames;
   /** Undefined: nodes cannot be started and stopped here. */
   readonly runner?: NodeRunner | undefined;

@@ -41,6 +41,7 @@ export class TestApi {
   readonly logged: string[] = [];
   readonly clientPort: ClientPort;
   port = 0;
+  isDiskFull = false;
   /** Interval callbacks, by interval. */
   readonly #intervals = new Map<number, Set<() => void>>();
 
@@ -74,7 +75,18 @@ export class TestApi {
       },
     };
     this.clientPort = new ClientPort(
-      { guard: noChecks, execute, backups, info, cluster, runner, clock, log, metrics },
+      {
+        guard: noChecks,
+        execute,
+        backups,
+        info,
+        cluster,
+        runner,
+        clock,
+        log,
+        metrics,
+        isDiskFull: () => this.isDiskFull,
+      },
       { port: 0, ...options },
     );
   }
