@@ -20,9 +20,11 @@ export const maintenanceRows = etcdService(maintenanceMethods, {
   status: { access: 'user', answer: (_, call) => statusOf(call) },
   alarm: {
     access: 'user',
-    answer: ({ action, alarm }, call) => {
-      if (action !== AlarmAction.GET) return changeAlarm();
+    answer: ({ action, alarm, memberID }, call) => {
       const alarms = alarmsOf(call).filter((own) => alarm === AlarmType.NONE || own.alarm === alarm);
+      // Scripts free space and then disarm. By then, the alarm has ended by itself.
+      const hasEnded = alarms.length === 0 && (memberID === 0n || memberID === header(call).memberId);
+      if (action !== AlarmAction.GET && !(action === AlarmAction.DEACTIVATE && hasEnded)) return changeAlarm();
       return { header: header(call), alarms };
     },
   },
@@ -41,7 +43,7 @@ export const maintenanceRows = etcdService(maintenanceMethods, {
       return { header: header(call) };
     },
   },
-  hash: { access: 'observe', answer: unsupported('Hash', 'use HashKV, or compare the nodes with: kvorum health') },
+  hash: { access: hashKvRow.access, answer: (_, call) => hashKvRow.answer({ revision: 0 }, call) },
   downgrade: {
     access: 'operate',
     answer: unsupported(

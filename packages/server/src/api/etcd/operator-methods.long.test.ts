@@ -71,8 +71,13 @@ test('methods that kvorum does not need do nothing, or name its command', async 
   const node = await startEtcdNode(t);
   for (const path of ['maintenance/defragment', 'maintenance/alarm'])
     assert.deepEqual(await post(node, path), { status: 200, body: {} });
-  for (const path of ['alarm', 'hash', 'downgrade', '../cluster/member/add', '../cluster/member/update']) {
-    const { status, body } = await post(node, `maintenance/${path}`, { action: 2 });
+  const disarm = (memberID: number) => post(node, 'maintenance/alarm', { action: 2, alarm: 1, memberID });
+  for (const memberID of [0, 1]) assert.deepEqual(await disarm(memberID), { status: 200, body: {} });
+  assert.equal((await disarm(2)).status, 501, 'the alarms of other nodes are not known');
+  const { hash } = (await post(node, 'maintenance/hashkv')).body;
+  assert.deepEqual(await post(node, 'maintenance/hash'), { status: 200, body: { hash } });
+  for (const path of ['alarm', 'downgrade', '../cluster/member/add', '../cluster/member/update']) {
+    const { status, body } = await post(node, `maintenance/${path}`, { action: 1 });
     assert.deepEqual([status, body['code']], [501, 12]);
     assert.match(String(body['message']), /^kvorum does not support .*: kvorum \w+/);
   }
@@ -85,6 +90,7 @@ test('a full disk raises the alarm NOSPACE, and refuses puts but not deletes', a
   assert.deepEqual(await post(node, 'kv/deleterange', { key: 'YQ' }), { status: 200, body: {} });
   assert.deepEqual((await post(node, 'maintenance/alarm')).body, { alarms: [{ memberID: '1', alarm: 'NOSPACE' }] });
   assert.deepEqual((await post(node, 'maintenance/status')).body['errors'], ['memberID:1 alarm:NOSPACE']);
+  assert.equal((await post(node, 'maintenance/alarm', { action: 2, alarm: 1, memberID: 1 })).status, 501);
 });
 
 test('a snapshot is a backup with the ending that etcdctl checks, with and without other keyspaces', async (t) => {
