@@ -6,5 +6,7 @@ export const WATCH_OPEN_TIMEOUT_MS = 6_000;
 export const WATCH_IDLE_TIMEOUT_MS = 30_000;
 /** The limit for buffered events of one revision, in encoded bytes. */
 export const WATCH_HELD_BYTES_MAX = 67_108_864;
-/** The watch fails after this many consecutive errors, not counting those that mean a server is down. */
+/** The watch fails after this many consecutive errors, not counting those that mean a server is down or full. */
 export const WATCH_ODD_FAILURES_MAX = 8;
+/** Attempts after a failure, of all watches of a client in one keyspace. */
+export const WATCH_RESUMES_PER_SECOND = 2_000;

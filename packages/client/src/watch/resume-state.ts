@@ -163,7 +163,7 @@ export function stepWatch<E extends Revisioned, F extends Failure>(
     case 'paused':
       return { state, outputs: [] };
     case 'failed':
-      return failed(state.at, state.setback, event.failure);
+      return failed(state, event.failure);
     case 'finished':
     case 'silent':
       return resumeLater(state.at, state.setback, false);
@@ -266,9 +266,14 @@ function withoutDelivered<E extends Revisioned>(
   return { fresh: events.slice(from + skipped), toSkip: toSkip - skipped };
 }
 
-function failed<E, F extends Failure>(at: Position<E>, setback: Setback, failure: F): ResumeStep<E, F> {
+function failed<E, F extends Failure>(
+  { name, at, setback }: Extract<ResumeState<E>, { name: 'opening' | 'following' }>,
+  failure: F,
+): ResumeStep<E, F> {
   if (finalCodes.has(failure.code) || failure.field === 'cursor') return end(failure);
-  const isOdd = !awayCodes.has(failure.code);
+  // A server may still count the watch's old stream or connection, or have taken the watches of one that is down.
+  const waitsForRoom = failure.code === 'TOO_MANY_REQUESTS' && at.hasBegun && name === 'opening';
+  const isOdd = !awayCodes.has(failure.code) && !waitsForRoom;
   if (isOdd && setback.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return end(failure);
   return resumeLater(at, setback, isOdd);
 }

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { ClientError } from '../base/errors.js';
 import { KeyPrefix } from '../base/key-prefix.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
-import { WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
+import { WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_RESUMES_PER_SECOND } from './limits.js';
+import { ResumePace } from './resume-pace.js';
 import { changeName, ScriptedServers, type StreamScript } from './testing/scripted-server.js';
 import { Watch } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
@@ -15,6 +16,7 @@ const prefix = KeyPrefix.none;
 class Bench {
   readonly clock = new VirtualClock();
   readonly servers = new ScriptedServers();
+  readonly pace = new ResumePace();
   ended = 0;
 
   watch(options: WatchOptions = {}): Watch {
@@ -22,7 +24,11 @@ class Bench {
       this.ended += 1;
     };
     const random = { next: () => 0.5 };
-    return new Watch({ clock: this.clock, random, pick: this.servers.pick, onEnded, show, prefix }, options, 'default');
+    return new Watch(
+      { clock: this.clock, pace: this.pace, random, pick: this.servers.pick, onEnded, show, prefix },
+      options,
+      'default',
+    );
   }
 
   async next(watch: Watch): Promise<WatchBatch | undefined> {
@@ -240,7 +246,15 @@ test('a silent server is replaced: soon before its first response, later after i
     },
   };
   const random = { next: () => 0.5 };
-  const deps = { clock: bench.clock, random, pick: () => servers, onEnded: () => undefined, show, prefix };
+  const deps = {
+    clock: bench.clock,
+    pace: bench.pace,
+    random,
+    pick: () => servers,
+    onEnded: () => undefined,
+    show,
+    prefix,
+  };
   bench.servers.scripts.push({ ...cut, end: 'silent' });
   const watch = new Watch(deps, { fromRevision: 1 }, 'default');
   assert.deepEqual(namesOf(await bench.next(watch)), ['1:a']);
@@ -348,4 +362,30 @@ test("options that can't be combined are refused before anything is sent", () =>
     );
   }
   assert.deepEqual(bench.servers.asked, []);
+});
+
+test('a running watch waits until a full server has room for it again; a new one fails', async () => {
+  const bench = new Bench();
+  const full = new Array<StreamScript>(100).fill({ ...cut, end: 'TOO_MANY_REQUESTS', isRefused: true });
+  bench.servers.write(['a']);
+  bench.servers.scripts.push(cut, ...full);
+  const running = bench.watch({ fromRevision: 1 });
+  assert.deepEqual(namesOf(await bench.next(running)), ['1:a']);
+  await running.close();
+  bench.servers.scripts.push(...full);
+  assert.equal((await bench.failure(bench.watch().next())).code, 'TOO_MANY_REQUESTS');
+});
+
+test('watches that fail together resume at a limited rate', async () => {
+  const bench = new Bench();
+  const perTenth = WATCH_RESUMES_PER_SECOND / 10;
+  bench.servers.scripts.push(...new Array<StreamScript>(3 * perTenth).fill(cut));
+  const watches = Array.from({ length: 3 * perTenth }, () => bench.watch());
+  await Promise.all(watches.map((watch) => watch.started()));
+  await bench.clock.settle();
+  for (const [at, ms] of [99, 100, 100].entries()) {
+    await bench.clock.advance(ms);
+    assert.equal(bench.servers.openStreams, (at + 1) * perTenth);
+  }
+  await Promise.all(watches.map((watch) => watch.close()));
 });

@@ -11,6 +11,7 @@ import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import type { KeyChoice } from '../servers/shard-map.js';
 import { WATCH_HELD_BYTES_MAX, WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
+import type { ResumePace } from './resume-pace.js';
 import {
   type ResumeOptions,
   type ResumeOutput,
@@ -41,6 +42,7 @@ export interface WatchServer {
 export interface WatchDeps<Value> {
   readonly clock: ClientClock;
   readonly random: ClientRandom;
+  readonly pace: ResumePace;
   readonly prefix: KeyPrefix;
   /** Chooses the server for the next stream. */
   readonly pick: (keys: KeyChoice) => WatchServer | Promise<WatchServer>;
@@ -176,7 +178,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
         let pauseMs = 0;
         for (const output of outputs) {
           if (output.kind === 'deliver') for (const shown of this.#deps.show(output.batch)) yield shown;
-          else if (output.kind === 'pause') pauseMs = backoffMs(output.failures, this.#deps.random);
+          else if (output.kind === 'pause') pauseMs = this.#pauseMs(output.failures);
           else if (output.kind === 'open') await this.#open(output.fromRevision, output.cursor);
           else this.#perform(output);
         }
@@ -193,6 +195,11 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
       this.#release();
       this.#onNotStarted(new ClientError('CANCELLED', 'the watch was closed'));
     }
+  }
+
+  #pauseMs(failures: number): number {
+    const { clock, pace, random } = this.#deps;
+    return Math.max(backoffMs(failures, random), pace.delayMs(clock.nowMs()));
   }
 
   #perform(output: Exclude<Output, { kind: 'deliver' | 'pause' | 'open' }>): void {

@@ -8,6 +8,7 @@ import { Lane } from '../servers/endpoint.js';
 import { failureOf, naming } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { KeyChoice } from '../servers/shard-map.js';
+import { ResumePace } from './resume-pace.js';
 import { Watch, type WatchServer } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
 
@@ -23,6 +24,7 @@ export class Watches {
   readonly #deps: Pick<ClientDeps, 'clock' | 'random'>;
   readonly #servers: Servers;
   readonly #keyspace: string;
+  readonly #pace = new ResumePace();
   readonly #open = new Set<Pick<Watch, 'fail'>>();
 
   constructor(deps: Pick<ClientDeps, 'clock' | 'random'>, servers: Servers, { keyspace }: WatchesOptions) {
@@ -44,7 +46,7 @@ export class Watches {
       stopListening();
     };
     const pick = (keys: KeyChoice): Promise<WatchServer> => this.#pick(closer, keys);
-    const watch = new Watch({ clock, random, prefix, pick, onEnded, show }, options, this.#keyspace);
+    const watch = new Watch({ clock, random, pace: this.#pace, prefix, pick, onEnded, show }, options, this.#keyspace);
     if (watch.hasEnded) return watch;
     this.#open.add(watch);
     stopListening = closer.onClose(() => watch.fail(closer.error()));

@@ -17,7 +17,7 @@ export interface StreamScript {
   /** How many of the newest revisions this server lacks. */
   readonly lag: number;
   /** How it ends: with an error, without one, or by falling silent. */
-  readonly end: 'UNAVAILABLE' | 'STOPPED' | 'INTERNAL' | 'finished' | 'silent';
+  readonly end: 'UNAVAILABLE' | 'STOPPED' | 'INTERNAL' | 'TOO_MANY_REQUESTS' | 'finished' | 'silent';
   /** Whether it fails before the first message. */
   readonly isRefused: boolean;
 }
