@@ -1,7 +1,6 @@
 /** Ends open streams whose right is gone, also those that were opened while rights were off. */
 import type { Rights } from '../rights/rights.js';
 import type { GuardDeps } from './guard.js';
-import type { Watch } from './kv-service.js';
 import { type Gate, ignore } from './streams.js';
 
 const RETRY_MS = 100;
@@ -40,7 +39,7 @@ class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
   readonly #listeners: Set<Listener>;
   readonly #recheck: (rights: Rights) => void;
   readonly #source: AsyncIterator<Item>;
-  readonly #watch: Watch | undefined;
+  readonly #watch: Parameters<Gate>[1];
   #checked: Rights | undefined;
   #failure: { readonly cause: unknown } | undefined;
 
@@ -49,7 +48,7 @@ class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
     listeners: Set<Listener>,
     recheck: (rights: Rights) => void,
     items: AsyncIterable<Item>,
-    watch: Watch | undefined,
+    watch: Parameters<Gate>[1],
   ) {
     this.#deps = deps;
     this.#listeners = listeners;

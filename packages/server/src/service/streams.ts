@@ -38,7 +38,7 @@ export interface RoutedSource<Request, Head, Item> {
 }
 
 /** Makes items fail when the caller's right to them is gone. A watch passes itself, so that it ends while idle. */
-export type Gate = <Item>(items: AsyncIterable<Item>, watch?: Kv.Watch) => AsyncIterable<Item>;
+export type Gate = <Item>(items: AsyncIterable<Item>, watch?: Pick<Kv.Watch, 'close' | 'state'>) => AsyncIterable<Item>;
 
 export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The request without what cannot leave this node. Default: all of it. */
@@ -153,7 +153,7 @@ export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, numbe
 };
 
 export const waitStreaming: Streaming<ClaimRange, Kv.UnclaimedWait, undefined, boolean> = {
-  guarded: ({ answers, close }, gate) => ({ answers: gate(answers, close), close }),
+  guarded: ({ answers, close }, gate) => ({ answers: gate(answers, { close }), close }),
   split: ({ answers, close }) => sourceOf(undefined, answers, close),
   join: (source, range) => ({ answers: source.items(() => range), close: source.close }),
 };
