@@ -36,7 +36,7 @@ export async function readCredentials(terminal: Terminal, flags: CredentialFlags
     if (file !== undefined) return tokenOf(names.tokenFile, readSecretFile(names.tokenFile, file));
   }
   const user = flags.user ?? readVariable(env, names.user);
-  if (user !== undefined) return { user: userName(user), password: await passwordOf(terminal, user, flags) };
+  if (user !== undefined) return { user, password: await passwordOf(terminal, user, flags) };
   if (flags.passwordFile !== undefined) throw usageError(`--password-file needs --user or ${names.user}`);
   return undefined;
 }
@@ -50,23 +50,28 @@ export function givenPassword({ env }: Terminal, { passwordFile }: CredentialFla
   return env[credentialVariables.password] || undefined;
 }
 
-/** Refuses etcdctl's `name:password` without repeating it. */
-export function userName(text: string): string {
-  if (!text.includes(':')) return text;
+/**
+ * Refuses what may be etcdctl's `name:password`, without repeating it. Call it if no password is given in another way.
+ * @param flags those that say that the colon belongs to the name
+ */
+export function refuseColon(name: string, flags = '--password-file'): void {
+  if (!name.includes(':')) return;
   const hint = 'Give the name alone. Passwords come from a prompt or a file, because others can see arguments.';
-  throw usageError('the name of a user cannot contain ":"', hint);
+  throw usageError(`the name of a user cannot contain ":", except with ${flags}`, hint);
 }
 
 /** The header `Authorization`. */
 export function authorizationOf(credentials: Credentials): string {
   if ('token' in credentials) return `Bearer ${credentials.token}`;
-  return `Basic ${Buffer.from(`${credentials.user}:${credentials.password}`).toString('base64')}`;
+  const name = credentials.user.replace(/[%:]/g, (character) => encodeURIComponent(character));
+  return `Basic ${Buffer.from(`${name}:${credentials.password}`).toString('base64')}`;
 }
 
 /** Never from a pipe on standard input, which may hold the value of a key. */
 async function passwordOf(terminal: Terminal, user: string, flags: CredentialFlags): Promise<string> {
   const given = givenPassword(terminal, flags);
   if (given !== undefined) return given;
+  refuseColon(user);
   if (canPrompt(terminal)) return readPassword(terminal, { user, flag: '--password-file', file: undefined });
   const hint = `Name a file that has it, with --password-file or ${credentialVariables.passwordFile}.`;
   throw usageError(`the password of ${user} is needed, and standard input is no terminal`, hint);

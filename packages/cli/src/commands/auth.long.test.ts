@@ -191,11 +191,36 @@ test('a prompt shows nothing of a password, and asks twice for a new one', async
   await ok('login ada', 'one');
 });
 
+test('any printable text is a name, in paths, sign-ins and printed commands', async (t) => {
+  const { ok, home, env } = await closed(t);
+  await ok('login root', 'secret');
+  const file = join(home, 'password');
+  await writeFile(file, 'pass:word');
+  const kvorum = (...words: string[]) => run(words, { env });
+  for (const [name, word] of [
+    ['system:master', 'system:master'],
+    ["ä/名 %41?#<b>'$(x)", "'ä/名 %41?#<b>'\\''$(x)'"],
+  ] as const) {
+    assert.ok((await kvorum('role', 'add', name)).out.includes(`kvorum role grant ${word} read`));
+    assert.equal((await kvorum('user', 'add', name, '--role', name, '--new-password-file', file)).code, 0);
+    assert.deepEqual(JSON.parse((await kvorum('user', 'show', name, '--json')).out).roles, [name]);
+    const own = ['--user', name, '--password-file', file];
+    assert.ok((await kvorum('whoami', ...own)).out.startsWith(`user: ${name}\n`));
+    assert.ok((await kvorum('get', 'a', ...own)).err.includes(`kvorum role grant ${word} read a`));
+    for (const kind of ['role', 'user']) assert.equal((await kvorum(kind, 'delete', name)).code, 0);
+  }
+  assert.match((await kvorum('role', 'add', '--', '--json')).out, /kvorum role grant ROLE read/);
+  assert.match((await kvorum('user', 'show', 'ada:secret')).err, /there is no user ada:…;/);
+  assert.equal(await ok('user list'), 'USER  PASSWORD  ROLES\nroot  yes       root\n');
+});
+
 test('wrong usage is refused before any request, and repeats no secret', async () => {
   const { kvorum, home } = await shell('');
   const toNobody = { KVORUM_ENDPOINTS: 'no endpoint' };
   for (const [line, stdin, message] of [
     ['get a --user ada:secret', '', /cannot contain ":"/],
+    ['login ada:secret', '', /cannot contain ":"/],
+    ['user passwd ada:secret', '', /cannot contain ":"/],
     ['user add ada:secret', '', /cannot contain ":"/],
     ['get a -e http://ada:secret@host', '', /cannot have credentials/],
     ['config check --root-password-file /missing', '', /rootPasswordFile|root-password-file/],

@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { z } from 'zod';
 import { fetchMembers } from '../client/cluster.js';
-import { type CredentialFlags, credentialVariables, givenPassword, userName } from '../client/credentials.js';
+import { type CredentialFlags, credentialVariables, givenPassword, refuseColon } from '../client/credentials.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { replaceLogins } from '../client/logins.js';
 import {
@@ -106,7 +106,7 @@ function loginCommand(terminal: Terminal): Command {
     .description(
       'Asks for the password, and stores a token in ~/.config/kvorum/logins.json. Other commands use it when they are given one of these endpoints.',
     )
-    .argument('<user>', 'the name of the user', userName)
+    .argument('<user>', 'the name of the user')
     .option(
       '--password-file <file>',
       'file with the password (default: KVORUM_PASSWORD_FILE, a prompt, or standard input)',
@@ -123,6 +123,7 @@ async function logIn(terminal: Terminal, user: string, flags: ClientFlags & Cred
   const { env, stdout, stderr } = terminal;
   const given = urlsOf(terminal, flags);
   const known = flags.passwordFile === '-' ? undefined : givenPassword(terminal, flags);
+  if ((known ?? flags.passwordFile) === undefined) refuseColon(user);
   const password = known ?? (await readPassword(terminal, { user, flag: '--password-file', file: undefined }));
   const request = { method: 'POST', path: ['sign-in'], body: { user, password } } as const;
   const signedIn = z.object({ token: z.string(), expiresAt: z.string() });

@@ -1,6 +1,7 @@
 /** `kvorum role`: roles, with their grants and abilities. */
 import { Argument, Command, Option } from 'commander';
 import { z } from 'zod';
+import { nameWord } from '@kvorum/server/internal/rights/names.js';
 import { changeRights, keysText, listed, rightsLines, seenRole, showRights } from '../client/rights.js';
 import { usageError } from '../command-error.js';
 import { formatTable } from '../output.js';
@@ -26,7 +27,7 @@ export function roleCommand(terminal: Terminal): Command {
     .alias('create')
     .argument('<name>', 'the name')
     .action((name: string, flags: ClientFlags) => {
-      const done = `role ${name} was created. To give it rights: ${terminal.commandName} role grant ${name} read --prefix PREFIX`;
+      const done = `role ${name} was created. To give it rights: ${terminal.commandName} role grant ${nameWord(name, 'ROLE')} read --prefix PREFIX`;
       return changeRights(terminal, flags, { method: 'POST', path: ['roles'], body: { name } }, done);
     });
   const list = rightsCommand('list', 'list all roles', 'role list')

@@ -1,7 +1,8 @@
 /** `kvorum user` and `kvorum token`: users, their roles, passwords and named tokens. */
 import { Command, Option } from 'commander';
 import { z } from 'zod';
-import { userName } from '../client/credentials.js';
+import { nameWord } from '@kvorum/server/internal/rights/names.js';
+import { refuseColon } from '../client/credentials.js';
 import { askRights, changeRights, listed, seenUser, showRights } from '../client/rights.js';
 import { usageError } from '../command-error.js';
 import { formatTable, printLine } from '../output.js';
@@ -28,12 +29,12 @@ export function userCommand(terminal: Terminal): Command {
     );
   const show = rightsCommand('show', 'show a user', 'user show ada')
     .alias('get')
-    .argument('<name>', NAME, userName)
+    .argument('<name>', NAME)
     .action((name: string, flags: ClientFlags) =>
       showRights(terminal, flags, { method: 'GET', path: ['users', name] }, seenUser, (user) => userTable([user])),
     );
   const remove = rightsCommand('delete', 'delete a user, and end their tokens', 'user delete ada')
-    .argument('<name>', NAME, userName)
+    .argument('<name>', NAME)
     .action((name: string, flags: ClientFlags) =>
       changeRights(terminal, flags, { method: 'DELETE', path: ['users', name] }, `user ${name} was deleted`),
     );
@@ -61,12 +62,16 @@ function addCommand(terminal: Terminal): Command {
     rightsCommand('add', 'create a user', 'user add ada --role readers', 'user add shop --no-password'),
   )
     .alias('create')
-    .argument('<name>', 'the name; for a client certificate, its common name', userName)
+    .argument('<name>', 'the name; for a client certificate, its common name')
     .option('--role <name>', 'give the user this role; repeatable', gather)
     .action(async (name: string, flags: PasswordFlags & { role?: string[] }) => {
+      if (flags.password && flags.newPasswordFile === undefined)
+        refuseColon(name, `--no-password or ${NEW_PASSWORD_FLAG}`);
       const body = { name, roles: flags.role, password: await newPassword(terminal, name, flags) };
       const next =
-        flags.role === undefined ? `. To give it a role: ${terminal.commandName} user grant ${name} ROLE` : '';
+        flags.role === undefined
+          ? `. To give it a role: ${terminal.commandName} user grant ${nameWord(name, 'USER')} ROLE`
+          : '';
       await changeRights(terminal, flags, { method: 'POST', path: ['users'], body }, `user ${name} was created${next}`);
     });
 }
@@ -74,7 +79,7 @@ function addCommand(terminal: Terminal): Command {
 function roleChange(terminal: Terminal, verb: 'grant' | 'revoke', summary: string, result: string): Command {
   return rightsCommand(verb, summary, `user ${verb} ada readers`)
     .alias(`${verb}-role`)
-    .argument('<user>', NAME, userName)
+    .argument('<user>', NAME)
     .argument('<role>', 'from kvorum role list')
     .action((user: string, role: string, flags: ClientFlags) => {
       const request = { method: 'POST', path: ['users', user, verb], body: { role } } as const;
@@ -85,8 +90,9 @@ function roleChange(terminal: Terminal, verb: 'grant' | 'revoke', summary: strin
 function passwdCommand(terminal: Terminal): Command {
   const summary = 'change a password, and end the sign-ins with the old one';
   return withPasswordFlags(rightsCommand('passwd', summary, 'user passwd', 'user passwd ada'))
-    .argument('[name]', `${NAME} (default: you)`, userName)
+    .argument('[name]', `${NAME} (default: you)`)
     .action(async (given: string | undefined, flags: PasswordFlags) => {
+      if (flags.password && flags.newPasswordFile === undefined) refuseColon(given ?? '', NEW_PASSWORD_FLAG);
       const name = given ?? (await ownName(terminal, flags, 'kvorum user passwd NAME'));
       const password = (await newPassword(terminal, name, flags)) ?? null;
       const done = `the password of ${name} was ${password === null ? 'removed' : 'changed'}; sign-ins with the old one have ended`;
@@ -108,7 +114,7 @@ export function tokenCommand(terminal: Terminal): Command {
   )
     .alias('add')
     .argument('<name>', 'the name by which it is listed and revoked')
-    .option('--for <user>', 'the user whose rights it has (default: you)', userName)
+    .option('--for <user>', 'the user whose rights it has (default: you)')
     .option('--ttl <time>', 'the token expires after this time, such as 90d (default: never)', readTtl)
     .action(async (name: string, flags: ClientFlags & { for?: string; ttl?: number }) => {
       const user = flags.for ?? (await ownName(terminal, flags, `kvorum token create ${name} --for USER`));
@@ -143,7 +149,7 @@ export function tokenCommand(terminal: Terminal): Command {
   const revoke = rightsCommand('revoke', 'end a token', 'token revoke deploy')
     .alias('delete')
     .argument('<name>', 'from kvorum token list')
-    .option('--for <user>', 'its user, if several have a token of this name', userName)
+    .option('--for <user>', 'its user, if several have a token of this name')
     .action((name: string, flags: ClientFlags & { for?: string }) => {
       const request = { method: 'DELETE', path: ['tokens', name], query: { user: flags.for } } as const;
       return changeRights(terminal, flags, request, `token ${name} was revoked`);

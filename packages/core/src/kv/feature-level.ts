@@ -43,6 +43,9 @@ export const LEASE_RESERVE_LEVEL = 5;
 /** The level of the system shard from which all nodes end a named token when it expires. */
 export const TOKEN_EXPIRY_LEVEL = 5;
 
+/** The level of the system shard from which users and roles can have any printable name. */
+export const NAMES_LEVEL = 5;
+
 /** The first level at which new records have checksums. */
 export const CHECKSUMS_LEVEL = 5;
 

@@ -1,6 +1,8 @@
 /** The end of a warning about a limit: who has most of it, and the commands with which root frees that. Pure. */
 import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import type { Shares } from '@kvorum/core/kv/shares.js';
+import { shellWord } from '../options/shell-word.js';
+import { nameWord } from '../rights/names.js';
 import { isRoot, type Rights, type User } from '../rights/rights.js';
 import { ownerName } from '../service/owner.js';
 
@@ -18,15 +20,17 @@ export function largestUser(rights: Rights, shares: Shares, cleanUp?: (owner: st
   const found = `. The largest user is ${name}, with ${count}`;
   // These commands could lock out the last root.
   const lockOut = user === undefined || isRoot(user) ? [] : lockOutCommands(rights, user);
-  const commands = [...lockOut, ...(cleanUp === undefined ? [] : [cleanUp(name)])].join(' && ');
+  const commands = [...lockOut, ...(cleanUp === undefined ? [] : [cleanUp(shellWord(name))])].join(' && ');
   if (commands !== '') return `${found}. To ${lockOut.length > 0 ? 'lock it out and ' : ''}free them: ${commands}`;
   return owner === NO_OWNER ? `${found}. To free them, revoke what this shows: kvorum role show ${name}` : found;
 }
 
 function lockOutCommands({ tokens }: Rights, { id, name, passwordHash }: User): readonly string[] {
   const own = [...tokens.values()].filter(({ userId }) => userId === id);
-  const commands = own.map((token) => `kvorum token revoke ${token.name} --for ${name}`).sort();
-  if (passwordHash !== undefined) commands.push(`kvorum user passwd ${name} --no-password`);
+  const commands = own.map((token) => `kvorum token revoke ${token.name} --for ${shellWord(name)}`).sort();
+  if (passwordHash !== undefined) commands.push(`kvorum user passwd ${nameWord(name, 'USER')} --no-password`);
   // A client certificate ends only with its user.
-  return commands.length === 0 || own.length > TOKENS_NAMED_MAX ? [`kvorum user delete ${name}`] : commands;
+  return commands.length === 0 || own.length > TOKENS_NAMED_MAX
+    ? [`kvorum user delete ${nameWord(name, 'USER')}`]
+    : commands;
 }

@@ -11,6 +11,7 @@ import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
 import { type Caller, type Credentials, type EarlyCaller, isEarly, type UserCaller, userOf } from './caller.js';
+import { unescapeName } from './names.js';
 import { PASSWORD_BYTES_MAX, type Passwords } from './passwords.js';
 import { NAME_CHARS_MAX, type Rights, type User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
@@ -153,7 +154,8 @@ export class Authenticator {
     if (text === undefined) return this.#byCertificate(connection, rights);
     const basic = /^Basic +(.*)$/i.exec(text)?.[1];
     if (basic !== undefined) {
-      const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
+      const [escaped = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
+      const name = unescapeName(escaped);
       if (!this.isNeeded(name)) return earlyPassword;
       return this.#checkPassword(name, password.join(':'), this.#deps.hostOf(connection)).then(
         byPassword,

@@ -52,10 +52,9 @@ test('each refusal has its reason', () => {
   const refused: readonly [RightsRefusal, Change][] = [
     ['emptyUserName', { kind: 'addUser', user: '' }],
     ['emptyRoleName', { kind: 'addRole', role: '' }],
-    ...['a/b', 'a:b', '-a', 'a b', 'a\n', 'anonymous', 'a'.repeat(129)].map((user): [RightsRefusal, Change] => [
-      'invalid',
-      { kind: 'addUser', user },
-    ]),
+    ...['.', '..', 'a\x1b', 'a\u202e', '\ud800', 'a\n', 'anonymous', 'deleted:1', 'a'.repeat(129)].map(
+      (user): [RightsRefusal, Change] => ['invalid', { kind: 'addUser', user }],
+    ),
     ['invalid', { kind: 'grant', ...keys('app', 'a'.repeat(1025)), permission: 'read' }],
     ['emptyRange', { kind: 'grant', ...keys('app', 'b', 'b'), permission: 'read' }],
     ['keyspaceNotFound', { kind: 'grant', ...keys('app', 'a', 'b', 'other'), permission: 'read' }],
@@ -97,6 +96,22 @@ test('a user or role that is added again has nothing of the earlier one', () => 
   assert.deepEqual([ann?.roles, store.rights.roles.get('app')?.grants], [[], []]);
   store.change({ kind: 'deleteUser', user: 'ann' }, { kind: 'addUser', user: 'ann' });
   assert.deepEqual([store.rights.tokens.size, store.rights.usersById.has(ann?.id ?? 0)], [0, false]);
+});
+
+test('printable names stay apart in rows and backups, which then need feature level 5', () => {
+  for (const name of ['app/ann', 'app/', '%61pp', '-a', '.a', ' ', 'system:master', '😀', '名'.repeat(128)]) {
+    const store = usual().change(
+      { kind: 'addRole', role: name },
+      { kind: 'addUser', user: name, roles: [name] },
+      { kind: 'grant', ...keys(name), permission: 'read' },
+      { kind: 'deleteRole', role: 'app' },
+    );
+    const stored = storedRights(store.rights, ({ grants }) => grants) ?? assert.fail();
+    const { users, roles } = built(encoded(decodeStoredRights(encodeStoredRights(stored)).rows));
+    assert.deepEqual([users.get(name)?.roles, roles.get(name)?.grants.length, levelOfRights(stored)], [[name], 1, 5]);
+    store.change({ kind: 'deleteRole', role: name }, { kind: 'deleteUser', user: name });
+    assert.deepEqual(store.rows, usual().change({ kind: 'deleteRole', role: 'app' }).rows);
+  }
 });
 
 test('a grant replaces that on the same keys, and half of it can be revoked', () => {

@@ -1,6 +1,15 @@
 /** The changes of users and rights: for each, when it is refused, and which rows it writes. Pure. */
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import {
+  ALLOWED_NAMES,
+  ALLOWED_PLAIN_NAMES,
+  escapeName,
+  isName,
+  isPlainName,
+  isReservedName,
+  nameWord,
+} from './names.js';
 import { RightsError } from './rights-error.js';
 import {
   type Ability,
@@ -10,7 +19,6 @@ import {
   GRANT_KEY_BYTES_MAX,
   GRANTS_MAX,
   isRoot,
-  NAME_CHARS_MAX,
   NO_RIGHTS,
   type Permission,
   permissions,
@@ -87,7 +95,7 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
       const user = userNamed(rights, change.user);
       requireOtherRoot(rights, user);
       const { name, id, roles } = user;
-      return { deletes: [`users/${name}`, `tokens/${id}/`, ...roles.map((role) => memberKey(role, name))] };
+      return { deletes: [`users/${escapeName(name)}`, `tokens/${id}/`, ...roles.map((role) => memberKey(role, name))] };
     }
     case 'setPassword':
       return { puts: [passwordPut(userNamed(rights, change.user), change.passwordHash)] };
@@ -101,7 +109,7 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
       const user = userNamed(rights, change.user);
       checkName('role', change.role);
       if (!user.roles.includes(change.role)) {
-        const message = `the user ${user.name} does not have the role ${change.role}; to see the roles: kvorum user show ${user.name}`;
+        const message = `the user ${user.name} does not have the role ${change.role}; to see the roles: kvorum user show ${nameWord(user.name, 'USER')}`;
         throw new RightsError('roleNotGranted', message);
       }
       if (change.role === ROOT) requireOtherRoot(rights, user);
@@ -117,7 +125,8 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
       const { name } = roleNamed(rights, change.role);
       if (NO_RIGHTS.roles.has(name))
         throw new RightsError('builtInRole', `the role ${name} is built in, and cannot be deleted`);
-      return { deletes: [`roles/${name}`, `grants/${name}/`, `members/${name}/`] };
+      const part = escapeName(name);
+      return { deletes: [`roles/${part}`, `grants/${part}/`, `members/${part}/`] };
     }
     case 'grant':
       return grant(rights, change, context);
@@ -148,7 +157,9 @@ export function userNamed({ users }: Rights, name: string): User {
   checkName('user', name);
   const user = users.get(name);
   if (user !== undefined) return user;
-  throw new RightsError('userNotFound', `there is no user ${name}; to see all: kvorum user list`, { field: 'user' });
+  // A password may follow the colon, as in the arguments of etcdctl.
+  const shown = name.replace(/:.+/, ':…');
+  throw new RightsError('userNotFound', `there is no user ${shown}; to see all: kvorum user list`, { field: 'user' });
 }
 
 /** @throws RightsError */
@@ -163,8 +174,8 @@ type Change<Kind> = RightsChange & { readonly kind: Kind };
 
 function addUser(rights: Rights, { user: name, passwordHash, roles = [] }: Change<'addUser'>, context: ChangeContext) {
   checkName('user', name);
-  if (name === ANONYMOUS) {
-    const message = 'the name anonymous is reserved for callers without credentials';
+  if (isReservedName(name)) {
+    const message = `the name ${name} is reserved for ${name === ANONYMOUS ? 'callers without credentials' : 'owners that are no user'}`;
     throw new RightsError('invalid', message, { field: 'user', allowed: 'any other name' });
   }
   if (rights.users.has(name)) throw new RightsError('userExists', `the user ${name} already exists`);
@@ -285,14 +296,13 @@ function requireRoom(used: number, max: number, what: string): void {
 }
 
 function notGranted({ name }: Role, what: string): RightsError {
-  const message = `the role ${name} does not have ${what}; to see what it has: kvorum role show ${name}`;
+  const message = `the role ${name} does not have ${what}; to see what it has: kvorum role show ${nameWord(name, 'ROLE')}`;
   return new RightsError('permissionNotGranted', message);
 }
 
-/** Names need no quotes in a shell, and have no colon, which ends the name in HTTP Basic. */
 function checkName(field: 'user' | 'role' | 'token', name: string): void {
-  if (name.length <= NAME_CHARS_MAX && /^\w[\w.@+-]*$/.test(name)) return;
-  const allowed = `1 to ${NAME_CHARS_MAX} letters, digits and _ . @ + -, beginning with a letter, a digit or _`;
+  if (field === 'token' ? isPlainName(name) : isName(name)) return;
+  const allowed = field === 'token' ? ALLOWED_PLAIN_NAMES : ALLOWED_NAMES;
   const ifEmpty = ({ user: 'emptyUserName', role: 'emptyRoleName', token: 'invalid' } as const)[field];
   // The name is not shown, because it may be a password in the wrong place.
   if (name === '') throw new RightsError(ifEmpty, `the ${field} name is empty`, { field, allowed });

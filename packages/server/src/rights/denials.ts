@@ -3,6 +3,7 @@ import { compareBytes } from '@kvorum/core/base/bytes.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter, KvorumError, prefixEnd } from '@kvorum/protocol';
 import { shellWord } from '../options/shell-word.js';
+import { nameWord } from './names.js';
 import type { Ability, User } from './rights.js';
 
 /** Longer keys are cut, and get no command. */
@@ -29,7 +30,7 @@ export function credentialsEnded(): KvorumError {
 /** @param user undefined without credentials, here and below */
 export function abilityDenied(user: User | undefined, ability: Ability | 'root'): KvorumError {
   if (ability !== 'root') return denied(user, `lacks the ability ${ability}`, `${grantTo(user)} ${ability}`);
-  return denied(user, 'lacks the role root', `kvorum user grant ${word(user?.name ?? 'USER')} root`);
+  return denied(user, 'lacks the role root', `kvorum user grant ${nameWord(user?.name ?? 'USER', 'USER')} root`);
 }
 
 /** The same whether the keyspace exists or not. */
@@ -61,8 +62,8 @@ function unauthenticated(message: string): KvorumError {
 /** Which of several roles should get a right is for a person to say. */
 function grantTo(user: User | undefined): string {
   const [role, other] = user?.roles ?? [];
-  if (role !== undefined) return `kvorum role grant ${other === undefined ? word(role) : 'ROLE'}`;
-  return `kvorum user grant ${word(user?.name ?? 'USER')} ROLE, then kvorum role grant ROLE`;
+  if (role !== undefined) return `kvorum role grant ${other === undefined ? nameWord(role, 'ROLE') : 'ROLE'}`;
+  return `kvorum user grant ${nameWord(user?.name ?? 'USER', 'USER')} ROLE, then kvorum role grant ROLE`;
 }
 
 function grantOfPrefix(user: User | undefined, keyspace: string): string {
@@ -81,14 +82,14 @@ function keyspaceFlag(keyspace: string): string {
 function described({ start, end }: KeyRange): readonly [string, string | undefined] {
   const first = textOf(start);
   if (end === undefined && (start.length === 0 || isSame(start, Uint8Array.of(0)))) return ['all keys', '--all'];
-  if (end === undefined) return [`the keys from ${shown(start)} on`, first && flag('--from', first)];
-  if (isSame(end, keyAfter(start))) return [`the key ${shown(start)}`, first && argument(first)];
+  if (end === undefined) return [`the keys from ${shownKey(start)} on`, first && flag('--from', first)];
+  if (isSame(end, keyAfter(start))) return [`the key ${shownKey(start)}`, first && argument(first)];
   if (isSame(end, prefixEnd(start) ?? start))
-    return [`the prefix ${shown(start)}`, first && `--prefix ${argument(first)}`];
+    return [`the prefix ${shownKey(start)}`, first && `--prefix ${argument(first)}`];
   const last = textOf(end);
   const flags =
     first === undefined || last === undefined ? undefined : `${flag('--from', first)} ${flag('--to', last)}`;
-  return [`the keys from ${shown(start)} to ${shown(end)}`, flags];
+  return [`the keys from ${shownKey(start)} to ${shownKey(end)}`, flags];
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
@@ -100,7 +101,8 @@ function textOf(key: Uint8Array): string | undefined {
   return key.length > KEY_SHOWN_BYTES_MAX || key.includes(0) || text.includes('\ufffd') ? undefined : text;
 }
 
-function shown(key: Uint8Array): string {
+/** In quotes, and safe to print. */
+export function shownKey(key: Uint8Array): string {
   return quoted(decoded(key) + (key.length > KEY_SHOWN_BYTES_MAX ? '…' : ''));
 }
 

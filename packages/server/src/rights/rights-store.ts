@@ -1,5 +1,5 @@
 /** The users and rights of the cluster, as one node reads and changes them. Failures are `KvorumError`s. */
-import { TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { NAMES_LEVEL, TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
@@ -14,6 +14,7 @@ import { type OwnChange, type RightsChange, writesOf } from './changes.js';
 import { type ConfirmationDeps, Confirmations } from './confirmations.js';
 import { type FirstRights, type FirstRightsDeps, writeFirstRights } from './first-rights.js';
 import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
+import { isName, isPlainName } from './names.js';
 import type { PasswordDeps } from './passwords.js';
 import { DEFAULT_KEYSPACE_ID, type Grant, type Rights, type Role } from './rights.js';
 import { RightsError, rightsUnknown } from './rights-error.js';
@@ -141,7 +142,11 @@ export class RightsStore {
   async change(change: RightsChange, by?: Author): Promise<Rights> {
     await this.#deps.requireLevel();
     await this.#whenKnown();
-    if (change.kind === 'addToken' && change.ttlMs !== undefined) await this.#requireExpiryLevel();
+    // An older node would accept the token for ever, or read another name.
+    if (change.kind === 'addToken' && change.ttlMs !== undefined)
+      await this.#requireFeature(TOKEN_EXPIRY_LEVEL, 'tokens that expire');
+    const name = change.kind === 'addUser' ? change.user : change.kind === 'addRole' ? change.role : '';
+    if (isName(name) && !isPlainName(name)) await this.#requireFeature(NAMES_LEVEL, 'names with such characters');
     await this.#commit(
       'keyspace' in change && change.keyspace === '' ? { ...change, keyspace: 'default' } : change,
       by,
@@ -252,14 +257,13 @@ export class RightsStore {
     return { newId: randomId(random.float()), wallMs: clock.wallMs(), keyspaceId: this.keyspaceId };
   }
 
-  /** An older node would accept the token for ever. */
-  async #requireExpiryLevel(): Promise<void> {
+  async #requireFeature(level: number, what: string): Promise<void> {
     const isReached = (): boolean => {
       const machine = this.#deps.shard.machine();
-      return typeof machine !== 'string' && machine.featureLevel >= TOKEN_EXPIRY_LEVEL;
+      return typeof machine !== 'string' && machine.featureLevel >= level;
     };
     if (await this.#local.until(isReached, LEVEL_WAIT_MS)) return;
-    const message = 'tokens that expire need this version of kvorum on all nodes: finish the upgrade, then try again';
+    const message = `${what} need this version of kvorum on all nodes: finish the upgrade, then try again`;
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 

@@ -1,6 +1,6 @@
 /**
  * Rights as JSON rows of the system shard, below `rights/`. Each fact has a row, so a change writes and parses little,
- * and deleting a role is a few range deletes, however many users have it. Pure.
+ * and deleting a role is a few range deletes, however many users have it. Names are escaped (`names.ts`). Pure.
  *
  * | key | row |
  * |---|---|
@@ -18,6 +18,7 @@ import { boolean, count, type Field, list, object, oneOf, optional, text } from 
 import { RIGHTS_PREFIX } from '../registry/registry-shard.js';
 import { BadRowError, decodeRow, parse } from '../registry/row-codec.js';
 import type { StoredRights } from '../storage/snapshots/backup-rights.js';
+import { escapeName, unescapeName } from './names.js';
 import {
   abilities,
   type Grant,
@@ -65,23 +66,23 @@ export function headPut(isEnabled: boolean, signingKey: Uint8Array): RowPut {
 }
 
 export function userPut({ name, id, passwordHash, passwordNumber }: Omit<User, 'roles'>): RowPut {
-  return [`users/${name}`, { id, passwordHash, passwordNumber }];
+  return [`users/${escapeName(name)}`, { id, passwordHash, passwordNumber }];
 }
 
 export function rolePut({ name, abilities }: Omit<Role, 'grants'>): RowPut {
-  return [`roles/${name}`, { abilities }];
+  return [`roles/${escapeName(name)}`, { abilities }];
 }
 
 export function memberKey(role: string, user: string): string {
-  return `members/${role}/${user}`;
+  return `members/${escapeName(role)}/${escapeName(user)}`;
 }
 
 export function grantKey(role: string, grant: GrantRange): string {
   const { keyspaceId, start, end } = grant;
   const known = digests.get(grant);
-  if (known !== undefined) return `grants/${role}/${known}`;
+  if (known !== undefined) return `grants/${escapeName(role)}/${known}`;
   const range = JSON.stringify([keyspaceId, base64(start), end && base64(end)]);
-  return `grants/${role}/${createHash('sha256').update(range).digest('hex').slice(0, 32)}`;
+  return `grants/${escapeName(role)}/${createHash('sha256').update(range).digest('hex').slice(0, 32)}`;
 }
 
 export function grantPut(role: string, grant: Grant): RowPut {
@@ -124,7 +125,7 @@ export function withRows(
   function* table<Row>(name: string, field: Field<Row>): Generator<[string, string, Row | undefined]> {
     for (const { key, value } of rows) {
       if (!key.startsWith(name)) continue;
-      const [, first = '', second = ''] = key.split('/');
+      const [, first = '', second = ''] = key.split('/').map(unescapeName);
       let row: Row | undefined;
       try {
         row = value && parse(field, decodeRow(value));

@@ -1,4 +1,5 @@
 /** Named tokens with a time to live. Each node ends them by its own wall clock, so that needs no quorum. Pure. */
+import { shellWord } from '../options/shell-word.js';
 import type { NamedToken, Rights } from './rights.js';
 
 const WARNING_MS_MAX = 14 * 86_400_000;
@@ -27,8 +28,8 @@ export function expiryWarning({ tokens, usersById }: Rights, wallMs: number): st
   const ending = [...tokens.values()].filter(isEnding).sort((a, b) => (a.expiresAtMs ?? 0) - (b.expiresAtMs ?? 0));
   const [first] = ending;
   if (first === undefined) return undefined;
-  const user = usersById.get(first.userId)?.name;
+  const user = usersById.get(first.userId)?.name ?? '';
   const time = new Date(first.expiresAtMs ?? 0).toISOString().replace(/\.\d+Z$/, 'Z');
   const more = ending.length === 1 ? '' : `, and ${ending.length - 1} more soon (kvorum token list)`;
-  return `the token ${first.name} of ${user} expires at ${time}${more}. Give its programs a new one (kvorum token create NAME --for ${user} --ttl TIME), then run: kvorum token revoke ${first.name} --for ${user}`;
+  return `the token ${first.name} of ${user} expires at ${time}${more}. Give its programs a new one (kvorum token create NAME --for ${shellWord(user)} --ttl TIME), then run: kvorum token revoke ${first.name} --for ${shellWord(user)}`;
 }

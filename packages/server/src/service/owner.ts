@@ -14,7 +14,7 @@ export interface Owner extends CommandCaller {
 /** The program that embeds a node. No user has its id. */
 export const LOCAL_OWNER: Owner = { id: Number.MAX_SAFE_INTEGER, isRoot: true, granted: () => undefined };
 
-/** No user's name has a colon. */
+/** The names of those that are no user are reserved (`rights/names.ts`). */
 export function ownerName({ usersById }: Rights, id: number): string {
   if (id === NO_OWNER) return ANONYMOUS;
   return id === LOCAL_OWNER.id ? 'node:embedded' : (usersById.get(id)?.name ?? `deleted:${id}`);

@@ -4,6 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '../env/env.js';
+import { shellWord } from '../options/shell-word.js';
 import { type Caller, isEarly, userOf } from '../rights/caller.js';
 import { type RightsChange, roleNamed, userNamed } from '../rights/changes.js';
 import type { Passwords } from '../rights/passwords.js';
@@ -120,7 +121,7 @@ export class RightsAdmin {
     if (holder === undefined || !holders.includes(holder))
       throw new RightsError('tokenNotFound', 'there is no token of this name; to see all: kvorum token list');
     if (user === undefined && holders.length > 1) {
-      const message = `${holders.length} users have a token ${name}; name one: kvorum token revoke ${name} --for ${holder}`;
+      const message = `${holders.length} users have a token ${name}; name one: kvorum token revoke ${name} --for ${shellWord(holder)}`;
       throw new RightsError('invalid', message, { field: 'user' });
     }
     await this.change(caller, { kind: 'deleteToken', user: holder, token: name });

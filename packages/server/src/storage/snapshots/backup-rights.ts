@@ -6,11 +6,12 @@
 import { isCount, isObject } from '../checksummed-file.js';
 import { SnapshotError } from './snapshot-format.js';
 
-/** Above what the limits of `rights/rights.ts` allow. */
+/** Above what the limits of `rights/rights.ts` allow, unless most names are long and escaped. */
 export const STORED_RIGHTS_BYTES_MAX = 128 * 1024 * 1024;
 const LEVEL_4_TOKEN_FIELDS: readonly string[] = ['name', 'createdMs'];
 const ROW_CHARS_MAX = 4_096;
-const ROW_KEY = /^(users|roles|members|grants|tokens)\/[!-~]{1,300}$/;
+/** Long enough for two names in which every character is escaped. */
+const ROW_KEY = /^(users|roles|members|grants|tokens)\/[!-~]{1,2400}$/;
 
 /** Without the key that signs sign-in tokens, so that those of the old cluster do not work in a restored one. */
 export interface StoredRights {
@@ -40,11 +41,16 @@ export function decodeStoredRights(bytes: Uint8Array): StoredRights {
 
 /**
  * The feature level that a backup with these rights names at least. Versions below level 5 would skip the end of a
- * token, and so make it permanent: they must refuse the backup, and a directory that was restored from it.
+ * token, and so make it permanent. Nor do they know escaped names or bcrypt hashes. They must refuse the backup, and a
+ * directory that was restored from it.
  */
 export function levelOfRights({ rows }: StoredRights): number {
   const isNewer = ([field, value]: [string, unknown]) => value !== undefined && !LEVEL_4_TOKEN_FIELDS.includes(field);
-  return rows.some(([key, row]) => key.startsWith('tokens/') && Object.entries(row).some(isNewer)) ? 5 : 0;
+  const needsLevel5 = ([key, row]: StoredRights['rows'][number]): boolean => {
+    if (key.startsWith('tokens/')) return Object.entries(row).some(isNewer);
+    return key.includes('%') || ('passwordHash' in row && String(row.passwordHash).startsWith('$'));
+  };
+  return rows.some(needsLevel5) ? 5 : 0;
 }
 
 export function isStoredRights(value: unknown): value is StoredRights {
