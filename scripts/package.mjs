@@ -30,6 +30,7 @@ const ENTRIES = {
   protocol: 'protocol/dist/index.js',
   bin: 'cli/dist/bin.js',
   main: 'cli/dist/main.js',
+  'bcrypt-worker': 'server/dist/env/bcrypt-worker.js',
   'log-writer-worker': 'server/dist/env/log-writer-worker.js',
   'read-store-process': 'server/dist/storage/stores/read-store-process.js',
   ...Object.fromEntries(

@@ -18,6 +18,14 @@ const endings: Readonly<Record<string, Ending>> = {
     exit: 'failed',
     hint: 'Load its other keyspaces into a running cluster: kvorum keyspace restore FILE NAME',
   },
+  SNAPSHOT_OVER_LIMIT: {
+    exit: 'failed',
+    hint: 'Nothing was restored. Change or delete that in etcd, compact the history of such a key, and save a new snapshot.',
+  },
+  SNAPSHOT_WITHOUT_HASH: {
+    exit: 'dataDamaged',
+    hint: "Nothing was restored. If it is a copy of etcd's member/snap/db, add --skip-hash-check. Otherwise it is incomplete: use another copy.",
+  },
   DATA_DIR_NOT_EMPTY: { exit: 'failed', hint: 'Choose an empty or a new directory with --data-dir.' },
   DATA_DIR_LOCKED: {
     exit: 'cannotStart',

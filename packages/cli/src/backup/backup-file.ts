@@ -15,7 +15,7 @@ import { CommandError, wordsOf } from '../command-error.js';
 import { readFileStart } from '../input.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { formatNames, formatOfText } from '../transfer/formats.js';
+import { binaryKind, ETCD_SNAPSHOT, formatNames, formatOfText } from '../transfer/formats.js';
 import { explainBackupFailure } from './backup-failures.js';
 
 /** How much to read at a time. */
@@ -41,6 +41,11 @@ export async function backupBytes(file: string): Promise<number> {
   }
 }
 
+/** Not true of the backups that etcdctl saves from kvorum. */
+export function isEtcdSnapshot(file: string): boolean {
+  return binaryKind(readFileStart(file, READ_BYTES)) === ETCD_SNAPSHOT;
+}
+
 /** Checks every byte, and shows the progress. */
 export async function verifyBackupFile(
   terminal: Terminal,
@@ -48,6 +53,10 @@ export async function verifyBackupFile(
   bytes: number,
   isJson: boolean,
 ): Promise<BackupContent> {
+  if (isEtcdSnapshot(file)) {
+    const message = `${file} is not a backup; it looks like ${ETCD_SNAPSHOT.name}`;
+    throw new CommandError('usage', message, { code: 'NOT_A_BACKUP', hint: ETCD_SNAPSHOT.hint });
+  }
   const progress = showProgress(terminal, { label: 'verifying', total: bytes, show: showBytes, isJson });
   const { verifyBackup } = await import('@kvorum/server');
   return verifyBackup(readBackupFile(file, progress)).catch((error: unknown) => {
@@ -180,7 +189,7 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-function unreadable(file: string, cause: unknown): unknown {
+export function unreadable(file: string, cause: unknown): unknown {
   if (cause instanceof CommandError) return cause;
   return new CommandError('usage', `cannot read ${file} (${wordsOf(cause)})`, { code: 'FILE_UNREADABLE', cause });
 }

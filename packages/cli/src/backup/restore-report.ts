@@ -19,7 +19,10 @@ const NEXT_BUMP_MORE = 1_000_000_000;
 const OTHER_BOOTSTRAP =
   'If another node has --bootstrap, replace that with --join and the gossip address of this node, or it creates an empty cluster.';
 
-export function reportRestore(restored: RestoredNode, context: RestoreContext): readonly string[] {
+export function reportRestore(
+  restored: RestoredNode & { readonly notes?: readonly string[] },
+  context: RestoreContext,
+): readonly string[] {
   const { nodeId, dataDir, clusterId, revision, bumpedRevision, records } = restored;
   // Otherwise the options of the first start can still change the id.
   const cluster = context.settings.node.peers.size > 1 ? `the new cluster ${clusterId}` : 'the new cluster';
@@ -35,6 +38,7 @@ export function reportRestore(restored: RestoredNode, context: RestoreContext): 
           `Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision ${bump + NEXT_BUMP_MORE}.`,
         ]),
     ...rightsLine(restored),
+    ...(restored.notes ?? []),
     '',
     ...nextSteps(nodeId, context),
     ...keyspaceSteps(restored, context),

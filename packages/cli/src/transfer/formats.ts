@@ -16,9 +16,11 @@ export type Format = keyof typeof formatNames;
 export const ASSIGNMENT = /^\s*(?:export\s+)?([^\s=#"',;]+)\s*=/;
 
 const SPREADSHEET = { name: 'a spreadsheet or an archive', hint: 'Save it as CSV, or unpack it.' };
+export const ETCD_SNAPSHOT = { name: 'a snapshot of etcd', hint: 'Create a new cluster from it: kvorum restore FILE' };
 /** By their first bytes, in Latin-1. */
 const binaryKinds = new Map([
   ['kvsnap\r\n', { name: 'a backup', hint: 'Use kvorum restore FILE, or kvorum keyspace restore FILE NAME.' }],
+  ['\0\0\0\0\0\0\0\0\x04\0\0\0\0\0\0\0\xed\xda\x0c\xed', ETCD_SNAPSHOT],
   ['PK\x03\x04', SPREADSHEET],
   ['\xd0\xcf\x11\xe0', SPREADSHEET],
   ['\x1f\x8b', { name: 'a compressed file', hint: 'Unpack it: gunzip -c FILE | kvorum import -' }],

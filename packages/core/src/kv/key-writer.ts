@@ -159,6 +159,23 @@ export class KeyWriter {
     index.update();
   }
 
+  /**
+   * Writes `source` with the revisions and version that it has; version 0 is a tombstone. The index then serves only to
+   * link the key's next record, so the state must be rebuilt before it is used.
+   */
+  writeImported(sub: number): void {
+    const { index } = this.#state;
+    const { keyBytes, keyStart, keyEnd, modRevision, version } = this.source;
+    const isKnown = index.locate(keyBytes, keyStart, keyEnd);
+    if (isKnown) this.#linker.linkAfter(index.state.main, index.state.sub);
+    else this.#linker.links.clear();
+    index.state.main = modRevision;
+    index.state.sub = sub;
+    this.#writeRecord(sub, version === 0 ? RECORD_TOMBSTONE : 0, 0);
+    if (isKnown) index.update();
+    else index.insert(keyBytes, keyStart, keyEnd);
+  }
+
   /** Writes `source` and the links from the linker directly into the ring. */
   #writeRecord(sub: number, flags: number, deadlineMs: number): void {
     const { ring, content, index } = this.#state;

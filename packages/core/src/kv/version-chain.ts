@@ -83,7 +83,8 @@ export class ChainWalker {
       this.#links.read(record, 0);
       const { previousMain, previousSub, jumpMain, jumpSub } = this.#links;
       if (previousMain === 0) return undefined;
-      if (previousMain >= main || jumpMain > previousMain)
+      // In history from etcd, one revision can both put and delete a key.
+      if ((previousMain - main || previousSub - sub) >= 0 || jumpMain > previousMain)
         throw new CorruptError(`record ${main}.${sub} links forward`);
       const canJump = jumpMain > revision;
       main = canJump ? jumpMain : previousMain;

@@ -32,6 +32,8 @@ export interface Env {
   readonly plainNetwork?: Network | undefined;
   /** Undefined: passwords are hashed at the lowest cost, because a simulated machine has no threads. */
   readonly scrypt?: Scrypt | undefined;
+  /** For passwords that were restored from etcd. Does not block the event loop. Undefined: none of them matches. */
+  readonly matchesBcrypt?: ((password: string, hash: string) => Promise<boolean>) | undefined;
   /** Keeps pauses for shrinking the heap below this election timeout. Undefined: there are none. */
   readonly limitPauses?: ((electionTimeoutMs: number) => void) | undefined;
   /** For tests and the simulator; undefined on a real machine. */

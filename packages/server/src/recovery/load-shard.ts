@@ -11,8 +11,8 @@ export interface LoadTarget {
   readonly store: RevisionStore;
   /** For the error of a full disk. */
   readonly dataDir: string;
-  /** Asked before each chunk. What it throws ends the load. */
-  readonly hasRoom: () => boolean | Promise<boolean>;
+  /** Asked before each chunk, with its size if that is large. What it throws ends the load. */
+  readonly hasRoom: (bytes?: number) => boolean | Promise<boolean>;
   readonly failpoints?: Failpoints | undefined;
 }
 

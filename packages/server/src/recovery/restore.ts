@@ -8,13 +8,14 @@
  * (storage/directory/restored-cluster-id.ts). The members come from the options of the first start
  * (storage/directory/member-files.ts).
  */
-import { encodeMeta } from '@kvorum/core/kv/meta.js';
+import { assert } from '@kvorum/core/base/assert.js';
+import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { readParts, settingsOf } from '../storage/snapshots/backup-format.js';
 import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/snapshots/restored-state.js';
 import { type BackupContent, verifyParts } from '../storage/snapshots/verify-backup.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
-import { beginHistory, loadShard } from './load-shard.js';
+import { beginHistory, type LoadTarget, loadShard } from './load-shard.js';
 import type { OfflineDeps } from './stopped-node.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
@@ -24,7 +25,8 @@ import { encodeBackupDetails } from '../storage/snapshots/backup-details.js';
 import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { asUnusable, requireEmptyDirectory } from '../storage/directory/data-directory.js';
 import { FlushGate } from '../storage/stores/flush-gate.js';
-import { createRestoredDirectory } from '../storage/directory/founding-directory.js';
+import type { ClockReading } from '../storage/directory/clock-reading.js';
+import { createRestoredDirectory, type RestoredContent } from '../storage/directory/founding-directory.js';
 import { backupOrigin } from '../storage/directory/restored-cluster-id.js';
 import { type SnapshotContent, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
@@ -67,10 +69,43 @@ export interface RestoredNode extends BackupContent {
  * Rejects with a `SnapshotError` (what was written is removed), a `DataDirectoryError` (the directory is not empty, or
  * in use), an `OptionError`, or a read or disk error.
  */
-export async function restoreBackup(
+export function restoreBackup(
   read: ReadBackup,
-  { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
+  options: RestoreOptions,
   deps: RecoveryDeps = {},
+): Promise<RestoredNode> {
+  return restoreFrom(options, deps, async (bump) => {
+    const { content, ofDefault: verified } = await verifyParts(read());
+    if (verified === undefined)
+      throw new SnapshotError('SNAPSHOT_OTHER_SHARD', 'the backup does not have the keyspace "default"');
+    const others = [...content.keyspaces, ...content.missing].filter(({ name }) => name !== DEFAULT_KEYSPACE);
+    return {
+      origin: originOf({ ...verified, meta: restoredMeta(verified.meta, bump) }),
+      details: verified.details,
+      rights: verified.rights,
+      keyspaces: others.map(settingsOf),
+      clockReading: clockReadingOf(verified),
+      async load(target) {
+        const loaded = await loadShard({ shard: DEFAULT_SHARD, chunks: streamOfDefault(read()) }, target);
+        if (originOf(loaded) === originOf(verified)) return { meta: loaded.meta, content };
+        throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
+      },
+    };
+  });
+}
+
+/** A verified file: a backup, or a snapshot of etcd. */
+export interface RestoreSource extends Omit<RestoredContent, 'fill'> {
+  readonly clockReading?: ClockReading | undefined;
+  /** Fills the empty store of `default`. */
+  readonly load: (target: LoadTarget) => Promise<{ readonly meta: ShardMeta; readonly content: BackupContent }>;
+}
+
+/** The steps of every restore. Nothing is written before `verify` resolves. */
+export async function restoreFrom(
+  { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
+  deps: RecoveryDeps,
+  verify: (bumpRevision: number) => Promise<RestoreSource>,
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
   const { clusterName, dataDir, storage } = resolved;
@@ -84,20 +119,14 @@ export async function restoreBackup(
   const { env, storeKind } = completeDeps(deps);
   try {
     await requireEmptyDirectory(env.disk, dataDir);
-    const { content, ofDefault: verified } = await verifyParts(read());
-    if (verified === undefined)
-      throw new SnapshotError('SNAPSHOT_OTHER_SHARD', 'the backup does not have the keyspace "default"');
-    const others = [...content.keyspaces, ...content.missing].filter(({ name }) => name !== DEFAULT_KEYSPACE);
-    const meta = restoredMeta(verified.meta, bumpRevision);
-    const clusterId = await createRestoredDirectory(env, dataDir, founder, {
-      origin: originOf({ ...verified, meta }),
-      details: verified.details,
-      rights: verified.rights,
-      keyspaces: others.map(settingsOf),
-      fill: (storesPath) =>
-        fillStores({ env, storeKind }, storesPath, streamOfDefault(read()), verified, { ...resolved, bumpRevision }),
-    });
-    return { ...content, bumpedRevision: meta.currentRevision, dataDir, nodeId, clusterId };
+    const source = await verify(bumpRevision);
+    let content: BackupContent | undefined;
+    const fill = async (storesPath: string): Promise<void> => {
+      content = await fillStores({ env, storeKind }, storesPath, source, { ...resolved, bumpRevision });
+    };
+    const clusterId = await createRestoredDirectory(env, dataDir, founder, { ...source, fill });
+    assert(content !== undefined, 'a restored directory was filled');
+    return { ...content, bumpedRevision: content.revision + bumpRevision, dataDir, nodeId, clusterId };
   } catch (error) {
     throw asUnusable(error);
   }
@@ -106,24 +135,21 @@ export async function restoreBackup(
 async function fillStores(
   { env, storeKind }: OfflineDeps,
   storesPath: string,
-  chunks: AsyncIterable<Uint8Array>,
-  verified: SnapshotContent,
+  source: RestoreSource,
   options: { readonly dataDir: string; readonly diskReserveBytes: number; readonly bumpRevision: number },
-): Promise<void> {
+): Promise<BackupContent> {
   const { disk, log, failpoints } = env;
   const { dataDir, diskReserveBytes, bumpRevision } = options;
-  const hasRoom = async () => (await disk.space(dataDir)).freeBytes >= Math.min(diskReserveBytes, FREE_BYTES_MIN);
+  const hasRoom = async (bytes = 0) =>
+    (await disk.space(dataDir)).freeBytes - bytes >= Math.min(diskReserveBytes, FREE_BYTES_MIN);
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
   try {
     const target = await stores.open(DEFAULT_SHARD);
     const { store } = target;
-    const content = await loadShard({ shard: DEFAULT_SHARD, chunks }, { store, dataDir, hasRoom, failpoints });
-    if (originOf(content) !== originOf(verified)) {
-      throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
-    }
-    await beginHistory(store, content.meta, bumpRevision);
-    const reading = clockReadingOf(verified);
-    if (reading !== undefined) await target.saveClockReading(reading);
+    const { meta, content } = await source.load({ store, dataDir, hasRoom, failpoints });
+    await beginHistory(store, meta, bumpRevision);
+    if (source.clockReading !== undefined) await target.saveClockReading(source.clockReading);
+    return content;
   } finally {
     await stores.close();
   }

@@ -17,11 +17,13 @@ export const PASSWORD_WAIT_MS_MAX = 5000;
 export const WAITING_PER_ADDRESS_MAX = 128;
 export const WAITING_PER_NAME_MAX = 16;
 export const WAITING_ADDRESSES_MAX = 256;
+/** A check at this cost takes seconds, in which all other passwords wait. etcd's default is 10. */
+export const BCRYPT_COST_MAX = 15;
 const REMEMBERED_MAX = 10_000;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
-export type PasswordDeps = Pick<Env, 'clock' | 'random' | 'scrypt'>;
+export type PasswordDeps = Pick<Env, 'clock' | 'random' | 'scrypt' | 'matchesBcrypt'>;
 
 /** For machines without threads, and for tests: so cheap that it needs none, and protects nothing. */
 export const cheapScrypt: Scrypt = {
@@ -38,6 +40,12 @@ export async function hashPassword(deps: Omit<PasswordDeps, 'clock'>, password: 
     Buffer.from(bytes).toString('base64url'),
   );
   return ['scrypt', cost.N, cost.r, cost.p, ...encoded].join(':');
+}
+
+/** Undefined unless it is a bcrypt hash, as users have who were restored from etcd. */
+export function bcryptCostOf(stored: string): number | undefined {
+  const cost = Number(/^\$2[aby]\$(\d\d)\$[./A-Za-z\d]{53}$/.exec(stored)?.[1]);
+  return cost >= 4 ? cost : undefined;
 }
 
 function checkNewPassword(password: string): void {
@@ -142,6 +150,8 @@ export class Passwords {
   }
 
   async #matches(password: string, stored: string | undefined): Promise<boolean> {
+    if (stored !== undefined && bcryptCostOf(stored) !== undefined)
+      return this.#deps.matchesBcrypt?.(password, stored) ?? false;
     const { cost, derive } = this.#deps.scrypt ?? cheapScrypt;
     const [, N = cost.N, r = cost.r, p = cost.p, salt = '', hash = ''] = stored?.split(':') ?? [];
     const storedCost = { N: Number(N), r: Number(r), p: Number(p) };

@@ -1,15 +1,15 @@
 /** etcd's service Auth, on kvorum's users and roles. It sees only the grants of the keyspace `default`. */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { type Init, keyAfter, KvorumError } from '@kvorum/protocol';
 import { authMethods } from '@kvorum/protocol/etcd/auth.js';
 import type { Permission } from '@kvorum/protocol/etcd/permission.js';
+import { rangeOfPermission } from '../../rights/etcd-range.js';
 import { type Grant, permissions, ROOT } from '../../rights/rights.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { NewPassword, PlainChange } from '../../service/rights-admin.js';
 import { hostOf } from '../client-connection.js';
 import type { MethodCall } from '../grpc/method-row.js';
-import { endOf, etcdService, header } from './etcd-call.js';
+import { etcdService, header } from './etcd-call.js';
 import { etcdError, unsupported } from './etcd-errors.js';
 
 /** As a key, the lowest one; as the end of a range, none. */
@@ -77,13 +77,13 @@ export const etcdAuthRows = etcdService(authMethods, {
     if (perm === undefined) throw etcdError('permissionNotGiven');
     const permission = permissions[perm.permType];
     if (permission === undefined || perm.key.length === 0) throw etcdError('invalidAuthManagement');
-    return { kind: 'grant', role: name, keyspace: DEFAULT_KEYSPACE, permission, ...rangeOf(perm) };
+    return { kind: 'grant', role: name, keyspace: DEFAULT_KEYSPACE, permission, ...rangeOfPermission(perm) };
   }),
   roleRevokePermission: change((request) => ({
     kind: 'revoke',
     role: request.role,
     keyspace: DEFAULT_KEYSPACE,
-    ...rangeOf(request),
+    ...rangeOfPermission(request),
   })),
 });
 
@@ -112,12 +112,6 @@ async function done(call: MethodCall, work: Promise<unknown>) {
 function newPassword({ server }: MethodCall, text: string, hash: string): NewPassword | undefined {
   if (text !== '') return { text, address: hostOf(server.connection) };
   return hash === '' ? undefined : refuseHash();
-}
-
-/** A copy, because the change waits. etcd's "all keys" becomes the grant of the whole keyspace. */
-function rangeOf({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): KeyRange {
-  const end = endOf(key, Uint8Array.from(rangeEnd));
-  return { start: end === undefined && compareBytes(key, ZERO) === 0 ? EMPTY_BYTES : Uint8Array.from(key), end };
 }
 
 /** etcd numbers the permissions in the order in which kvorum lists them. */

@@ -71,7 +71,7 @@ export interface RestoredContent extends Pick<RestoredData, 'origin' | 'rights'>
 
 /**
  * Creates a directory around stores restored from a backup; it must be missing or empty. FORMAT comes last, so an
- * interrupted restore leaves no valid data directory; after a failure the stores are removed. Resolves with the id of
+ * interrupted restore leaves no valid data directory; after a failure its files are removed. Resolves with the id of
  * the new cluster. Fails with {@link DataDirectoryError}, DiskError or the errors of `fill`.
  */
 export async function createRestoredDirectory(
@@ -89,6 +89,8 @@ export async function createRestoredDirectory(
     keyspaces,
     rights,
   };
+  const isNew = !(await disk.exists(path));
+  let isEmptied = false;
   const lock = await lockDirectory(disk, path, requireEmptyDirectory);
   try {
     await requireEmptyDirectory(disk, path);
@@ -99,6 +101,7 @@ export async function createRestoredDirectory(
       failpoints?.hit('restoreAfterFill');
     } catch (error) {
       await disk.remove(`${path}/shards`);
+      isEmptied = true;
       throw error;
     }
     await createFounding(deps, path, founder, restored);
@@ -106,6 +109,7 @@ export async function createRestoredDirectory(
     return (await readFounding(deps, path, founder)).clusterId;
   } finally {
     await lock.release();
+    if (isNew && isEmptied && (await disk.list(path)).length === 0) await disk.remove(path);
   }
 }
 

@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 
-const BLOCK_BYTES = 512;
-const HASH_BYTES = 32;
+export const BLOCK_BYTES = 512;
+export const HASH_BYTES = 32;
 export const ETCD_ENDING_BYTES_MAX = BLOCK_BYTES - 1 + HASH_BYTES;
 
 export class EtcdEnding {

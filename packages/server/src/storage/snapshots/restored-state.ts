@@ -11,7 +11,7 @@ export const raiseByDefault = 1_000_000_000;
 /** Leaves room for many recoveries of this size below 2^53. */
 export const RAISE_BY_MAX = 1_000_000_000_000;
 /** A bump goes no further, which leaves as many revisions for writes below 2^53. */
-const REVISION_MAX = 2 ** 52;
+export const REVISION_MAX = 2 ** 52;
 
 /** @throws OptionError */
 export function checkBump(value: number, max = RAISE_BY_MAX): void {

@@ -51,6 +51,10 @@ export type SnapshotErrorCode =
   | 'SNAPSHOT_INCOMPLETE'
   | 'SNAPSHOT_NEWER_FORMAT'
   | 'SNAPSHOT_OTHER_SHARD'
+  /** A snapshot of etcd has something that kvorum cannot store. */
+  | 'SNAPSHOT_OVER_LIMIT'
+  /** A database of etcd lacks the hash of a snapshot. */
+  | 'SNAPSHOT_WITHOUT_HASH'
   /** Sending took longer than the time limit of a reader. */
   | 'SNAPSHOT_TOO_SLOW';
 

@@ -106,21 +106,18 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
     if (shards.length > 0) keyspaces.push({ ...settingsOf(part), ...summed(shards), shards, missingSlots });
     else missing.push({ ...settingsOf(part), problem: missingSlots[0]?.problem ?? '' });
   }
-  const figures = describe(ofDefault ?? { meta: { ...INITIAL_META, currentRevision: 0 }, rows: 0 });
-  const { isEnabled, rows = [] } = ofDefault?.rights ?? {};
+  const figures = describeDefault(ofDefault ?? { meta: { ...INITIAL_META, currentRevision: 0 }, rows: 0 });
+  return { content: { ...figures, keyspaces, missing, ...(wasClosed && { wasClosed }) }, ofDefault };
+}
+
+/** The fields of {@link BackupContent} that come from `default`. */
+export function describeDefault(
+  content: Pick<SnapshotContent, 'meta' | 'rows'> & { readonly rights?: SnapshotContent['rights'] | undefined },
+): Omit<BackupContent, 'keyspaces' | 'missing'> {
+  const { isEnabled, rows = [] } = content.rights ?? {};
   const users = rows.filter(([key]) => key.startsWith('users/')).length;
   const rights = isEnabled !== undefined && { rights: { isEnabled, users } };
-  return {
-    content: {
-      keyspace: DEFAULT_PART.name,
-      ...figures,
-      keyspaces,
-      missing,
-      ...rights,
-      ...(wasClosed && { wasClosed }),
-    },
-    ofDefault,
-  };
+  return { keyspace: DEFAULT_PART.name, ...describe(content), ...rights };
 }
 
 function summed(shards: readonly BackedUpShard[]): KeyspaceContent & { readonly bytes: number } {
