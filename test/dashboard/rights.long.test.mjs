@@ -114,7 +114,7 @@ test('a user sees only their keys and actions, and signs in again when the token
   await listed(page).getByText('app/a').click();
   await page.getByRole('heading', { name: 'app/a' }).waitFor();
   await page.getByLabel('Value').fill('a draft');
-  await rights.post('users/ann/password', { password: PASSWORD });
+  for (const password of ['another', PASSWORD]) await rights.post('users/ann/password', { password });
   await page.getByText('Your sign-in has ended').waitFor();
   await signIn(page, 'ann');
   await press(page, 'Save');

@@ -10,7 +10,9 @@ import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import { restoreBackup, startNode } from '@kvorum/server';
 import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
-import { cheapScrypt } from '@kvorum/server/internal/rights/passwords.js';
+import { createRealRandom } from '@kvorum/server/internal/env/real-random.js';
+import { cheapScrypt, hashPassword } from '@kvorum/server/internal/rights/passwords.js';
+import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import type { Connections } from './base/deps.js';
@@ -26,16 +28,20 @@ const PASSWORD = 'a secret of ann';
 const all = { access: 'readwrite', prefix: 'app/' } as const;
 
 /** The first node of a cluster that hashes passwords cheaply. */
-async function cheapNode(t: TestContext, size: number) {
-  const deps = () => ({ env: { ...createRealEnv({ log: silentLog }), scrypt: cheapScrypt } });
+async function cheapNode(t: TestContext, size: number, onRights?: (store: RightsStore) => void) {
+  const deps = () => ({
+    env: { ...createRealEnv({ log: silentLog }), scrypt: cheapScrypt },
+    inspect: (_: unknown, store: RightsStore) => onRights?.(store),
+  });
   return (await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 2_000 }, deps)).nodeOf(1);
 }
 
 async function guarded(t: TestContext) {
-  const node = await cheapNode(t, 1);
+  let store: RightsStore | undefined;
+  const node = await cheapNode(t, 1, (found) => (store = found));
   const rights = rightsOf(t, node.clientAddress);
   await rights.enable();
-  return { node, rights, ann: await rights.addUser('ann', [all], PASSWORD) };
+  return { node, rights, store: store ?? assert.fail(), ann: await rights.addUser('ann', [all], PASSWORD) };
 }
 
 /** @param signInPath replaces the path of SignIn */
@@ -60,7 +66,7 @@ function counting(t: TestContext, address = '', options: ClientOptions = {}, sig
 }
 
 test('a client signs in once for many calls, and again when its token has ended', async (t) => {
-  const { node, rights, ann } = await guarded(t);
+  const { node, store, ann } = await guarded(t);
   const { client, seen } = counting(t, node.clientAddress, ann);
   const app = client.prefix('app/');
   const calls = () =>
@@ -69,8 +75,9 @@ test('a client signs in once for many calls, and again when its token has ended'
   const [lock] = await Promise.all([app.lock('l'), calls(), watch.started(), app.count()]);
   const job = app.queue('q').take();
   assert.equal(seen.signIns, 1);
-  // Setting a password ends all tokens.
-  await rights.post('users/ann/password', { password: PASSWORD });
+  // A new hash ends all tokens, and the password is never wrong in between.
+  const passwordHash = await hashPassword({ random: createRealRandom() }, PASSWORD);
+  await store.change({ kind: 'setPassword', user: 'ann', passwordHash });
   await Promise.all([calls(), app.set('signal', '1'), app.queue('q').add('x')]);
   assert.equal((await watch.next()).value?.events.length, 1);
   assert.equal((await job)?.value, 'x');

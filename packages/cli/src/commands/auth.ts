@@ -121,9 +121,9 @@ function loginCommand(terminal: Terminal): Command {
 
 async function logIn(terminal: Terminal, user: string, flags: ClientFlags & CredentialFlags): Promise<void> {
   const { env, stdout, stderr } = terminal;
-  const given = urlsOf(terminal, flags);
   const known = flags.passwordFile === '-' ? undefined : givenPassword(terminal, flags);
   if ((known ?? flags.passwordFile) === undefined) refuseColon(user);
+  const given = urlsOf(terminal, flags);
   const password = known ?? (await readPassword(terminal, { user, flag: '--password-file', file: undefined }));
   const request = { method: 'POST', path: ['sign-in'], body: { user, password } } as const;
   const signedIn = z.object({ token: z.string(), expiresAt: z.string() });

@@ -95,7 +95,7 @@ function passwdCommand(terminal: Terminal): Command {
       if (flags.password && flags.newPasswordFile === undefined) refuseColon(given ?? '', NEW_PASSWORD_FLAG);
       const name = given ?? (await ownName(terminal, flags, 'kvorum user passwd NAME'));
       const password = (await newPassword(terminal, name, flags)) ?? null;
-      const done = `the password of ${name} was ${password === null ? 'removed' : 'changed'}; sign-ins with the old one have ended`;
+      const done = `the password of ${name} was ${password === null ? 'removed; sign-ins with it' : 'set; sign-ins with any other'} have ended`;
       await changeRights(
         terminal,
         flags,

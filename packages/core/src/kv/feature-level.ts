@@ -9,7 +9,7 @@
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
- * | 5 | records with a checksum; a reserve of leases; command 20 and quotas in the meta row; named tokens that expire; claims in transactions |
+ * | 5 | records with a checksum; a reserve of leases; command 20 and quotas in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -45,6 +45,9 @@ export const TOKEN_EXPIRY_LEVEL = 5;
 
 /** The level of the system shard from which users and roles can have any printable name. */
 export const NAMES_LEVEL = 5;
+
+/** The level of the system shard from which all nodes accept tokens that each use extends. */
+export const RENEWALS_LEVEL = 5;
 
 /** The first level at which new records have checksums. */
 export const CHECKSUMS_LEVEL = 5;

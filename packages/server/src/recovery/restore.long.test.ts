@@ -155,7 +155,7 @@ test('a backup that changes during the restore, or a failing disk, leaves no dat
   let readings = 0;
   const changing: ReadBackup = () => reading((readings += 1) === 1 ? backup : backup.slice(0, -5))();
   await assert.rejects(restoreBackup(changing, { ...single, dataDir }), { code: 'SNAPSHOT_INCOMPLETE' });
-  assert.deepEqual(await filesOf(dataDir), []);
+  assert.equal(existsSync(dataDir), false);
   await restoreBackup(reading(backup), { ...single, dataDir });
   assert.deepEqual(await filesOf(dataDir), ['FORMAT', 'IDENTITY', 'INCARNATIONS', 'shards']);
 });
@@ -177,6 +177,7 @@ test('a restore needs an empty directory, and an interrupted one leaves no valid
   await assert.rejects(restoreBackup(reading(backup), { ...single, dataDir: used }), refused);
 
   const cut = join(root, 'cut');
+  await mkdir(cut);
   const env = createRealEnv({ log: silentLog });
   const asWhenCut = {
     origin: '00000000000000aa',

@@ -48,6 +48,7 @@ function rig(rights = rightsWith(ada)) {
   const state: { rights: Rights; newest?: Rights | undefined } = { rights };
   const logged: (LogFields | undefined)[] = [];
   const store = {
+    renewals: { isSupported: false, endOf: () => undefined, noteUse: () => assert.fail() },
     local: () => state.rights,
     isFresh: () => state.newest === undefined,
     whenFresh: async () => void Object.assign(state, { rights: state.newest, newest: undefined }),
@@ -247,4 +248,9 @@ test('a sign-in from a token ends with that token or after 12 hours, and cannot 
   clock.advance(1);
   await assert.rejects(async () => ask(token), wrong);
   await assert.rejects(auth.signInByToken(token, ''), wrong);
+});
+
+test("during an upgrade, etcd's clients get tokens that older nodes accept", async () => {
+  const { auth } = rig();
+  assert.deepEqual(await auth.signInRenewably('ada', 'a:ä', 'host'), await auth.signIn('ada', 'a:ä', 'host'));
 });

@@ -13,20 +13,33 @@ import type { Env } from '../env/env.js';
 import { type Caller, type Credentials, type EarlyCaller, isEarly, type UserCaller, userOf } from './caller.js';
 import { unescapeName } from './names.js';
 import { PASSWORD_BYTES_MAX, type Passwords } from './passwords.js';
+import { RENEWED_MS, type Renewals, USE_REPORT_MS } from './renewals.js';
+import { rightsUnknown } from './rights-error.js';
 import { NAME_CHARS_MAX, type Rights, type User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
-import { readSignInToken, readToken, SIGN_IN_MS, type SignIn, signInToken } from './tokens.js';
+import {
+  readSignInToken,
+  readToken,
+  type RenewableToken,
+  renewableOf,
+  SIGN_IN_MS,
+  type SignIn,
+  signInToken,
+} from './tokens.js';
 
 /** Earlier versions set a cookie of this name. It counts if the cluster's own is missing. */
 const COOKIE_NAME = 'kvorum_token';
 /** Failed sign-ins are counted, and logged at most this often, so that they cannot fill the log or the timeline. */
 export const FAILURE_LOG_MS = 10_000;
 
+const BEARER = /^Bearer +/i;
 const WRONG_PASSWORD = 'wrong user name or password';
 
 export interface AuthenticatorDeps {
   readonly env: Pick<Env, 'clock' | 'log'>;
-  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh'>;
+  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh'> & {
+    readonly renewals: Pick<Renewals, 'isSupported' | 'endOf' | 'noteUse'>;
+  };
   readonly passwords: Passwords;
   readonly hostOf: (connection: object) => string;
   /** The common name of the connection's client certificate, unless that is a node's. */
@@ -49,6 +62,9 @@ interface Remembered extends Pick<Credentials, 'authorization' | 'cookie'> {
   rights: Rights;
   /** A promise while they are checked, and if they are wrong. */
   caller: Caller | Promise<Caller>;
+  readonly renewable: RenewableToken | undefined;
+  /** When its use was last reported, by the wall clock. */
+  reportedMs: number;
 }
 
 /** A password takes too long to check in the middle of a request. */
@@ -71,6 +87,7 @@ export class Authenticator {
     if (last === undefined || last.authorization !== credentials.authorization || last.cookie !== credentials.cookie)
       return this.#identifyAnew(credentials, rights);
     const { caller } = last;
+    if (last.renewable !== undefined) this.#reportUse(last);
     if (last.rights === rights) return caller;
     if (caller instanceof Promise || isEarly(caller) || userOf(rights, caller) === undefined)
       return this.#identifyAnew(credentials, rights);
@@ -84,9 +101,16 @@ export class Authenticator {
     return this.#sign({ user, expiresAtMs: Number.POSITIVE_INFINITY });
   }
 
+  /** Like {@link Authenticator.signIn}, for etcd's clients, which expect that each use extends their token. */
+  async signInRenewably(name: string, password: string, address: string): Promise<SignedIn> {
+    const user = await this.#checkPassword(name, password, address);
+    const isRenewable = this.#deps.store.renewals.isSupported;
+    return this.#sign({ user, expiresAtMs: Number.POSITIVE_INFINITY, isRenewable });
+  }
+
   /** For a cookie: a sign-in that ends with `token` at the latest. Rejects like {@link Authenticator.signIn}. */
   async signInByToken(token: string, address: string): Promise<SignedIn> {
-    const read = (rights: Rights) => readToken(rights, token.trimStart(), this.#deps.env.clock.wallMs());
+    const read = (rights: Rights) => this.#read(rights, token.trimStart(), this.#deps.env.clock.wallMs());
     const found = read(this.#deps.store.local()) ?? read(await this.#fresh());
     if (found === undefined) throw this.#wrongToken(address);
     return this.#sign(found);
@@ -117,8 +141,24 @@ export class Authenticator {
   #sign(from: SignIn): SignedIn {
     const { signingKey } = this.#deps.store.local();
     assert(signingKey !== undefined, 'rights with a user have a signing key');
-    const expiresAtMs = Math.min(from.expiresAtMs, Math.floor(this.#deps.env.clock.wallMs()) + SIGN_IN_MS);
+    const lifeMs = from.isRenewable === true ? RENEWED_MS : SIGN_IN_MS;
+    const expiresAtMs = Math.min(from.expiresAtMs, Math.floor(this.#deps.env.clock.wallMs()) + lifeMs);
     return { user: from.user.name, token: signInToken(signingKey, { ...from, expiresAtMs }), expiresAtMs };
+  }
+
+  #read(rights: Rights, token: string, wallMs: number): SignIn | undefined {
+    const renewable = renewableOf(token);
+    return readToken(rights, token, wallMs, renewable && this.#deps.store.renewals.endOf(renewable));
+  }
+
+  #reportUse(remembered: Remembered): void {
+    const { caller, renewable, reportedMs } = remembered;
+    if (renewable === undefined || caller instanceof Promise) return;
+    const { env, store } = this.#deps;
+    const wallMs = env.clock.wallMs();
+    if (Math.abs(wallMs - reportedMs) < USE_REPORT_MS) return;
+    remembered.reportedMs = wallMs;
+    if (userOf(store.local(), caller) !== undefined) store.renewals.noteUse(renewable);
   }
 
   #identifyAnew(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
@@ -129,12 +169,17 @@ export class Authenticator {
     };
     const found = this.#find(credentials, rights);
     const caller = found instanceof Promise ? found.then(admit) : admit(found);
-    const remembered = { authorization, cookie, rights, caller };
+    const renewable = renewableOf(authorization?.replace(BEARER, '') ?? '');
+    const remembered = { authorization, cookie, rights, caller, renewable, reportedMs: Number.NEGATIVE_INFINITY };
     this.#connections.set(connection, remembered);
+    this.#reportUse(remembered);
     if (!(caller instanceof Promise)) return caller;
     // Concurrent requests share one check, and keep their order. Each of them gets its error.
     caller.then(
-      (known) => (remembered.caller = known),
+      (known) => {
+        remembered.caller = known;
+        this.#reportUse(remembered);
+      },
       (error: unknown) => {
         if (!isWrongCredentials(error) && this.#connections.get(connection) === remembered)
           this.#connections.delete(connection);
@@ -165,7 +210,7 @@ export class Authenticator {
         },
       );
     }
-    const token = text.replace(/^Bearer +/i, '');
+    const token = text.replace(BEARER, '');
     return this.#byToken(token, rights) ?? this.#byNewToken(token, this.#deps.hostOf(connection));
   }
 
@@ -185,21 +230,23 @@ export class Authenticator {
   #byToken(token: string, rights: Rights): Caller | Promise<never> | undefined {
     const arrivedMs = this.#deps.env.clock.wallMs();
     const find = (now: Rights): UserCaller | undefined => {
-      const found = readToken(now, token, arrivedMs);
+      const found = this.#read(now, token, arrivedMs);
       if (found?.named === undefined) return found && byPassword(found.user);
       return { userId: found.user.id, tokenHash: found.named.hash };
     };
     const caller = find(rights);
     if (caller !== undefined) return caller;
     if (!rights.isEnabled) return { find };
-    if (readSignInToken(rights, token) === undefined) return undefined;
+    if (readSignInToken(rights, token) === undefined || renewableOf(token) !== undefined) return undefined;
     return Promise.reject(wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)'));
   }
 
-  /** The token may be newer than this node's copy of the rights. */
+  /** The token, or its renewal, may be newer than this node's copy of the rights. */
   async #byNewToken(token: string, address: string): Promise<Caller> {
     const found = this.#byToken(token, await this.#fresh());
     if (found !== undefined) return found;
+    const renewable = renewableOf(token);
+    if (renewable !== undefined && this.#deps.store.renewals.endOf(renewable) === undefined) throw rightsUnknown();
     throw this.#wrongToken(address);
   }
 

@@ -114,6 +114,13 @@ test('printable names stay apart in rows and backups, which then need feature le
   }
 });
 
+test('the same password changes nothing, unless another one came between', () => {
+  const again: Change = { kind: 'setPassword', user: 'root', passwordHash: 'new salt', sameAs: 'h' };
+  assert.deepEqual(usual().change(again).rows, usual().rows);
+  const { rights } = usual().change({ kind: 'setPassword', user: 'root', passwordHash: 'other' }, again);
+  assert.equal(rights.users.get('root')?.passwordHash, 'new salt');
+});
+
 test('a grant replaces that on the same keys, and half of it can be revoked', () => {
   const store = usual().change({ kind: 'grant', ...keys('app'), permission: 'readwrite' });
   const { users, roles } = store.rights;

@@ -46,7 +46,8 @@ interface KeysOfRole extends KeyRange {
 export type RightsChange = Readonly<
   | { kind: 'addUser'; user: string; passwordHash?: string | undefined; roles?: readonly string[] | undefined }
   | { kind: 'deleteUser'; user: string }
-  | { kind: 'setPassword'; user: string; passwordHash: string | undefined }
+  // Does nothing if the user still has `sameAs`, another hash of this password.
+  | { kind: 'setPassword'; user: string; passwordHash: string | undefined; sameAs?: string | undefined }
   | { kind: 'grantRole' | 'revokeRole'; user: string; role: string }
   // Adding `root` succeeds, because etcd's tools do it.
   | { kind: 'addRole' | 'deleteRole'; role: string }
@@ -98,7 +99,7 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
       return { deletes: [`users/${escapeName(name)}`, `tokens/${id}/`, ...roles.map((role) => memberKey(role, name))] };
     }
     case 'setPassword':
-      return { puts: [passwordPut(userNamed(rights, change.user), change.passwordHash)] };
+      return setPassword(userNamed(rights, change.user), change);
     case 'grantRole': {
       const { name, roles } = userNamed(rights, change.user);
       if (roles.includes(roleNamed(rights, change.role).name)) return undefined;
@@ -183,6 +184,10 @@ function addUser(rights: Rights, { user: name, passwordHash, roles = [] }: Chang
   requireRoom(new Set(roles).size - 1, ROLES_PER_USER_MAX, 'roles for each user');
   const members = [...new Set(roles)].map((role): RowPut => [memberKey(roleNamed(rights, role).name, name), {}]);
   return { puts: [userPut({ name, id: context.newId, passwordHash, passwordNumber: 1 }), ...members] };
+}
+
+function setPassword(user: User, { passwordHash, sameAs }: Change<'setPassword'>): Writes | undefined {
+  return sameAs !== undefined && sameAs === user.passwordHash ? undefined : { puts: [passwordPut(user, passwordHash)] };
 }
 
 function passwordPut(user: User, passwordHash: string | undefined): RowPut {

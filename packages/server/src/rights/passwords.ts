@@ -19,6 +19,8 @@ export const WAITING_PER_NAME_MAX = 16;
 export const WAITING_ADDRESSES_MAX = 256;
 /** A check at this cost takes seconds, in which all other passwords wait. etcd's default is 10. */
 export const BCRYPT_COST_MAX = 15;
+/** bcrypt ignores the rest of a password. */
+const BCRYPT_BYTES = 72;
 const REMEMBERED_MAX = 10_000;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
@@ -93,11 +95,15 @@ export class Passwords {
   /** Like {@link hashPassword}, when it is the turn of `address`. */
   async hash(password: string, address: string): Promise<string> {
     checkNewPassword(password);
-    const queue = this.#queueOf(address);
-    const sinceMs = this.#deps.clock.nowMs();
-    const result = this.#append(queue, sinceMs, () => this.#alone(sinceMs, () => hashPassword(this.#deps, password)));
-    this.#countUntil(queue, queue.last);
-    return result;
+    return this.#inTurn(address, () => hashPassword(this.#deps, password));
+  }
+
+  /** For a change of the password: `stored` if that is a hash of it. Another password causes no pause. */
+  async sameHash(password: string, stored: string | undefined, address: string): Promise<string | undefined> {
+    checkNewPassword(password);
+    if (stored === undefined) return undefined;
+    if (bcryptCostOf(stored) !== undefined && Buffer.byteLength(password) > BCRYPT_BYTES) return undefined;
+    return this.#inTurn(address, async () => ((await this.#matches(password, stored)) ? stored : undefined));
   }
 
   /**
@@ -132,6 +138,14 @@ export class Passwords {
   /** Refuses what still waits. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  #inTurn<Result>(address: string, scrypt: () => Promise<Result>): Promise<Result> {
+    const queue = this.#queueOf(address);
+    const sinceMs = this.#deps.clock.nowMs();
+    const result = this.#append(queue, sinceMs, () => this.#alone(sinceMs, scrypt));
+    this.#countUntil(queue, queue.last);
+    return result;
   }
 
   #isRemembered(keyed: Buffer, stored: string | undefined): boolean {

@@ -16,6 +16,7 @@ import { type FirstRights, type FirstRightsDeps, writeFirstRights } from './firs
 import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
 import { isName, isPlainName } from './names.js';
 import type { PasswordDeps } from './passwords.js';
+import { Renewals } from './renewals.js';
 import { DEFAULT_KEYSPACE_ID, type Grant, type Rights, type Role } from './rights.js';
 import { RightsError, rightsUnknown } from './rights-error.js';
 import { RightsWriter, type RightsWriterDeps } from './rights-writer.js';
@@ -57,6 +58,7 @@ export interface Author {
 }
 
 export class RightsStore {
+  readonly renewals: Renewals;
   readonly #deps: RightsStoreDeps;
   readonly #local: LocalRights;
   readonly #writer: RightsWriter;
@@ -69,6 +71,7 @@ export class RightsStore {
 
   constructor(deps: RightsStoreDeps) {
     this.#deps = deps;
+    this.renewals = new Renewals(deps);
     this.#local = new LocalRights(deps);
     this.#writer = new RightsWriter(deps, this.#local);
     this.#confirmations = new Confirmations(deps, this.#local);

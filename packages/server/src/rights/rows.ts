@@ -9,6 +9,7 @@
  * | `members/ROLE/USER` | empty: the user has the role |
  * | `grants/ROLE/DIGEST` | a grant; the digest is of its keyspace and range |
  * | `tokens/USER_ID/HASH` | a named token |
+ * | `renewals/USER_ID/TIME` | when a token of etcd's API ends (`renewals.ts`) |
  * | `receipts/NODE_ID` | the id of the last change that this node made (`rights-writer.ts`) |
  */
 import { Buffer } from 'node:buffer';

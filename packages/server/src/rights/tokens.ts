@@ -2,7 +2,8 @@
  * The two kinds of tokens. A sign-in token is signed, so every node can check it and none stores it. A named token is
  * random, and stored as its hash. Their prefixes tell them apart, also for programs that look for leaked secrets.
  *
- * A sign-in is made from a password or, for a cookie, from a named token, and ends when that does.
+ * A sign-in is made from a password or, for a cookie, from a named token, and ends when that does. One for etcd's
+ * clients is *renewable*: it can outlast the time in it (`renewals.ts`).
  */
 import { Buffer } from 'node:buffer';
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
@@ -12,7 +13,7 @@ import type { NamedToken, Rights, User } from './rights.js';
 export const SIGN_IN_MS = 12 * 3_600_000;
 
 const NAMED_TOKEN_BYTES = 32;
-const signInPattern = /^(kvs_(\d{1,16})\.(\d{1,16})(?:\.([\da-f]{64}))?)\.([\w-]{43})$/;
+const signInPattern = /^(kvs_(\d{1,16})\.(\d{1,16})(?:\.([\da-f]{64})|\.(r))?)\.([\w-]{43})$/;
 
 export interface SignIn {
   readonly user: User;
@@ -20,16 +21,31 @@ export interface SignIn {
   readonly named?: NamedToken | undefined;
   /** Wall-clock milliseconds since 1970. */
   readonly expiresAtMs: number;
+  /** Only for a password. */
+  readonly isRenewable?: boolean;
 }
 
-export function signInToken(key: Uint8Array, { user, named, expiresAtMs }: SignIn): string {
-  const claims = `kvs_${user.id}.${expiresAtMs}${named === undefined ? '' : `.${named.hash}`}`;
+/** Identifies a renewable token, and has no secret. */
+export interface RenewableToken {
+  readonly userId: number;
+  readonly signedEndMs: number;
+}
+
+/** Undefined for other tokens. Does not check the signature. */
+export function renewableOf(token: string): RenewableToken | undefined {
+  const [, , userId, expiresAtMs, , mark] = signInPattern.exec(token) ?? [];
+  return mark === undefined ? undefined : { userId: Number(userId), signedEndMs: Number(expiresAtMs) };
+}
+
+export function signInToken(key: Uint8Array, { user, named, expiresAtMs, isRenewable }: SignIn): string {
+  const last = isRenewable === true ? 'r' : named?.hash;
+  const claims = `kvs_${user.id}.${expiresAtMs}${last === undefined ? '' : `.${last}`}`;
   return `${claims}.${signatureOf(key, claims, named?.hash ?? user.passwordHash)}`;
 }
 
 /** Undefined unless it was signed in this cluster, for the present password or a present token of its user. */
 export function readSignInToken({ signingKey, usersById, tokens }: Rights, token: string): SignIn | undefined {
-  const [, claims = '', userId, expiresAtMs, hash, signature = ''] = signInPattern.exec(token) ?? [];
+  const [, claims = '', userId, expiresAtMs, hash, , signature = ''] = signInPattern.exec(token) ?? [];
   const user = usersById.get(Number(userId));
   const named = tokens.get(hash ?? '');
   if (signingKey === undefined || user === undefined) return undefined;
@@ -39,10 +55,14 @@ export function readSignInToken({ signingKey, usersById, tokens }: Rights, token
   return { user, named, expiresAtMs: Number(expiresAtMs) };
 }
 
-/** What a token of either kind stands for; undefined if it is not valid at this time. */
-export function readToken(rights: Rights, token: string, wallMs: number): SignIn | undefined {
+/**
+ * What a token of either kind stands for; undefined if it is not valid at this time.
+ * @param renewedEndMs replaces the time in the token
+ */
+export function readToken(rights: Rights, token: string, wallMs: number, renewedEndMs?: number): SignIn | undefined {
   const found = readSignInToken(rights, token) ?? readNamedToken(rights, token);
-  return found !== undefined && found.expiresAtMs > wallMs ? found : undefined;
+  const expiresAtMs = renewedEndMs ?? found?.expiresAtMs ?? 0;
+  return found !== undefined && expiresAtMs > wallMs ? { ...found, expiresAtMs } : undefined;
 }
 
 function readNamedToken({ tokens, usersById }: Rights, token: string): SignIn | undefined {

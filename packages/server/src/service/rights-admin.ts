@@ -84,7 +84,7 @@ export class RightsAdmin {
     return this.#deps.store.change({ kind: 'addUser', user, passwordHash: await this.#hash(password), roles }, author);
   }
 
-  /** Without `password`, the user has none any more. */
+  /** Without `password`, the user has none any more. The same password again changes nothing, so no sign-in ends. */
   async setPassword(caller: Caller, user: string, password?: NewPassword): Promise<Rights> {
     const author = await this.#author(caller, () => {
       const refusal = this.#deps.guard.refusal(caller, ROOT);
@@ -96,7 +96,11 @@ export class RightsAdmin {
       const message = 'users can only replace their own password, after signing in with it; anything else needs root';
       throw new KvorumError('PERMISSION_DENIED', message, { mayHaveHappened: false });
     });
-    return this.#deps.store.change({ kind: 'setPassword', user, passwordHash: await this.#hash(password) }, author);
+    const { store, passwords } = this.#deps;
+    const stored = store.local().users.get(user)?.passwordHash;
+    const sameAs = password && (await passwords.sameHash(password.text, stored, password.address));
+    // With a new salt even so: after another change, the old hash would make ended sign-ins valid again.
+    return store.change({ kind: 'setPassword', user, passwordHash: await this.#hash(password), sameAs }, author);
   }
 
   /** Resolves with the token, which is stored nowhere. */

@@ -28,6 +28,10 @@ test('users and roles are managed as in etcd, and every method has its rule', as
     ['auth/user/add', { name: 'app', password: 'app' }, ok()],
     ['auth/user/add', { name: 'app' }, refusal(400, 9, 'user name already exists')],
     ['auth/enable', {}, refusal(400, 9, 'root user does not have root role')],
+    ['auth/user/grant', { user: 'app', role: 'root' }, ok()],
+    ['auth/enable', {}, refusal(400, 9, 'root user does not have root role')],
+    ['auth/user/revoke', { name: 'app', role: 'root' }, ok()],
+    ['auth/role/list', {}, ok()],
     ['auth/role/add', { name: 'root' }, ok()],
     ['auth/role/add', { name: 'app' }, ok()],
     ['auth/role/add', { name: 'app' }, refusal(400, 9, 'role name already exists')],
@@ -68,6 +72,7 @@ test('users and roles are managed as in etcd, and every method has its rule', as
     ['kv/range', { key: 'eg==' }, denied],
     ['auth/user/get', { name: 'app' }, ok({ roles: ['app'] })],
     ['auth/user/get', { name: 'root' }, denied],
+    ['auth/user/changepw', { name: 'app', password: 'app' }, ok()],
     ['auth/user/changepw', { name: 'app', password: 'new' }, ok()],
     ['auth/user/get', { name: 'app' }, refusal(401, 16, 'invalid auth token')],
   ]);
@@ -76,10 +81,22 @@ test('users and roles are managed as in etcd, and every method has its rule', as
     ['auth/user/delete', { name: 'root' }, invalid],
     ['auth/user/revoke', { name: 'app', role: 'root' }, refusal(400, 9, 'role is not granted to the user')],
     ['auth/role/delete', { role: 'app' }, ok()],
-    ['auth/role/list', {}, ok({ roles: ['anonymous', 'root'] })],
+    ['auth/role/list', {}, ok({ roles: ['root'] })],
     ['auth/user/delete', { name: 'app' }, ok()],
     ['auth/user/get', { name: 'app' }, refusal(400, 9, 'user name not found')],
     ['auth/disable', {}, ok()],
   ]);
   assert.equal((await post(node, 'auth/status')).body['enabled'], undefined);
+});
+
+test('the role anonymous gets no new right, but keeps those that kvorum gave it', async (t) => {
+  const node = await startEtcdNode(t);
+  const grant = (perm: object) => post(node, 'auth/role/grant', { name: 'anonymous', perm });
+  await post(node, '/auth/roles/anonymous/grant', { access: 'read', prefix: 'app/' });
+  for (const perm of [all, { ...prefix, permType: 'READWRITE' }, { ...prefix, permType: 'WRITE' }])
+    assert.match(JSON.stringify((await grant(perm)).body), /"code":9.*kvorum role grant anonymous/);
+  assert.deepEqual(await grant(prefix), ok());
+  assert.deepEqual(await post(node, 'auth/role/list'), ok({ roles: ['anonymous'] }));
+  assert.deepEqual(await post(node, 'auth/role/get', { role: 'anonymous' }), ok({ perm: [prefix] }));
+  assert.deepEqual(await post(node, 'auth/role/revoke', { role: 'anonymous', ...prefix }), ok());
 });

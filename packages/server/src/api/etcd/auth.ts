@@ -4,7 +4,17 @@ import { type Init, keyAfter, KvorumError } from '@kvorum/protocol';
 import { authMethods } from '@kvorum/protocol/etcd/auth.js';
 import type { Permission } from '@kvorum/protocol/etcd/permission.js';
 import { rangeOfPermission } from '../../rights/etcd-range.js';
-import { type Grant, permissions, ROOT } from '../../rights/rights.js';
+import {
+  ANONYMOUS,
+  DEFAULT_KEYSPACE_ID,
+  type Grant,
+  isRoot,
+  NO_RIGHTS,
+  permissions,
+  ROOT,
+  type Role,
+} from '../../rights/rights.js';
+import { compareGrants } from '../../rights/rows.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { NewPassword, PlainChange } from '../../service/rights-admin.js';
 import { hostOf } from '../client-connection.js';
@@ -27,8 +37,7 @@ export const etcdAuthRows = etcdService(authMethods, {
       return { header: isEnabled ? {} : header(call), enabled: isEnabled, authRevision: Math.max(1, revision) };
     },
   },
-  // etcd's clients cannot say that they trust the network. `kvorum health` warns about ports without TLS.
-  authEnable: { access: 'root', answer: (_, call) => done(call, call.admin.enable(call.caller, undefined, true)) },
+  authEnable: { access: 'root', answer: (_, call) => done(call, enable(call)) },
   authDisable: change(() => ({ kind: 'disable' })),
 
   userAdd: {
@@ -70,15 +79,10 @@ export const etcdAuthRows = etcdService(authMethods, {
   },
   roleList: {
     access: 'root',
-    answer: async (_, call) => ({ header: header(call), roles: namesOf(await call.admin.roles(call.caller)) }),
+    answer: async (_, call) => ({ header: header(call), roles: namesOf(await listedRoles(call)) }),
   },
   roleDelete: change(({ role }) => ({ kind: 'deleteRole', role })),
-  roleGrantPermission: change(({ name, perm }) => {
-    if (perm === undefined) throw etcdError('permissionNotGiven');
-    const permission = permissions[perm.permType];
-    if (permission === undefined || perm.key.length === 0) throw etcdError('invalidAuthManagement');
-    return { kind: 'grant', role: name, keyspace: DEFAULT_KEYSPACE, permission, ...rangeOfPermission(perm) };
-  }),
+  roleGrantPermission: { access: 'root', answer: ({ name, perm }, call) => done(call, grant(call, name, perm)) },
   roleRevokePermission: change((request) => ({
     kind: 'revoke',
     role: request.role,
@@ -90,11 +94,44 @@ export const etcdAuthRows = etcdService(authMethods, {
 async function authenticate(call: MethodCall, name: string, password: string) {
   if (!(await call.admin.status()).isEnabled) throw etcdError('authNotEnabled');
   try {
-    const { token } = await call.auth.signIn(name, password, hostOf(call.server.connection));
+    const { token } = await call.auth.signInRenewably(name, password, hostOf(call.server.connection));
     return { header: header(call), token };
   } catch (error) {
     throw error instanceof KvorumError && error.code === 'UNAUTHENTICATED' ? etcdError('authFailed', error) : error;
   }
+}
+
+/** etcdctl gives the user root its role only after this error, so another user with that role is not enough. */
+async function enable({ admin, caller }: MethodCall): Promise<void> {
+  const root = (await admin.users(caller)).find(({ name }) => name === ROOT);
+  if (root !== undefined && !isRoot(root) && !(await admin.status()).isEnabled) throw etcdError('rootRoleMissing');
+  // etcd's clients cannot say that they trust the network. `kvorum health` warns about ports without TLS.
+  await admin.enable(caller, undefined, true);
+}
+
+/** Without unused built-in roles, which etcd does not have, and tools would try to delete. */
+async function listedRoles({ admin, caller }: MethodCall): Promise<readonly Role[]> {
+  const [all, users] = await Promise.all([admin.roles(caller), admin.users(caller)]);
+  const isUsed = ({ name, grants, abilities }: Role): boolean =>
+    grants.length + abilities.length > 0 || users.some(({ roles }) => roles.includes(name));
+  return all.filter((role) => !NO_RIGHTS.roles.has(role.name) || isUsed(role));
+}
+
+/** In etcd, `anonymous` is an ordinary role. So a grant to it may only repeat or narrow one that it has. */
+async function grant({ admin, caller }: MethodCall, role: string, perm: Permission | undefined): Promise<void> {
+  if (perm === undefined) throw etcdError('permissionNotGiven');
+  const permission = permissions[perm.permType];
+  if (permission === undefined || perm.key.length === 0) throw etcdError('invalidAuthManagement');
+  const range = rangeOfPermission(perm);
+  const covers = (old: Grant): boolean =>
+    compareGrants(old, { ...range, keyspaceId: DEFAULT_KEYSPACE_ID }) === 0 &&
+    (old.permission === permission || old.permission === 'readwrite');
+  if (role === ANONYMOUS && !(await admin.role(caller, role)).grants.some(covers)) {
+    const message =
+      'in kvorum, the role anonymous applies to all callers without credentials. Use another role; or, to open these keys to everybody: kvorum role grant anonymous';
+    throw new KvorumError('RIGHTS_REFUSED', message, { mayHaveHappened: false });
+  }
+  await admin.change(caller, { kind: 'grant', role, keyspace: DEFAULT_KEYSPACE, permission, ...range });
 }
 
 /** The row of a method that is one change. */

@@ -14,10 +14,9 @@ import { ImportedState } from '@kvorum/core/kv/imported-state.js';
 import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
 import type { ShardMeta } from '@kvorum/core/kv/meta.js';
 import { type Revision, revisionKeyMain } from '@kvorum/core/kv/revision.js';
-import { keyBytesMax, ProtoError, ProtoReader } from '@kvorum/protocol';
+import { keyBytesMax, ProtoError, ProtoReader, requestBytesCeiling } from '@kvorum/protocol';
 import { type KeyValue, readKeyValue } from '@kvorum/protocol/etcd/mvcc.js';
 import { shownKey } from '../../rights/denials.js';
-import { RECORD_BYTES_MAX } from '../../storage/gathered-batch.js';
 import { REVISION_MAX } from '../../storage/snapshots/restored-state.js';
 import { type BoltFile, damaged, overLimit } from './bolt-file.js';
 
@@ -25,7 +24,6 @@ const REVISION_BYTES = 17;
 const SEPARATOR = 0x5f;
 const DELETION_MARK = 0x74;
 const COMPACTION_MARKS = ['scheduledCompactRev', 'finishedCompactRev'];
-export const VALUE_BYTES_MAX = RECORD_BYTES_MAX - 2 * keyBytesMax;
 
 export interface CopiedKeys {
   readonly meta: ShardMeta;
@@ -101,8 +99,9 @@ function recordOf(main: number, bytes: Uint8Array, isDeletion: boolean): KeyValu
   if (!isValid || key.length === 0) throw damaged(`a record of revision ${main} is invalid`);
   if (key.length > keyBytesMax)
     throw overLimit(`the key ${shownKey(key)} at revision ${main}`, key.length, 'bytes', keyBytesMax);
-  if (value.length > VALUE_BYTES_MAX)
-    throw overLimit(`the value of ${shownKey(key)} at revision ${main}`, value.length, 'bytes', VALUE_BYTES_MAX);
+  const size = key.length + value.length;
+  if (size > requestBytesCeiling)
+    throw overLimit(`the key ${shownKey(key)} at revision ${main}`, size, 'bytes with its value', requestBytesCeiling);
   return record;
 }
 

@@ -46,7 +46,7 @@ export async function restoreEtcdSnapshot(
         if (leases > 0) notes.push(`Leases (${leases}) begin their whole ttl again when the cluster starts.`);
         if (largestBytes > requestBytesMax)
           notes.push(
-            `The largest key and value have ${largestBytes} bytes. To write as much, raise max-request-bytes.`,
+            `The largest key and value have ${largestBytes} bytes. To write as much, raise --max-request-bytes.`,
           );
         return { meta, content: { ...describeDefault({ meta, rows: records, rights }), keyspaces: [], missing: [] } };
       },
