@@ -95,7 +95,7 @@ const rows: readonly Row[] = [
     says: /cursor/,
   },
   { path: '/kv/?count&limit=2', status: 400, code: 'INVALID_ARGUMENT', field: 'limit', says: /cannot be combined/ },
-  { path: '/kv/?count&end=b', status: 400, code: 'INVALID_ARGUMENT', field: 'end', says: /cannot be combined/ },
+  { path: '/kv/?count&keys', status: 400, code: 'INVALID_ARGUMENT', field: 'keys', says: /cannot be combined/ },
   { path: '/kv/?prefix=a&start=b', status: 400, code: 'INVALID_ARGUMENT', field: 'start', says: /cannot be combined/ },
   { path: '/kv/?end=%g0', status: 400, code: 'INVALID_ARGUMENT', field: 'end', says: /percent-encoding/ },
   { path: '/kv/?prefix=%g0', status: 400, code: 'INVALID_ARGUMENT', field: 'prefix', says: /percent-encoding/ },

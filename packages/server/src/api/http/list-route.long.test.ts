@@ -119,6 +119,10 @@ test('start and end limit the keys, with any bytes; pages end there, too', async
   assert.deepEqual(await keys('end=a0'), ['a/1', 'a/2']);
   assert.deepEqual(await keys('start=b%ff&end='), ['Yv8=', 'c']);
   assert.deepEqual(await keys('start=c&end=b'), []);
+  for (const range of ['start=a%2f2&end=b', 'start=b%ff&end=', 'start=c&end=b', 'end=b']) {
+    const { length } = await keys(range);
+    assert.match((await api.call('GET', `/kv/?${range}&count`)).text, new RegExp(`^\\{"count":${length},`), range);
+  }
   const [first, cursor] = await keys('start=a/2&end=b&limit=1');
   assert.equal(first, 'a/2');
   assert.deepEqual(await keys(`start=a/2&end=b&limit=1&cursor=${cursor}`), ['a0']);

@@ -55,10 +55,10 @@ export const listRoute = route(
 );
 
 async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
-  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end', 'reverse', 'lifetimes', 'preview']);
+  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'reverse', 'lifetimes', 'preview']);
   const { count, revision } = await exchange.execute(
     operations.count,
-    { ...readOptions(query), prefix },
+    { ...readOptions(query), prefix, from: query.start, end: query.end },
     query.timeout,
   );
   exchange.sendJson(200, { count, revision }, ['X-Kvorum-Revision', String(revision)]);
