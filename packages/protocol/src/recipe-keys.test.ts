@@ -11,6 +11,7 @@ test('keys have the names that released versions use, and are recognized below a
     [keys.indexKey(keys.indexPrefix('lock', 'a/%', 0), 'new', 'x'), 'lock-order/a%2F%25/new/x'],
     [keys.indexKey(keys.indexPrefix('election', '{a/b}/c', 5), 'at', 'x'), 'election-order/{a/b}%2Fc/at/x'],
     [keys.queueKey(keys.recipePrefix('queue', 'a/b'), 'jobs', 'x'), 'queues/a/b/jobs/x'],
+    [keys.queueKey(keys.recipePrefix('queue', 'a'), 'repeat', 'x'), 'queues/a/repeat/x'],
   ] as const) {
     assert.equal(key, released);
     assert.deepEqual([key, `app/${key}`, `my${key}`].map(keys.isClaimOrJobKey), [true, true, false], key);

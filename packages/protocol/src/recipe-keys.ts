@@ -90,7 +90,7 @@ const indexedCandidate = new RegExp(`/${INDEXED}(${LEASE})-\\d+$`);
 const inQueue = new RegExp(`^(.+)/${anyOf(queueParts)}/[^/]+$`, 's');
 const claimOrJob = new RegExp(
   `(?<![a-z\\d])${anyOf([
-    `${recipeFolders.queue}${NAME}/${anyOf(jobParts)}/.`,
+    `${recipeFolders.queue}${NAME}/${anyOf([...jobParts, 'repeat'])}/.`,
     `${anyOf([recipeFolders.lock, recipeFolders.election])}${NAME}/${INDEXED}?${LEASE}(?:-\\d+)?$`,
     `${anyOf(Object.values(indexFolders))}${NAME}/${anyOf(indexParts)}/.`,
   ])}`,
