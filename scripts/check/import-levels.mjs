@@ -11,7 +11,7 @@ const PACKAGES = {
   client: ['protocol', 'grpc'],
   server: ['core', 'protocol', 'grpc', 'client'],
   cli: ['client', 'server', 'protocol', 'grpc'],
-  dashboard: ['server', 'protocol'],
+  dashboard: ['server', 'protocol', 'client'],
   sim: ['core', 'server', 'protocol', 'client'],
 };
 /** Additional packages for tests. */

@@ -153,6 +153,49 @@ test('coordination shows who holds, waits and leads, and retries a dead letter a
   await (await waiting).release();
 });
 
+test('a queue in a sharded keyspace shows its jobs as text, and deletes a dead letter', { skip }, async (t) => {
+  await node.cluster.keyspaces.create('shop', { shards: 2 });
+  const kv = node.keyspace('shop');
+  const lock = await kv.lock('report');
+  const queue = kv.queue('mails');
+  await queue.add({ to: 'nobody' }, { id: 'a/<b>', attempts: 1 });
+  await (await queue.take()).bury('<i>no</i>');
+  const [dead] = await kv.list({ prefix: 'queues/{mails}/dead/' }).toArray();
+  await kv.json.set(dead.key, { ...dead.json(), time: new Date(2027, 0, 15, 2, 30).getTime() });
+  await queue.add('<img src=x>', { id: 'usual' });
+  await queue.add({ to: 'ann' }, { id: 'urgent', priority: 9 });
+  await queue.add(3, { id: 'later', priority: 2, delay: '1h' });
+  await queue.repeat('at/night', 4, { cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
+  await queue.pause();
+  const page = await open(t, { path: '#coordination?keyspace=shop' });
+  await page.getByRole('cell', { name: 'report', exact: true }).waitFor();
+  await page.getByRole('row', { name: 'mails (paused) 2 0 1 1' }).waitFor();
+  await page.getByText('Jobs of mails').click();
+  await page.getByText(/^The oldest job has waited/).waitFor();
+  await page.getByRole('region', { name: 'Dead letters of mails' }).getByText('2027-01-15 02:30:00').waitFor();
+  const cellsOf = async (title) => {
+    const cells = await page
+      .getByRole('region', { name: `${title} of mails` })
+      .locator('td')
+      .allTextContents();
+    return cells.join('|').replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/g, 'TIME');
+  };
+  assert.deepEqual(await Promise.all(['Waiting jobs', 'Delayed jobs', 'Repeating jobs', 'Dead letters'].map(cellsOf)), [
+    'urgent|TIME|9|{"to":"ann"}|usual|TIME|0|"<img src=x>"',
+    'later|TIME|2|3',
+    'at/night|30 2 * * * (Europe/Berlin)|TIME|4',
+    'Retry Delete|a/<b>|TIME|{"to":"nobody"}|<i>no</i>',
+  ]);
+  page.once('dialog', (dialog) => dialog.accept());
+  await press(page, 'Delete');
+  await page.getByRole('row', { name: 'mails (paused) 2 0 1 0' }).waitFor();
+  assert.deepEqual(
+    (await kv.list().toArray()).filter((row) => row.keyText().includes('<b>')),
+    [],
+  );
+  await lock.release();
+});
+
 test('a deleted key can be restored from its history', { skip }, async (t) => {
   await node.set('gone', 'one');
   await node.delete('gone');

@@ -1,41 +1,32 @@
 /** The Coordination page: the locks, elections, queues and leases of a keyspace. */
-import type { ComponentChildren, JSX } from 'preact';
+import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { prefixBeforeRecipe } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clockTime, count, duration } from './format.js';
-import { Coloured } from './json.js';
-import { baseOf, binaryOf, endOf, keyPath, type Row, showKey } from './key.js';
-import { grantsFor, may, type Me, useMe } from './me.js';
+import { baseOf, keyPath, type Row, showKey } from './key.js';
+import { grantsFor, mayUse, type Me, useMe } from './me.js';
 import { hashOf, keysOf } from './place.js';
+import { Queues } from './queues.js';
 import {
   type Claim,
   findPrefixes,
   type Folder,
   kinds,
   leaseOf,
-  type Letter,
   type Listed,
-  type Queue,
   readAll,
   readClaims,
-  readQueues,
-  retry,
+  showName,
 } from './recipes.js';
 import { messageOf, requestJson } from './request.js';
+import { POLL_MS, Section, TEXT_CHARS } from './section.js';
 import { Table } from './table.js';
 
-const POLL_MS = 2_000;
 const LEASES_MAX = 100;
 /** How many leases are read to find those of the owners. */
 const CLAIM_LEASES_MAX = 2_000;
 const PREFIXES_SHOWN = 30;
 const WAITERS_SHOWN = 3;
-const TEXT_CHARS = 120;
-
-function mayUse(me: Me, access: 'read' | 'write', keyspace: string, prefix: string): boolean {
-  const start = binaryOf({ key: prefix });
-  return may(me, access, keyspace, { start, end: endOf(start) });
-}
 
 /** The prefix itself if the user may read all of it, or else the granted prefixes within it. */
 function readableIn(me: Me, keyspace: string, prefix: string): readonly string[] {
@@ -151,52 +142,6 @@ function Prefixes({ keyspace, current }: InKeyspace & { readonly current: string
   );
 }
 
-interface SectionProps<T> {
-  readonly title: string;
-  /** Gets the items of the last read. */
-  readonly read: (known: readonly T[]) => Promise<Listed<T>>;
-  /** Reads again at once when this changes. */
-  readonly version?: number;
-  readonly children: (items: readonly T[]) => ComponentChildren;
-}
-
-/** Keeps its items up to date, and says when it cannot. */
-function Section<T>({ title, read, version, children }: SectionProps<T>): JSX.Element {
-  const [listed, setListed] = useState<Listed<T>>();
-  const [problem, setProblem] = useState<string>();
-  useEffect(() => {
-    let isStopped = false;
-    let known = listed?.items ?? [];
-    const poll = async (): Promise<void> => {
-      while (!isStopped) {
-        try {
-          const now = document.hidden ? undefined : await read(known);
-          known = now?.items ?? known;
-          if (now !== undefined && !isStopped) setListed(now);
-          setProblem(undefined);
-        } catch (error) {
-          setProblem(`This is not up to date: ${messageOf(error)}. Trying again …`);
-        }
-        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-      }
-    };
-    void poll();
-    return () => {
-      isStopped = true;
-    };
-  }, [version]);
-  return (
-    <section class="panel coordination">
-      <h2>{title}</h2>
-      {problem && <p class="danger">{problem}</p>}
-      {listed === undefined && !problem && <p class="quiet">Loading …</p>}
-      {listed?.items.length === 0 && !listed.hasMore && <p class="quiet">None.</p>}
-      {listed !== undefined && listed.items.length > 0 && children(listed.items)}
-      {listed?.hasMore && <p class="quiet">There are more than this page shows.</p>}
-    </section>
-  );
-}
-
 interface Held extends Claim {
   /** When this page first saw the owner. A node does not keep the time of a write. */
   readonly seenMs: number;
@@ -240,7 +185,7 @@ function Claims({ folder, title, owner: heading }: ClaimsProps): JSX.Element {
         <Table label={title} columns={['Name', heading, 'Since', 'Lease left', 'Token', 'Waiting']}>
           {claims.map(({ name, line: [owner, ...waiting], seenMs, lease }) => (
             <tr key={name}>
-              <td>{showKey({ key: name })}</td>
+              <td title={name}>{showName(keyspace, name)}</td>
               <td>{owner && link(owner)}</td>
               <td title="When this page first saw it">{clockTime(seenMs)} or earlier</td>
               <td>{lease ? `${duration(lease.remainingMs)} of ${duration(lease.ttlMs)}` : '–'}</td>
@@ -256,83 +201,6 @@ function Claims({ folder, title, owner: heading }: ClaimsProps): JSX.Element {
         </Table>
       )}
     </Section>
-  );
-}
-
-function Queues({ folder }: { readonly folder: Folder }): JSX.Element {
-  const { keyspace } = folder;
-  const read = (known: readonly Queue[]) => readAll(folder, (part) => readQueues(folder, part, known));
-  const [retries, setRetries] = useState(0);
-  return (
-    <Section title="Queues" read={read} version={retries}>
-      {(queues) => (
-        <>
-          <Table label="Queues" columns={['Name', 'Waiting', 'Active', 'Delayed', 'Dead letters']}>
-            {queues.map(({ name, waiting, active, delayed, isExact, dead }) => (
-              <tr key={name}>
-                <td>{showKey({ key: name })}</td>
-                <td>{count(waiting)}</td>
-                <td>{`${isExact ? '' : 'at least '}${count(active)}`}</td>
-                <td>{`${isExact ? '' : 'at most '}${count(delayed)}`}</td>
-                <td class={dead > 0 ? 'danger' : ''}>{count(dead)}</td>
-              </tr>
-            ))}
-          </Table>
-          {queues
-            .filter(({ letters }) => letters.length > 0)
-            .map((queue) => (
-              <Letters key={queue.name} keyspace={keyspace} queue={queue} onRetried={() => setRetries((n) => n + 1)} />
-            ))}
-        </>
-      )}
-    </Section>
-  );
-}
-
-interface LettersProps extends InKeyspace {
-  readonly queue: Queue;
-  readonly onRetried: () => void;
-}
-
-function Letters({ keyspace, queue, onRetried }: LettersProps): JSX.Element {
-  const { name, prefix, letters, dead } = queue;
-  const mayRetry = mayUse(useMe(), 'write', keyspace, prefix);
-  const [problem, setProblem] = useState<string>();
-  const run = (letter: Letter): void => {
-    setProblem(undefined);
-    retry(keyspace, queue, letter).then(onRetried, (error: unknown) => setProblem(messageOf(error)));
-  };
-  const title = `Dead letters of ${showKey({ key: name })}`;
-  return (
-    <>
-      <h3>
-        {title} {dead > letters.length && <span class="quiet">(the oldest {letters.length})</span>}
-      </h3>
-      {problem && (
-        <p class="danger" role="alert">
-          {problem}
-        </p>
-      )}
-      <Table label={title} columns={[...(mayRetry ? ['Action'] : []), 'Job', 'Error']}>
-        {letters.map((letter) => (
-          <tr key={letter.name}>
-            {mayRetry && (
-              <td>
-                <button type="button" onClick={() => run(letter)}>
-                  Retry
-                </button>
-              </td>
-            )}
-            <td>
-              <code>
-                <Coloured text={letter.job?.slice(0, TEXT_CHARS) ?? 'too large to show'} />
-              </code>
-            </td>
-            <td>{letter.error}</td>
-          </tr>
-        ))}
-      </Table>
-    </>
   );
 }
 

@@ -48,6 +48,11 @@ export function clockTime(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB');
 }
 
+/** `2027-01-15 02:30:00`, in the browser's time zone. */
+export function dateAndTime(atMs: number | undefined): string {
+  return atMs === undefined ? '–' : `${new Date(atMs).toLocaleDateString('en-CA')} ${clockTime(atMs)}`;
+}
+
 /** Rounds to at most two significant digits, but keeps all digits before the decimal point. */
 function rounded(value: number): string {
   if (value >= 99.5 || Number.isInteger(value)) return String(Math.round(value));

@@ -83,3 +83,9 @@ function nameIn(grant: Grant, part: Part): { readonly key?: string; readonly key
   if (key !== undefined) return { key };
   return keyBase64 === undefined ? undefined : { keyBase64 };
 }
+
+/** For all keys with a prefix. */
+export function mayUse(me: Me, access: 'read' | 'write', keyspace: string, prefix: string): boolean {
+  const start = binaryOf({ key: prefix });
+  return may(me, access, keyspace, { start, end: endOf(start) });
+}
