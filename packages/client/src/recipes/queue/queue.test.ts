@@ -264,7 +264,8 @@ test('wrong arguments fail, and write nothing', async (t) => {
 
 test('strictJson covers all ways to add a job', async (t) => {
   const { node } = await tapped(t);
-  const kv = await connect(node.clientAddress ?? '', { strictJson: true });
+  const kv = await connect(node.clientAddress ?? '', { session: false, strictJson: true });
+  t.after(() => kv.close());
   const [queue, value] = [kv.queue('q'), { to: new Set([1]) }];
   const calls = [
     queue.add(value),
@@ -272,5 +273,5 @@ test('strictJson covers all ways to add a job', async (t) => {
     queue.addTo(kv.txn(), value),
     queue.repeat('r', value, { every: '1h' }),
   ];
-  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'INVALID_ARGUMENT' }))).finally(() => kv.close());
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'INVALID_ARGUMENT' })));
 });
