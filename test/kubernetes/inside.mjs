@@ -10,6 +10,7 @@ import { closedScenes } from './closed-scenes.mjs';
 import { writeImages } from './lib/image.mjs';
 import { OneNode } from './lib/one-node.mjs';
 import { Story } from './lib/story.mjs';
+import { moveScenes } from './move-scenes.mjs';
 import { scenes as podScenes } from './scenes.mjs';
 import { storeScenes } from './store-scenes.mjs';
 
@@ -18,6 +19,7 @@ const chosen = [
   ...(only.short ? podScenes.filter(({ isShort }) => isShort) : []),
   ...(only.closed ? closedScenes : []),
   ...(only.store ? storeScenes : []),
+  ...(only.move ? moveScenes : []),
 ];
 const scenes = chosen.length > 0 ? chosen : [...podScenes, ...storeScenes];
 process.once('disconnect', () => process.exit(1));
@@ -39,7 +41,7 @@ try {
     const folder = '/run/images';
     mkdirSync(folder);
     const images = await writeImages(folder, { 'kvorum:0.1.0': root, ...(old && { 'kvorum:0.0.9': old }) });
-    await node.start([images]);
+    await node.start([images], { isOnEtcd: only.move });
     rmSync(folder, { recursive: true });
   });
   story = new Story({ node, old, folder: join(scratch, 'typed'), logs: scratch });

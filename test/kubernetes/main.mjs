@@ -16,8 +16,14 @@ import { kubernetesProblem, PATH } from './lib/requirements.mjs';
 const CGROUPS = '/sys/fs/cgroup';
 
 const { values: only } = parseArgs({
-  options: { short: { type: 'boolean' }, closed: { type: 'boolean' }, store: { type: 'boolean' } },
+  options: {
+    short: { type: 'boolean' },
+    closed: { type: 'boolean' },
+    store: { type: 'boolean' },
+    move: { type: 'boolean' },
+  },
 });
+if (only.move && Object.keys(only).length > 1) throw new Error('--move begins on etcd, so it runs alone');
 const problem = await kubernetesProblem();
 if (problem !== undefined) {
   console.log(`kubernetes test: skipped, ${problem}`);
@@ -25,7 +31,7 @@ if (problem !== undefined) {
 }
 await preparePackage();
 // These scenes have no upgrade.
-const old = (only.short || only.store) && !only.closed ? {} : await prepareOldVersion(MANAGED_COMMIT);
+const old = (only.short || only.store || only.move) && !only.closed ? {} : await prepareOldVersion(MANAGED_COMMIT);
 if (old.problem !== undefined) throw new Error(old.problem);
 removeLeftovers();
 const scratch = makeScratch();

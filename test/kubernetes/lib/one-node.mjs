@@ -5,6 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +14,7 @@ import { must } from './must.mjs';
 import { Store } from './store.mjs';
 
 export const NODE_ADDRESS = '10.77.0.1';
+export const ETCD = 'http://127.0.0.1:2379';
 const PODS = '10.244.0.0/16';
 const SERVICES = '10.96.0.0/16';
 const API = 'https://127.0.0.1:6443';
@@ -24,6 +26,7 @@ export class OneNode {
   #home;
   #logs;
   #ended;
+  #running = new Map();
 
   /**
    * `home`: an empty temporary folder; `logs`: the folder for the logs of each program; `cgroup`: the parent of the
@@ -40,18 +43,44 @@ export class OneNode {
   }
 
   /** Resolves when pods can be scheduled. `images`: archives to load first. */
-  async start(images) {
+  async start(images, { isOnEtcd = false } = {}) {
     await this.#network();
     this.#startContainers();
     await this.store.create();
-    await this.#until('the store', () => this.store.etcdctl(['get', 'any']));
-    await this.#startControl();
+    await (isOnEtcd ? this.startEtcd('etcd') : this.startStore());
+    await this.#startControl(isOnEtcd ? ['--etcd-servers', ETCD] : this.store.apiServerFlags);
     await this.#until('containerd', () => run('ctr', this.containerd('version')));
     for (const image of images) await must('ctr', this.containerd('images', 'import', image));
     this.#startNode();
     await this.#makeVolumes();
     await this.#until('the node', () => this.kubectl('wait', '--for=condition=Ready', 'node/here', '--timeout=1s'));
     await this.#until('the account of pods', () => this.kubectl('get', 'serviceaccount', 'default'));
+  }
+
+  /** `restore`: see `Store.startAll`. */
+  async startStore(restore) {
+    await this.store.startAll(restore);
+    await this.#until('the store', () => this.store.etcdctl(['get', 'any']));
+  }
+
+  async startEtcd(folder) {
+    const urls = ['--listen-client-urls', ETCD, '--advertise-client-urls', ETCD];
+    this.startProgram('etcd', ['--data-dir', this.#folder(folder), ...urls]);
+    await this.#until('etcd', () => run('etcdctl', ['--endpoints', ETCD, 'get', 'any']));
+  }
+
+  /** Resolves with a function that starts it again. */
+  async stop(program) {
+    const { child, args } = this.#running.get(program);
+    child.removeAllListeners('exit');
+    if (!child.kill('SIGKILL')) throw new Error(`${program} had ended by itself; logs: ${this.#logs}`);
+    await once(child, 'exit');
+    return () => this.startProgram(program, args);
+  }
+
+  /** Names the first program that has ended by itself. */
+  get ended() {
+    return this.#ended;
   }
 
   /** Runs `kubectl`; resolves with exit code and output. */
@@ -77,13 +106,11 @@ export class OneNode {
     writeFileSync('/proc/sys/net/ipv4/ip_forward', '1');
   }
 
-  async #startControl() {
+  async startApiServer(storeFlags) {
     const { token } = this.api;
-    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-    const key = this.#file('accounts.key', privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    this.#file('admin.json', JSON.stringify(adminConfig(token)));
-    this.#start('kube-apiserver', [
-      ...[...this.store.apiServerFlags, '--watch-cache-sizes', 'podtemplates#0'],
+    const key = join(this.#home, 'accounts.key');
+    this.startProgram('kube-apiserver', [
+      ...[...storeFlags, '--watch-cache-sizes', 'podtemplates#0'],
       ...['--cert-dir', this.#folder('api'), '--advertise-address', NODE_ADDRESS],
       ...['--service-cluster-ip-range', SERVICES, '--service-account-issuer', 'https://kubernetes.default.svc'],
       ...['--service-account-key-file', key, '--service-account-signing-key-file', key],
@@ -91,13 +118,20 @@ export class OneNode {
       ...['--authorization-mode', 'RBAC', '--kubelet-preferred-address-types', 'InternalIP'],
     ]);
     await this.#until('the API server', () => this.kubectl('get', '--raw', '/readyz'));
-    this.#start('kube-controller-manager', [
+  }
+
+  async #startControl(storeFlags) {
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    const key = this.#file('accounts.key', privateKey.export({ type: 'pkcs8', format: 'pem' }));
+    this.#file('admin.json', JSON.stringify(adminConfig(this.api.token)));
+    await this.startApiServer(storeFlags);
+    this.startProgram('kube-controller-manager', [
       ...['--kubeconfig', this.kubeconfig, '--service-account-private-key-file', key, '--leader-elect=false'],
       // Lets pods verify the API server's certificate.
       ...['--root-ca-file', join(this.#folder('api'), 'apiserver.crt')],
       ...['--use-service-account-credentials', '--flex-volume-plugin-dir', this.#folder('volume-plugins')],
     ]);
-    this.#start('kube-scheduler', ['--kubeconfig', this.kubeconfig, '--leader-elect=false']);
+    this.startProgram('kube-scheduler', ['--kubeconfig', this.kubeconfig, '--leader-elect=false']);
   }
 
   #startContainers() {
@@ -117,7 +151,7 @@ restrict_oom_score_adj = true
 bin_dir = "/usr/lib/cni"
 conf_dir = "${networks}"
 `;
-    this.#start('containerd', ['--config', this.#file('containerd.toml', config)]);
+    this.startProgram('containerd', ['--config', this.#file('containerd.toml', config)]);
   }
 
   #startNode() {
@@ -142,12 +176,12 @@ conf_dir = "${networks}"
       evictionHard: { 'memory.available': '50Mi' },
       imageGCHighThresholdPercent: 100,
     };
-    this.#start('kubelet', [
+    this.startProgram('kubelet', [
       ...['--kubeconfig', this.kubeconfig, '--config', this.#file('kubelet.json', JSON.stringify(kubelet))],
       ...['--root-dir', this.#folder('kubelet'), '--cert-dir', this.#folder('kubelet-certs')],
       ...['--node-ip', NODE_ADDRESS, '--hostname-override', 'here'],
     ]);
-    this.#start('kube-proxy', [
+    this.startProgram('kube-proxy', [
       ...['--kubeconfig', this.kubeconfig, '--cluster-cidr', PODS, '--hostname-override', 'here'],
       // These settings belong to the machine, and must not change.
       ...[
@@ -165,7 +199,7 @@ conf_dir = "${networks}"
   }
 }
 `;
-    this.#start('coredns', ['-conf', this.#file('Corefile', names)]);
+    this.startProgram('coredns', ['-conf', this.#file('Corefile', names)]);
   }
 
   /** Volumes for claims without a class, as a kubelet gives a new disk to a pod with `fsGroup: 1000`. */
@@ -189,10 +223,11 @@ conf_dir = "${networks}"
     await must('kubectl', ['create', '-f', list], { env: this.env });
   }
 
-  #start(program, args) {
-    const log = openSync(join(this.#logs, `${program}.log`), 'w');
+  startProgram(program, args) {
+    const log = openSync(join(this.#logs, `${program}.log`), 'a');
     const child = spawn(program, args, { stdio: ['ignore', log, log] });
     closeSync(log);
+    this.#running.set(program, { child, args });
     child.on('error', ({ message }) => (this.#ended ??= `${program}: ${message}`));
     child.on('exit', (code, signal) => (this.#ended ??= `${program} ended (${signal ?? code})`));
   }

@@ -22,6 +22,7 @@ const OF_KUBERNETES = [
   'kubelet',
   'kube-proxy',
   'kubectl',
+  'etcd',
   'etcdctl',
   'coredns',
   'helm',

@@ -45,6 +45,7 @@ export class Store {
     ];
   }
 
+  /** Before any pod runs: the first `ip netns add` mounts over the namespaces of pods, which then cannot be deleted. */
   async create() {
     const nodes = IDS.flatMap((id) => ['--node', `node-${id}=${hostOf(id)}`]);
     await must(process.execPath, [KVORUM, 'certs', 'create', ...nodes, '--client', 'apiserver', '--out', this.#home]);
@@ -54,6 +55,13 @@ export class Store {
       await must('ip', ['link', 'add', name, 'master', 'eth0', 'up', 'type', 'veth', 'peer', 'eth0', 'netns', name]);
       await must('ip', ['-n', name, 'address', 'add', `${hostOf(id)}/24`, 'dev', 'eth0']);
       await must('ip', ['-n', name, 'link', 'set', 'eth0', 'up']);
+    }
+  }
+
+  /** `restore`: the arguments of `kvorum restore`, unless the nodes begin empty. */
+  async startAll(restore) {
+    for (const id of IDS) {
+      if (restore !== undefined) await must(process.execPath, [KVORUM, 'restore', ...restore, ...this.#identity(id)]);
       this.start(id);
     }
   }
@@ -95,19 +103,13 @@ export class Store {
   }
 
   /** Runs etcd's own command; resolves with exit code and output. */
-  etcdctl(args, ids = IDS) {
+  etcdctl(args, ids) {
+    return run('etcdctl', [...this.etcdctlFlags(ids), ...args]);
+  }
+
+  etcdctlFlags(ids = IDS) {
     const { ca, cert, key } = this.#files('apiserver');
-    return run('etcdctl', [
-      '--endpoints',
-      ids.map(urlOf).join(),
-      '--cacert',
-      ca,
-      '--cert',
-      cert,
-      '--key',
-      key,
-      ...args,
-    ]);
+    return ['--endpoints', ids.map(urlOf).join(), '--cacert', ca, '--cert', cert, '--key', key];
   }
 
   /** Undefined unless all nodes answer, and name the same leader. */
