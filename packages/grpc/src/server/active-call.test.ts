@@ -188,6 +188,17 @@ test('a signal that is first accessed after the end is already aborted', () => {
   assert.equal(call.signal.reason.code, Status.CANCELLED);
 });
 
+test('listeners hear of an abort once, also those that come after it', () => {
+  const { call } = callOf(unary(text, text, () => new Promise<string>(() => {})));
+  const heard: string[] = [];
+  call.onData(message('hi'), true);
+  for (const name of ['first', 'second']) call.onAbort(() => heard.push(name));
+  assert.equal(heard.length, 0);
+  call.onClose(new StreamClosed(8, 'reset'));
+  call.onAbort(() => heard.push('late'));
+  assert.deepEqual(heard, ['first', 'second', 'late']);
+});
+
 test('a stream of responses stops when the client stops reading or disconnects', async () => {
   const made: number[] = [];
   const method = serverStream(text, text, async function* () {

@@ -52,6 +52,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   #pump: MessagePump<unknown> | undefined = undefined;
   #timer: WheelTimer | undefined = undefined;
   #abort: AbortController | undefined = undefined;
+  #abortListeners: readonly (() => void)[] | undefined = undefined;
   /** Why the call has ended, if it was not answered. */
   #end: GrpcError | undefined = undefined;
   #metadata: Metadata | undefined = undefined;
@@ -110,6 +111,11 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       if (this.#end !== undefined) this.#abort.abort(this.#end);
     }
     return this.#abort.signal;
+  }
+
+  onAbort(listener: () => void): void {
+    if (this.#end !== undefined) listener();
+    else this.#abortListeners = this.#abortListeners?.concat(listener) ?? [listener];
   }
 
   sendMetadata(metadata: Metadata): void {
@@ -388,6 +394,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       this.#requests?.abort(error);
       this.#pump?.stop();
       this.#abort?.abort(error);
+      for (const listener of this.#abortListeners ?? []) listener();
     }
   }
 }

@@ -27,6 +27,11 @@ export interface ServerCall {
    * Created on first access, since most handlers don't need it.
    */
   readonly signal: AbortSignal;
+  /**
+   * Calls `listener` when the signal aborts, at once if it has. A signal takes much more memory, which matters for calls
+   * that stay open. Absent in calls that come from other transports.
+   */
+  onAbort?(listener: () => void): void;
   /** Sends the response's metadata at once, before any message. Throws if metadata or messages were already sent. */
   sendMetadata(metadata: Metadata): void;
   /** Sets the metadata that is sent with the status, whatever that will be. */

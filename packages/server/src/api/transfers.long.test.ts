@@ -213,6 +213,6 @@ test('when too many answers wait, a write is refused before it happens, but not 
 test('a small node allows fewer watches, and one with a long key counts as several', async (t) => {
   const { node } = await startWithRights(t, { memoryBytes: '64MiB' });
   await node.kv.watch({ key: Buffer.alloc(3 * 4_096) });
-  for (let count = 4; count < 273; count += 1) await node.kv.watch({ key });
-  await assert.rejects(node.kv.watch({ key }), /too many watches on this node; allowed: 273/);
+  for (let count = 7; count < 546; count += 1) await node.kv.watch({ key });
+  await assert.rejects(node.kv.watch({ key }), /too many watches on this node; allowed: 546/);
 });

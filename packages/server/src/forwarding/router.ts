@@ -104,7 +104,8 @@ export class Router {
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
-    this.watchTotals = createWatchTotals(deps.memory);
+    // All of these are large.
+    this.watchTotals = createWatchTotals({ ...deps.memory, watchesMax: Math.floor(deps.memory.watchesMax / 2) });
     this.#bytesMax = Math.min(ROUTED_BYTES_MAX, 2 * deps.memory.buffer);
     this.#holders = new Holders(deps);
   }
@@ -316,11 +317,11 @@ export class Router {
 
   async #openStream(streaming: Streaming<unknown, unknown>, routed: Routed, original: unknown): Promise<unknown> {
     const first = (await this.#run(routed)) as Source;
-    const { keyspace, operation, nodeId, slot } = routed;
+    // The functions below must not keep `routed`: a watch may stay open for ever.
+    const { keyspace, operation, nodeId, owner, slot } = routed;
     const keyspaceId = routed.found?.keyspaceId ?? 0;
     const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined, slot };
-    const open = (rest: unknown) =>
-      this.#run(this.#prepare(operation, rest, call, routed.owner, true)) as Promise<Source>;
+    const open = (rest: unknown) => this.#run(this.#prepare(operation, rest, call, owner, true)) as Promise<Source>;
     const errorOf = ({ message }: ReplicaFailure): KvorumError => {
       const problem = `the stream of keyspace ${JSON.stringify(keyspace)} broke off (node ${nodeId}: ${message})`;
       return new KvorumError('UNAVAILABLE', `${problem}; try again`, { leader: undefined });

@@ -96,7 +96,7 @@ export class ServedShard {
       releaseBelow: (revision) => this.service.held.releaseBelow(revision),
     });
     this.service = new ShardKvService(
-      { shard: requests, clock, random, watchTotals },
+      { shard: requests, clock, random, watchTotals, isPlaced: placed !== undefined },
       {
         requestTimeoutMs: options.requestTimeoutMs,
         readRefusal: membership.readRefusal,

@@ -330,6 +330,8 @@ export interface WatchOptions {
   readonly waitsForLeader?: boolean | undefined;
   /** Only in `default`: the reader ignores the revision of a batch with events, as etcd's clients do. */
   readonly resumesAtLastEvent?: boolean | undefined;
+  /** Its reader doubles its memory, so it counts twice on a node with little of that. */
+  readonly isLarge?: boolean | undefined;
   /** An object that identifies the caller's connection, for the limit `WATCHES_PER_CONNECTION_MAX`. */
   readonly connection?: object | undefined;
   /** Time limit until the watch has started. */

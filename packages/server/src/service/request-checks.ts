@@ -57,6 +57,7 @@ const watchNames = [
   'fragment',
   'waitsForLeader',
   'resumesAtLastEvent',
+  'isLarge',
   'connection',
   'timeoutMs',
 ];
@@ -323,6 +324,7 @@ export function checkWatchOptions(options: WatchOptions): void {
   checkBoolean(options.fragment, 'fragment');
   checkBoolean(options.waitsForLeader, 'waitsForLeader');
   checkBoolean(options.resumesAtLastEvent, 'resumesAtLastEvent');
+  checkBoolean(options.isLarge, 'isLarge');
 }
 
 export function checkRevision(revision: unknown, field: string): void {

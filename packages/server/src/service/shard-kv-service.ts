@@ -87,7 +87,8 @@ export class ShardKvService {
     this.reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal);
     this.held = new HeldRevisions(clock);
     this.hub = new WatchHub(deps);
-    this.waits = new UnclaimedWaits({ shard, clock, watches: (deps.watchTotals ?? createWatchTotals()).watches });
+    const { watches, largeWeight } = deps.watchTotals ?? createWatchTotals();
+    this.waits = new UnclaimedWaits({ shard, clock, watches, largeWeight });
   }
 
   /** Sends a command to the shard, and resolves with its outcome. One that names a lease or session needs its `caller`. */

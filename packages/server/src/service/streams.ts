@@ -110,12 +110,10 @@ interface WatchPiece extends Kv.WatchBatch {
 }
 
 export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
-  portable: (options) => ({ ...options, connection: undefined }),
+  // Earlier versions refuse `isLarge`, and all routed watches are large.
+  portable: ({ isLarge: _isLarge, ...options }) => ({ ...options, connection: undefined }),
   guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch) }),
-  split: ({ fromRevision, batches, close, requestProgress }) => ({
-    ...sourceOf(fromRevision, piecesOf(batches), close),
-    requestProgress,
-  }),
+  split: (watch) => new WatchSource(watch),
   join(source, options, { connection }) {
     const release = countWatch(connection, source);
     let fromRevision = source.head;
@@ -233,19 +231,48 @@ function sourceOf<Head, Item>(head: Head, items: AsyncIterable<Item>, end?: () =
 /** Nobody reads a closed stream, so its failure concerns nobody. */
 export function ignore(): void {}
 
-async function* piecesOf(batches: AsyncIterable<Kv.WatchBatch>): AsyncGenerator<WatchPiece> {
-  for await (const { revision, events, isFragment } of batches) {
-    let first = 0;
-    let bytes = 0;
-    for (const [at, event] of events.entries()) {
-      if (at > first && bytes + eventBytes(event) > PIECE_BYTES) {
-        yield { revision, events: events.slice(first, at), isFragment, isPiece: true };
-        [first, bytes] = [at, 0];
-      }
-      bytes += eventBytes(event);
-    }
-    yield { revision, events: events.slice(first), isFragment, isPiece: false };
+/** Not a generator, which would make an idle watch much larger. */
+class WatchSource implements Source<number, WatchPiece> {
+  readonly head: number;
+  readonly requestProgress: () => void;
+  readonly #closeWatch: () => void;
+  readonly #batches: AsyncIterator<Kv.WatchBatch>;
+  /** The rest of the last batch. */
+  #pieces: WatchPiece[] = [];
+
+  constructor({ fromRevision, batches, close, requestProgress }: Kv.Watch) {
+    this.head = fromRevision;
+    this.requestProgress = requestProgress;
+    this.#closeWatch = close;
+    this.#batches = batches[Symbol.asyncIterator]();
   }
+
+  next(): Promise<WatchPiece | undefined> {
+    if (this.#pieces.length > 0) return Promise.resolve(this.#pieces.shift());
+    return this.#batches.next().then((next) => {
+      if (next.done !== true) this.#pieces = piecesOf(next.value);
+      return this.#pieces.shift();
+    });
+  }
+
+  close(): void {
+    this.#pieces = [];
+    this.#closeWatch();
+  }
+}
+
+function piecesOf({ revision, events, isFragment }: Kv.WatchBatch): WatchPiece[] {
+  const pieces: WatchPiece[] = [];
+  let first = 0;
+  let bytes = 0;
+  for (const [at, event] of events.entries()) {
+    if (at > first && bytes + eventBytes(event) > PIECE_BYTES) {
+      pieces.push({ revision, events: events.slice(first, at), isFragment, isPiece: true });
+      [first, bytes] = [at, 0];
+    }
+    bytes += eventBytes(event);
+  }
+  return pieces.concat({ revision, events: events.slice(first), isFragment, isPiece: false });
 }
 
 /** Open watches by client connection. They are counted here, because a replica does not see that connection. */

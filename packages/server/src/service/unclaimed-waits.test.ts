@@ -17,7 +17,7 @@ class Rig {
   isInTouch = true;
   term = 0;
   readonly #shard = { machine: () => this.machine, isInTouch: () => this.isInTouch };
-  readonly waits = new UnclaimedWaits({ shard: this.#shard, clock: this.clock, watches: this.watches });
+  readonly waits = new UnclaimedWaits({ shard: this.#shard, clock: this.clock, watches: this.watches, largeWeight: 1 });
   readonly #answered: string[] = [];
 
   /** One wait for each letter. */

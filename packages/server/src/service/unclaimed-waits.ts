@@ -12,7 +12,7 @@ import { KvorumError, waitUnclaimedMsMax } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { UnclaimedWait } from './kv-service.js';
-import { weightOf } from './watch/watcher-index.js';
+import { weightOf } from './watch/limits.js';
 
 /** How long the woken callers have to claim, before more are woken. */
 export const PASS_ON_MS = 250;
@@ -24,8 +24,9 @@ const SLICE_KEYS_MAX = 1_000;
 export interface UnclaimedWaitsDeps {
   readonly shard: Pick<ShardAccess, 'machine' | 'isInTouch'>;
   readonly clock: Clock;
-  /** The node's watches. A wait counts as one. */
+  /** The node's watches. A wait counts as a large one. */
   readonly watches: Shares;
+  readonly largeWeight: number;
 }
 
 interface Waiter {
@@ -73,12 +74,12 @@ export class UnclaimedWaits {
   open(machine: StateMachine, range: ClaimRange, owner: CommandCaller | undefined): UnclaimedWait {
     const { clock, watches } = this.#deps;
     this.#endOutdated();
-    if (!watches.hasRoom(owner, weightOfRange(range)))
+    if (!watches.hasRoom(owner, weightOfRange(this.#deps, range)))
       throw new KvorumError(
         'TOO_MANY_REQUESTS',
         `too many watches and waiting workers on this node; allowed: ${watches.limit}`,
       );
-    watches.add(owner?.id, weightOfRange(range));
+    watches.add(owner?.id, weightOfRange(this.#deps, range));
     this.#basis ??= {
       machine,
       term: machine.appliedTerm,
@@ -183,7 +184,7 @@ export class UnclaimedWaits {
   #end(waiter: Waiter, isFound: boolean): void {
     if (!this.#waiters.delete(waiter)) return;
     const { group } = waiter;
-    this.#deps.watches.add(waiter.ownerId, -weightOfRange(group.range));
+    this.#deps.watches.add(waiter.ownerId, -weightOfRange(this.#deps, group.range));
     waiter.answer(isFound);
     group.waiters.delete(waiter);
     group.newcomers.delete(waiter);
@@ -198,8 +199,8 @@ export class UnclaimedWaits {
   }
 }
 
-function weightOfRange({ prefix, marks }: ClaimRange): number {
-  return weightOf({ kind: 'range', start: prefix, end: marks });
+function weightOfRange({ largeWeight }: { readonly largeWeight: number }, { prefix, marks }: ClaimRange): number {
+  return weightOf(largeWeight, true, prefix.length + marks.length);
 }
 
 async function* only<Item>(item: Promise<Item>): AsyncGenerator<Item> {

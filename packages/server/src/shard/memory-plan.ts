@@ -11,8 +11,8 @@ const MIB = 1024 * KIB;
 /** For Node.js, the program, buffers and garbage. */
 const PROCESS_BYTES = 256 * MIB;
 const EMPTY_HEAP_BYTES = 24 * MIB;
-/** An idle one takes about this much. */
-const WATCH_BYTES = 12 * KIB;
+/** An idle one takes about this much. Larger kinds of watches count twice. */
+const WATCH_BYTES = 6 * KIB;
 const CONNECTION_BYTES = 16 * KIB;
 /** What `storage: memory` has on the heap for each record. */
 const RECORD_BYTES = 256;

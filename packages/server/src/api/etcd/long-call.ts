@@ -63,7 +63,7 @@ export class LongCall {
   /** The events of a watch that counts for the connection's limit. They end with the call, or with `closeWatches`. */
   async watch(options: WatchOptions): Promise<AsyncGenerator<WatchEvent>> {
     const { connection } = this.#call.server;
-    const watch = await this.#call.execute(operations.watch, '', { ...options, connection });
+    const watch = await this.#call.execute(operations.watch, '', { ...options, connection, isLarge: true });
     this.#watches.add(watch);
     if (this.#isClosed) this.closeWatches();
     return eventsOf(watch);

@@ -175,7 +175,9 @@ export class WatchStream {
 
   /** Fragments are cut from whole revisions, because those of two watches must not alternate. */
   #open(options: WatchOptions): Promise<Watch> {
-    return this.#deps.open({ ...options, fragment: false, resumesAtLastEvent: true });
+    // The first watch also counts for the stream.
+    const isLarge = this.#watchers.size === 0;
+    return this.#deps.open({ ...options, fragment: false, resumesAtLastEvent: true, isLarge });
   }
 
   #idFor(wantedId: bigint): bigint {

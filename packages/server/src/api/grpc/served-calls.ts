@@ -192,10 +192,13 @@ class ServedCall implements MethodCall, Receiver {
   }
 
   onClose(close: () => void): void {
-    this.#closers = [...(this.#closers ?? []), close];
+    this.#closers = this.#closers?.concat(close) ?? [close];
     this.#calls.closers.add(close);
-    this.server.signal.addEventListener('abort', close);
-    if (this.server.signal.aborted || this.#calls.isStopping) close();
+    const { server } = this;
+    if (this.#calls.isStopping) close();
+    else if (server.onAbort !== undefined) server.onAbort(close);
+    else if (server.signal.aborted) close();
+    else server.signal.addEventListener('abort', close);
   }
 
   answer(answer: UnaryAnswer, request: unknown): unknown {
@@ -306,7 +309,7 @@ class ServedCall implements MethodCall, Receiver {
     if (this.#room !== undefined) clock.defer(this.#room.close.bind(this.#room));
     if (this.#closers === undefined) return;
     for (const close of this.#closers) {
-      this.server.signal.removeEventListener('abort', close);
+      if (this.server.onAbort === undefined) this.server.signal.removeEventListener('abort', close);
       this.#calls.closers.delete(close);
       close();
     }

@@ -11,21 +11,26 @@ import { responsesOf } from './watch-responses.js';
 
 /** The first response means that the watch has started. */
 export async function* watchKeys(request: WatchRequest, call: MethodCall): AsyncGenerator<Init<WatchResponse>> {
-  const { keyspace, fromRevision, prevKv, progress, fragment, cursor } = request;
-  const options = { ...keysOf(request), fromRevision, prevKv, progress, fragment, connection: call.server.connection };
-  const watch = await call.execute(operations.watch, keyspace, cursor === '' ? options : { ...options, cursor });
-  call.onClose(() => watch.close());
+  const watch = await call.execute(operations.watch, request.keyspace, optionsOf(request, call.server.connection));
+  call.onClose(watch.close);
   const shorten = createShortener();
   const historyId = watch.historyId ?? call.info.historyId();
   yield { revision: watch.fromRevision - 1, historyId, cursor: watch.cursor && shorten(watch.cursor) };
   for await (const batch of watch.batches) yield* responsesOf(batch, shorten);
 }
 
-function keysOf({ key, prefix, start, end }: WatchRequest): WatchOptions {
+function optionsOf(request: WatchRequest, connection: object): WatchOptions {
+  const { key, prefix, start, end, fromRevision, prevKv, progress, fragment, cursor } = request;
   const hasRange = start.length > 0 || end.length > 0;
-  return {
-    key: key.length === 0 ? undefined : key.slice(),
-    prefix: prefix.length === 0 ? undefined : prefix.slice(),
-    range: hasRange ? { start: start.slice(), end: end.length === 0 ? undefined : end.slice() } : undefined,
+  const options = {
+    key: key.length === 0 ? undefined : key,
+    prefix: prefix.length === 0 ? undefined : prefix,
+    range: hasRange ? { start: start, end: end.length === 0 ? undefined : end } : undefined,
+    fromRevision,
+    prevKv,
+    progress,
+    fragment,
+    connection,
   };
+  return cursor === '' ? options : { ...options, cursor };
 }

@@ -47,7 +47,15 @@ function startWatch(exchange: Exchange, query: QueryOf<typeof ofPrefix>, { watch
   }
   const { resumption, cursor } = start;
   const position = cursor === undefined ? { fromRevision: resumption?.fromRevision } : { cursor };
-  const options = { ...keys, ...position, prevKv: query.prev, progress: true, fragment: true, connection: socket };
+  const options = {
+    ...keys,
+    ...position,
+    prevKv: query.prev,
+    progress: true,
+    fragment: true,
+    connection: socket,
+    isLarge: true,
+  };
   const parameter = cursor === undefined ? 'from' : 'cursor';
   const field = id === undefined ? parameter : EVENT_ID;
   watches.serve(exchange, { options, timeoutMs: query.timeout, resumption, field, shortIds: query.shortIds });

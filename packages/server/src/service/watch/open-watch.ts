@@ -3,7 +3,7 @@ import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import type { Watch, WatchBatch, WatchOptions, WatchState } from '../kv-service.js';
 import type { WatchHub } from './watch-hub.js';
 import type { Watcher } from './watcher.js';
-import type { WatchedKeys } from './watcher-index.js';
+import { nameOf, type WatchedKeys } from './watcher-index.js';
 
 /** Opens a watch on this replica's present state. Fails like {@link WatchHub.open}. */
 export function openWatch(hub: WatchHub, options: WatchOptions, owner?: CommandCaller): Watch {
@@ -16,6 +16,7 @@ export function openWatch(hub: WatchHub, options: WatchOptions, owner?: CommandC
     mayFragment: options.fragment === true,
     waitsForLeader: options.waitsForLeader === true,
     resumesAtLastEvent: options.resumesAtLastEvent === true,
+    isLarge: options.isLarge === true,
     connection: options.connection,
     owner: owner && { id: owner.id, isRoot: owner.isRoot },
   });
@@ -69,10 +70,8 @@ function resultOf(value: WatchBatch | undefined): IteratorResult<WatchBatch> {
   return value === undefined ? { done: true, value } : { done: false, value };
 }
 
-/** Copies, because the caller may reuse its bytes. */
 function keysOf({ key, prefix, range }: WatchOptions): WatchedKeys {
-  if (key !== undefined) return { kind: 'key', key: new Uint8Array(key) };
-  if (range === undefined) return { kind: 'prefix', prefix: new Uint8Array(prefix ?? []) };
-  const end = range.end === undefined ? undefined : new Uint8Array(range.end);
-  return { kind: 'range', start: new Uint8Array(range.start), end };
+  if (key !== undefined) return { kind: 'key', key: nameOf(key) };
+  if (range === undefined) return { kind: 'prefix', prefix: prefix === undefined ? '' : nameOf(prefix) };
+  return { kind: 'range', start: nameOf(range.start), end: range.end && nameOf(range.end) };
 }

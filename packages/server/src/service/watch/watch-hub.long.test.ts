@@ -341,7 +341,7 @@ test('watches of one node: the limit and one more', () => {
 
 test('the shards of a node share the limits of watches and of their memory', async () => {
   const others = { watches: WATCHES_MAX - 1, keptBytes: WATCHES_BYTES_KEPT };
-  const totals = { ...others, keptBytesMax: WATCHES_BYTES_KEPT, watches: new Shares(WATCHES_MAX) };
+  const totals = { largeWeight: 1, ...others, keptBytesMax: WATCHES_BYTES_KEPT, watches: new Shares(WATCHES_MAX) };
   totals.watches.add(undefined, others.watches);
   const [one, two] = [new WatchRig(totals), new WatchRig(totals)];
   const reader = one.open();

@@ -32,9 +32,10 @@ import {
   WATCHES_PER_CONNECTION_MAX,
   WATCH_LEADERLESS_MS,
   WATCH_PROGRESS_MS,
+  weightOf,
 } from './limits.js';
 import { Watcher, type WatcherOptions } from './watcher.js';
-import { WatcherIndex, weightOf } from './watcher-index.js';
+import { keyBytesOf, WatcherIndex } from './watcher-index.js';
 
 /** Records read, and events handed out, in one slice: some 2 ms. */
 const SLICE_RECORDS_MAX = 500;
@@ -59,21 +60,26 @@ export interface WatchHubDeps {
   readonly clock: Clock;
   /** Default: this hub is the only one. */
   readonly watchTotals?: WatchTotals | undefined;
+  /** Its watches come through the router, which makes them large. */
+  readonly isPlaced?: boolean | undefined;
 }
 
 /** What all hubs of a node have together, because the limits are per node. */
 export interface WatchTotals {
   readonly watches: Shares;
+  /** As how many watches one of twice the usual size counts: 1 if there is memory for all to be so large. */
+  readonly largeWeight: number;
   /** Of events that readers have not taken. */
   keptBytes: number;
   readonly keptBytesMax: number;
 }
 
 export function createWatchTotals(
-  { watchesMax, buffer } = { watchesMax: WATCHES_MAX, buffer: WATCHES_BYTES_KEPT },
+  { watchesMax, buffer } = { watchesMax: Number.POSITIVE_INFINITY, buffer: WATCHES_BYTES_KEPT },
 ): WatchTotals {
   return {
     watches: new Shares(Math.min(WATCHES_MAX, watchesMax)),
+    largeWeight: watchesMax < 2 * WATCHES_MAX ? 2 : 1,
     keptBytes: 0,
     keptBytesMax: Math.min(WATCHES_BYTES_KEPT, buffer),
   };
@@ -445,12 +451,18 @@ export class WatchHub {
     }
   }
 
-  #checkRoom({ connection, keys, owner }: WatcherOptions): void {
-    const isFull = !this.#totals.watches.hasRoom(owner, weightOf(keys));
+  #weightOf({ keys, isLarge }: WatcherOptions): number {
+    return weightOf(this.#totals.largeWeight, isLarge || this.#deps.isPlaced === true, keyBytesOf(keys));
+  }
+
+  #checkRoom(options: WatcherOptions): void {
+    const { connection, owner } = options;
+    const weight = this.#weightOf(options);
+    const isFull = !this.#totals.watches.hasRoom(owner, weight);
     const ofConnection = connection === undefined ? 0 : (this.#perConnection.get(connection) ?? 0);
     if (!isFull && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
     const where = isFull
-      ? `this node; allowed: ${this.#totals.watches.limit}`
+      ? `this node; allowed: ${this.#totals.watches.limit}${weight > 1 ? `, and this one counts as ${weight}` : ''}`
       : `one connection; allowed: ${WATCHES_PER_CONNECTION_MAX}`;
     throw new KvorumError('TOO_MANY_REQUESTS', `too many watches on ${where}`);
   }
@@ -466,7 +478,7 @@ export class WatchHub {
 
   #add(watcher: Watcher): void {
     this.#watchers.add(watcher);
-    this.#totals.watches.add(watcher.options.owner?.id, weightOf(watcher.options.keys));
+    this.#totals.watches.add(watcher.options.owner?.id, this.#weightOf(watcher.options));
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
@@ -475,7 +487,7 @@ export class WatchHub {
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {
     if (!this.#watchers.delete(watcher)) return;
-    this.#totals.watches.add(watcher.options.owner?.id, -weightOf(watcher.options.keys));
+    this.#totals.watches.add(watcher.options.owner?.id, -this.#weightOf(watcher.options));
     const { connection } = watcher.options;
     if (connection !== undefined) {
       const left = (this.#perConnection.get(connection) ?? 1) - 1;

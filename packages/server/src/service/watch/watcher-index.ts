@@ -4,13 +4,12 @@
  * change no more than one.
  */
 import { Buffer } from 'node:buffer';
-import { compareBytes } from '@kvorum/core/base/bytes.js';
 
-/** The keys a watcher wants. */
+/** The keys a watcher wants, from {@link nameOf}. */
 export type WatchedKeys =
-  | { readonly kind: 'key'; readonly key: Uint8Array }
-  | { readonly kind: 'prefix'; readonly prefix: Uint8Array }
-  | { readonly kind: 'range'; readonly start: Uint8Array; readonly end: Uint8Array | undefined };
+  | { readonly kind: 'key'; readonly key: string }
+  | { readonly kind: 'prefix'; readonly prefix: string }
+  | { readonly kind: 'range'; readonly start: string; readonly end: string | undefined };
 
 /** A set of watchers, indexed by their keys. */
 export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
@@ -22,9 +21,9 @@ export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
 
   add(watcher: W): void {
     const { keys } = watcher;
-    if (keys.kind === 'key') addTo(this.#byKey, nameOf(keys.key), watcher);
+    if (keys.kind === 'key') addTo(this.#byKey, keys.key, watcher);
     else if (keys.kind === 'range') this.#ranges.add(watcher);
-    else if (addTo(this.#byPrefix, nameOf(keys.prefix), watcher)) {
+    else if (addTo(this.#byPrefix, keys.prefix, watcher)) {
       const { length } = keys.prefix;
       this.#prefixLengths.set(length, (this.#prefixLengths.get(length) ?? 0) + 1);
     }
@@ -32,9 +31,9 @@ export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
 
   delete(watcher: W): void {
     const { keys } = watcher;
-    if (keys.kind === 'key') deleteFrom(this.#byKey, nameOf(keys.key), watcher);
+    if (keys.kind === 'key') deleteFrom(this.#byKey, keys.key, watcher);
     else if (keys.kind === 'range') this.#ranges.delete(watcher);
-    else if (deleteFrom(this.#byPrefix, nameOf(keys.prefix), watcher)) {
+    else if (deleteFrom(this.#byPrefix, keys.prefix, watcher)) {
       const { length } = keys.prefix;
       const left = (this.#prefixLengths.get(length) ?? 1) - 1;
       if (left === 0) this.#prefixLengths.delete(length);
@@ -45,25 +44,22 @@ export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
   /** All watchers that want `key`, in an order that depends only on the order of `add`. */
   match(key: Uint8Array): readonly W[] {
     const found: W[] = [];
-    if (this.#byKey.size > 0 || this.#byPrefix.size > 0) {
-      const name = nameOf(key);
-      pushAll(found, this.#byKey.get(name));
-      for (const length of this.#prefixLengths.keys()) {
-        if (length <= name.length) pushAll(found, this.#byPrefix.get(name.slice(0, length)));
-      }
+    const name = nameOf(key);
+    pushAll(found, this.#byKey.get(name));
+    for (const length of this.#prefixLengths.keys()) {
+      if (length <= name.length) pushAll(found, this.#byPrefix.get(name.slice(0, length)));
     }
-    for (const watcher of this.#ranges) if (isInRange(watcher.keys, key)) found.push(watcher);
+    for (const watcher of this.#ranges) if (isInRange(watcher.keys, name)) found.push(watcher);
     return found;
   }
 }
 
-function isInRange(keys: WatchedKeys, key: Uint8Array): boolean {
-  if (keys.kind !== 'range' || compareBytes(key, keys.start) < 0) return false;
-  return keys.end === undefined || compareBytes(key, keys.end) < 0;
+function isInRange(keys: WatchedKeys, name: string): boolean {
+  return keys.kind === 'range' && name >= keys.start && (keys.end === undefined || name < keys.end);
 }
 
-/** One character per byte. */
-function nameOf(key: Uint8Array): string {
+/** One character per byte, so names have the order of their keys. A short one takes far less memory than bytes. */
+export function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }
 
@@ -87,14 +83,7 @@ function deleteFrom<W>(map: Map<string, Set<W>>, name: string, watcher: W): bool
   return true;
 }
 
-/** The copies of a key of this size take as much memory as the rest of its watch. */
-const KEY_BYTES_PER_WATCH = 4_096;
-
-/** As how many watches one counts. */
-export function weightOf(keys: WatchedKeys): number {
-  const bytes =
-    keys.kind === 'range'
-      ? keys.start.length + (keys.end?.length ?? 0)
-      : (keys.kind === 'key' ? keys.key : keys.prefix).length;
-  return 1 + Math.floor(bytes / KEY_BYTES_PER_WATCH);
+export function keyBytesOf(keys: WatchedKeys): number {
+  if (keys.kind === 'range') return keys.start.length + (keys.end?.length ?? 0);
+  return (keys.kind === 'key' ? keys.key : keys.prefix).length;
 }

@@ -23,6 +23,7 @@ export interface WatcherOptions {
   readonly mayFragment: boolean;
   readonly waitsForLeader: boolean;
   readonly resumesAtLastEvent: boolean;
+  readonly isLarge: boolean;
   readonly connection: object | undefined;
   /** Undefined while rights are off. */
   readonly owner?: CommandCaller | undefined;
@@ -169,10 +170,10 @@ export class Watcher {
   }
 
   /** Waits for a batch, or for the end: undefined if the watch is closed. */
-  async wait(): Promise<WatchBatch | undefined> {
+  wait(): Promise<WatchBatch | undefined> {
     const ending = this.#ending;
-    if (ending?.failure !== undefined) throw ending.failure;
-    if (ending !== undefined) return undefined;
+    if (ending?.failure !== undefined) return Promise.reject(ending.failure);
+    if (ending !== undefined) return Promise.resolve(undefined);
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
     });

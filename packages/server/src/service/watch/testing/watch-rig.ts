@@ -30,7 +30,7 @@ export class WatchRig {
       clock: this.clock,
       shard: {
         machine: () => this.unreadable ?? this.machine,
-        isInTouch: (needsLeader = true) => this.isInTouch && (this.hasLeader || !needsLeader),
+        isInTouch: (needsLeader?: boolean) => this.isInTouch && (this.hasLeader || needsLeader === false),
         onChange: (listener) => {
           this.#listeners.add(listener);
           return () => this.#listeners.delete(listener);
