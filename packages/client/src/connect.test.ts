@@ -35,7 +35,11 @@ test('any call can be the first, also under fake timers', async (t) => {
   for (const keyspace of ['default', 'shop']) {
     for (const [call, expected] of firstCalls) {
       const kv = createClient(node.clientAddress, { keyspace });
-      assert.deepEqual(await call(kv).finally(() => kv.close()), expected);
+      try {
+        assert.deepEqual(await call(kv), expected);
+      } finally {
+        await kv.close();
+      }
     }
   }
 });

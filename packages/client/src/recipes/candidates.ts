@@ -9,35 +9,11 @@ import { ClientError, isDenial } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
 import type { CallOptions } from '../kv/call-options.js';
 import { Deferred } from '../kv/key-list.js';
-import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, type Place, withGrants } from './claim-keys.js';
+import type { Candidate, Outcome } from './candidate.js';
+import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, withGrants } from './claim-keys.js';
 import type { RecipeDeps } from './recipe.js';
 import { type StoredName, storedName } from './stored-name.js';
 import { watchUntil } from './watch-until.js';
-
-/** How the wait of a candidate ends. */
-export type Outcome =
-  | { readonly kind: 'owner'; readonly key: string; readonly token: number }
-  /** Its time is over, and a server has shown that another candidate is before it. */
-  | { readonly kind: 'refused' }
-  /** It has lost its place, and may queue again. */
-  | { readonly kind: 'lost' }
-  | { readonly kind: 'failed'; readonly error: unknown };
-
-/** One call of `lock` or `elect`. */
-export class Candidate {
-  readonly value: string;
-  readonly outcome = new Deferred<Outcome>();
-  /** Aborts when its ownership ends. */
-  readonly ownership = new AbortController();
-  /** Undefined until its key is written. */
-  place: Place | undefined = undefined;
-  /** Set when it leaves. Settles when its key is gone. */
-  removal: Deferred<void> | undefined = undefined;
-
-  constructor(value: string) {
-    this.value = value;
-  }
-}
 
 export interface CandidatesOptions extends Claimed {
   readonly ttlMs: number;

@@ -7,7 +7,8 @@ import type { Scheduled } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
-import { Candidate, Candidates, type Outcome } from './candidates.js';
+import { Candidate, type Outcome } from './candidate.js';
+import { Candidates } from './candidates.js';
 import { type Claimed, claimsPrefix } from './claim-keys.js';
 import { pause, type RecipeDeps } from './recipe.js';
 

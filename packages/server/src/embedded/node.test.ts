@@ -98,6 +98,8 @@ test('a node on disk writes, closes and starts again under fake timers', async (
   t.mock.timers.enable();
   for (const starts of [1, 2]) {
     const node = await startNode(options);
-    assert.equal((await node.increment('starts').finally(() => node.close())).value, starts);
+    t.after(() => node.close());
+    assert.equal((await node.increment('starts')).value, starts);
+    await node.close();
   }
 });

@@ -1,0 +1,28 @@
+/** One call that waits for a lock or a leadership. */
+import { Deferred } from '../kv/key-list.js';
+import type { Place } from './claim-keys.js';
+
+/** How the wait of a candidate ends. */
+export type Outcome =
+  | { readonly kind: 'owner'; readonly key: string; readonly token: number }
+  /** Its time is over, and a server has shown that another candidate is before it. */
+  | { readonly kind: 'refused' }
+  /** It has lost its place, and may queue again. */
+  | { readonly kind: 'lost' }
+  | { readonly kind: 'failed'; readonly error: unknown };
+
+/** One call of `lock` or `elect`. */
+export class Candidate {
+  readonly value: string;
+  readonly outcome = new Deferred<Outcome>();
+  /** Aborts when its ownership ends. */
+  readonly ownership = new AbortController();
+  /** Undefined until its key is written. */
+  place: Place | undefined = undefined;
+  /** Set when it leaves. Settles when its key is gone. */
+  removal: Deferred<void> | undefined = undefined;
+
+  constructor(value: string) {
+    this.value = value;
+  }
+}
