@@ -23,7 +23,13 @@ export class AllRecipes {
     this.#programs = Array.from({ length: knobs.apiClients === 0 ? 0 : knobs.recipePrograms }, (_, at) => {
       const host = cluster.addClientHost(`p${at}`);
       const ofAll = { queue, nodes, keyspace, isBusy: knobs.recipePrograms <= BUSY_PROGRAMS_MAX, notes: this.#notes };
-      return new RecipeProgram({ ...ofAll, isUp, host, log: (what) => log.add(host.name, what) });
+      return new RecipeProgram({
+        ...ofAll,
+        isUp,
+        host,
+        claims: at < knobs.claimingPrograms,
+        log: (what) => log.add(host.name, what),
+      });
     });
   }
 

@@ -47,6 +47,8 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   recipePrograms: whole(0, 20),
   rightsEveryMs: whole(0, MINUTES_MS),
   operatorActions: whole(0, 10_000),
+  queueWorkers: whole(0, 32),
+  claimingPrograms: whole(0, 32),
   replacements: whole(0, 100),
   keyspaces: whole(0, 20),
   keys: whole(1, 10_000),

@@ -143,6 +143,10 @@ export interface Knobs extends FoundingKnobs {
   readonly keyspaces: number;
   /** If above 0, the run is of another kind: an operator takes this many actions. Never drawn. */
   readonly operatorActions: number;
+  /** If above 0, the run is of another kind: this many workers share a queue. Never drawn. */
+  readonly queueWorkers: number;
+  /** How many of the programs with recipes let the server choose their jobs. Never drawn. */
+  readonly claimingPrograms: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */
   readonly shards: 0 | 1 | 2 | 4 | 8;
   readonly keys: number;
@@ -236,6 +240,8 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
       replacements: 0,
       keyspaces: 0,
       operatorActions: 0,
+      queueWorkers: 0,
+      claimingPrograms: 0,
       shards: 0,
       recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
       ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),

@@ -67,6 +67,7 @@ export class Totals {
   #restoreRuns = 0;
   #keyspaceRuns = 0;
   #operatorRuns = 0;
+  #queueRuns = 0;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -101,6 +102,11 @@ export class Totals {
     }
     if (report.knobs.operatorActions > 0) {
       this.#operatorRuns += 1;
+      this.#last ??= report;
+      return;
+    }
+    if (report.knobs.queueWorkers > 0) {
+      this.#queueRuns += 1;
       this.#last ??= report;
       return;
     }
@@ -162,7 +168,7 @@ export class Totals {
 
   print(): void {
     const seconds = (performance.now() - this.#startedMs) / 1000;
-    const seeds = Math.max(this.#runs, this.#restoreRuns, this.#keyspaceRuns, this.#operatorRuns);
+    const seeds = Math.max(this.#runs, this.#restoreRuns, this.#keyspaceRuns, this.#operatorRuns, this.#queueRuns);
     console.log(`\nfaults: ${list(this.#faults)}`);
     const failpoints = this.#failpointCuts
       .entries()
@@ -180,6 +186,7 @@ export class Totals {
     if (this.#restoreRuns > 0) console.log(`${this.#restoreRuns} runs with restores`);
     if (this.#keyspaceRuns > 0) console.log(`${this.#keyspaceRuns} runs with keyspaces`);
     if (this.#operatorRuns > 0) console.log(`${this.#operatorRuns} runs with an operator`);
+    if (this.#queueRuns > 0) console.log(`${this.#queueRuns} runs with a queue`);
     if (this.failed > 0) console.log(`failed: ${this.#failedSeeds.join('; ')}`);
     console.log(`${seeds} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
   }

@@ -37,6 +37,7 @@ import { checkHistory, checkWatchReports, checkWithFinalState, finalStateOf } fr
 import { pump } from './pump.js';
 import { converge, type RecoveryDeps, serveAgain, writeEverywhere } from './recovery.js';
 import { OperatorRun } from './operator/operator-run.js';
+import { QueueRun } from './queues/queue-run.js';
 import { RestoreRun } from './restores/restore-run.js';
 import { AllRights } from './rights/all-rights.js';
 import type { RunOptions, RunReport } from './run-report.js';
@@ -75,6 +76,7 @@ const VIOLATIONS_MAX = 5;
 /** Runs one seed. Rejects only if the simulator itself has a bug. */
 export function runSeed(seed: number, options: RunOptions = {}): Promise<RunReport> {
   if ((options.fixed?.operatorActions ?? 0) > 0) return new OperatorRun(seed, options).run();
+  if ((options.fixed?.queueWorkers ?? 0) > 0) return new QueueRun(seed, options).run();
   if ((options.fixed?.keyspaces ?? 0) > 0) return new KeyspaceRun(seed, options).run();
   const isReplaced = (options.fixed?.replacements ?? 0) > 0;
   return (isReplaced ? new RestoreRun(seed, options) : new Simulation(seed, options)).run();

@@ -35,7 +35,12 @@ export function roomFor(receiver: Receiver | undefined, bytes: number): AnswerRo
 /** Throws if too many answers of the user wait. Call it before the proposal: afterwards, a refusal is too late. */
 export function checkMayWait(receiver: Receiver | undefined, txn: Transaction): void {
   if (receiver?.transfers?.answers.hasWaiters !== true || receiver.room?.mayWait !== false) return;
-  if (hasOperation(txn, (each) => each.kind === 'get' || each.kind === 'claim' || ('prevKv' in each && each.prevKv === true)))
+  if (
+    hasOperation(
+      txn,
+      (each) => each.kind === 'get' || each.kind === 'claim' || ('prevKv' in each && each.prevKv === true),
+    )
+  )
     throw noRoomForAnswer({ mayHaveHappened: false });
 }
 

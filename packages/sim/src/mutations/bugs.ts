@@ -3,6 +3,7 @@
  * them when the simulator loads the modules, each behind a switch.
  */
 import type { Bug } from './bug.js';
+import { claimBugs } from './claim-bugs.js';
 import { historyBugs } from './history-bugs.js';
 import { indexBugs } from './index-bugs.js';
 import { keyspaceBugs } from './keyspace-bugs.js';
@@ -387,6 +388,7 @@ export const bugs = {
     ],
   },
   ...queueBugs,
+  ...claimBugs,
   ...historyBugs,
   ...keyspaceBugs,
   ...rightsBugs,

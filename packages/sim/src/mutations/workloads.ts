@@ -2,7 +2,9 @@
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
 import { operatorKnobs } from '../operator/operator-knobs.js';
+import { queueKnobs } from '../queues/queue-knobs.js';
 import { restoreKnobs } from '../restores/restore-seeds.js';
+import { claimBugs } from './claim-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
 import type { Mutation } from './plant.js';
 
@@ -112,6 +114,12 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   markNotChecked: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 500 },
   lateWorkerEndsJob: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 3000 },
   retriedJobDeleted: { ...locking, faults: ['clientPause'], faultEveryMs: 500, faultsMs: 10_000 },
+  retryClaimsAgain: { ...queueKnobs, faults: ['clientReset'], faultEveryMs: 30, thinkMs: 100 },
+  cacheSurvivesSnapshot: {
+    ...{ ...queueKnobs, shards: 0, faults: ['isolateLeader'], faultEveryMs: 2000, faultLastsMs: 2000, thinkMs: 100 },
+    ...{ logRetainBytes: 4096, segmentBytes: 4096, flushRows: 20 },
+  },
+  claimRightsOfFirstPrefix: { ...queueKnobs, rightsEveryMs: 1, faultsMs: 1000 },
   guardOutsideTransaction: {
     ...locking,
     // A holder must pause between the check and the write, for longer than its ttl, while another program runs.
@@ -129,5 +137,5 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 
 /** Empty for most bugs: the seed chooses everything. */
 export function knobsFor(mutation: Mutation): FixedKnobs {
-  return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : {});
+  return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : mutation in claimBugs ? queueKnobs : {});
 }

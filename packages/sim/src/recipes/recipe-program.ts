@@ -4,6 +4,7 @@
  */
 import { type Client, ClientError, type Job, type Kv, type Leadership, type Lock, type Queue } from '@kvorum/client';
 import { type ClientHost, drawClient } from '../api-clients/client-host.js';
+import { withoutClaims } from '../api-clients/without-claims.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
@@ -18,6 +19,8 @@ export interface RecipeProgramDeps {
   readonly keyspace: string | undefined;
   /** Jobs come by the dozen, and workers are large enough to take them as ranges, with two takes in flight. */
   readonly isBusy: boolean;
+  /** False: it chooses its own jobs. */
+  readonly claims: boolean;
   readonly notes: RecipeNotes;
   readonly log: (what: string) => void;
 }
@@ -55,7 +58,7 @@ export class RecipeProgram {
 
   constructor(deps: RecipeProgramDeps) {
     this.#deps = deps;
-    ({ client: this.#client, target: this.#target } = drawClient(deps.host, deps.nodes));
+    ({ client: this.#client, target: this.#target } = clientOf(deps));
   }
 
   start(): void {
@@ -128,7 +131,7 @@ export class RecipeProgram {
   ): Promise<void> {
     const { host, notes } = this.#deps;
     await this.#sleep(exponential(host.random, THINK_MS));
-    if (!(await this.#isStillHeld(held, workMs))) return;
+    if (!(await isStillHeld(this.#deps, held, workMs))) return;
     notes.calls += 1;
     // In a sharded keyspace, a lock guards only keys that have its name as their tag.
     const key = this.#deps.keyspace === undefined ? `recipes/${name}` : `recipes/{one}/${name}`;
@@ -138,20 +141,8 @@ export class RecipeProgram {
     const ended = (): void => void (isWaiting = false);
     writing.then(ended, ended);
     do await this.#sleep(OTHER_WORK_MS);
-    while (isWaiting && (await this.#isStillHeld(held, workMs)));
+    while (isWaiting && (await isStillHeld(this.#deps, held, workMs)));
     writes.push((await writing).revision);
-  }
-
-  /** Records that the program is working, unless the signal shows that it has lost the lock or job. */
-  async #isStillHeld({ signal }: Lock | Leadership | Job, workMs: number[]): Promise<boolean> {
-    const { queue } = this.#deps;
-    // After a pause, late timers run first, and one of them may end the lease.
-    for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > 10; ) {
-      beganMs = queue.nowMs;
-      await this.#sleep(1);
-    }
-    if (!signal.aborted) workMs.push(queue.nowMs);
-    return !signal.aborted;
   }
 
   async #work(): Promise<void> {
@@ -197,7 +188,7 @@ export class RecipeProgram {
     const attempt = { ...from, workMs: [], writes: [] };
     notes.attempts.push(attempt);
     await this.#sleep(isBusy ? 1 : exponential(random, 50));
-    await this.#isStillHeld(job, attempt.workMs);
+    await isStillHeld(this.#deps, job, attempt.workMs);
     const mayDie = !this.#isDraining && !this.#isStopped && client === this.#client;
     if (mayDie && chance(random, isBusy ? BUSY_MISHAP_SHARE : DEATH_SHARE)) {
       await this.#die();
@@ -210,11 +201,11 @@ export class RecipeProgram {
 
   /** Simulates a crash: nothing is released. */
   async #die(): Promise<void> {
-    const { host, nodes, log } = this.#deps;
+    const { host, log } = this.#deps;
     log('dies');
     const { processor } = host;
     const client = this.#client;
-    ({ client: this.#client, target: this.#target } = drawClient(host, nodes));
+    ({ client: this.#client, target: this.#target } = clientOf(this.#deps));
     await client.close();
     await new Promise<void>((resolve) => processor.setTimer(1, resolve));
   }
@@ -227,4 +218,23 @@ export class RecipeProgram {
   #sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.#deps.host.processor.setTimer(ms, resolve));
   }
+}
+
+/** Records that the program is working, unless the signal shows that it has lost the lock or job. */
+export async function isStillHeld(
+  { host, queue }: Pick<RecipeProgramDeps, 'host' | 'queue'>,
+  { signal }: Lock | Leadership | Job,
+  workMs: number[],
+): Promise<boolean> {
+  // After a pause, late timers run first, and one of them may end the lease.
+  for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > 10; ) {
+    beganMs = queue.nowMs;
+    await new Promise<void>((resolve) => host.processor.setTimer(1, resolve));
+  }
+  if (!signal.aborted) workMs.push(queue.nowMs);
+  return !signal.aborted;
+}
+
+function clientOf({ host, nodes, claims }: RecipeProgramDeps): ReturnType<typeof drawClient> {
+  return drawClient(host, nodes, claims ? undefined : withoutClaims);
 }

@@ -1,0 +1,104 @@
+/** A program with the real client that adds jobs to the queue, or works on them. */
+import { type Client, ClientError, type Job, type Kv, type Queue } from '@kvorum/client';
+import { type ClientHost, newClient } from '../api-clients/client-host.js';
+import { withoutClaims } from '../api-clients/without-claims.js';
+import type { RecipeNotes } from '../recipes/recipe-notes.js';
+import { isStillHeld, passingCodes } from '../recipes/recipe-program.js';
+import type { SimCluster } from '../sim-cluster.js';
+import { textOf } from '../words.js';
+import { chance, exponential, integerIn, pick } from '../world/chance.js';
+
+export const QUEUE_PREFIX = 'queues/{q}/';
+const JOB_TIMEOUT_MS = 2_000;
+const DEATH_SHARE = 0.02;
+const RETRY_SHARE = 0.15;
+
+export interface QueueProgramDeps {
+  readonly cluster: SimCluster;
+  readonly keyspace: string;
+  readonly notes: RecipeNotes;
+}
+
+export class QueueProgram {
+  readonly host: ClientHost;
+  /** Its cluster seems to lack claims. */
+  isOld: boolean;
+  /** It adds no more jobs, and does each job at once. */
+  isCalm = false;
+  readonly #deps: QueueProgramDeps;
+  #client: Client | undefined;
+
+  constructor(deps: QueueProgramDeps, name: string, isOld = false) {
+    this.#deps = deps;
+    this.host = deps.cluster.addClientHost(name);
+    this.isOld = isOld;
+  }
+
+  /** Runs a call in its process. Never rejects: undefined if the call has failed. */
+  call<Result>(work: (queue: Queue<number>, kv: Kv) => Promise<Result>): Promise<Result | undefined> {
+    const { cluster, keyspace } = this.#deps;
+    const nodes = cluster.machines.map(({ name }) => name);
+    const run = (): Promise<Result> => {
+      this.#client ??= newClient(this.host, nodes, (connections) => withoutClaims(connections, () => this.isOld));
+      const kv = this.#client.keyspace(keyspace);
+      return work(kv.queue('{q}', { timeout: JOB_TIMEOUT_MS, attempts: 1_000, backoff: 100 }), kv);
+    };
+    return new Promise<void>((resolve) => this.host.processor.input(resolve)).then(run).catch(this.#failed);
+  }
+
+  async keepAdding(everyMs: number): Promise<void> {
+    const { random } = this.host;
+    const { notes } = this.#deps;
+    for (; !this.isCalm; await this.#sleep(exponential(random, everyMs))) {
+      const values = Array.from({ length: pick(random, [1, 1, 1, 3, 20]) }, (_, at) => at);
+      const options = {
+        delay: chance(random, 0.3) ? integerIn(random, 1, 1_500) : 0,
+        priority: pick(random, [0, 0, 5]),
+      };
+      for (const id of (await this.call((queue) => queue.addMany(values, options))) ?? []) notes.added.add(id);
+    }
+  }
+
+  /** Started once for each client: a worker must go on by itself after every fault. */
+  work(): void {
+    const options = { concurrency: pick(this.host.random, [1, 3, 16]), onError: this.#failed };
+    void this.call((queue) => queue.work((job) => this.#attempt(job), options));
+  }
+
+  close(): void {
+    const client = this.#client;
+    this.#client = undefined;
+    this.host.processor.input(() => void client?.close());
+  }
+
+  async #attempt(job: Job<number>): Promise<void> {
+    const { cluster, notes } = this.#deps;
+    const { queue, log } = cluster;
+    const { host } = this;
+    const { name, random } = host;
+    log.add(name, `took ${job.id}, attempt ${job.attempt}`);
+    const from = { name: job.id, program: name, token: job.attempt, ttlMs: JOB_TIMEOUT_MS, fromMs: queue.nowMs };
+    const attempt = { ...from, workMs: [], writes: [] };
+    notes.attempts.push(attempt);
+    await this.#sleep(this.isCalm ? 1 : exponential(random, 30));
+    if ((await isStillHeld({ host, queue }, job, attempt.workMs)) && !this.isCalm && chance(random, DEATH_SHARE)) {
+      log.add(name, 'dies');
+      this.close();
+      this.work();
+      return new Promise(() => undefined);
+    }
+    if (!this.isCalm && chance(random, RETRY_SHARE)) return job.retry({ delay: pick(random, [0, 200]) });
+    notes.done.add(job.id);
+    await job.done();
+    notes.lastAttempts.push(attempt);
+  }
+
+  readonly #failed = (error: unknown): undefined => {
+    this.#deps.cluster.log.add(this.host.name, `failed ${error instanceof ClientError ? error.code : 'by a bug'}`);
+    if (!(error instanceof ClientError) || !passingCodes.has(error.code)) this.#deps.notes.bugs.push(textOf(error));
+  };
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.host.processor.setTimer(ms, resolve));
+  }
+}
