@@ -9,12 +9,15 @@ import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import { Lane } from '../servers/endpoint.js';
 import { failureOf, isOfServer, naming } from '../servers/failure.js';
-import { WATCH_ODD_FAILURES_MAX, WATCH_OPEN_TIMEOUT_MS } from '../watch/limits.js';
 import type { ListDeps } from './list.js';
 
 /** The feature level from which a transaction can claim. */
 export const CLAIM_LEVEL = 5;
 export const CLAIM_KEYS_MAX = 63;
+/** How long a server may take to begin a wait. */
+const OPEN_TIMEOUT_MS = 6_000;
+/** A wait fails after this many errors in a row that are neither a refusal nor an outage. */
+const ODD_FAILURES_MAX = 8;
 
 /** The key `PREFIX + NAME` is unclaimed while there is no key `MARKS + NAME`. */
 export interface ClaimRange {
@@ -74,7 +77,7 @@ export async function waitUnclaimed(depsOf: () => ListDeps, range: ClaimRange, s
       if (answer === 'found') return;
       failures = answer === 'ended' ? 0 : failures + 1;
       oddFailures = answer instanceof ClientError ? oddFailures + 1 : 0;
-      if (answer instanceof ClientError && oddFailures >= WATCH_ODD_FAILURES_MAX) throw answer;
+      if (answer instanceof ClientError && oddFailures >= ODD_FAILURES_MAX) throw answer;
       let stopListening: (() => void) | undefined;
       await new Promise<void>((resolve) => {
         const timer = deps.clock.schedule(backoffMs(failures + 1, deps.random), resolve);
@@ -103,7 +106,7 @@ async function ask(
   const shard = servers.shards?.ofKeys({ prefix });
   // Each server wakes its own waiters, so all go to the same one.
   const endpoint = await servers.choose(Lane.leaderRead, shard);
-  const options = { signal, historyId: servers.history.id, timeoutMs: waitUnclaimedMsMax + WATCH_OPEN_TIMEOUT_MS };
+  const options = { signal, historyId: servers.history.id, timeoutMs: waitUnclaimedMsMax + OPEN_TIMEOUT_MS };
   try {
     signal.throwIfAborted();
     let isFound = false;

@@ -167,7 +167,7 @@ test('a full set of ranges still has every key, in order', () => {
   const set = new RangeSet();
   for (const key of keys) set.add(key);
   let ranges = 1;
-  for (const key of keys.sort(Buffer.compare)) {
+  for (const key of keys.sort((a, b) => Buffer.compare(a, b))) {
     for (; set.first !== undefined && Buffer.compare(set.first.end, key) <= 0; ranges += 1) set.advance(set.first.end);
     assert.ok(set.first !== undefined && Buffer.compare(set.first.start, key) <= 0);
   }

@@ -155,6 +155,8 @@ export class LifetimeModel {
           results.push(added.value);
           break;
         }
+        case 'claim':
+          throw new Error('this model has no claims');
         case 'transaction': {
           const at = results.push(0) - 1;
           const nested = this.#run(operation.transaction, keys, results);
