@@ -130,7 +130,7 @@ test('Redis: strings with their expiry, over TLS too', { skip: !hasRedis && 'Red
   // A time in milliseconds, given as seconds.
   send('set far x ex 1700000000000');
   assert.match((await importing([url])).err, /nothing was written\n {2}the key "far" expires in more than 100 years/);
-  send('del far', 'set new 1', 'setrange huge 2000000 x');
+  send('del far', 'set new 1', 'setrange huge 11000000 x');
   assert.match((await importing([url])).err, /nothing was written\n {2}the value of "huge" is too large/);
   assert.equal(await node.get('new'), undefined);
 });

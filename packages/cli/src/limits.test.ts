@@ -5,7 +5,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { requestBytesMax } from '@kvorum/protocol';
+import { requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
 import { startMemoryNode } from './testing/memory-node.js';
 import { run } from './testing/run.js';
 
@@ -29,7 +29,7 @@ test('input without an end, or far past a limit, is refused before anything is s
     [['txn', '-', ...at], `\nput a '${'\u0001'.repeat(1_000_000)}'`, 2, /the input is too large/],
     [['txn', '-', ...at], `\nput ${'a '.repeat(1_000_000)}`, 2, /too many words/],
     [['txn', '-', ...at], `${'\n'.repeat(300_000)}x`, 2, /too many sections/],
-    [['put', 'k', '-', ...at], 'x'.repeat(requestBytesMax + 1), 2, /the input is too large/],
+    [['put', 'k', '-', ...at], 'x'.repeat(requestBytesCeiling + 1), 2, /the input is too large/],
     [['gossip-keys', 'install', endless, ...at], '', 2, /larger than 65536 bytes/],
     [['get', 'k', '--ca', endless, ...at], '', 2, /larger than 4194304 bytes/],
     [['certs', 'show', endless], '', 1, /larger than 4194304 bytes/],

@@ -367,9 +367,9 @@ test('config check and config print', async () => {
 });
 
 test('a value from stdin above the limit is refused before it is sent', async () => {
-  const { code, err } = await run(['put', 'k', '-'], { stdin: Buffer.alloc(1536 * 1024 + 1) });
+  const { code, err } = await run(['put', 'k', '-'], { stdin: Buffer.alloc(10 * 1024 * 1024 + 1) });
   assert.equal(code, 2);
-  assert.match(err, /allowed: 1572864 bytes/);
+  assert.match(err, /allowed: 10485760 bytes/);
 });
 
 test('status: exit 0 if ready, 1 if an endpoint does not answer, 7 if none does', async (context) => {

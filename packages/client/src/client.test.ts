@@ -67,7 +67,7 @@ test('wrong arguments are refused before anything is sent, and the error names t
   const rows: [Promise<unknown>, string, string?][] = [
     [client.get(''), 'key'],
     [client.set('k'.repeat(65_537), ''), 'key', 'KEY_TOO_LARGE'],
-    [client.set('k', new Uint8Array(1536 * 1024 + 1)), 'value', 'REQUEST_TOO_LARGE'],
+    [client.set('k', new Uint8Array(10 * 1024 * 1024 + 1)), 'value', 'REQUEST_TOO_LARGE'],
     [client.set('k', 'v', { ifModRevision: 1, ifAbsent: true }), 'ifAbsent'],
     [client.set('k', 'v', { ifModRevision: 0 }), 'ifModRevision'],
     [client.get('k', { revision: -1 }), 'revision'],

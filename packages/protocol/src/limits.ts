@@ -2,7 +2,7 @@
 
 /** The maximum length of a key. The minimum is 1. */
 export const keyBytesMax = 64 * 1024;
-/** The maximum size of a request with key, value and framing: 1.5 MiB, as in etcd. */
+/** The default of `maxRequestBytes`, for the keys and values of a request: 1.5 MiB, as in etcd. */
 export const requestBytesMax = 1536 * 1024;
 /** The largest key and value, together, that any cluster can have. */
 export const requestBytesCeiling = 10 * 1024 * 1024;

@@ -1,5 +1,5 @@
 /** The commands that write a key. */
-import { requestBytesMax } from '@kvorum/protocol';
+import { requestBytesCeiling } from '@kvorum/protocol';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { byteField } from '../bytes-text.js';
 import { hintAtCrossSlot } from '../client/client-failure.js';
@@ -79,7 +79,7 @@ function putCommand(terminal: Terminal): Command {
     .addHelpText('after', PUT_EXAMPLES)
     .action(async (text: string, valueText: string, flags: PutFlags) => {
       const key = readKey(text, flags.base64);
-      const value = valueText === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(valueText, 'utf8');
+      const value = valueText === '-' ? await readInput(terminal, requestBytesCeiling) : Buffer.from(valueText, 'utf8');
       const { ifRevision, ifAbsent, ttl, lease } = flags;
       const lifetime = { ttl, lease: lease === undefined ? undefined : { id: lease } };
       const condition = ifRevision === undefined ? { ifAbsent } : { ifModRevision: ifRevision };

@@ -1,7 +1,7 @@
 /** The first reading of an import, which finds everything that would stop it half way. */
 import { type Client, ClientError } from '@kvorum/client';
 import { TTL_MS_MAX } from '@kvorum/client/internal/kv/call-options.js';
-import { hasTag, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
+import { hasTag, keyBytesMax, requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
 import { isClaimOrJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Progress } from '../progress.js';
 import { RightsCheck } from './check-rights.js';
@@ -32,11 +32,13 @@ export async function checkEntries(
   const repeats = options.refusesRepeats ? new Repeats(() => read(silence)) : undefined;
   let count = 0;
   const rights = new RightsCheck(options.borders);
+  let largest: Entry | undefined;
   let untagged: Entry | undefined;
   for await (const entries of read(options.report)) {
     for (const entry of entries) {
       const { key } = entry;
       checkLimits(entry);
+      if (bytesOf(entry) > (largest === undefined ? requestBytesMax : bytesOf(largest))) largest = entry;
       repeats?.add(key);
       rights.add(key);
       if (untagged === undefined && isClaimOrJobKey(key.toString('latin1')) && !hasTag(key)) untagged = entry;
@@ -47,6 +49,7 @@ export async function checkEntries(
   }
   await repeats?.refuse();
   await rights.refuse(client, options.skipExisting);
+  if (largest !== undefined) await checkAccepted(client, largest);
   if (untagged !== undefined && (await isSharded(client, untagged.key))) {
     const message = `the key ${shown(untagged.key)} is from a queue, a lock or an election, which needs a {tag} in a sharded keyspace`;
     throw badInput(
@@ -63,10 +66,28 @@ export function checkLimits({ key, value, expiresAtMs = 0, line }: Entry): void 
   if (key.length > keyBytesMax)
     throw badInput(line, `the key ${shown(key)} has ${key.length} bytes; allowed: up to ${keyBytesMax}`);
   const bytes = key.length + value.length;
-  if (bytes > requestBytesMax)
-    throw badInput(line, `the key ${shown(key)} and its value have ${bytes} bytes; allowed: up to ${requestBytesMax}`);
+  if (bytes > requestBytesCeiling)
+    throw badInput(
+      line,
+      `the key ${shown(key)} and its value have ${bytes} bytes; allowed: up to ${requestBytesCeiling}`,
+    );
   if (expiresAtMs > TTL_MS_MAX && expiresAtMs - Date.now() > TTL_MS_MAX)
     throw badInput(line, `the key ${shown(key)} expires in more than 100 years`, 'Shorten or remove its expiry.');
+}
+
+function bytesOf({ key, value }: Entry): number {
+  return key.length + value.length;
+}
+
+/** Only the cluster knows whether its limit is raised. It is asked with a branch that never runs. */
+async function checkAccepted(client: Client, entry: Entry): Promise<void> {
+  try {
+    await client.txn().else().set(entry.key, entry.value).commit();
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.code !== 'REQUEST_TOO_LARGE') throw error;
+    const message = `the key ${shown(entry.key)} and its value have ${bytesOf(entry)} bytes, more than this cluster allows`;
+    throw badInput(entry.line, message, 'Start its nodes with a larger --max-request-bytes.');
+  }
 }
 
 /** Asks by a list, which needs no right beyond these keys. */

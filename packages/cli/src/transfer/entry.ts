@@ -36,7 +36,7 @@ const skipWords = {
 export type SkipReason = keyof typeof skipWords | `type:${string}`;
 
 /** The longest line, row or member of a file: enough for the largest value with every byte escaped. */
-export const RECORD_CHARS_MAX = 10 * 1024 * 1024;
+export const RECORD_CHARS_MAX = 64 * 1024 * 1024;
 /** How long a request may take by default: enough for an election or the restart of a node. */
 export const TRANSFER_TIMEOUT_MS = 30_000;
 export const RECORDS_HINT = 'If these are records, name the field of the keys with --key-column.';

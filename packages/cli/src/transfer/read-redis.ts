@@ -1,7 +1,7 @@
 /** Reads the strings of a running Redis with SCAN, over version 2 of its protocol. That is not a snapshot. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { requestBytesMax } from '@kvorum/protocol';
+import { requestBytesCeiling } from '@kvorum/protocol';
 import { badInput, type Entries, type Entry, keysText, type Report, shown } from './entry.js';
 import { ANSWER_MS, type SourceServer } from './server-address.js';
 
@@ -13,7 +13,7 @@ const FLIGHT_BYTES_MIN = 16 * 1024;
 const LINE_BYTES_MAX = 4096;
 /** What PTTL answers for a key that does not exist. */
 const NO_KEY = '-2';
-const TOO_LARGE = new Error(`a reply has more than ${requestBytesMax} bytes`);
+const TOO_LARGE = new Error(`a reply has more than ${requestBytesCeiling} bytes`);
 
 /** Numbers and words are strings. An error is a value, because replies to the following commands come after it. */
 type Reply = Buffer | string | Error | null | Reply[];
@@ -97,7 +97,7 @@ async function batchesOf(redis: Connection, keys: readonly Buffer[], bytesMax: n
     const reply = await redis.reply();
     // Without the right to STRLEN, any value may be large.
     const size = isOtherType(reply) ? 0 : Number(reply instanceof Error ? bytesMax : reply);
-    if (size > requestBytesMax) throw tooLarge(key);
+    if (size > requestBytesCeiling) throw tooLarge(key);
     const bytes = size + commandBytes(key);
     if (bytes <= room) batches.at(-1)?.push(key);
     else {
@@ -132,7 +132,10 @@ function isOtherType(reply: Reply): boolean {
 }
 
 function tooLarge(key: Buffer): Error {
-  return badInput(undefined, `the value of ${shown(key)} is too large; allowed with its key: ${requestBytesMax} bytes`);
+  return badInput(
+    undefined,
+    `the value of ${shown(key)} is too large; allowed with its key: ${requestBytesCeiling} bytes`,
+  );
 }
 
 function checked(reply: Reply): Reply {
@@ -172,7 +175,7 @@ class Connection {
     if (!/^[$*](-1|\d+)$/.test(line)) throw new Error('the answer is not that of Redis');
     const length = Number(text);
     if (length < 0) return null;
-    if (length > requestBytesMax) throw TOO_LARGE;
+    if (length > requestBytesCeiling) throw TOO_LARGE;
     if (kind === '*') {
       const items: Reply[] = [];
       while (items.length < length) items.push(await this.reply());

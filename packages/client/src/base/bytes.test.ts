@@ -55,7 +55,7 @@ test('keys and values above the limits are refused with the same code as on the 
     field: 'key',
     message: /allowed: 1 to 65536 bytes/,
   });
-  const size = 1536 * 1024 + 1;
+  const size = 10 * 1024 * 1024 + 1;
   assert.throws(() => valueBytes(new Uint8Array(size)), {
     code: 'REQUEST_TOO_LARGE',
     field: 'value',

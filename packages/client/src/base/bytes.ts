@@ -1,5 +1,5 @@
 /** Keys and values as bytes. */
-import { requestBytesMax } from '@kvorum/protocol';
+import { requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
 import { ClientError, invalidArgument } from './errors.js';
 
 /** A key or value. Strings are stored as UTF-8. Don't modify a byte array until the call has finished. */
@@ -71,11 +71,14 @@ export function exactText(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** The client does not know the limit of its cluster, and refuses only what none takes. */
+export const allowedRequestBytes = `up to ${requestBytesMax} bytes, or ${requestBytesCeiling} with the nodes' maxRequestBytes`;
+
 /** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the server would for key and value together. */
 export function valueBytes(value: Bytes): Uint8Array {
   const bytes = toBytes('value', value);
-  if (bytes.length <= requestBytesMax) return bytes;
-  const message = `the value has ${bytes.length} bytes; allowed: ${requestBytesMax} bytes for key and value together`;
+  if (bytes.length <= requestBytesCeiling) return bytes;
+  const message = `the value has ${bytes.length} bytes; allowed for key and value together: ${allowedRequestBytes}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { requestBytesMax } from '@kvorum/protocol';
+import { requestBytesCeiling, requestBytesMax } from '@kvorum/protocol';
 import type { Bytes } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
 import { KeyPrefix } from '../base/key-prefix.js';
@@ -56,12 +56,12 @@ test('of a key that is given twice, as text or bytes, only the last value is sen
 test('nothing is written if an entry or an option is invalid', async () => {
   const allowed = 'allowed: an array of [key, value] pairs, a Map, or an object';
   const after = (entry: unknown): unknown[] => [...numbered(1_500), entry];
-  const largest = new Uint8Array(requestBytesMax - 1);
+  const largest = new Uint8Array(requestBytesCeiling - 1);
   for (const [entries, options, message] of [
     [after(['', 'v']), {}, 'nothing was written; entry 1500: the key has 0 bytes; allowed: 1 to 65536 bytes'],
     [after('kv'), {}, 'nothing was written; entry 1500: it is not a [key, value] pair'],
     [after(['k', 'v', { ttl: 1 }]), {}, 'nothing was written; entry 1500: it is not a [key, value] pair'],
-    [after(['kk', largest]), {}, /entry 1500: key and value together have 1572865 bytes/],
+    [after(['kk', largest]), {}, /entry 1500: key and value together have 10485761 bytes/],
     [{ a: 'v', b: 7 }, {}, /entry 1: value must be text or a Uint8Array/],
     ['kv', {}, `entries is of type string; ${allowed}`],
     [undefined, {}, `entries is of type undefined; ${allowed}`],
@@ -75,6 +75,15 @@ test('nothing is written if an entry or an option is invalid', async () => {
     assert.deepEqual(writer.sent, []);
   }
   assert.equal((await new Writer().setMany({ k: largest })).written, 1);
+});
+
+test('nothing is written if the cluster refuses the largest entry', async () => {
+  const writer = new Writer();
+  writer.errorOf = (key) => (key === 'cc' ? new ClientError('REQUEST_TOO_LARGE', 'too large') : undefined);
+  const large = new Uint8Array(requestBytesMax);
+  await assert.rejects(writer.setMany({ a: '1', b: large, cc: large }), { mayHaveHappened: false });
+  assert.equal(writer.sent.length, 1);
+  assert.equal((await writer.setMany({ a: '1', b: large })).written, 2);
 });
 
 test('it stops at the step that fails, and says whether keys were written', async () => {

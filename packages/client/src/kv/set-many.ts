@@ -1,6 +1,6 @@
 /** Writes many keys, as single calls that are sent in batches. */
-import { requestBytesMax, slotOf, slotOfLease } from '@kvorum/protocol';
-import { type Bytes, exactText, valueBytes } from '../base/bytes.js';
+import { requestBytesCeiling, requestBytesMax, slotOf, slotOfLease } from '@kvorum/protocol';
+import { allowedRequestBytes, type Bytes, exactText, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
@@ -49,7 +49,7 @@ export async function setMany(
   let written = 0;
   let revision = 0;
   try {
-    for (const step of stepsOf(wanted.values())) {
+    for (const step of largestFirst([...wanted.values()])) {
       const results = await Promise.allSettled(step.map(({ key, value }) => client.set(key, value, options)));
       for (const result of results) {
         if (result.status === 'rejected') continue;
@@ -64,6 +64,14 @@ export async function setMany(
     throw partlyDone(error, outcome);
   }
   return { written, revision: hasOneRevision ? revision : 0 };
+}
+
+/** The cluster may refuse an entry above the default limit. Then nothing else must have been written. */
+function largestFirst(entries: readonly Entry[]): Iterable<readonly Entry[]> {
+  let largest: Entry | undefined;
+  for (const entry of entries) if (entry.bytes > (largest?.bytes ?? requestBytesMax)) largest = entry;
+  if (largest === undefined) return stepsOf(entries);
+  return [[largest], ...stepsOf(entries.filter((entry) => entry !== largest))];
 }
 
 /** Whether all keys have one slot. Throws CROSS_SLOT if there is a lease that cannot hold them all. */
@@ -114,8 +122,8 @@ function entryOf(pair: readonly [Bytes, Bytes], prefix: KeyPrefix): Entry {
   const keyLength = prefix.key(key).length;
   const value = valueBytes(given);
   const bytes = keyLength + value.length;
-  if (bytes <= requestBytesMax) return { key, value, bytes };
-  const message = `key and value together have ${bytes} bytes; allowed: up to ${requestBytesMax} bytes`;
+  if (bytes <= requestBytesCeiling) return { key, value, bytes };
+  const message = `key and value together have ${bytes} bytes; allowed: ${allowedRequestBytes}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 

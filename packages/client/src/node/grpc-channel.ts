@@ -25,8 +25,8 @@ export interface GrpcConnectionsOptions {
   readonly connectionsPerServer: number;
 }
 
-/** The limit for one response. Batches are made to stay far below it. */
-const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
+/** The limit for one response: enough for an event with two of the largest values, or a full batch. */
+const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Watches and lists on one connection. Older servers allow 256 open calls, and other calls need room. */
 const STREAMS_PER_CONNECTION_MAX = 100;

@@ -171,7 +171,7 @@ test('a worker that fails to report a job does not keep it', async () => {
   const worker = await program();
   const job = await worker.queue('unreported', { timeout: '1h' }).take();
   // The report is refused before it is sent, as when no server can be reached.
-  const tooLong = 'x'.repeat(2_000_000);
+  const tooLong = 'x'.repeat(11_000_000);
   assert.equal((await failure(job?.bury(tooLong) ?? Promise.resolve())).code, 'REQUEST_TOO_LARGE');
   assert.equal((await jobs.take())?.attempt, 2);
   await worker.close();

@@ -49,6 +49,9 @@ export const NAMES_LEVEL = 5;
 /** The level of the system shard from which all nodes accept tokens that each use extends. */
 export const RENEWALS_LEVEL = 5;
 
+/** The level of the system shard from which all nodes take requests above the default limits. */
+export const RAISED_LIMITS_LEVEL = 5;
+
 /** The first level at which new records have checksums. */
 export const CHECKSUMS_LEVEL = 5;
 

@@ -102,8 +102,8 @@ test('a transaction that may write a key twice, is too large or nested too deepl
     else assert.throws(check, { code: 'BAD_COMMAND' });
   }
   const checkOwn = (count: number): void => checkCommand(encodeTransaction(all(...times(count, (at) => put(`${at}`)))));
-  checkOwn(1_024);
-  assert.throws(() => checkOwn(1_025), { code: 'BAD_COMMAND' });
+  checkOwn(10_000);
+  assert.throws(() => checkOwn(10_001), { code: 'BAD_COMMAND' });
 });
 
 test('transactions are read back as encoded; with any changed byte they are refused or have that very encoding', () => {

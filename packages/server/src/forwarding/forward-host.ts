@@ -11,6 +11,7 @@ import { operations } from '../service/operations/operations.js';
 import type { Owner } from '../service/owner.js';
 import { isAnswerFull } from '../service/public-errors.js';
 import { checkTimeout } from '../service/request-checks.js';
+import { ceilings } from '../service/request-limits.js';
 import { slotOfRequest } from '../service/request-slot.js';
 import type { Source } from '../service/streams.js';
 import type { OnForwardingLink } from '../transport/forwarding-links.js';
@@ -133,7 +134,7 @@ class HostConnection implements MessageLinkOwner<Answer> {
     try {
       if (host.isStopping) throw new ReplicaFailure('wrongShard', 'it is stopping', false);
       if (operation === undefined) throw new ReplicaFailure('wrongShard', 'its version of kvorum is too old', false);
-      operation.check?.(request);
+      operation.check?.(request, ceilings);
       checkTimeout(timeoutMs);
       checkSlot(host.deps.slotsOf(shard), operation, request);
       if (operation.streaming !== undefined) this.#streams.set(id, { source: undefined, state: 'reading' });

@@ -23,6 +23,7 @@ import type { Owner } from '../service/owner.js';
 import { answerFull, failureError } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
+import { defaultLimits, type RequestLimits } from '../service/request-limits.js';
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
@@ -53,9 +54,6 @@ export const ROUTED_BYTES_MAX = 128 * 1024 * 1024;
 /** Approximate memory of a running request besides its bytes. */
 const REQUEST_OVERHEAD_BYTES = 512;
 
-/** Twice the largest valid keys and values; only fields that no operation knows can make a request this large. */
-const REQUEST_BYTES_MAX = 3 * 1024 * 1024;
-
 /** A replica has this long for a read, or as long as the read has taken so far; then another one is asked. */
 const READ_ATTEMPT_MS = 1_000;
 
@@ -66,6 +64,7 @@ export interface RouterDeps extends HoldersDeps, LookupDeps {
   readonly metrics: ForwardingMetrics;
   readonly memory: MemoryPlan;
   readonly requestTimeoutMs: number;
+  readonly limits?: RequestLimits | undefined;
   /** Why this node has stopped; undefined while it runs. */
   readonly endReason: () => FailureReason | undefined;
 }
@@ -101,12 +100,14 @@ export class Router {
   /** Of the watches of several slots. */
   readonly watchTotals: WatchTotals;
   readonly #bytesMax: number;
+  readonly #limits: RequestLimits;
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
     // All of these are large.
     this.watchTotals = createWatchTotals({ ...deps.memory, watchesMax: Math.floor(deps.memory.watchesMax / 2) });
-    this.#bytesMax = Math.min(ROUTED_BYTES_MAX, 2 * deps.memory.buffer);
+    this.#limits = deps.limits ?? defaultLimits;
+    this.#bytesMax = Math.min(ROUTED_BYTES_MAX, Math.max(2 * deps.memory.buffer, 3 * this.#limits.maxRequestBytes));
     this.#holders = new Holders(deps);
   }
 
@@ -115,7 +116,7 @@ export class Router {
     const { streaming } = operation;
     let routed: Routed;
     try {
-      operation.check?.(request);
+      operation.check?.(request, this.#limits);
       routed = this.#prepare(operation, streaming?.portable?.(request) ?? request, call, owner);
     } catch (error) {
       // An unknown keyspace is the first thing to report.
@@ -235,7 +236,9 @@ export class Router {
   #encode(request: unknown): Uint8Array {
     try {
       this.#writer.value(request);
-      if (this.#writer.length > REQUEST_BYTES_MAX) throw new NotPlainError('it has large fields that are not used');
+      // Only fields that no operation knows can make a valid request this large.
+      if (this.#writer.length > 2 * this.#limits.maxRequestBytes)
+        throw new NotPlainError('it has large fields that are not used');
       return this.#writer.take(this.#allocate);
     } catch (error) {
       this.#writer.take();

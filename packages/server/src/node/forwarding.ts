@@ -4,6 +4,7 @@ import { LocalReplicas } from '../forwarding/local-replicas.js';
 import { Router } from '../forwarding/router.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { Guard } from '../service/guard.js';
+import type { RequestLimits } from '../service/request-limits.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 
@@ -12,6 +13,7 @@ export interface ForwardingDeps
   readonly served: Pick<ServedShards, 'ofShard'>;
   readonly registry: RegistryStore;
   readonly guard: Guard;
+  readonly limits: RequestLimits;
 }
 
 export function createForwarding(deps: ForwardingDeps): { readonly router: Router; readonly forwardHost: ForwardHost } {
@@ -24,6 +26,7 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     replicas,
     registry,
     metrics,
+    limits: deps.limits,
     memory: deps.budget.plan,
     requestTimeoutMs: options.requestTimeoutMs,
     transport: () => ports.transport,

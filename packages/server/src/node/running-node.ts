@@ -2,6 +2,7 @@
  * Creates the parts of a node, each from parts before it. Only `start.ts`, `shutdown.ts` and `kvorum-node.ts` see all
  * of them.
  */
+import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import { BackupSchedule } from '../recovery/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
@@ -9,11 +10,12 @@ import { requireKeyspaceLevel, requireQuotaLevel } from '../cluster/keyspaces/no
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
-import { DEFAULT_SHARD } from '../registry/placement.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Passwords } from '../rights/passwords.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Guard } from '../service/guard.js';
+import type { RequestLimits } from '../service/request-limits.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
 import { StoreChecker } from '../shard/state/store-checker.js';
@@ -42,6 +44,7 @@ export interface RunningNode extends NodeParts {
   readonly defaultShard: ServedShard;
   readonly info: RunningNodeInfo;
   readonly guard: Guard;
+  readonly limits: RequestLimits;
   readonly passwords: Passwords;
   readonly execute: Execute;
   readonly forwardHost: ForwardHost;
@@ -108,14 +111,20 @@ export function createNode(
   const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
   const repairWait: RepairWait = new RepairWait({ ...parts, registry });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp, repairWait };
-  const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
-  const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
+  const limits = limitsOf(parts);
+  const guard = new Guard({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
+  const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const execute = createExecute({ findService, route: router.execute, guard, tracer });
+  const execute = createExecute({ findService, route: router.execute, guard, limits, tracer });
   const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
   const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
   const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep, router });
-  return { ...serving, ...upkeep, info, passwords: new Passwords(env) };
+  return { ...serving, ...upkeep, info, limits, passwords: new Passwords(env) };
+}
+
+function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {
+  const isUpgraded = () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= RAISED_LIMITS_LEVEL;
+  return { maxRequestBytes, maxTxnOps, isUpgraded };
 }
 
 /** The parts that back up and check the stored data, and save its index. */

@@ -207,6 +207,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...services,
       ...signInParts(node),
       certificates: security.client,
+      limits: node.limits,
       transfers: new Transfers(node.budget, clock, (connection) =>
         guard.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
       ),

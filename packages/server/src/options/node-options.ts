@@ -240,6 +240,10 @@ export interface NodeOptions {
   readonly requestQueueBytes?: number | undefined;
   /** Number of waiting requests; beyond it, the node answers TOO_MANY_REQUESTS. Default 20,000. */
   readonly requestQueueCount?: number | undefined;
+  /** Keys and values of one write or transaction, in bytes. Default 1.5 MiB, at most 10 MiB. */
+  readonly maxRequestBytes?: number | undefined;
+  /** Operations in a branch of a transaction through etcd's API. Default 128, at most 10,000. */
+  readonly maxTxnOps?: number | undefined;
   /** Open client connections; further ones are closed at once. Default 10,000. */
   readonly maxConnections?: number | undefined;
   /**

@@ -5,7 +5,15 @@
  *
  * Longer than 400 lines because it is one table.
  */
-import { clientPortDefault, gossipPortDefault, peerPortDefault } from '@kvorum/protocol';
+import { OPERATIONS_CEILING } from '@kvorum/core/kv/transaction.js';
+import {
+  clientPortDefault,
+  gossipPortDefault,
+  peerPortDefault,
+  requestBytesCeiling,
+  requestBytesMax,
+  txnOperationsMax,
+} from '@kvorum/protocol';
 import { certificateNames, hostNames, joinTargets, secretKeys } from './list-kinds.js';
 import { fileOrNone } from './file-content.js';
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
@@ -495,6 +503,18 @@ export const optionTable = {
     kind: integer(1, 1_000_000, 'count'),
     default: 20_000,
     description: 'maximum number of waiting requests; further requests are refused with TOO_MANY_REQUESTS',
+  }),
+  maxRequestBytes: option({
+    group: 'Limits',
+    kind: integer(requestBytesMax, requestBytesCeiling, 'bytes'),
+    default: requestBytesMax,
+    description: 'maximum size of the keys and values of one write or transaction; set it on all nodes',
+  }),
+  maxTxnOps: option({
+    group: 'Limits',
+    kind: integer(txnOperationsMax, OPERATIONS_CEILING, 'count'),
+    default: txnOperationsMax,
+    description: "maximum number of operations in a branch of a transaction through etcd's API; set it on all nodes",
   }),
   maxConnections: option({
     group: 'Limits',

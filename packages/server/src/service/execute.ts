@@ -10,6 +10,7 @@ import type { Checks, Start } from './guard.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
+import { defaultLimits, type RequestLimits } from './request-limits.js';
 import type { ShardKvService } from './shard-kv-service.js';
 
 export const DEFAULT_KEYSPACE = 'default';
@@ -49,6 +50,7 @@ export interface ExecuteDeps {
   readonly route?: Start | undefined;
   /** Decides who may send a request. */
   readonly guard: Checks;
+  readonly limits?: RequestLimits | undefined;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
   /** Runs work in a span. Default: no tracing. */
@@ -56,7 +58,8 @@ export interface ExecuteDeps {
 }
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
-export function createExecute({ findService, route, guard, refusal, tracer }: ExecuteDeps): Execute {
+export function createExecute(deps: ExecuteDeps): Execute {
+  const { findService, route, guard, refusal, tracer, limits = defaultLimits } = deps;
   const start: Start = (operation, request, call, owner) => {
     const { keyspace, timeoutMs } = call;
     const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
@@ -64,7 +67,7 @@ export function createExecute({ findService, route, guard, refusal, tracer }: Ex
       if (route === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
       return route(operation, request, call, owner);
     }
-    if (owner === undefined) operation.check?.(request);
+    if (owner === undefined) operation.check?.(request, limits);
     return operation.run(service, request, checkTimeout(timeoutMs), owner, call.receiver);
   };
   const execute: Execute = (operation, request, call) => {

@@ -5,6 +5,7 @@ import { keyAfter } from '@kvorum/protocol';
 import type { Receiver } from './answer-room.js';
 import type { Shards } from './merged/shards.js';
 import type { Owner } from './owner.js';
+import type { RequestLimits } from './request-limits.js';
 import type { ShardKvService } from './shard-kv-service.js';
 import type { Streaming } from './streams.js';
 
@@ -24,7 +25,7 @@ export interface Operation<Request, Result> {
   /** Whether a traced call gets the span `kvorum.NAME` for it. Default: yes, unless it is a read. */
   readonly hasSpan?: boolean;
   /** Throws if the request is invalid. */
-  readonly check?: (request: Request) => void;
+  readonly check?: (request: Request, limits: RequestLimits) => void;
   /** The keys that a checked request may touch, as far as it names them: a lease's keys are not included. */
   readonly ranges: (request: Request) => readonly TouchedRange[];
   /** For speed: the key, if `ranges` would give only that key, with the `access` of this row. */

@@ -8,6 +8,7 @@ import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import {
+  OWN_OPERATIONS_MAX,
   TRANSACTION_DEPTH_MAX,
   TRANSACTION_OPERATIONS_MAX,
   hasBadClaim,
@@ -28,7 +29,9 @@ import type {
   WriteSession,
 } from './kv-service.js';
 import { CURSOR_CHARS_MAX, invalidCursor } from './merged/cursor.js';
+import { tooOldNodes } from './public-errors.js';
 import { conflict, refused, refusedWith, withReason } from './refused.js';
+import { defaultLimits, type RequestLimits } from './request-limits.js';
 
 /** Longest request timeout. */
 export const REQUEST_TIMEOUT_MS_MAX = 60_000;
@@ -93,13 +96,13 @@ export function checkBound(bound: unknown, field: string): void {
 }
 
 /** The value must fit into a request together with its key, which was checked before. */
-export function checkValue(key: Uint8Array, value: unknown): void {
+export function checkValue(key: Uint8Array, value: unknown, limits: RequestLimits): void {
   const bytes = key.length + requireBytes(value, 'value').length;
-  if (bytes <= requestBytesMax) return;
+  if (fits(bytes, limits)) return;
   throw refused(
     'value',
     `key and value together have ${bytes} bytes`,
-    `up to ${requestBytesMax} bytes`,
+    `up to ${limits.maxRequestBytes} bytes`,
     'REQUEST_TOO_LARGE',
   );
 }
@@ -162,16 +165,18 @@ const problems = {
   ],
 } as const;
 
-export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'timeoutMs'>): void {
+export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'timeoutMs'>, limits: RequestLimits): void {
   checkWriteOptions(options, ['session', 'timeoutMs']);
-  checkTxnSize(txn, TRANSACTION_OPERATIONS_MAX);
+  checkTxnSize(txn, TRANSACTION_OPERATIONS_MAX, limits);
 }
 
 /** Everything but its options. */
-export function checkTxnSize(txn: Transaction, operationsMax: number): void {
+export function checkTxnSize(txn: Transaction, operationsMax: number, limits: RequestLimits): void {
   const problem = sizeProblem(txn, operationsMax);
   if (problem !== undefined) throw txnRefused(problem);
-  checkTotalBytes(checkTxnParts(txn), 'transaction');
+  if (operationsMax > OWN_OPERATIONS_MAX && !limits.isUpgraded() && sizeProblem(txn, OWN_OPERATIONS_MAX) !== undefined)
+    throw tooOldNodes();
+  checkTotalBytes(checkTxnParts(txn), 'transaction', limits);
   if (hasBadClaim(txn))
     throw refused('txn', 'a claim is in the wrong place', 'last in a branch of the outermost transaction');
   if (writesKeyTwice(txn)) throw txnRefused('duplicateKey');
@@ -243,7 +248,7 @@ export function checkBatch(operations: readonly BatchOperation[]): void {
     throw refused('operations', message, `up to ${BATCH_OPERATIONS_MAX} operations`);
   }
   const bytes = operations.reduce((sum, operation) => sum + checkOperation(operation), 0);
-  checkTotalBytes(bytes, 'batch');
+  checkTotalBytes(bytes, 'batch', defaultLimits);
 }
 
 /** Checks one operation of a batch; returns the size of its key and value. */
@@ -253,14 +258,21 @@ function checkOperation(operation: BatchOperation): number {
   checkKey(key);
   if (operation.kind === 'delete') return key.length;
   if (operation.kind !== 'put') throw refused('kind', 'an operation is neither put nor delete', 'put, delete');
-  checkValue(key, operation.value);
+  checkValue(key, operation.value, defaultLimits);
   return key.length + operation.value.length;
 }
 
-function checkTotalBytes(bytes: number, what: 'batch' | 'transaction'): void {
-  if (bytes <= requestBytesMax) return;
+function checkTotalBytes(bytes: number, what: 'batch' | 'transaction', limits: RequestLimits): void {
+  if (fits(bytes, limits)) return;
   const message = `keys and values of the ${what} have ${bytes} bytes together`;
-  throw refused('operations', message, `up to ${requestBytesMax} bytes`, 'REQUEST_TOO_LARGE');
+  throw refused('operations', message, `up to ${limits.maxRequestBytes} bytes`, 'REQUEST_TOO_LARGE');
+}
+
+/** Throws if only older nodes are in the way. */
+function fits(bytes: number, limits: RequestLimits): boolean {
+  if (bytes > limits.maxRequestBytes) return false;
+  if (bytes > requestBytesMax && !limits.isUpgraded()) throw tooOldNodes();
+  return true;
 }
 
 function checkSession(session: WriteSession): void {

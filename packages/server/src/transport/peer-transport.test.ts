@@ -206,8 +206,8 @@ test('a peer that reads nothing costs no more than its queue; control messages a
 test('a message above the frame limit is dropped, the connection stays', async () => {
   const cluster = new Cluster(2);
   const [one] = (await cluster.startAll()) as [TestNode, TestNode];
-  assert.equal(one.transport.send(2, 0, append(1, 2, 0, 8 << 20)), false);
-  assert.ok(one.transport.send(2, 0, append(1, 2, 0, 7 << 20)));
+  assert.equal(one.transport.send(2, 0, append(1, 2, 0, 32 << 20)), false);
+  assert.ok(one.transport.send(2, 0, append(1, 2, 0, 31 << 20)));
   await cluster.pass(20);
   assert.ok(one.transport.isConnected(2));
 });

@@ -20,6 +20,9 @@ export const RECORD_HEADER_BYTES = 5;
  */
 export const CONTROL_RESERVE_BYTES = 1024 * 1024;
 
+/** A larger record needs only this much room, so that the largest value passes the smallest queue. */
+const ROOM_BYTES_MAX = 2 * 1024 * 1024;
+
 /** The target of full frames. Do not change the bytes until `queuedBytes` is 0 again or the sink is gone. */
 export interface FrameSink {
   /** False: wait for the drain. */
@@ -39,6 +42,8 @@ export class SendQueue {
   /** The last whole buffer given to the sink; it can be reused once everything was sent. */
   #sent: Uint8Array | undefined;
   #isBlocked = false;
+  /** How far such a record has gone beyond the limit. It must not use up the reserve. */
+  #excessBytes = 0;
 
   constructor(sink: FrameSink, queueBytesMax: number) {
     this.#sink = sink;
@@ -57,8 +62,11 @@ export class SendQueue {
   reserve(kind: number, bodyBytes: number, isControl: boolean): number {
     const size = RECORD_HEADER_BYTES + bodyBytes;
     if (size > FRAME_BYTES_MAX - FRAME_HEADER_BYTES) return -1;
-    const limit = isControl ? this.#queueBytesMax + CONTROL_RESERVE_BYTES : this.#queueBytesMax;
-    if (this.queuedBytes + size > limit) return -1;
+    const limit = isControl ? this.#queueBytesMax + this.#excessBytes + CONTROL_RESERVE_BYTES : this.#queueBytesMax;
+    if (this.queuedBytes + size > limit) {
+      if (isControl || this.queuedBytes + ROOM_BYTES_MAX > limit) return -1;
+      this.#excessBytes = this.queuedBytes + size - limit;
+    }
     if (this.#end + size > this.frame.length) this.#startFrame(FRAME_HEADER_BYTES + size);
     const at = this.#end;
     writeU32(this.frame, at, bodyBytes);

@@ -8,10 +8,10 @@ import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvor
 import { KvorumError } from '@kvorum/protocol';
 import { admitCall } from '../grpc/served-calls.js';
 import { AUTH_BODY_BYTES_MAX } from '../http/auth-routes.js';
-import { readBody } from '../http/body.js';
+import { jsonBytesMax, readBody } from '../http/body.js';
 import { drained } from '../http/drained.js';
 import type { Exchange } from '../http/exchange.js';
-import { LIST_CHUNK_CHARS, TXN_BYTES_MAX } from '../http/limits.js';
+import { LIST_CHUNK_CHARS } from '../http/limits.js';
 import type { Route, RouteDeps } from '../http/route.js';
 import { etcdStatus } from './etcd-errors.js';
 import { etcdRows } from './etcd-table.js';
@@ -102,7 +102,7 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   } catch (error) {
     return sendStatus(exchange, etcdStatus(exchange.publicError(error), call), method.kind !== 'unary');
   }
-  const bytesMax = isOpen ? AUTH_BODY_BYTES_MAX : TXN_BYTES_MAX;
+  const bytesMax = isOpen ? AUTH_BODY_BYTES_MAX : jsonBytesMax(exchange);
   const { buffer, byteOffset, length } = await readBody(exchange, bytesMax, tooLarge);
   const requests = fromJson(types.request, Buffer.from(buffer, byteOffset, length).toString());
   try {

@@ -4,7 +4,6 @@
  */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { Compare, CompareTarget } from '@kvorum/core/kv/transaction.js';
-import { txnOperationsMax } from '@kvorum/protocol';
 import * as keys from '@kvorum/protocol/etcd/keys.js';
 import * as kv from '@kvorum/protocol/etcd/kv.js';
 import type { RangeQuery, RevisionFilter } from '../../service/range-reader.js';
@@ -77,11 +76,7 @@ export function deleteOf({ key, rangeEnd, prevKv }: keys.DeleteRangeRequest): Wh
  * The longest of its three lists counts against the limit, and nested transactions get what is left of it.
  * @param copies whether the bytes of comparisons are copied
  */
-export function txnOf(
-  { compare, success, failure }: kv.TxnRequest,
-  copies: boolean,
-  most = txnOperationsMax,
-): WholeTxn {
+export function txnOf({ compare, success, failure }: kv.TxnRequest, copies: boolean, most: number): WholeTxn {
   const left = most - Math.max(compare.length, success.length, failure.length);
   if (left < 0) throw etcdError('tooManyOperations');
   return {

@@ -133,9 +133,9 @@ async function writeOne(operation: WholeOperation, call: MethodCall): Promise<Ui
 }
 
 function txn(request: kv.TxnRequest, call: MethodCall): Promise<Init<kv.TxnResponse> | Uint8Array> {
-  const converted = txnOf(request, false);
+  const converted = txnOf(request, false, call.limits.maxTxnOps);
   const whole = isReadOnly(converted)
-    ? { txn: txnOf(request, true), consistency: consistencyOf(request) }
+    ? { txn: txnOf(request, true, call.limits.maxTxnOps), consistency: consistencyOf(request) }
     : { txn: converted };
   return call.execute(operations.wholeTxn, '', whole).then(({ revision, succeeded, results }) => {
     const head = header(call, revision);

@@ -19,6 +19,7 @@ import { grpcStatus, type KvorumError } from '@kvorum/protocol';
 import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
 import type { Timer } from '../../env/env.js';
 import { refused } from '../../service/refused.js';
+import { defaultLimits } from '../../service/request-limits.js';
 import { type Release, SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import { HEADER_BYTES_MAX } from '../http/limits.js';
 import { kvStatus } from './kv-errors.js';
@@ -26,7 +27,7 @@ import {
   CONNECTION_LIMITS,
   CONTINUATION_FRAMES_MAX,
   HEALTH_POLL_MS,
-  MESSAGE_BYTES_MAX,
+  MESSAGE_EXTRA_BYTES,
   UNREAD_BYTES_MAX,
 } from './limits.js';
 import { methodTable } from './method-table.js';
@@ -77,6 +78,7 @@ export class GrpcApi {
       2 * (deps.transfers?.answers.limitBytes ?? UNREAD_BYTES_MAX),
     );
     const http2: Partial<Http2Limits> = { drainTimeoutMs, connectionSendBytesMax, ...headers, ...CONNECTION_LIMITS };
+    const messageBytesMax = (deps.limits ?? defaultLimits).maxRequestBytes + MESSAGE_EXTRA_BYTES;
     this.methods = this.#table();
     this.server = new GrpcServer(
       {
@@ -88,7 +90,7 @@ export class GrpcApi {
           log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),
         onConnectionError: (error) => log.debug('a gRPC connection ended', { cause: error.message }),
       },
-      { messageBytesMax: MESSAGE_BYTES_MAX, tooLargeDetails: tooLargeDetails(), compressions: [gzip], http2 },
+      { messageBytesMax, tooLargeDetails: tooLargeDetails(messageBytesMax), compressions: [gzip], http2 },
     );
   }
 
@@ -142,8 +144,8 @@ export class GrpcApi {
 }
 
 /** Without details, a client has to assume that the node is overloaded, and that a write may have happened. */
-function tooLargeDetails(): Uint8Array {
-  const error = refused('message', 'the message is too large', `up to ${MESSAGE_BYTES_MAX} bytes`, 'REQUEST_TOO_LARGE');
+function tooLargeDetails(bytesMax: number): Uint8Array {
+  const error = refused('message', 'the message is too large', `up to ${bytesMax} bytes`, 'REQUEST_TOO_LARGE');
   return grpcStatus(error, Status.RESOURCE_EXHAUSTED).details;
 }
 

@@ -1,12 +1,9 @@
 /** Limits of the gRPC interface. */
 
+/** What a request message can have beyond `maxRequestBytes`, after decompression. Batches use it. */
+export const MESSAGE_EXTRA_BYTES = 2.5 * 1024 * 1024;
 /**
- * One request message, after decompression. Only batches can be this large, because single requests have
- * `requestBytesMax`.
- */
-export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
-/**
- * Keys and values that the reads of a batch return. Not less than a client of ours accepts in one message, so that it
+ * Keys and values that the reads of a batch return. Not less than an older client accepts in one message, so that it
  * repeats the reads one by one even if it does not know this limit.
  */
 export const BATCH_ANSWER_BYTES_MAX = 16 * 1024 * 1024;

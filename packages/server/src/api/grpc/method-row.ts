@@ -9,6 +9,7 @@ import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
+import type { RequestLimits } from '../../service/request-limits.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 
 export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position' | 'noteEtcdCall'>;
@@ -29,6 +30,7 @@ export interface MethodCall {
   readonly info: ServedInfo;
   readonly server: ServerCall;
   readonly clock: Clock;
+  readonly limits: RequestLimits;
   /** Both throw UNAVAILABLE before the node has joined its cluster. */
   readonly auth: Authenticator;
   readonly admin: RightsAdmin;

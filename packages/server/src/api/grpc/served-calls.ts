@@ -15,6 +15,7 @@ import type { Checks } from '../../service/guard.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
+import { defaultLimits, type RequestLimits } from '../../service/request-limits.js';
 import { onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
@@ -38,6 +39,7 @@ export interface ServedCallsDeps {
   readonly tracer?: CallTracer | undefined;
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
+  readonly limits?: RequestLimits | undefined;
 }
 
 /** The calls of one port, or of an embedded node's client. */
@@ -151,6 +153,10 @@ class ServedCall implements MethodCall, Receiver {
 
   get info(): ServedInfo {
     return this.#calls.deps.info;
+  }
+
+  get limits(): RequestLimits {
+    return this.#calls.deps.limits ?? defaultLimits;
   }
 
   get transfers(): Transfers | undefined {

@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { type Release, SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import type { Exchange } from './exchange.js';
+import { TXN_BYTES_MAX } from './limits.js';
 
 /** What a connection of HTTP/1 has read ahead while its upload waits. */
 const WAITING_BYTES = 128 * 1024;
@@ -15,12 +16,12 @@ export function collectBody(
   exchange: Exchange,
   bytesMax: number,
   done: (body: Uint8Array) => void,
-  tooLarge: (bytesMax: number) => KvorumError = valueTooLarge,
+  tooLarge: (bytesMax: number, exchange: Exchange) => KvorumError = valueTooLarge,
 ): void {
   const { request, response } = exchange;
   const announced = request.headers['content-length'];
   if (announced !== undefined && Number(announced) > bytesMax) {
-    exchange.fail(tooLarge(bytesMax));
+    exchange.fail(tooLarge(bytesMax, exchange));
     return;
   }
   let first: Uint8Array | undefined;
@@ -34,7 +35,7 @@ export function collectBody(
   };
   const onData = (chunk: Uint8Array) => {
     bytes += chunk.length;
-    if (bytes > bytesMax) return refuse(tooLarge(bytesMax));
+    if (bytes > bytesMax) return refuse(tooLarge(bytesMax, exchange));
     if (first === undefined) first = chunk;
     else {
       more ??= [first];
@@ -72,6 +73,11 @@ export function readBody(exchange: Exchange, bytesMax: number, tooLarge = valueT
   return new Promise((resolve) => collectBody(exchange, bytesMax, resolve, tooLarge));
 }
 
+/** The limit of a body that has keys and values in JSON. */
+export function jsonBytesMax({ limits }: Exchange): number {
+  return Math.floor((TXN_BYTES_MAX * limits.maxRequestBytes) / requestBytesMax);
+}
+
 /** The connections (HTTP/1) and responses (HTTP/2) of requests whose body is being streamed. */
 const longUploads = new WeakSet<object>();
 
@@ -103,8 +109,8 @@ export async function* streamBody(exchange: Exchange, idleMsMax: number): AsyncG
   }
 }
 
-function valueTooLarge(bytesMax: number): KvorumError {
-  const allowed = `${requestBytesMax} bytes for key and value together, so ${bytesMax} for this value`;
+function valueTooLarge(bytesMax: number, { limits }: Exchange): KvorumError {
+  const allowed = `${limits.maxRequestBytes} bytes for key and value together, so ${bytesMax} for this value`;
   return new KvorumError('REQUEST_TOO_LARGE', `value too large; allowed: ${allowed}`, {
     field: 'value',
     allowed,

@@ -13,6 +13,7 @@ import type { Caller } from '../../rights/caller.js';
 import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
 import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
+import { defaultLimits, type RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import type { Transfers } from '../transfers.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
@@ -58,6 +59,7 @@ export interface ExchangeContext {
   readonly metrics: HttpMetrics;
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
+  readonly limits?: RequestLimits | undefined;
   /** While true, every response closes its connection. */
   isDraining: boolean;
 }
@@ -155,6 +157,10 @@ export class Exchange implements Receiver {
 
   get clock(): Clock {
     return this.#context.clock;
+  }
+
+  get limits(): RequestLimits {
+    return this.#context.limits ?? defaultLimits;
   }
 
   get transfers(): Transfers | undefined {

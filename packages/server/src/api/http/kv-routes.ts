@@ -74,7 +74,7 @@ const put = keyRoute(
     if (ttl !== undefined && lease !== undefined) throw conflict('lease', 'ttl and lease');
     const lifetime = ttl === undefined && lease === undefined ? undefined : { ttlMs: ttl, lease };
     const preconditions = writePreconditions(exchange.request.headers);
-    collectBody(exchange, requestBytesMax - key.length, (value) => {
+    collectBody(exchange, exchange.limits.maxRequestBytes - key.length, (value) => {
       writeIf(exchange, key, preconditions, timeout, (condition, timeoutMs) =>
         exchange.execute(operations.put, { key, value, options: { ...condition, ...lifetime } }, timeoutMs),
       ).then(

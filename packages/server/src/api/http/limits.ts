@@ -4,7 +4,7 @@
 export const HEADER_BYTES_MAX = 256 * 1024;
 /** Requests of one connection that can wait behind a running one; another one closes the connection. */
 export const PIPELINED_REQUESTS_MAX = 256;
-/** JSON of a transaction. Keys and values are limited to `requestBytesMax`; base64 and escapes need more. */
+/** JSON of a transaction. It grows with `maxRequestBytes`, because base64 and escapes need more than keys and values. */
 export const TXN_BYTES_MAX = 4 * 1024 * 1024;
 /** `?timeout=` in milliseconds. */
 export const TIMEOUT_MS_MIN = 1;

@@ -2,8 +2,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
-import { readBody } from './body.js';
-import { TXN_BYTES_MAX } from './limits.js';
+import { jsonBytesMax, readBody } from './body.js';
 import { revisionFields, rowJson } from './ndjson.js';
 import { parseTimeout } from './query.js';
 import { conditionRefused } from './request-headers.js';
@@ -23,7 +22,7 @@ export const txnRoute = route(
       conditionRefused(header, 'put the condition into "if", as in {"if": [{"key": "a", "modRevision": 3}]}'),
   },
   async (exchange, { timeout }) => {
-    const txn = readTxn(await readBody(exchange, TXN_BYTES_MAX, tooLarge));
+    const txn = readTxn(await readBody(exchange, jsonBytesMax(exchange), tooLarge));
     const result = await exchange.execute(operations.txn, { txn, options: {} }, timeout);
     exchange.sendJsonText(200, answerOf(txn, result));
   },

@@ -61,9 +61,9 @@ export const keyOperations = {
     ranges: conditionalRanges,
     onlyKey: ({ key, options }) => (hasCondition(options) ? undefined : key),
     leases: ({ options: { lease } }) => (lease === undefined ? [] : [lease]),
-    check({ key, value, options }) {
+    check({ key, value, options }, limits) {
       checkKey(key);
-      checkValue(key, value);
+      checkValue(key, value, limits);
       checkPutOptions(options);
     },
     async run(service, request, timeoutMs, owner) {

@@ -66,8 +66,8 @@ export const rangeOperations = {
     acceptsOldData: (request) => !isLinearizable(request) && isReadOnly(request.txn),
     ranges: ({ txn }) => rangesOf(txn),
     leases: ({ txn }) => leasesOf(txn),
-    check({ txn }) {
-      checkTxnSize(txn, OWN_OPERATIONS_MAX);
+    check({ txn }, limits) {
+      checkTxnSize(txn, Math.max(OWN_OPERATIONS_MAX, limits.maxTxnOps), limits);
       checkQueries(txn.success);
       checkQueries(txn.failure);
     },

@@ -32,7 +32,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   leases: ({ txn }) => leasesOf(txn),
   // Without a key it does nothing, so it needs no session, and has no revision.
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
-  check: ({ txn, options }) => checkTxn(txn, options),
+  check: ({ txn, options }, limits) => checkTxn(txn, options, limits),
   async run(service, { txn, options }, timeoutMs, owner, receiver) {
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);

@@ -4,6 +4,7 @@
  * another term is applied there, the command definitely did not happen.
  */
 import { checkCommand } from '@kvorum/core/kv/entry-codec.js';
+import { requestBytesMax } from '@kvorum/protocol';
 import { type CommandResult, type EndReason, definite, unknown } from '../outcome.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 
@@ -122,7 +123,9 @@ export class CommandQueue<Item extends QueuedCommands> {
   hasRoomFor({ bytes, isPriority }: QueuedCommands, { commands, unappliedEntries }: Underway): boolean {
     if (isPriority) return this.#priority.length < PRIORITY_COMMANDS_MAX;
     const { queueBytesMax, queueCommandsMax } = this.limits;
-    const isWithin = this.#others.length + commands < queueCommandsMax && this.#bytes + bytes <= queueBytesMax;
+    // A command above the default limit of requests may be larger than the whole queue.
+    const needed = Math.min(bytes, requestBytesMax);
+    const isWithin = this.#others.length + commands < queueCommandsMax && this.#bytes + needed <= queueBytesMax;
     return isWithin && unappliedEntries <= APPLY_LAG_ENTRIES_MAX;
   }
 
