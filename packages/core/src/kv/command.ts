@@ -282,7 +282,7 @@ export function encodeOpenSession(sessionsMax: number): Uint8Array {
 }
 
 /**
- * Encodes the opening of a session with a random id. When `sessionsMax` are open, the one that was idle longest ends.
+ * Encodes the opening of a session with a random id. When `sessionsMax` are open, another one ends.
  */
 export function encodeStartSession(session: number, sessionsMax: number): Uint8Array {
   const command = startCommand(COMMAND_START_SESSION, 0, 16);

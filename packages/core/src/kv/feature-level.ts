@@ -40,6 +40,9 @@ export const OWNERS_LEVEL = 4;
 /** The first level at which other users get leases when one has reached the limit. */
 export const LEASE_RESERVE_LEVEL = 5;
 
+/** The first level at which a new session in a full table ends one of the user who has the most. */
+export const FAIR_SESSIONS_LEVEL = 5;
+
 /** The level of the system shard from which all nodes end a named token when it expires. */
 export const TOKEN_EXPIRY_LEVEL = 5;
 

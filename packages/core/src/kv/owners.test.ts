@@ -72,6 +72,28 @@ test('owners are stored, also one who has taken a session, and are part of the c
   assert.notDeepEqual(hashes[0], hashes[1]);
 });
 
+test('from feature level 5 on, a user who opens sessions without end loses only their own', () => {
+  for (const [level, expected] of [
+    [4, 'sessionRefused'],
+    [5, 'sessionKept'],
+  ] as const) {
+    const hashes = [false, true].map((restarts) => {
+      const store = new MemoryStore();
+      let machine = store.open();
+      const start = (id: number, owner: typeof ann) => withCaller(encodeStartSession(id, 5), owner);
+      const keep = (id: number, owner: typeof ann) => withCaller(encodeKeepSession(id), owner);
+      apply(machine, encodeSetFeatureLevel(level), start(1, ann), start(2, ann));
+      for (const id of [3, 4, 5]) apply(machine, encodeStartSession(id, 5), keep(id, bob));
+      store.commit(machine.takeFlushBatch());
+      if (restarts) machine = store.open();
+      for (let id = 6; id < 20; id += 1) apply(machine, start(id, bob));
+      assert.deepEqual(apply(machine, keep(1, ann)), [expected]);
+      return machine.contentHash;
+    });
+    assert.deepEqual(hashes[0], hashes[1]);
+  }
+});
+
 test('the rows of an owned lease and session keep their bytes', () => {
   const store = new MemoryStore();
   const machine = store.open();

@@ -21,7 +21,7 @@ import { isSideRow, SIDE_ROW_HEADER_BYTES, startSideRow } from './side-row.js';
 /** How far a sequence may be ahead of the first unacknowledged one: the number of outcomes that a session stores. */
 export const SESSION_WINDOW = 1_024;
 
-/** Most open sessions in a shard. A further one ends the one that was idle longest. */
+/** Most open sessions in a shard. A further one ends another: see `Sessions.evict`. */
 export const SESSIONS_MAX = 10_000;
 
 /** A session ends after it was unused for this long, in shardTime. */

@@ -9,6 +9,7 @@ import {
 } from './command.js';
 import { decodeNumber, decodeOpenSession, decodeSessionId, decodeStartSession } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
+import { FAIR_SESSIONS_LEVEL } from './feature-level.js';
 import type { DeniedOutcome, Outcome, OverQuotaOutcome, WriteOutcome } from './outcome.js';
 
 export const sessionCommands = {
@@ -45,10 +46,10 @@ function runOpenSession(execution: Execution): Outcome {
   return { kind: 'sessionOpened', revision, session };
 }
 
-/** Opens a session with the id that the node has drawn. A full table evicts the session that was idle longest. */
+/** Opens a session with the id that the node has drawn. A full table evicts another. */
 function runStartSession({ state, fields, callerId }: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = state;
-  if (sessions.isFull(fields.number)) sessions.evict();
+  if (sessions.isFull(fields.number)) sessions.evict(state.featureLevel >= FAIR_SESSIONS_LEVEL);
   return { kind: 'sessionOpened', revision, session: sessions.open(fields.session, shardTimeMs, callerId) };
 }
 

@@ -11,6 +11,7 @@ import type { SessionRefusal, WriteOutcome } from './outcome.js';
 import { type CommandCaller, mayUse, NO_OWNER } from './owners.js';
 import { Session } from './session.js';
 import { decodeSession, encodeSession, SESSION_WINDOW, type SessionState } from './session-codec.js';
+import { Shares } from './shares.js';
 import { LEASE_ROWS_START, SIDE_ROW_MAIN, type SideRow } from './side-row.js';
 import type { ContentHash } from './state-hash.js';
 
@@ -35,6 +36,7 @@ export class Sessions {
   readonly #content: ContentHash;
   readonly #byId = new Map<number, Session>();
   readonly #byPlace: (Session | undefined)[] = [];
+  readonly #shares = new Shares(PLACES_MAX);
   /** Hashes of the rows, by place, as they are included in the content hash. */
   readonly #hashes = new Map<number, Hash64>();
   /** Places that changed since their row was hashed. */
@@ -80,11 +82,17 @@ export class Sessions {
     return this.#byId.size >= Math.min(sessionsMax, PLACES_MAX);
   }
 
-  /** Ends the session that was idle longest. Among equals it is the one in the lowest place, as on every replica. */
-  evict(): void {
+  /**
+   * Ends the session that was idle longest. Among equals it is the one in the lowest place, as on every replica.
+   * @param isFair only among those of the owners who have the most
+   */
+  evict(isFair: boolean): void {
+    const countMin = isFair ? this.#shares.largest().count : 0;
     let oldest: Session | undefined;
-    for (const session of this.#byPlace)
-      if (session !== undefined && (oldest === undefined || session.usedAtMs < oldest.usedAtMs)) oldest = session;
+    for (const session of this.#byPlace) {
+      if (session === undefined || (oldest !== undefined && session.usedAtMs >= oldest.usedAtMs)) continue;
+      if (this.#shares.countOf(session.owner) >= countMin) oldest = session;
+    }
     if (oldest !== undefined) this.close(oldest.id);
   }
 
@@ -105,6 +113,8 @@ export class Sessions {
     if (session === undefined) return true;
     if (session.owner !== NO_OWNER) return mayUse(caller, session.owner);
     session.owner = caller.id;
+    this.#shares.add(NO_OWNER, -1);
+    this.#shares.add(caller.id, 1);
     this.#unhashed.add(session.place);
     return true;
   }
@@ -123,6 +133,7 @@ export class Sessions {
     const session = this.#byId.get(id);
     if (session === undefined) return false;
     this.#byId.delete(id);
+    this.#shares.add(session.owner, -1);
     this.#forgetPacking(session);
     this.#byPlace[session.place] = undefined;
     while (this.#byPlace.length > 0 && this.#byPlace.at(-1) === undefined) this.#byPlace.pop();
@@ -205,6 +216,7 @@ export class Sessions {
     const session = new Session(state);
     if (state.outcomes.size > UNPACKED_OUTCOMES_MAX) this.#pack(session);
     this.#byId.set(session.id, session);
+    this.#shares.add(session.owner, 1);
     while (this.#byPlace.length <= session.place) this.#byPlace.push(undefined);
     this.#byPlace[session.place] = session;
   }

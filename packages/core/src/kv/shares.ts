@@ -29,6 +29,10 @@ export class Shares {
     return this.#total;
   }
 
+  countOf(owner: number): number {
+    return this.#byOwner.get(owner) ?? 0;
+  }
+
   /** @param caller undefined while rights are off */
   hasRoom(caller: CommandCaller | undefined, count = 1): boolean {
     const { limit } = this;
@@ -36,7 +40,7 @@ export class Shares {
     if (caller === undefined) return false;
     const reserve = reserveOf(limit) * (caller.isRoot ? 2 : 1);
     const left = limit + reserve - this.#total - count;
-    return (this.#byOwner.get(caller.id) ?? 0) * reserve <= left * limit;
+    return this.countOf(caller.id) * reserve <= left * limit;
   }
 
   /** A negative `count` gives some back. */
