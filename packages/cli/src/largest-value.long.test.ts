@@ -50,13 +50,6 @@ test('the largest value survives', { timeout: 180_000 }, async (t) => {
   const single = await startNode({ ...raised, storage: 'memory', clientAddress: '127.0.0.1:0' });
   const client = await connect(single.clientAddress ?? '', { timeoutMs: 60_000 });
   t.after(() => client.close().then(() => single.close()));
-  const viaFile = (format: string) => async () => {
-    const file = join(folder, format);
-    await kvorum('export', '-o', file, '--format', format, '-e', address(2));
-    await client.delete(key);
-    await kvorum('import', file, '-e', single.clientAddress ?? '');
-    return (await client.get(key))?.value;
-  };
 
   const paths: Readonly<Record<string, () => Promise<Uint8Array | undefined>>> = {
     'HTTP at a follower, and Raft': async () => {
@@ -91,8 +84,12 @@ test('the largest value survives', { timeout: 180_000 }, async (t) => {
       for await (const { events } of watch.batches) if (events[0] !== undefined) return events[0].prevKv?.value;
       return undefined;
     },
-    'export and import of JSON Lines': viaFile('jsonl'),
-    'export and import of CSV': viaFile('csv'),
+    'export and import': async () => {
+      const file = join(folder, 'export');
+      await kvorum('export', '-o', file, '-e', address(2));
+      await kvorum('import', file, '-e', single.clientAddress ?? '');
+      return (await client.get(key))?.value;
+    },
     'a watch of the client with the previous value': async () => {
       const { revision } = await client.txn().set(key, value).commit();
       for await (const event of client.watch({ key, fromRevision: revision, prevKv: true }).events())

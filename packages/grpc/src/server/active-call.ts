@@ -4,6 +4,8 @@
  *
  * If the handler of a unary call returns a value, it is answered during `onData`, without a promise or a copy of the
  * request.
+ *
+ * Longer than 400 lines because all ends of a call share its state.
  */
 import type { HeaderList } from '../base/header-list.js';
 import { type Expiring, WheelTimer } from '../base/timer-wheel.js';
@@ -45,7 +47,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   #isRequestEnded = false;
   /** The request of a unary or server-streaming call. */
   #request: unknown = undefined;
-  #hasRequest = false;
+  #requestBytes: number | undefined = undefined;
   #requests: MessageQueue<unknown> | undefined = undefined;
   #input: MessageInput | undefined = undefined;
   #output: MessageOutput | undefined = undefined;
@@ -60,6 +62,8 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   /** From `takeMemory`. */
   #releaseRequest: (() => void) | undefined = undefined;
   #releaseResponse: (() => void) | undefined = undefined;
+  /** From `admit`. */
+  #releaseTurn: (() => void) | undefined = undefined;
 
   constructor(deps: CallDeps, stream: Http2Stream, head: RequestHead, client: ClientEnd) {
     this.#deps = deps;
@@ -210,17 +214,17 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       return;
     }
     this.#stream.consumed(heldBytes);
-    if (this.#hasRequest)
+    if (this.#requestBytes !== undefined)
       this.onError(new GrpcError(Status.UNIMPLEMENTED, 'the client sent more than one message; this method takes one'));
     this.#request = message;
-    this.#hasRequest = true;
+    this.#requestBytes = payload.length;
   }
 
   /** The client has sent everything. */
   onEnd(): void {
     if (this.#isOver) return;
     if (this.#requests !== undefined) this.#requests.end();
-    else if (this.#hasRequest) this.#run();
+    else if (this.#requestBytes !== undefined) this.#admit(this.#requestBytes);
     else this.onError(new GrpcError(Status.UNIMPLEMENTED, 'the client sent no message; this method takes one'));
   }
 
@@ -285,6 +289,13 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     const { compressions, messageBytesMax, tooLargeDetails } = this.#deps.options;
     const compression = findCompression(compressions, this.#head.encoding);
     return new MessageInput(this, { messageBytesMax, compression, tooLargeDetails });
+  }
+
+  #admit(bytes: number): void {
+    const { admit } = this.#deps;
+    if (this.#releaseRequest === undefined || admit === undefined) return this.#run();
+    this.#releaseTurn = admit(bytes, this, this.#run.bind(this));
+    if (this.#isOver) this.#releaseTurn();
   }
 
   #run(): void {
@@ -388,6 +399,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     this.#end = error;
     if (this.#timer !== undefined) this.#deps.runtime.timers.cancel(this.#timer);
     this.#input?.stop();
+    this.#releaseTurn?.();
     this.#freeRequest();
     if (error === undefined) this.#requests?.close();
     else {

@@ -18,7 +18,11 @@ export interface CountedCall extends ServerCall {
  */
 export type TakeMemory = (kind: 'request' | 'response', bytes: number, call: CountedCall) => (() => void) | undefined;
 
+/** Calls `run`, now or later, for a whole request that has taken memory. Returns what to call at the end of the call. */
+export type Admit = (bytes: number, call: ServerCall, run: () => void) => () => void;
+
 export interface CallDeps {
+  readonly admit?: Admit | undefined;
   readonly takeMemory?: TakeMemory | undefined;
   readonly runtime: Runtime;
   readonly options: CompleteServerOptions;

@@ -4,7 +4,7 @@
 import type { ByteConnection } from '../base/byte-connection.js';
 import type { Runtime } from '../base/runtime.js';
 import { acceptedEncodings } from '../grpc/encoding.js';
-import type { CallDeps, TakeMemory } from './call-deps.js';
+import type { Admit, CallDeps, TakeMemory } from './call-deps.js';
 import { completeServerOptions, type GrpcServerOptions } from './options.js';
 import type { ServerCall } from './server-call.js';
 import { type OnRequest, ServerConnection, type ServerConnectionDeps } from './server-connection.js';
@@ -15,6 +15,7 @@ export interface GrpcServerDeps {
   readonly services: ServiceTable;
   /** Default: only the limits of each connection apply. */
   readonly takeMemory?: TakeMemory | undefined;
+  readonly admit?: Admit | undefined;
   /** Handles requests that are not gRPC calls. Without it they are refused. */
   readonly onRequest?: OnRequest | undefined;
   /**
@@ -54,6 +55,7 @@ export class GrpcServer {
       runtime: deps.runtime,
       options: complete,
       takeMemory: deps.takeMemory,
+      admit: deps.admit,
       accepted: compressions.length === 0 ? undefined : acceptedEncodings(compressions),
       onError: (error, call) => deps.onError?.(error, call),
     };

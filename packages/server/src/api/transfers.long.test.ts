@@ -17,7 +17,7 @@ import { checkMayWait, WRITTEN_MS_MAX } from '../service/answer-room.js';
 import { ROOM_MS_MAX, TransferPool } from '../shard/transfer-pool.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 import { callOn } from './http/testing/http2-call.js';
-import { Transfers } from './transfers.js';
+import { RUNNING_MS_MAX, Transfers } from './transfers.js';
 
 const MIB = 1024 * 1024;
 const [key, value] = [Buffer.from('a'), Buffer.alloc(MIB, 'x')];
@@ -30,6 +30,7 @@ async function smallNode(t: TestContext) {
     clientAddress: '127.0.0.1:0',
     memoryBytes: '350MiB',
     drainTimeoutMs: 0,
+    requestQueueBytes: 3 * MIB,
   });
   await enable(rights);
   for (const user of ['shop', 'blog']) await addUser(rights, user, ['readwrite', '']);
@@ -153,7 +154,7 @@ for (const [name, read] of Object.entries(reads)) {
     timeout: 60_000,
   }, async (t) => {
     const { node, session, call, status, untilUsed } = await smallNode(t);
-    const streams = Array.from({ length: 12 }, () => open(session, read).end(bodyOf(read)));
+    const streams = Array.from({ length: 8 }, () => open(session, read).end(bodyOf(read)));
     await untilUsed('answers', 4);
     await buffer(open(session, ['PUT', '/kv/b', '']).end('small'));
     await call('Get', 'shop', { key: rangeEnd });
@@ -167,10 +168,27 @@ for (const [name, read] of Object.entries(reads)) {
   });
 }
 
-test('an upload is refused if too many of its user wait, or after a minute', () => {
-  const clock = new ManualClock();
+function smallTransfers() {
+  const clock = new ManualClock({ isStepped: true });
   const pool = new TransferPool(4 * MIB);
-  const transfers = new Transfers({ uploads: pool, answers: pool }, clock, () => 1);
+  const budget = { uploads: pool, answers: pool };
+  return { clock, pool, transfers: new Transfers({ budget, requestQueueBytes: 4 * MIB, clock, userOf: () => 1 }) };
+}
+
+test('whole uploads run when earlier ones have ended or take long, and never after their own end', () => {
+  const { clock, transfers } = smallTransfers();
+  const ran: number[] = [];
+  const ends = Array.from({ length: 8 }, (_, at) => transfers.admit({ connection: {} }, MIB, () => ran.push(at)));
+  for (const at of [2, 0, 3]) ends[at]?.();
+  clock.runDeferred();
+  assert.deepEqual(ran, [0, 1, 4]);
+  clock.advance(RUNNING_MS_MAX);
+  clock.runDeferred();
+  assert.deepEqual(ran, [0, 1, 4, 5, 6]);
+});
+
+test('an upload is refused if too many of its user wait, or after a minute', () => {
+  const { clock, pool, transfers } = smallTransfers();
   const refused: number[] = [];
   for (let at = 0; at < 5; at += 1)
     transfers.takeUpload({ connection: {} }, 'grpc', MIB, {
@@ -185,9 +203,7 @@ test('an upload is refused if too many of its user wait, or after a minute', () 
 });
 
 test('when too many answers wait, a write is refused before it happens, but not afterwards', async () => {
-  const clock = new ManualClock();
-  const pool = new TransferPool(4 * MIB);
-  const transfers = new Transfers({ uploads: pool, answers: pool }, clock, () => 1);
+  const { clock, pool, transfers } = smallTransfers();
   const openRoom = () => transfers.openRoom({ connection: {} });
   const take = (isWritten: boolean) =>
     openRoom()

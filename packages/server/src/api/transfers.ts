@@ -1,9 +1,12 @@
 /** Keeps the large bodies of both protocols of the client port within the node's memory. */
 import { KvorumError } from '@kvorum/protocol';
-import type { Clock } from '../env/env.js';
+import type { Clock, Timer } from '../env/env.js';
 import { AnswerRoom, noRoomForAnswer } from '../service/answer-room.js';
 import type { NodeBudget } from '../shard/node-budget.js';
-import { type Release, ROOM_MS_MAX, secondAccount, type TransferPool } from '../shard/transfer-pool.js';
+import { type Release, ROOM_MS_MAX, secondAccount, TransferPool } from '../shard/transfer-pool.js';
+
+/** After this time, a large request counts no longer as running: it may wait for a lock, or for a shard that is down. */
+export const RUNNING_MS_MAX = 5_000;
 
 /** A gRPC call, or an HTTP exchange. */
 interface ClientCall {
@@ -18,17 +21,26 @@ interface Upload {
   refuse(error: KvorumError): void;
 }
 
+interface TransfersDeps {
+  readonly budget: Pick<NodeBudget, 'uploads' | 'answers'>;
+  readonly requestQueueBytes: number;
+  readonly clock: Clock;
+  /** For whom a connection's bodies count. */
+  readonly userOf: (connection: object) => number;
+}
+
 export class Transfers {
   readonly answers: TransferPool;
   readonly #uploads: TransferPool;
+  readonly #running: TransferPool;
   readonly #clock: Clock;
   readonly #userOf: (connection: object) => number;
   readonly #rooms = new WeakMap<ClientCall, AnswerRoom>();
 
-  /** @param userOf for whom a connection's bodies count */
-  constructor(budget: Pick<NodeBudget, 'uploads' | 'answers'>, clock: Clock, userOf: (connection: object) => number) {
+  constructor({ budget, requestQueueBytes, clock, userOf }: TransfersDeps) {
     this.answers = budget.answers;
     this.#uploads = budget.uploads;
+    this.#running = new TransferPool(requestQueueBytes);
     this.#clock = clock;
     this.#userOf = userOf;
   }
@@ -66,6 +78,37 @@ export class Transfers {
       endWait();
     });
     return () => release();
+  }
+
+  /**
+   * Runs a whole upload when its user's earlier ones leave room in the queue of requests, which would refuse a burst.
+   * Until then it keeps the memory from `takeUpload`.
+   */
+  admit({ connection }: ClientCall, bytes: number, run: () => void): Release {
+    const pool = this.#running;
+    const user = this.#userOf(connection);
+    let release: Release | undefined;
+    let timer: Timer | undefined;
+    const take = (): void => {
+      release = pool.take(user, bytes);
+      timer = this.#clock.setTimer(RUNNING_MS_MAX, release);
+    };
+    if (pool.hasRoom(user)) {
+      take();
+      run();
+    } else {
+      release = pool.wait(user, 0, () => {
+        take();
+        this.#clock.defer(() => {
+          if (release !== undefined) run();
+        });
+      });
+    }
+    return () => {
+      timer?.cancel();
+      release?.();
+      release = undefined;
+    };
   }
 
   /** The caller must close it. */

@@ -208,9 +208,13 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...signInParts(node),
       certificates: security.client,
       limits: node.limits,
-      transfers: new Transfers(node.budget, clock, (connection) =>
-        guard.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
-      ),
+      transfers: new Transfers({
+        budget: node.budget,
+        requestQueueBytes: node.options.requestQueueBytes,
+        clock,
+        userOf: (connection) =>
+          guard.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
+      }),
       isDiskFull: () => isNodeFull(node),
     },
     {

@@ -60,7 +60,7 @@ export class GrpcApi {
 
   constructor(deps: GrpcApiDeps, { drainTimeoutMs }: GrpcApiOptions) {
     this.#deps = deps;
-    const { clock, log } = deps;
+    const { clock, log, transfers } = deps;
     this.#calls = new ServedCalls(deps, 'remote');
     this.runtime = createRuntime({
       now: () => clock.nowMs(),
@@ -73,11 +73,13 @@ export class GrpcApi {
       headerBlockBytesMax: HEADER_BYTES_MAX,
       continuationFramesMax: CONTINUATION_FRAMES_MAX,
     };
-    const connectionSendBytesMax = Math.min(
-      UNREAD_BYTES_MAX,
-      2 * (deps.transfers?.answers.limitBytes ?? UNREAD_BYTES_MAX),
-    );
-    const http2: Partial<Http2Limits> = { drainTimeoutMs, connectionSendBytesMax, ...headers, ...CONNECTION_LIMITS };
+    const poolBytes = transfers?.answers.limitBytes ?? Number.POSITIVE_INFINITY;
+    const http2: Partial<Http2Limits> = {
+      drainTimeoutMs,
+      ...memoryLimits(poolBytes),
+      ...headers,
+      ...CONNECTION_LIMITS,
+    };
     const messageBytesMax = (deps.limits ?? defaultLimits).maxRequestBytes + MESSAGE_EXTRA_BYTES;
     this.methods = this.#table();
     this.server = new GrpcServer(
@@ -86,6 +88,7 @@ export class GrpcApi {
         services: this.methods,
         onRequest: deps.onRequest,
         takeMemory: (kind, bytes, call) => (bytes > SMALL_BODY_BYTES ? this.#takeMemory(kind, bytes, call) : undefined),
+        admit: transfers && ((bytes, call, run) => transfers.admit(call, bytes, run)),
         onError: (error, { path }) =>
           log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),
         onConnectionError: (error) => log.debug('a gRPC connection ended', { cause: error.message }),
@@ -141,6 +144,12 @@ export class GrpcApi {
     const status = this.#deps.info.status().isReady ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
     for (const service of services) this.#health.setStatus(service, status);
   }
+}
+
+/** A paused upload holds one window, so the smallest lets four times as many wait on a small node. */
+function memoryLimits(poolBytes: number): Partial<Http2Limits> {
+  if (2 * poolBytes >= UNREAD_BYTES_MAX) return { connectionSendBytesMax: UNREAD_BYTES_MAX };
+  return { connectionSendBytesMax: 2 * poolBytes, streamWindowBytes: 65_535 };
 }
 
 /** Without details, a client has to assume that the node is overloaded, and that a write may have happened. */

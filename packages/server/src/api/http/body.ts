@@ -48,8 +48,13 @@ export function collectBody(
   const onEnd = () => {
     const body = more === undefined ? (first ?? new Uint8Array(0)) : Buffer.concat(more, bytes);
     more = undefined;
-    release?.();
-    done(body);
+    const { transfers } = exchange;
+    if (release === undefined || transfers === undefined || exchange.isGone) return done(body);
+    const run = (): void => {
+      release?.();
+      if (!exchange.isGone) done(body);
+    };
+    response.on('close', transfers.admit(exchange, bytes, run));
   };
   request.on('data', onData);
   request.on('end', onEnd);
