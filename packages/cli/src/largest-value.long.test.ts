@@ -39,7 +39,7 @@ test('the largest value survives', { timeout: 180_000 }, async (t) => {
     return (await node(id).kv.get(key, { consistency: 'serializable' })).kv?.value;
   };
   const leader = await cluster.leader();
-  await leader.cluster.transferLeader(2);
+  if (leader !== node(2)) await leader.cluster.transferLeader(2);
   let elsewhere = '';
   for (let count = 0; elsewhere === ''; count += 1) {
     await node(1).cluster.keyspaces.create(`k${count}`, { replicas: 1 });
@@ -109,7 +109,8 @@ test('the largest value survives', { timeout: 180_000 }, async (t) => {
       await kvorum('backup', file, '-e', address(1));
       await kvorum('restore', file, '--data-dir', dataDir);
       const restored = await startNode({ dataDir, diskReserveBytes: 0 });
-      return (await restored.get(key).finally(() => restored.close()))?.value;
+      t.after(() => restored.close());
+      return (await restored.get(key))?.value;
     },
   };
   for (const [name, read] of Object.entries(paths))

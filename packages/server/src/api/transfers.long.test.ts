@@ -205,7 +205,7 @@ test('an upload is refused if too many of its user wait, or after a minute', () 
 test('when too many answers wait, a write is refused before it happens, but not afterwards', async () => {
   const { clock, pool, transfers } = smallTransfers();
   const openRoom = () => transfers.openRoom({ connection: {} });
-  const take = (isWritten: boolean) =>
+  const take = async (isWritten: boolean) =>
     openRoom()
       .take(MIB, { bytes: MIB, isWritten })
       ?.then(

@@ -27,7 +27,7 @@ import {
   CONNECTION_LIMITS,
   CONTINUATION_FRAMES_MAX,
   HEALTH_POLL_MS,
-  MESSAGE_EXTRA_BYTES,
+  MESSAGE_BYTES_MAX,
   UNREAD_BYTES_MAX,
 } from './limits.js';
 import { methodTable } from './method-table.js';
@@ -60,7 +60,7 @@ export class GrpcApi {
 
   constructor(deps: GrpcApiDeps, { drainTimeoutMs }: GrpcApiOptions) {
     this.#deps = deps;
-    const { clock, log, transfers } = deps;
+    const { clock, log, transfers, limits = defaultLimits } = deps;
     this.#calls = new ServedCalls(deps, 'remote');
     this.runtime = createRuntime({
       now: () => clock.nowMs(),
@@ -80,7 +80,7 @@ export class GrpcApi {
       ...headers,
       ...CONNECTION_LIMITS,
     };
-    const messageBytesMax = (deps.limits ?? defaultLimits).maxRequestBytes + MESSAGE_EXTRA_BYTES;
+    const messageBytesMax = MESSAGE_BYTES_MAX + limits.maxRequestBytes - defaultLimits.maxRequestBytes;
     this.methods = this.#table();
     this.server = new GrpcServer(
       {

@@ -1,7 +1,7 @@
 /** Limits of the gRPC interface. */
 
-/** What a request message can have beyond `maxRequestBytes`, after decompression. Batches use it. */
-export const MESSAGE_EXTRA_BYTES = 2.5 * 1024 * 1024;
+/** One request message, after decompression; only batches can be this large. It rises with `maxRequestBytes`. */
+export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 /**
  * Keys and values that the reads of a batch return. Not less than an older client accepts in one message, so that it
  * repeats the reads one by one even if it does not know this limit.
