@@ -72,13 +72,13 @@ export function exactText(bytes: Uint8Array): string | undefined {
 }
 
 /** The client does not know the limit of its cluster, and refuses only what none takes. */
-export const allowedRequestBytes = `up to ${requestBytesMax} bytes, or ${requestBytesCeiling} with the nodes' maxRequestBytes`;
+export const ALLOWED_REQUEST_BYTES = `up to ${requestBytesMax} bytes, or ${requestBytesCeiling} with the nodes' maxRequestBytes`;
 
 /** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the server would for key and value together. */
 export function valueBytes(value: Bytes): Uint8Array {
   const bytes = toBytes('value', value);
   if (bytes.length <= requestBytesCeiling) return bytes;
-  const message = `the value has ${bytes.length} bytes; allowed for key and value together: ${allowedRequestBytes}`;
+  const message = `the value has ${bytes.length} bytes; allowed for key and value together: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 

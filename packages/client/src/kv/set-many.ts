@@ -1,6 +1,6 @@
 /** Writes many keys, as single calls that are sent in batches. */
 import { requestBytesCeiling, requestBytesMax, slotOf, slotOfLease } from '@kvorum/protocol';
-import { allowedRequestBytes, type Bytes, exactText, valueBytes } from '../base/bytes.js';
+import { ALLOWED_REQUEST_BYTES, type Bytes, exactText, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
@@ -123,7 +123,7 @@ function entryOf(pair: readonly [Bytes, Bytes], prefix: KeyPrefix): Entry {
   const value = valueBytes(given);
   const bytes = keyLength + value.length;
   if (bytes <= requestBytesCeiling) return { key, value, bytes };
-  const message = `key and value together have ${bytes} bytes; allowed: ${allowedRequestBytes}`;
+  const message = `key and value together have ${bytes} bytes; allowed: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 

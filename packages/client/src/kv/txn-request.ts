@@ -1,7 +1,7 @@
 /** What the client must know about a transaction before it sends it: its size, and a key for its slot. */
 import { type Init, requestBytesCeiling, txnOperationsMax } from '@kvorum/protocol';
 import type { Txn as WireTxn } from '@kvorum/protocol/kvorum/v1/txn.js';
-import { allowedRequestBytes } from '../base/bytes.js';
+import { ALLOWED_REQUEST_BYTES } from '../base/bytes.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 
 /** The lowest possible key. */
@@ -17,7 +17,7 @@ export function checkSize({ compares = [], success = [], failure = [] }: Init<Wi
   for (const compare of compares) bytes += bytesOf(compare);
   for (const step of [...success, ...failure]) bytes += bytesOf(step.get ?? step.set ?? step.delete ?? step.increment);
   if (bytes <= requestBytesCeiling) return;
-  const message = `keys and values of the transaction have ${bytes} bytes together; allowed: ${allowedRequestBytes}`;
+  const message = `keys and values of the transaction have ${bytes} bytes together; allowed: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
 }
 

@@ -3,7 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
-import { keyBytesMax, type KvorumError, requestBytesMax } from '@kvorum/protocol';
+import { keyBytesMax, type KvorumError } from '@kvorum/protocol';
 import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
@@ -31,7 +31,7 @@ import type {
 import { CURSOR_CHARS_MAX, invalidCursor } from './merged/cursor.js';
 import { tooOldNodes } from './public-errors.js';
 import { conflict, refused, refusedWith, withReason } from './refused.js';
-import { defaultLimits, type RequestLimits } from './request-limits.js';
+import { defaultLimits, fits, type RequestLimits } from './request-limits.js';
 
 /** Longest request timeout. */
 export const REQUEST_TIMEOUT_MS_MAX = 60_000;
@@ -266,13 +266,6 @@ function checkTotalBytes(bytes: number, what: 'batch' | 'transaction', limits: R
   if (fits(bytes, limits)) return;
   const message = `keys and values of the ${what} have ${bytes} bytes together`;
   throw refused('operations', message, `up to ${limits.maxRequestBytes} bytes`, 'REQUEST_TOO_LARGE');
-}
-
-/** Throws if only older nodes are in the way. */
-function fits(bytes: number, limits: RequestLimits): boolean {
-  if (bytes > limits.maxRequestBytes) return false;
-  if (bytes > requestBytesMax && !limits.isUpgraded()) throw tooOldNodes();
-  return true;
 }
 
 function checkSession(session: WriteSession): void {

@@ -4,6 +4,7 @@
  */
 import { OPERATIONS_CEILING } from '@kvorum/core/kv/transaction.js';
 import { requestBytesCeiling, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
+import { tooOldNodes } from './public-errors.js';
 
 export interface RequestLimits {
   readonly maxRequestBytes: number;
@@ -24,3 +25,10 @@ export const ceilings: RequestLimits = {
   maxRequestBytes: requestBytesCeiling,
   maxTxnOps: OPERATIONS_CEILING,
 };
+
+/** Throws if only older nodes are in the way. */
+export function fits(bytes: number, limits: RequestLimits): boolean {
+  if (bytes > limits.maxRequestBytes) return false;
+  if (bytes > requestBytesMax && !limits.isUpgraded()) throw tooOldNodes();
+  return true;
+}
