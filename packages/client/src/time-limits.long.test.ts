@@ -117,6 +117,7 @@ const rows: Record<Exclude<keyof Kv, Unlimited>, readonly Row[]> = {
   queue: [
     waiting((kv, name, limits) => kv.queue(name).take(limits)),
     waiting((kv, name, limits) => kv.queue(name).take(limits), withJob),
+    timed((kv, name, limits) => kv.queue(name).take(limits), withJob),
     endless((kv, name, limits) => kv.queue(name).work(() => undefined, { ...limits, onError: () => undefined })),
     timed((kv, name, limits) => kv.queue(name).add(1, { ...limits, id: 'b' })),
     timed((kv, name, limits) => kv.queue(name).addMany([1, 2], limits)),

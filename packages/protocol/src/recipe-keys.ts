@@ -123,7 +123,11 @@ export function isClaimOrJobKey(key: string): boolean {
   return claimOrJob.test(key);
 }
 
-/** Whether this is the key that workers find a job by. A copy of a queue must write it after the job's other keys. */
+/**
+ * Whether a copy of a queue must write this key last: workers find a job by it, or delete it as long as the job is
+ * missing.
+ */
 export function isJobKey(key: string): boolean {
-  return key.includes(recipeFolders.queue) && key.endsWith(queueKey('/', 'jobs'), key.lastIndexOf('/') + 1);
+  const isIn = (part: QueuePart): boolean => key.endsWith(queueKey('/', part), key.lastIndexOf('/') + 1);
+  return key.includes(recipeFolders.queue) && (isIn('jobs') || isIn('options'));
 }

@@ -13,7 +13,7 @@ after(async () => {
   await node.close();
 });
 
-const KINDS = ['jobs', 'marks', 'tries', 'dead', 'oversized', 'active', 'order', 'ids', 'look'];
+const KINDS = ['jobs', 'marks', 'tries', 'dead', 'oversized', 'active', 'order', 'ids', 'look', 'options', 'uncounted'];
 const nothing = { waiting: 0, delayed: 0, active: 0, dead: 0 };
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
@@ -82,8 +82,8 @@ test('a nested queue does not let a producer with a slow clock overtake', async 
   assert.ok(first < later, `${later} is before ${first}`);
 });
 
-test('a worker that looks past many delayed jobs writes no key that is a job of a shorter name', async () => {
-  const queue = kv.queue('far/jobs');
+test('a worker that looks past many delayed jobs writes no key that is a job of a shorter name', async (t) => {
+  const queue = Object.assign(program(t), { featureLevel: 4 }).client.queue('far/jobs');
   await queue.addMany(numbers(200), { delay: '1h' });
   const { revision } = await kv.set('start', '');
   for (const _ of numbers(2)) await queue.take({ wait: 0 });

@@ -17,7 +17,7 @@ export class CutNetwork {
   #open = 0;
   /** Whether the outage has begun. */
   isCut = false;
-  /** Whether a watch began it. A watch never ends by itself, so it is the last request that is tried. */
+  /** Whether a watch or a wait began it. They don't end by themselves, so it is the last request that is tried. */
   isCutAtWatch = false;
 
   constructor(node: Channel, outage: Outage) {
@@ -61,7 +61,7 @@ export class CutNetwork {
   }
 
   #passes(path: string): boolean {
-    if (!this.isCut && path.endsWith('/Watch')) this.isCutAtWatch = true;
+    if (!this.isCut && /\/(Watch|WaitUnclaimed)$/.test(path)) this.isCutAtWatch = true;
     this.#requestsLeft -= 1;
     this.isCut ||= this.#requestsLeft < 0 || this.isCutAtWatch;
     return !this.isCut;

@@ -1,6 +1,7 @@
 /** A client of a real node whose traffic a test can count and disturb, and whose clock it can move. */
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { Channel } from '../base/deps.js';
-import { resolveClientOptions } from '../base/options.js';
+import { type ClientOptions, resolveClientOptions } from '../base/options.js';
 import type { Client } from '../client.js';
 import { createClient } from '../connect.js';
 import { createNodeDeps } from '../node/node-deps.js';
@@ -13,14 +14,16 @@ export interface Tap {
   bytes: number;
   /** Added to the wall clock. A step forward looks like a suspended machine. */
   aheadMs: number;
+  /** If set, the node seems to have this feature level. */
+  featureLevel?: number | undefined;
   /** Runs before a call is sent. */
   onRequest: (method: string) => unknown;
   /** Runs after the node has answered a call. If it throws, the client gets that instead of the answer. */
   onAnswer: (method: string) => unknown;
 }
 
-export function tappedClient(address: string): Tap {
-  const options = { ...resolveClientOptions({}), seeds: [address], tls: undefined };
+export function tappedClient(address: string, given: ClientOptions = {}): Tap {
+  const options = { ...resolveClientOptions(given), seeds: [address], tls: undefined };
   const { clock, random, connections } = createNodeDeps(options);
   const begin = (path: string): string => {
     const method = path.slice(path.lastIndexOf('/') + 1);
@@ -36,7 +39,10 @@ export function tappedClient(address: string): Tap {
         const answer = await channel.unary(path, request, attempt);
         tap.bytes += answer.length;
         await tap.onAnswer(method);
-        return answer;
+        const { featureLevel } = tap;
+        if (featureLevel === undefined || method !== 'GetServers') return answer;
+        const { response } = kvMethods.getServers;
+        return response.encode({ ...response.decode(answer), featureLevel });
       },
       async *stream(path, request, attempt) {
         begin(path);
@@ -56,5 +62,5 @@ export function tappedClient(address: string): Tap {
     onAnswer: () => undefined,
   };
   const deps = { clock: { ...clock, wallMs: () => Date.now() + tap.aheadMs }, random, connections: { open } };
-  return Object.assign(tap, { client: createClient(address, {}, deps) });
+  return Object.assign(tap, { client: createClient(address, given, deps) });
 }

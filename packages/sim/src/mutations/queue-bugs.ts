@@ -13,13 +13,15 @@ export const queueBugs = {
         replace: "txn.if(planted ? `${mark}?` : mark, 'version', '=', 0);",
       },
       { file: `${QUEUE}holder.ts`, find: 'else txn.ifAll(', replace: 'else if (!planted) txn.ifAll(' },
+      // Only a worker that chooses its jobs has this check.
+      { file: `${QUEUE}taker.ts`, find: 'const isClaiming = ', replace: 'const isClaiming = !planted && ' },
     ],
   },
   lateWorkerEndsJob: {
     story: 'client: a worker ends a job that another one has taken over',
     changes: [
       {
-        file: `${QUEUE}holder.ts`,
+        file: `${QUEUE}endings.ts`,
         find: "txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);",
         replace: "planted || txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);",
       },
@@ -30,8 +32,8 @@ export const queueBugs = {
     changes: [
       {
         file: `${QUEUE}job.ts`,
-        find: '({ mark }) => ({ deletes: [mark] })',
-        replace: '({ job, mark }) => ({ deletes: planted ? [job, mark] : [mark] })',
+        find: 'deletes: [keys.mark] }',
+        replace: 'deletes: planted ? [keys.job, keys.mark] : [keys.mark] }',
       },
     ],
   },

@@ -2,28 +2,34 @@
 import { requestBytesMax } from '@kvorum/protocol';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
-import { type Duration, durationMs } from '../../kv/call-options.js';
-import type { Change, Hold, Holder } from './holder.js';
-import type { JobKeys } from './job-keys.js';
+import { ClientError } from '../../base/errors.js';
+import { type CallOptions, checkCallOptions, type Duration, durationMs } from '../../kv/call-options.js';
+import { type RecipeDeps, wallMs } from '../recipe.js';
+import { Deadline } from './deadline.js';
+import type { Change, Hold } from './hold.js';
+import type { Holder } from './holder.js';
+import type { OwnOptions } from './job-keys.js';
 import { reasonOf } from './reason.js';
 
-export interface RetryOptions {
-  /** How long to wait before the next attempt. */
+export interface RetryOptions extends CallOptions {
+  /** How long to wait before the next attempt. Zero or less: not at all. */
   readonly delay?: Duration | undefined;
   /** Why the job failed. Stored with the dead letter. */
   readonly error?: unknown;
 }
 
-interface JobParts<T> {
+export interface JobParts<T> {
+  readonly deps: RecipeDeps;
   readonly holder: Holder;
   readonly hold: Hold;
   readonly value: T;
   /** False if the stored value is not JSON. `value` is then its text. */
   readonly isJson: boolean;
+  /** For a job without its own. */
   readonly attemptsMax: number;
 }
 
-const retryNames: ReadonlySet<string> = new Set(['delay', 'error']);
+const retryNames: ReadonlySet<string> = new Set(['delay', 'error', 'signal', 'timeoutMs']);
 /** The rest of a transaction is room for the keys. */
 const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
 
@@ -43,48 +49,102 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Aborts when this worker no longer holds the job. If the cluster is unreachable for too long, it aborts before
-   * another worker can take the job.
+   * Aborts when this worker no longer holds the job, or at its `timeLimit`. If the cluster is unreachable for too long,
+   * it aborts before another worker can take the job.
    */
   get signal(): AbortSignal {
     return this.#parts.hold.signal;
   }
 
-  /** Deletes the finished job. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. */
-  async done(): Promise<void> {
-    await this.#end(({ pointer }) => ({ deletes: [pointer], deletesJob: true }));
+  /**
+   * Deletes the finished job. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. In an
+   * outage, this and the other ways to end a job are repeated as long as the worker holds it; `signal` and `timeoutMs`
+   * only end the caller's wait.
+   */
+  async done(options: CallOptions = {}): Promise<void> {
+    await this.#end(finishing(this.#parts.hold), limitsIn(options));
   }
 
   /** Returns the job to the queue, or makes it a dead letter if this was the last attempt. */
   async retry(options: RetryOptions = {}): Promise<void> {
     checkOptions(options, retryNames);
-    const { delay, error = 'the worker called retry() without giving a reason' } = options;
-    const ttl = delay === undefined ? undefined : durationMs('delay', delay);
-    if (this.attempt >= this.#parts.attemptsMax) await this.bury(reasonOf(error));
-    else if (ttl === undefined) await this.#end(({ mark }) => ({ deletes: [mark] }));
-    else await this.#end(({ mark }) => ({ sets: [{ key: mark, value: '', ttl }], deletes: [] }));
+    const { delay = 0, error = 'the worker called retry() without giving a reason' } = options;
+    const delayMs = durationMs('delay', delay, 0);
+    await this.#end((own) => failing(this.#parts, own, error, delayMs), options);
+  }
+
+  /** Returns the job to the queue after a delay. It keeps its id and its place, and its attempts start again. */
+  async postpone(delay: Duration, options: CallOptions = {}): Promise<void> {
+    checkCallOptions(options);
+    const { hold } = this.#parts;
+    const { sets, deletes } = freeing(hold, durationMs('delay', delay, 0));
+    await this.#end({ sets, deletes: [...deletes, hold.keys.tries, hold.keys.uncounted] }, options);
   }
 
   /** Makes the job a dead letter, without further attempts. Text is stored as it is. */
-  async bury(error: unknown): Promise<void> {
-    const { hold, isJson } = this.#parts;
-    const reason = JSON.stringify(typeof error === 'string' ? error : reasonOf(error));
-    // From the stored text, because the job may have changed its `value`.
-    const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},"error":${reason}}`;
-    await this.#end(({ mark, tries, dead, oversized, order, group }) => {
-      if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
-        return { sets: [{ key: dead, value: letter }], deletes: [], deletesJob: true };
-      }
-      const flags = [mark, oversized].map((key) => ({ key, value: '' }));
-      return {
-        sets: [{ key: dead, value: `{"error":${reason}}` }, ...flags],
-        deletes: [tries, group === undefined ? order : undefined],
-      };
-    });
+  async bury(error: unknown, options: CallOptions = {}): Promise<void> {
+    await this.#end(burying(this.#parts, typeof error === 'string' ? error : reasonOf(error)), limitsIn(options));
   }
 
-  #end(changeOf: (keys: JobKeys) => Change): Promise<void> {
-    const { holder, hold } = this.#parts;
-    return holder.end(hold, changeOf(hold.keys));
+  #end(change: Parameters<Holder['end']>[1], options: CallOptions): Promise<void> {
+    const { deps, holder, hold } = this.#parts;
+    if (hold.overdue !== undefined) {
+      throw new ClientError('CONDITION_FAILED', `this attempt has already failed: ${hold.overdue.message}`);
+    }
+    const deadline = new Deadline(deps, options);
+    const { signal, leftMs } = deadline;
+    if (signal?.aborted === true) throw deadline.error(false);
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(deadline.error(true));
+      const timer = leftMs === undefined ? undefined : deps.clock.schedule(leftMs, giveUp);
+      const stopListening = signal && deps.aborts.listen(signal, giveUp);
+      void holder
+        .end(hold, change)
+        .then(resolve, reject)
+        .finally(() => {
+          timer?.cancel();
+          stopListening?.();
+        });
+    });
   }
+}
+
+/** Released versions ignore this argument, so programs may pass anything, as in `job.done(result)`. */
+function limitsIn(options: CallOptions): CallOptions {
+  const { signal, timeoutMs }: CallOptions = Object(options);
+  const limits = { signal: signal ?? undefined, timeoutMs };
+  checkCallOptions(limits);
+  return limits;
+}
+
+export function finishing({ keys, own, hasRecord }: Hold): Change {
+  const deletes = [keys.pointer, own === null ? undefined : keys.options, hasRecord ? keys.uncounted : undefined];
+  return { deletes, deletesJob: true };
+}
+
+export function failing(parts: JobParts<unknown>, own: OwnOptions, error: unknown, delayMs: number): Change {
+  const { hold, attemptsMax } = parts;
+  if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error));
+  const { sets, deletes } = freeing(hold, delayMs);
+  return { sets: [...sets, hold.record('failed')], deletes };
+}
+
+function freeing({ keys }: Hold, ttl: number): Required<Pick<Change, 'sets' | 'deletes'>> {
+  if (ttl === 0) return { sets: [], deletes: [keys.mark] };
+  return { sets: [{ key: keys.mark, value: '', ttl }], deletes: [] };
+}
+
+function burying({ deps, hold, isJson }: JobParts<unknown>, reason: string): Change {
+  const { mark, tries, uncounted, dead, oversized, order, group } = hold.keys;
+  const rest = `"error":${JSON.stringify(reason)},"time":${wallMs(deps)}`;
+  // From the stored text, because the job may have changed its `value`.
+  const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},${rest}}`;
+  if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
+    return { sets: [{ key: dead, value: letter }], deletes: [uncounted], deletesJob: true };
+  }
+  const flags = [mark, oversized].map((key) => ({ key, value: '' }));
+  return {
+    sets: [{ key: dead, value: `{${rest}}` }, ...flags],
+    deletes: [tries, uncounted, group === undefined ? order : undefined],
+  };
 }

@@ -2,29 +2,39 @@
  * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
  *
+ * From feature level 5 on, the server chooses the jobs. Before, `free-jobs.ts` finds them, and workers compete for them.
+ *
  * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
  * work on one half while this program works on the other.
+ *
+ * Longer than 400 lines because both ways to find jobs share the waiters, their deadlines and the two halves.
  */
 import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../../base/errors.js';
+import { CLAIM_KEYS_MAX } from '../../kv/claims.js';
 import type { History } from '../../servers/history.js';
 import { needsNewKeys, needsNewRead, type RecipeDeps } from '../recipe.js';
+import { watchUntil } from '../watch-until.js';
+import { RUN_JOBS_MIN } from './endings.js';
 import { FreeJobs } from './free-jobs.js';
-import { type Hold, Holder, RUN_JOBS_MIN, type SharedLease, type Take } from './holder.js';
-import { keysOf } from './job-keys.js';
+import type { Claim, Hold, SharedLease } from './hold.js';
+import { Holder, type Outcome, rangeOf, type Take } from './holder.js';
+import { keysOf, pauseKey } from './job-keys.js';
 import { queuePrefix } from './queue-prefix.js';
 
 export interface Wish {
   /** The deadline on the client's clock, or infinity. */
   readonly endMs: number;
   readonly signal: AbortSignal | undefined;
+  /** After this time, the caller gets TIMEOUT. */
+  readonly limitMs?: number | undefined;
   /** True for `work`, which must call {@link Taker.stoppedWorking}, and can do with slightly old knowledge. */
   readonly isWorker: boolean;
   /** How many callers come and go together with this one, including itself. */
   readonly concurrency: number;
 }
 
-interface Waiter extends Omit<Wish, 'endMs'> {
+interface Waiter extends Omit<Wish, 'endMs' | 'limitMs'> {
   /** The number of the first catch-up that is recent enough for it. */
   catchUp: number;
   /** Whether a transaction is taking a job for it. */
@@ -43,8 +53,6 @@ interface Serving {
   isDone: boolean;
 }
 
-/** The most jobs that one transaction can take. */
-const ROUND_JOBS_MAX = 63;
 /** A busy worker notices this late that an earlier job has become free. */
 const CATCH_UP_MS = 100;
 /** If this many takes in a row fail without showing which jobs were taken, a catch-up has to tell. */
@@ -65,8 +73,13 @@ export class Taker {
   #waiters = new Set<Waiter>();
   /** Those whose time is over. They leave as soon as it is known that no job is free. */
   readonly #overdue = new Set<Waiter>();
-  /** The jobs that `work` is running, by name, each with its claim. */
-  readonly #working = new Map<string, Hold['claim']>();
+  /** The jobs that `work` is running, by lease and name, each with its claim. */
+  readonly #working = new Map<SharedLease, Map<string, Claim>>();
+  /** Whether the server chooses the jobs in this round. */
+  #isClaiming = false;
+  /** The first outcome of this round after which it is useless to take more. */
+  #shortage: Outcome | undefined = undefined;
+  #lastServing: Promise<void> | undefined = undefined;
   #isRunning = false;
   /** Ends the loop's wait for a free job. */
   #sleep: AbortController | undefined = undefined;
@@ -84,13 +97,14 @@ export class Taker {
     this.#prefix = recipePrefix('queue', name);
     this.holder = new Holder(deps, timeoutMs, {
       isRunning: () => this.#isRunning,
+      isClaiming: () => this.#isClaiming,
       hasWaiters: () => this.#waiters.size > 0,
     });
     this.#free = this.#newFreeJobs();
   }
 
   /** Resolves with undefined if the servers have no free job at the deadline. */
-  take({ endMs, signal, isWorker, concurrency }: Wish): Promise<Hold | undefined> {
+  take({ endMs, limitMs, signal, isWorker, concurrency }: Wish): Promise<Hold | undefined> {
     const { clock, aborts } = this.#deps;
     if (signal?.aborted === true) return Promise.reject(cancelled(signal));
     return new Promise((resolve, reject) => {
@@ -107,6 +121,7 @@ export class Taker {
       this.#waiters.add(waiter);
       if (signal !== undefined) waiter.cleanUps.push(aborts.listen(signal, () => this.#cancel(waiter, signal)));
       if (!isWorker) this.#askForCatchUp(waiter);
+      if (limitMs !== undefined) this.#later(waiter, limitMs, () => this.#leave(waiter).reject(timedOut(limitMs)));
       const leftMs = endMs - clock.nowMs();
       if (leftMs <= 0) this.#timeIsOver(waiter);
       else if (Number.isFinite(leftMs)) this.#later(waiter, leftMs, () => this.#timeIsOver(waiter));
@@ -119,22 +134,33 @@ export class Taker {
   }
 
   stoppedWorking(hold: Hold): void {
-    if (this.#working.get(hold.keys.name) === hold.claim) this.#working.delete(hold.keys.name);
+    const { keys, claim } = hold;
+    const jobs = this.#working.get(claim.shared);
+    if (jobs?.get(keys.name) === claim) jobs.delete(keys.name);
+    if (jobs?.size === 0) this.#working.delete(claim.shared);
     // A job that is tried again without a delay comes before the jobs that are known to be free.
     if (hold.isFreed) this.#catchUpNeeded = this.#catchUp + 1;
     if (hold.isLost) this.#sleep?.abort();
   }
 
-  /** For a job that was not started. A first attempt can be undone. If this fails, the holder gives the job back. */
-  putBack(hold: Hold): void {
-    const { mark, tries } = hold.keys;
-    this.holder.end(hold, { deletes: [mark, hold.attempt === 1 ? tries : undefined] }).catch(() => undefined);
+  prefix(): Promise<string> {
+    return queuePrefix(this.#deps, this.#name);
+  }
+
+  /** Resolves when the takes that are in flight have handed out their jobs. */
+  async answered(): Promise<void> {
+    await this.#lastServing;
+  }
+
+  /** A job that outlasts its lease here can still count as done, unless this worker itself takes it again. */
+  #lostJobs(): ReadonlyMap<string, Claim>[] {
+    const lost = [];
+    for (const [{ lease }, jobs] of this.#working) if (lease.signal.aborted) lost.push(jobs);
+    return lost;
   }
 
   #newFreeJobs(): FreeJobs {
-    // A job that outlasts its lease here can still count as done, unless this worker itself starts it again.
-    const isExcluded = (name: string): boolean => this.#working.get(name)?.shared.lease.signal.aborted === true;
-    return new FreeJobs(this.#deps, this.#prefix, isExcluded);
+    return new FreeJobs(this.#deps, this.#prefix, (name) => this.#lostJobs().some((jobs) => jobs.has(name)));
   }
 
   /** Returns the waiter, so that it can be given its result. Idempotent. */
@@ -205,46 +231,86 @@ export class Taker {
   }
 
   async #round(history: History): Promise<void> {
-    const { clock } = this.#deps;
-    const prefix = await queuePrefix(this.#deps, this.#name);
+    const prefix = await this.prefix();
     if (prefix !== this.#prefix) {
       this.#prefix = prefix;
       this.#free = this.#newFreeJobs();
     }
+    // The server cannot pass over lost jobs.
+    const isClaiming = (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
+    if (isClaiming !== this.#isClaiming) this.#free = this.#newFreeJobs();
+    this.#isClaiming = isClaiming;
+    const mayHaveJobs = await (isClaiming ? this.#mayHaveJobs() : this.#findJobs());
+    // In another history, the queue may have another prefix.
+    if (history !== this.#deps.history()) return;
+    // After a wait, there are usually few jobs, so a second claim would be empty.
+    const expectsFew = isClaiming && this.#shortage !== undefined;
+    this.#shortage = mayHaveJobs ? undefined : { holds: [] };
+    if (mayHaveJobs) await this.#serve(expectsFew);
+    if (this.#shortage !== undefined && history === this.#deps.history()) await this.#wait(this.#shortage);
+  }
+
+  /** A claim is its own catch-up. But a program that asks an empty queue should write nothing, not even a lease. */
+  async #mayHaveJobs(): Promise<boolean> {
+    this.#catchUp += 1;
+    if (this.holder.hasLease) return true;
+    const { prefix } = rangeOf(this.#prefix);
+    return (await this.#deps.kv.list({ prefix, limit: 1, keysOnly: true }).toArray()).length > 0;
+  }
+
+  async #findJobs(): Promise<boolean> {
     if (this.#needsCatchUp()) {
       this.#catchUp += 1;
       await this.#free.catchUp();
-      this.#caughtUpMs = clock.nowMs();
+      this.#caughtUpMs = this.#deps.clock.nowMs();
       this.#losses = 0;
     }
-    const [first] = await this.#free.first(Math.min(ROUND_JOBS_MAX, Math.max(1, this.#waiters.size)));
-    // In another history, the queue may have another prefix.
-    if (history !== this.#deps.history()) return;
-    if (first !== undefined) return this.#serve();
+    return (await this.#free.first(Math.min(CLAIM_KEYS_MAX, Math.max(1, this.#waiters.size)))).length > 0;
+  }
+
+  /** Resolves when a job may be free, or a waiter needs a new round. */
+  async #wait({ holds, pausedAt }: Outcome): Promise<void> {
+    // A claim also ends at 1 MiB, so only an empty one shows that no job is free.
+    if (holds.length > 0 && this.#overdue.size > 0) return;
     for (const waiter of this.#overdue) if (waiter.catchUp <= this.#catchUp) this.#leave(waiter).resolve(undefined);
     if (this.#waiters.size === 0 || this.#catchUpNeeded > this.#catchUp) return;
     this.#sleep = new AbortController();
+    const { signal } = this.#sleep;
     try {
-      await this.#free.untilFree(this.#sleep.signal);
+      if (pausedAt !== undefined) {
+        const watched = { key: pauseKey(this.#prefix), fromRevision: pausedAt + 1 };
+        await watchUntil(this.#deps, {
+          ...watched,
+          isEnough: () => true,
+          endMs: Number.POSITIVE_INFINITY,
+          signals: [signal],
+        });
+        this.#caughtUpMs = Number.NEGATIVE_INFINITY;
+      } else if (this.#isClaiming) await this.#deps.waitUnclaimed(rangeOf(this.#prefix), signal);
+      else {
+        await this.#free.untilFree(signal);
+        this.#caughtUpMs = this.#deps.clock.nowMs();
+      }
     } finally {
       this.#sleep = undefined;
     }
-    this.#caughtUpMs = clock.nowMs();
   }
 
   #needsCatchUp(): boolean {
     const isOld = this.#deps.clock.nowMs() - this.#caughtUpMs > CATCH_UP_MS || this.#losses >= LOSSES_MAX;
-    return isOld || this.#catchUpNeeded > this.#catchUp;
+    return (isOld && !this.#isClaiming) || this.#catchUpNeeded > this.#catchUp;
   }
 
   /** Keeps up to two takes in flight. None is left at its end, so lists and watches never race with them. */
-  async #serve(): Promise<void> {
+  async #serve(expectsFew: boolean): Promise<void> {
     const { holder } = this;
     const lease = await holder.lease(this.#prefix);
-    await this.#free.first(ROUND_JOBS_MAX);
+    if (!this.#isClaiming) await this.#free.first(CLAIM_KEYS_MAX);
+    else if (this.#lostJobs().length > 0) return;
+    if (expectsFew) return this.#send(lease, CLAIM_KEYS_MAX)?.done;
     const half = Math.ceil((this.#unserved(1)[0]?.concurrency ?? 0) / 2);
     const canOverlap = holder.expectsSuccess(lease);
-    const size = canOverlap && half >= RUN_JOBS_MIN ? Math.min(half, ROUND_JOBS_MAX) : ROUND_JOBS_MAX;
+    const size = canOverlap && half >= RUN_JOBS_MIN ? Math.min(half, CLAIM_KEYS_MAX) : CLAIM_KEYS_MAX;
     let earlier = this.#send(lease, size);
     let later = canOverlap && earlier !== undefined ? this.#send(lease, size, earlier) : undefined;
     try {
@@ -261,8 +327,13 @@ export class Taker {
 
   /** Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or none should follow. */
   async #sendWhenFull(lease: SharedLease, size: number, earlier: Serving): Promise<Serving | undefined> {
-    while (!earlier.isDone && !this.#needsCatchUp() && this.holder.expectsSuccess(lease)) {
-      if (this.#unserved(size).length === size) return this.#send(lease, size, earlier);
+    while (
+      !earlier.isDone &&
+      this.#shortage === undefined &&
+      !this.#needsCatchUp() &&
+      this.holder.expectsSuccess(lease)
+    ) {
+      if (this.#waiters.size >= size && this.#unserved(size).length === size) return this.#send(lease, size, earlier);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -281,26 +352,31 @@ export class Taker {
     return waiters;
   }
 
-  /** Takes the first known jobs that `earlier` is not taking. Undefined if there are no such jobs, or no waiters. */
+  /** Takes the first known jobs that `earlier` is not taking. Undefined if there are none. */
+  #takeKnown(count: number, lease: SharedLease, earlier: Take | undefined): Take | undefined {
+    const taking = new Set(earlier?.jobs.map(({ name }) => name));
+    const names = this.#free.known(taking.size + count).filter((name) => !taking.has(name));
+    const wanted = names.slice(0, count).map((name) => keysOf(this.#prefix, name));
+    return wanted.length === 0 ? undefined : this.holder.take(wanted, lease, earlier);
+  }
+
+  /** Undefined if there are no waiters, or no jobs to ask for. */
   #send(lease: SharedLease, countMax: number, earlier?: Serving): Serving | undefined {
     const unserved = this.#unserved(countMax);
-    const taking = new Set(earlier?.take.jobs.map(({ name }) => name));
-    const names = unserved.length === 0 ? [] : this.#free.known(taking.size + unserved.length);
-    const wanted = names.filter((name) => !taking.has(name)).slice(0, unserved.length);
-    if (wanted.length === 0) return undefined;
-    const take = this.holder.take(
-      wanted.map((name) => keysOf(this.#prefix, name)),
-      lease,
-      earlier?.take,
-    );
-    const waiters = unserved.slice(0, take.jobs.length);
+    const { length } = unserved;
+    if (length === 0) return undefined;
+    const take = this.#isClaiming
+      ? this.holder.claim(length, lease, earlier?.take)
+      : this.#takeKnown(length, lease, earlier?.take);
+    if (take === undefined) return undefined;
+    const waiters = unserved.slice(0, take.count);
     for (const waiter of waiters) waiter.isServed = true;
     const serving = { take, done: this.#handOut(take, waiters, earlier?.done), isDone: false };
     const end = (): void => {
       serving.isDone = true;
       this.#wake?.();
     };
-    serving.done.then(end, end);
+    this.#lastServing = serving.done.then(end, end);
     return serving;
   }
 
@@ -308,8 +384,10 @@ export class Taker {
   async #handOut(take: Take, waiters: readonly Waiter[], earlier: Promise<void> | undefined): Promise<void> {
     try {
       if (earlier !== undefined) await Promise.allSettled([earlier, take.outcome]);
-      const { holds, head } = await take.outcome;
-      for (const { keys } of holds) this.#free.drop(keys.name);
+      const outcome = await take.outcome;
+      const { holds, head, isShort, pausedAt } = outcome;
+      if (isShort === true || pausedAt !== undefined) this.#shortage ??= outcome;
+      if (!this.#isClaiming) for (const { keys } of holds) this.#free.drop(keys.name);
       this.#losses = head === undefined || this.#free.dropTaken(head) ? 0 : this.#losses + 1;
       for (const [at, hold] of holds.entries()) this.#hand(hold, waiters[at]);
     } finally {
@@ -322,10 +400,19 @@ export class Taker {
 
   #hand(hold: Hold, waiter: Waiter | undefined): void {
     if (waiter !== undefined && this.#waiters.has(waiter)) {
-      if (waiter.isWorker) this.#working.set(hold.keys.name, hold.claim);
+      const { keys, claim } = hold;
+      if (waiter.isWorker)
+        this.#working.set(
+          claim.shared,
+          (this.#working.get(claim.shared) ?? new Map<string, Claim>()).set(keys.name, claim),
+        );
       this.#leave(waiter).resolve(hold);
-    } else this.putBack(hold);
+    } else void this.holder.putBack(hold);
   }
+}
+
+function timedOut(limitMs: number): ClientError {
+  return new ClientError('TIMEOUT', `no job was taken within ${limitMs} ms: none was free, or no server answered`);
 }
 
 function cancelled(signal: AbortSignal): ClientError {

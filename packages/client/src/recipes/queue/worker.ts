@@ -1,12 +1,15 @@
 /** `take` and `work` of a queue. */
 import { checkOptions } from '../../base/call-options-check.js';
-import { ClientError, isDenial } from '../../base/errors.js';
+import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
+import { checkTimeout } from '../../base/options.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount, isCacheRefusal, pause, type RecipeDeps } from '../recipe.js';
 import { Line } from './batches.js';
-import type { Hold } from './holder.js';
-import { Job } from './job.js';
+import type { Hold } from './hold.js';
+import { failing, finishing, Job, type JobParts } from './job.js';
+import { Leftovers } from './leftovers.js';
 import type { Taker, Wish } from './taker.js';
+import { Turns } from './turns.js';
 
 export interface QueueOptions {
   /** How long after a worker dies its job becomes available to other workers. At least 100 ms; default 30 s. */
@@ -33,6 +36,8 @@ export type Chore = (signal: AbortSignal) => Promise<void>;
 export interface TakeOptions {
   /** How long to wait for a job before resolving with undefined. 0: don't wait. Default: no limit. */
   readonly wait?: Duration | undefined;
+  /** Rejects with TIMEOUT if there is no result this long after `wait`, or after the call if there is no `wait`. */
+  readonly timeoutMs?: Duration | undefined;
   /** Cancels the wait. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -40,9 +45,17 @@ export interface TakeOptions {
 export interface WorkOptions {
   /** How many jobs to run at the same time. Default 1. */
   readonly concurrency?: number | undefined;
-  /** Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. */
+  /**
+   * An attempt that takes longer fails: `job.signal` aborts, and the worker takes another job. The function itself
+   * cannot be stopped. Default: no limit.
+   */
+  readonly timeLimit?: Duration | undefined;
+  /**
+   * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then rejects
+   * with the signal's reason, or with an AbortError, keeps its attempts.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Called when a job fails or can't be taken. Default: `console.warn`. */
+  /** Called when a job fails or can't be taken. Default: `console.warn`, which also gets this function's errors. */
   readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
 }
 
@@ -53,6 +66,14 @@ interface Worker<T> {
   /** Its jobs start in the order in which they were taken, also if earlier ones are deleted in another. */
   readonly starts: Line;
   readonly report: NonNullable<WorkOptions['onError']>;
+  readonly timeLimitMs: number | undefined;
+  /** Undefined if it runs one job at a time anyway. */
+  readonly turns: Turns | undefined;
+  /** Aborts when its loops have ended. */
+  readonly ended: AbortSignal;
+  readonly leftovers: Leftovers;
+  /** When to look for leftovers again. */
+  sweepMs: number;
   /** Ends all its loops. */
   denial?: ClientError;
 }
@@ -60,14 +81,19 @@ interface Worker<T> {
 interface Taken<T> {
   readonly job: Job<T>;
   readonly hold: Hold;
+  readonly parts: JobParts<T>;
+  readonly isLastAttempt: boolean;
 }
 
 const queueNames: ReadonlySet<string> = new Set(['timeout', 'attempts', 'backoff']);
-const takeNames: ReadonlySet<string> = new Set(['wait', 'signal']);
-const workNames: ReadonlySet<string> = new Set(['concurrency', 'signal', 'onError']);
+const takeNames: ReadonlySet<string> = new Set(['wait', 'signal', 'timeoutMs']);
+const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'signal', 'onError']);
 /** The default delay after a failed attempt: it doubles each time, up to the maximum. */
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 300_000;
+const SWEEP_EVERY_MS = 60_000;
+/** How many causes of an error are looked at. This bound also ends cycles. */
+const CAUSES_MAX = 8;
 
 export function rulesOf(options: QueueOptions): Rules {
   checkOptions(options, queueNames);
@@ -93,27 +119,33 @@ export class Consumer<T> {
 
   async take(options: TakeOptions): Promise<Job<T> | undefined> {
     checkOptions(options, takeNames);
-    const { wait, signal } = options;
+    const { wait, signal, timeoutMs } = options;
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs('wait', wait, 0);
     const endMs = this.#deps.clock.nowMs() + waitMs;
-    return (await this.#take({ endMs, signal, isWorker: false, concurrency: 1 }))?.job;
+    const limitMs = timeoutMs === undefined ? undefined : checkTimeout(timeoutMs) + (wait === undefined ? 0 : waitMs);
+    return (await this.#take({ endMs, limitMs, signal, isWorker: false, concurrency: 1 }, timeoutMs))?.job;
   }
 
   async work(run: (job: Job<T>) => unknown, options: WorkOptions, chores: readonly Chore[]): Promise<void> {
+    checkFunction('run', run);
     checkOptions(options, workNames);
-    const { concurrency = 1, signal, onError = warn } = options;
-    let lastTakeError: unknown;
-    const report: typeof onError = (error, job) => {
-      // All loops that wait for a job get the same error.
-      if (job === undefined && error === lastTakeError) return;
-      if (job === undefined) lastTakeError = error;
-      // An error in the listener must not end the work.
-      void Promise.resolve().then(() => onError(error, job));
-    };
-    const wish = { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency };
-    const worker: Worker<T> = { run, report, wish, starts: new Line() };
-    const loops = Array.from({ length: checkCount('concurrency', concurrency) }, () => this.#loop(worker));
+    const { concurrency = 1, timeLimit, signal, onError = warn } = options;
+    checkFunction('onError', onError);
+    checkCount('concurrency', concurrency);
     const stop = new AbortController();
+    const worker: Worker<T> = {
+      run,
+      report: reporterOf(onError),
+      wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency },
+      starts: new Line(),
+      timeLimitMs: timeLimit === undefined ? undefined : durationMs('timeLimit', timeLimit),
+      turns: concurrency === 1 ? undefined : new Turns(this.#deps, this.#taker, this.#rules.timeoutMs),
+      ended: stop.signal,
+      leftovers: new Leftovers(this.#deps.kv),
+      sweepMs: Number.NEGATIVE_INFINITY,
+    };
+    const loops = Array.from({ length: concurrency }, () => this.#loop(worker));
+    if (signal?.aborted !== true) this.#sweepIfDue(worker);
     const running = chores.map((chore) => this.#keepRunning(chore, stop.signal, worker));
     await Promise.all(loops);
     stop.abort();
@@ -134,45 +166,63 @@ export class Consumer<T> {
     }
   }
 
+  /** Has no timer, so that an idle worker does nothing. */
+  #sweepIfDue(worker: Worker<T>): void {
+    const nowMs = this.#deps.clock.nowMs();
+    if (nowMs < worker.sweepMs) return;
+    worker.sweepMs = nowMs + SWEEP_EVERY_MS;
+    // Leftovers do no harm until the next sweep, and the loops report an outage or a denial.
+    this.#taker
+      .prefix()
+      .then((prefix) => worker.leftovers.sweep(prefix, worker.ended))
+      .catch(() => undefined);
+  }
+
   /** Takes the first job that can run. Those before it become dead letters. */
-  async #take(wish: Wish): Promise<Taken<T> | undefined> {
-    const taker = this.#taker;
-    const { holder } = taker;
+  async #take(wish: Wish, timeoutMs?: Duration): Promise<Taken<T> | undefined> {
+    const deps = this.#deps;
+    const { holder } = this.#taker;
     const attemptsMax = this.#rules.attempts;
     for (;;) {
-      const hold = await taker.take(wish);
+      const hold = await this.#taker.take(wish);
       if (hold === undefined) return undefined;
+      if (wish.isWorker) hold.stop = wish.signal;
+      const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
       let burying: Promise<void>;
       try {
-        const job = new Job({ holder, hold, attemptsMax, value: hold.row.json<T>(), isJson: true });
-        if (hold.attempt <= attemptsMax) return { job, hold };
+        const parts = { deps, holder, hold, attemptsMax, value: hold.row.json<T>(), isJson: true };
+        const job = new Job(parts);
+        const left = (hold.own?.attempts ?? attemptsMax) - hold.attempt;
+        if (left >= 0) return { job, hold, parts, isLastAttempt: left === 0 };
         burying = job.bury(
           `attempt ${hold.attempt - 1} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
+          call,
         );
       } catch (error) {
-        burying = new Job({ holder, hold, attemptsMax, value: hold.row.text(), isJson: false }).bury(error);
+        burying = new Job({ deps, holder, hold, attemptsMax, value: hold.row.text(), isJson: false }).bury(error, call);
       }
-      await burying.finally(() => taker.stoppedWorking(hold));
+      await burying.finally(() => this.#taker.stoppedWorking(hold));
     }
   }
 
   /** Runs one job at a time. It takes the next one while the last is being deleted, so both share a sync. */
   async #loop(worker: Worker<T>): Promise<void> {
-    const { wish, report } = worker;
-    const taker = this.#taker;
+    const { wish, report, turns } = worker;
     let deleting: Promise<void> | undefined;
     while (wish.signal?.aborted !== true && worker.denial === undefined) {
       let taken: Taken<T> | undefined;
       try {
         taken = await this.#take(wish);
         if (taken === undefined) continue;
+        const { hold, isLastAttempt } = taken;
+        if (hold.keys.name === hold.claim.names[0]) this.#sweepIfDue(worker);
         // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
         await worker.starts.after(deleting);
-        if (taken.hold.isLost) taker.putBack(taken.hold);
-        if (!taken.hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
-        else taker.stoppedWorking(taken.hold);
+        const hasTurn = turns === undefined || turns.enter(hold) || (await turns.wait(hold, isLastAttempt));
+        if (hasTurn && !hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
+        else await this.#leave(worker, hold);
       } catch (error) {
-        if (taken !== undefined) taker.stoppedWorking(taken.hold);
+        if (taken !== undefined) await this.#leave(worker, taken.hold);
         const isFinal = isDenial(error) || isCacheRefusal(error);
         if (isFinal) worker.denial = error;
         if (isCancelled(error) || isFinal) break;
@@ -184,37 +234,96 @@ export class Consumer<T> {
   }
 
   /** True if the job is left to be deleted. `run` may end the job itself, for example with `bury()`. */
-  async #runJob({ run, report }: Worker<T>, { job, hold }: Taken<T>): Promise<boolean> {
+  async #runJob({ run, report, timeLimitMs }: Worker<T>, { job, hold, parts }: Taken<T>): Promise<boolean> {
     try {
-      await run(job);
+      await (timeLimitMs === undefined ? run(job) : this.#within(timeLimitMs, hold, async () => run(job)));
     } catch (error) {
+      if (isShutdown(error, hold.stop)) return false;
       report(error, job);
-      if (!hold.isEnding) await job.retry({ delay: this.#delayAfter(job, error, report), error });
+      if (!hold.isEnding)
+        await parts.holder.end(hold, (own) =>
+          failing(parts, own, error, own.backoff ?? this.#delayAfter(job, error, report)),
+        );
       return false;
     }
     // If its own `retry()` or `bury()` has failed, the job is not done. It has been given back.
     return !hold.isEnding && !hold.isOver;
   }
 
+  #within(limitMs: number, hold: Hold, run: () => Promise<unknown>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#deps.clock.schedule(limitMs, () => {
+        const error = new ClientError('TIMEOUT', `job ${hold.keys.id} ran longer than its timeLimit of ${limitMs} ms`);
+        reject(error);
+        if (!hold.isEnding) hold.timeOut(error);
+      });
+      run()
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
+  }
+
   /** Never rejects. */
-  async #finish({ report }: Worker<T>, { job, hold }: Taken<T>): Promise<void> {
+  async #finish(worker: Worker<T>, { job, hold }: Taken<T>): Promise<void> {
     try {
-      await job.done();
+      await this.#taker.holder.end(hold, finishing(hold));
     } catch (error) {
-      if (!isCancelled(error)) report(error, job);
+      if (!isCancelled(error)) worker.report(error, job);
     }
+    void this.#leave(worker, hold);
+  }
+
+  /** A job without a result has not begun, or was stopped with its worker. Never rejects. */
+  async #leave({ turns }: Worker<T>, hold: Hold): Promise<void> {
+    if (!hold.isEnding && !hold.isOver) await this.#taker.holder.putBack(hold);
+    turns?.leave(hold);
     this.#taker.stoppedWorking(hold);
   }
 
-  /** Undefined: no delay. If the caller's function fails, the job still must be given back. */
-  #delayAfter(job: Job<T>, error: unknown, report: Worker<T>['report']): number | undefined {
+  /** If the caller's function fails, the job still must be given back. */
+  #delayAfter(job: Job<T>, error: unknown, report: Worker<T>['report']): number {
     try {
-      return durationMs('backoff', this.#rules.backoff(job.attempt, error), 0) || undefined;
+      return durationMs('backoff', this.#rules.backoff(job.attempt, error), 0);
     } catch (ownError) {
       report(ownError, job);
       return doubling(job.attempt);
     }
   }
+}
+
+function checkFunction(name: string, given: unknown): void {
+  if (typeof given === 'function') return;
+  throw invalidArgument(name, `${name} is of type ${typeof given}; allowed: a function, as in work(run, { onError })`);
+}
+
+function reporterOf(onError: Worker<unknown>['report']): Worker<unknown>['report'] {
+  let lastTakeError: unknown;
+  return (error, job) => {
+    // All loops that wait for a job get the same error.
+    if (job === undefined && error === lastTakeError) return;
+    if (job === undefined) lastTakeError = error;
+    Promise.resolve()
+      .then(() => onError(error, job))
+      .catch((ownError: unknown) => {
+        warn(error, job);
+        console.warn('onError failed too:', ownError);
+      });
+  };
+}
+
+/** Whether a job has thrown this because of its worker's signal. Libraries wrap the reason, or have their own error. */
+function isShutdown(thrown: unknown, stop: AbortSignal | undefined): boolean {
+  if (stop?.aborted !== true) return false;
+  try {
+    for (let error = thrown, depth = 0; depth < CAUSES_MAX; depth += 1) {
+      const { name, cause }: Partial<Error> = Object(error);
+      if (error === stop.reason || name === 'AbortError' || name === 'CanceledError') return true;
+      error = cause;
+    }
+  } catch {
+    // A value that cannot be read is the job's own failure.
+  }
+  return false;
 }
 
 /** The signal was aborted, or the client closed. */

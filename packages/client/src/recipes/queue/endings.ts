@@ -1,0 +1,219 @@
+/** Ends attempts, many in one transaction. That of the next claim takes the first of them along. */
+import { ClientError } from '../../base/errors.js';
+import type { Span, TxnBuilder } from '../../kv/txn.js';
+import type { RecipeDeps } from '../recipe.js';
+import { chunksOf, type Size } from './batches.js';
+import type { Change, Hold } from './hold.js';
+import type { JobKeys } from './job-keys.js';
+import { removeOrderKeys } from './order-keys.js';
+
+export interface TakerState {
+  /** It may be about to use the lease, even if its last caller has left. */
+  isRunning(): boolean;
+  hasWaiters(): boolean;
+  isClaiming(): boolean;
+}
+
+interface Ending {
+  readonly hold: Hold;
+  readonly change: Change;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * What a transaction expects of the jobs that it ends. `marked`: they still have our marks. `neighbours`: they do, and
+ * there are no other keys between them. `untouched`: they have no marks, but nobody has taken them.
+ */
+type State = 'marked' | 'neighbours' | 'untouched';
+
+/** Endings that fit into one transaction. */
+interface Group {
+  readonly endings: readonly Ending[];
+  readonly state: State;
+}
+
+type Answer = Awaited<ReturnType<TxnBuilder['commit']>>;
+
+/** From this number on, jobs that follow each other are compared and deleted as a range. */
+export const RUN_JOBS_MIN = 8;
+/** The operations of a claim, and those that delete the ranges of a run. */
+const SPARE_OPERATIONS = 5;
+/** Like takes: otherwise one half of a worker would wait a round trip for the other. */
+const BATCHES_MAX = 2;
+/** For this many microtasks, endings wait for a claim to take them along. */
+const HOPS_MAX = 40;
+/** Errors with which one job can fail the whole transaction. */
+const refusals: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'REQUEST_TOO_LARGE', 'NO_SPACE']);
+
+export class Endings {
+  readonly #deps: RecipeDeps;
+  readonly #taker: TakerState;
+  #waiting: Ending[] = [];
+  #batches = 0;
+
+  constructor(deps: RecipeDeps, taker: TakerState) {
+    this.#deps = deps;
+    this.#taker = taker;
+  }
+
+  /** Rejects with CONDITION_FAILED if another worker has taken the job. */
+  send(hold: Hold, change: Change): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#waiting.push({ hold, change, resolve, reject }) === 1 && this.#batches < BATCHES_MAX) void this.#run();
+    });
+  }
+
+  /**
+   * Begins a transaction with the first jobs that are done, and lets `commit` add a claim. These jobs can make its
+   * comparisons false. Unless it succeeds, they are ended without it.
+   */
+  async sendWith(commit: (txn: TxnBuilder) => Promise<Answer>): Promise<Answer> {
+    const history = this.#deps.history();
+    const [group] = groupsOf(
+      this.#waiting.filter(({ hold, change }) => isDone(change) && hold.claim.history === history),
+    );
+    if (group === undefined) return commit(this.#deps.kv.txn() as TxnBuilder);
+    const { endings, state } = group;
+    const sent = new Set(endings);
+    this.#waiting = this.#waiting.filter((ending) => !sent.has(ending));
+    try {
+      const answer = await this.#commit(endings, state, commit);
+      if (!answer.succeeded) void this.#endTogether(endings, state);
+      return answer;
+    } catch (error) {
+      if (isTransient(error) || mayHaveHappened(error)) for (const { reject } of endings) reject(error);
+      else void this.#endTogether(endings, state);
+      throw error;
+    }
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    this.#batches += 1;
+    while (this.#waiting.length > 0) {
+      let hops = 0;
+      do await Promise.resolve();
+      while (++hops < HOPS_MAX && this.#waiting.length > 0 && this.#taker.isClaiming() && this.#taker.hasWaiters());
+      const groups = groupsOf(this.#waiting.splice(0));
+      await Promise.all(groups.map(({ endings, state }) => this.#endTogether(endings, state)));
+    }
+    this.#batches -= 1;
+  }
+
+  /** Never rejects. If the jobs can't end together, each gets its own result. */
+  async #endTogether(endings: readonly Ending[], state: State): Promise<void> {
+    try {
+      if (await this.#commitAlone(endings, state)) return;
+      if (endings.length === 1 && (await this.#commitAlone(endings, 'untouched'))) return;
+      for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
+    } catch (error) {
+      const isOfOne = error instanceof ClientError && refusals.has(error.code) && !error.mayHaveHappened;
+      if (endings.length === 1 || !isOfOne) return endings.forEach(({ reject }) => reject(error));
+    }
+    if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending], 'marked')));
+  }
+
+  async #commitAlone(endings: readonly Ending[], state: State): Promise<boolean> {
+    // In another history, the same revision may belong to the mark of another worker.
+    if (endings.some(({ hold }) => hold.claim.history !== this.#deps.history())) {
+      if (endings.length > 1) return false;
+      throw this.#deps.historyEnded('this worker no longer holds the job; if the job is still there, it runs again');
+    }
+    return (await this.#commit(endings, state, (txn) => txn.commit())).succeeded;
+  }
+
+  async #commit(
+    endings: readonly Ending[],
+    state: State,
+    commit: (txn: TxnBuilder) => Promise<Answer>,
+  ): Promise<Answer> {
+    const { kv } = this.#deps;
+    const txn = kv.txn() as TxnBuilder;
+    for (const { hold, change } of endings) {
+      const { keys, revision } = hold;
+      if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
+      else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
+      for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
+      for (const key of change.deletes) if (key !== undefined) txn.delete(key);
+      if (change.deletesJob && state !== 'neighbours') txn.delete(keys.job).delete(keys.mark).delete(keys.tries);
+    }
+    const gone = endings.filter(({ change }) => change.deletesJob).map(({ hold }) => hold.keys);
+    if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
+    const removeShared = removeOrderKeys(kv, txn, gone);
+    const answer = await commit(txn);
+    const cleanUp = removeShared(answer);
+    // A worker that goes on need not wait for this. Any other program may be about to end.
+    if (!this.#taker.hasWaiters()) await cleanUp;
+    if (answer.succeeded) for (const { resolve } of endings) resolve();
+    return answer;
+  }
+}
+
+/** Whether the servers were away or busy, so that the same call can succeed later. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof ClientError && error.retryable && !refusals.has(error.code);
+}
+
+export function mayHaveHappened(error: unknown): boolean {
+  return error instanceof ClientError && error.mayHaveHappened;
+}
+
+function isDone({ deletesJob, sets }: Change): boolean {
+  return deletesJob === true && sets === undefined;
+}
+
+function groupsOf(endings: readonly Ending[]): Group[] {
+  const groups: Group[] = [];
+  const add = (some: readonly Ending[], state: State): void => {
+    for (const chunk of chunksOf(some, (ending) => sizeOf(ending, state), SPARE_OPERATIONS))
+      groups.push({ endings: chunk, state });
+  };
+  const others: Ending[] = [];
+  for (const run of runsOf(endings)) {
+    if (run.length >= RUN_JOBS_MIN) add(run, 'neighbours');
+    else others.push(...run);
+  }
+  add(others, 'marked');
+  return groups;
+}
+
+/** Splits endings into runs of jobs that are done, were taken together, and followed each other then. */
+function runsOf(endings: readonly Ending[]): Ending[][] {
+  const runs: Ending[][] = [];
+  let last: Hold | undefined;
+  for (const ending of endings) {
+    const { hold, change } = ending;
+    const run = runs.at(-1) ?? [];
+    const follows = last?.place !== undefined && last.claim === hold.claim && last.place + 1 === hold.place;
+    if (isDone(change) && follows) run.push(ending);
+    else runs.push([ending]);
+    last = isDone(change) ? hold : undefined;
+  }
+  return runs;
+}
+
+/** Makes the transaction fail if there are other keys between theirs: of a later job, or of a queue `QUEUE/tries/X`. */
+function deleteNeighbours(txn: TxnBuilder, jobs: readonly JobKeys[], takenAt: number): void {
+  txn.ifAll(spanOf(jobs, 'job'), 'createRevision', '<', takenAt);
+  for (const kind of ['mark', 'tries'] as const) txn.ifAll(spanOf(jobs, kind), 'modRevision', '=', takenAt);
+  for (const kind of ['job', 'mark', 'tries'] as const) txn.deleteAll(spanOf(jobs, kind));
+}
+
+export function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries'): Span {
+  const [first, last] = [jobs[0], jobs.at(-1)];
+  if (first === undefined || last === undefined) throw new ClientError('INTERNAL', 'a range of jobs is empty');
+  return [first[kind], last[kind]];
+}
+
+function sizeOf({ hold, change: { deletes, sets = [], deletesJob } }: Ending, state: State): Size {
+  // One is for the `order` key.
+  const forJob = state === 'neighbours' ? 1 : 4;
+  const operations = (deletesJob ? forJob : 0) + sets.length + deletes.filter((key) => key !== undefined).length;
+  const characters = sets.reduce((sum, { value }) => sum + value.length, (operations + 2) * hold.keys.oversized.length);
+  return { operations, characters };
+}
+
+function takenError({ keys }: Hold): ClientError {
+  return new ClientError('CONDITION_FAILED', `another worker has taken job ${keys.id}, or it was removed`);
+}

@@ -1,0 +1,139 @@
+/** A job that this program has taken, and the count of its attempts. */
+import type { AbortListeners } from '../../base/abort-listeners.js';
+import { ClientError } from '../../base/errors.js';
+import type { KeyValue } from '../../base/key-value.js';
+import type { Lease } from '../../kv/leases.js';
+import type { History } from '../../servers/history.js';
+import type { JobKeys, OwnOptions, Tries } from './job-keys.js';
+
+/** The writes that end an attempt. */
+export interface Change {
+  readonly deletes: readonly (string | undefined)[];
+  readonly sets?: readonly Write[];
+  /** Also deletes `job`, `mark` and `tries`. */
+  readonly deletesJob?: boolean;
+}
+
+interface Write {
+  readonly key: string;
+  readonly value: string;
+  readonly ttl?: number;
+}
+
+export interface SharedLease {
+  readonly lease: Lease;
+  /** Of the queue's keys. The lease has their slot. */
+  readonly prefix: string;
+  /** Jobs that are held, and takes that are not settled. */
+  jobs: number;
+}
+
+/** One transaction that takes jobs. */
+export interface Claim {
+  readonly shared: SharedLease;
+  /** The value of its marks, which no other marks have. */
+  readonly token: string;
+  /** `active/TOKEN`: holds the names of its jobs, so that the held jobs can be counted. The last one deletes it. */
+  readonly key: string;
+  readonly history: History;
+  /** Empty until the answer has come. */
+  names: readonly string[];
+  hasSuspects: boolean;
+  /** Its jobs whose end has not been reported. */
+  open: number;
+}
+
+type HoldParts = Pick<Hold, 'keys' | 'row' | 'take' | 'revision' | 'claim' | 'place' | 'own'>;
+
+export class Hold {
+  readonly keys: JobKeys;
+  readonly row: KeyValue;
+  /** The version of the job's `tries`. */
+  readonly take: number;
+  readonly attempt: number;
+  /** Whether the last attempt left no result, so that this job may have crashed its worker. */
+  readonly isSuspect: boolean;
+  /** The modRevision of the job's `mark` and `tries`. */
+  readonly revision: number;
+  readonly claim: Claim;
+  /** Its position in the claim. Undefined if there were other keys between the claim's jobs. */
+  readonly place: number | undefined;
+  /** Null if the job has none. Undefined if they were not read: a first attempt needs them only if it fails. */
+  own: OwnOptions | null | undefined;
+  /** Whether the job may have the key `uncounted`. */
+  hasRecord: boolean;
+  /** The signal of its `work`. From then on, a report that fails is not repeated. */
+  stop: AbortSignal | undefined = undefined;
+  /** Set when the attempt has exceeded its time limit. */
+  overdue: ClientError | undefined = undefined;
+  /** Whether the job's end is being reported, or has been. */
+  isEnding = false;
+  /** Whether a report has succeeded or failed. */
+  isOver = false;
+  /** Whether the report makes the job available at once. */
+  isFreed = false;
+  readonly #aborts: AbortListeners;
+  /** Created when it is needed, because that costs as much as the rest of a job. */
+  #controller: AbortController | undefined = undefined;
+  #stopListening: (() => void) | undefined = undefined;
+
+  constructor(parts: HoldParts, { counted, ended }: Tries, aborts: AbortListeners) {
+    this.keys = parts.keys;
+    this.row = parts.row;
+    this.take = parts.take;
+    this.attempt = Math.max(1, counted);
+    this.isSuspect = counted > 1 && ended < parts.take - 1;
+    this.revision = parts.revision;
+    this.claim = parts.claim;
+    this.claim.hasSuspects ||= this.isSuspect;
+    this.place = parts.place;
+    this.own = parts.own;
+    this.hasRecord = parts.take > 1;
+    this.#aborts = aborts;
+  }
+
+  get isLost(): boolean {
+    return this.claim.shared.lease.signal.aborted;
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller !== undefined) return this.#controller.signal;
+    const controller = new AbortController();
+    this.#controller = controller;
+    const { signal } = this.claim.shared.lease;
+    if (this.isOver || this.overdue !== undefined) this.#abort();
+    else this.#stopListening = this.#aborts.listen(signal, () => controller.abort(signal.reason));
+    return controller.signal;
+  }
+
+  /** The key `uncounted` with which this take has the given outcome, even if this program dies. */
+  record(outcome: 'not begun' | 'begun' | 'failed'): Write {
+    const { keys, take, attempt, isSuspect } = this;
+    const count = take - attempt + (outcome === 'not begun' ? 1 : 0);
+    const isEnded = outcome === 'failed' || (outcome === 'not begun' && !isSuspect);
+    return { key: keys.uncounted, value: JSON.stringify({ count, ended: isEnded ? take : 0 }) };
+  }
+
+  /** Frees the job, with the attempts that it had before. */
+  undoing(): Change {
+    const { mark, tries, uncounted } = this.keys;
+    return this.attempt === 1
+      ? { deletes: [mark, tries, uncounted] }
+      : { deletes: [mark], sets: [this.record('not begun')] };
+  }
+
+  timeOut(error: ClientError): void {
+    this.overdue = error;
+    this.#abort();
+  }
+
+  close(): void {
+    this.isOver = true;
+    this.#abort();
+  }
+
+  #abort(): void {
+    this.#stopListening?.();
+    this.#controller?.abort(this.overdue ?? new ClientError('CANCELLED', 'the job has ended'));
+  }
+}

@@ -1,0 +1,56 @@
+/** Deletes the keys that workers of earlier versions leave behind when they end a job, because they don't know them. */
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import type { TxnRows } from '../../kv/txn.js';
+import type { RecipeDeps } from '../recipe.js';
+import { chunksOf } from './batches.js';
+import { keysOf, nameIn } from './job-keys.js';
+
+const parts = ['options', 'uncounted'] as const;
+const PAGE_ROWS = 60;
+
+export class Leftovers {
+  readonly #kv: RecipeDeps['kv'];
+  /** The name at which the next sweep begins. */
+  readonly #from = { options: '', uncounted: '' };
+
+  constructor(kv: RecipeDeps['kv']) {
+    this.#kv = kv;
+  }
+
+  /** Ends at the first page without leftovers, so that the cost does not grow with the number of jobs. */
+  async sweep(prefix: string, signal: AbortSignal): Promise<void> {
+    for (const part of parts) {
+      const folder = queueKey(prefix, part);
+      for (let hasMore = true; hasMore; ) {
+        const page = { prefix: folder, start: folder + this.#from[part], limit: PAGE_ROWS, keysOnly: true, signal };
+        const keys = (await this.#kv.list(page).toArray()).map((row) => row.keyText());
+        this.#from[part] = keys[PAGE_ROWS - 1]?.slice(folder.length) ?? '';
+        const names = keys.flatMap((key) => nameIn(key, folder) ?? []);
+        hasMore = (await this.#remove(prefix, names, signal)) && keys.length === PAGE_ROWS;
+      }
+    }
+  }
+
+  /** Whether any of the names had neither a job nor a dead letter. Such a name is never used again. */
+  async #remove(prefix: string, names: readonly string[], signal: AbortSignal): Promise<boolean> {
+    let hasFound = false;
+    const jobs = names.map((name) => keysOf(prefix, name));
+    for (const chunk of chunksOf(jobs, ({ job }) => ({ operations: 2, characters: 5 * job.length }))) {
+      const reading = this.#kv.txn();
+      for (const start of chunk.flatMap(({ job, dead }) => [job, dead]))
+        reading.list({ start, end: `${start}\0`, keysOnly: true });
+      const found: readonly TxnRows[] = (await reading.commit({ signal })).results;
+      const gone = chunk.filter((_, at) =>
+        found.slice(2 * at, 2 * at + 2).every(({ rows, more }) => rows.length === 0 && !more),
+      );
+      if (gone.length === 0) continue;
+      const deleting = this.#kv.txn();
+      // An import may be writing the job.
+      for (const { job, options, uncounted } of gone)
+        deleting.if(job, 'version', '=', 0).delete(options).delete(uncounted);
+      await deleting.commit({ signal });
+      hasFound = true;
+    }
+    return hasFound;
+  }
+}

@@ -1,0 +1,238 @@
+/** What counts against a job, and what stops a worker. In virtual time. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { Deferred } from '../../kv/key-list.js';
+import { failure } from '../../testing/client-error.js';
+import type { Job } from './job.js';
+import type { QueueOptions, WorkOptions } from './worker.js';
+
+const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
+const never = (): Promise<never> => new Promise(() => undefined);
+
+async function setUp(t: TestContext, rules: QueueOptions = {}) {
+  const node = await testNode();
+  t.after(() => node.close());
+  const kv = node.prefix('app/');
+  const queue = kv.queue<number>('q', rules);
+  /** Each as `VALUE#ATTEMPT`. */
+  const runs: string[] = [];
+  const errors: string[] = [];
+  const start = (run: (job: Job<number>) => unknown, options: WorkOptions = {}) => {
+    const own = node.prefix('app/');
+    const stop = new AbortController();
+    let isDead = false;
+    const noted = (job: Job<number>): unknown =>
+      isDead ? never() : runs.push(`${job.value}#${job.attempt}`) && run(job);
+    const onError = (error: unknown): unknown => errors.push(String(error));
+    const working = own.queue<number>('q', rules).work(noted, { signal: stop.signal, onError, ...options });
+    const crash = (): Promise<never> => {
+      isDead = true;
+      return own.close().then(never);
+    };
+    return { stop, working, crash };
+  };
+  const takeTime = (wait: string) => kv.queue('empty').take({ wait }).catch(never);
+  const keys = async () => (await kv.list().toArray()).map((row) => row.keyText().split('/')[2]);
+  const dead = async () => (await queue.deadLetters()).map(({ value }) => value);
+  return { node, kv, queue, runs, errors, start, takeTime, keys, dead };
+}
+
+for (const [jobs, concurrency, attempts, bad] of [
+  [10, 10, 5, [4]],
+  [10, 10, 2, [0]],
+  [3, 1, 3, [1]],
+  [30, 5, 2, [2, 6, 7, 13, 29]],
+  [70, 70, 2, [0, 69]],
+] as const) {
+  test(`of ${jobs} jobs with ${attempts} attempts, ${concurrency} at once, only those that crash their worker die`, async (t) => {
+    const { node, queue, runs, start, takeTime, keys, dead } = await setUp(t, { attempts, timeout: '1s' });
+    await queue.addMany(numbers(jobs));
+    const isBad = (value: number): boolean => bad.some((one) => one === value);
+    const done = new Set<number>();
+    for (let hasCrashed = true; hasCrashed; ) {
+      hasCrashed = false;
+      const worker = start(
+        async ({ value, signal }) => {
+          hasCrashed ||= isBad(value);
+          await (isBad(value) ? worker.crash() : takeTime('10ms'));
+          if (!signal.aborted) done.add(value);
+        },
+        { concurrency },
+      );
+      await node.advance('5s');
+    }
+    assert.deepEqual([await dead(), done.size, await keys()], [bad, jobs - bad.length, bad.map(() => 'dead')]);
+    assert.deepEqual(
+      runs.filter((run) => run.startsWith(`${bad[0]}#`)),
+      numbers(attempts).map((at) => `${bad[0]}#${at + 1}`),
+    );
+  });
+}
+
+test('jobs that have failed run together, suspects do not, and those that wait keep their attempts', async (t) => {
+  const { node, queue, runs, start, takeTime } = await setUp(t, { backoff: 0, timeout: '1s' });
+  await queue.addMany([0, 1]);
+  const first = start(({ attempt }) => (attempt === 1 ? assert.fail('no') : never()), { concurrency: 3 });
+  await node.advance(0);
+  assert.deepEqual(runs.splice(0), ['0#1', '1#1', '0#2', '1#2']);
+  void first.crash();
+  await node.advance('2s');
+  await queue.add(2);
+  const second = start(() => takeTime('1h'), { concurrency: 3 });
+  await node.advance('1m');
+  second.stop.abort();
+  await node.advance('1h');
+  assert.deepEqual([runs.sort(), (await queue.take())?.attempt], [['0#3', '2#1'], 3]);
+});
+
+test('the last attempt of a suspect waits for other jobs, and holds them back, each for at most the timeout', async (t) => {
+  const { node, queue, runs, start } = await setUp(t, { attempts: 2 });
+  await queue.add(0);
+  const first = start((): unknown => first.crash());
+  await node.advance(0);
+  await queue.add(1);
+  start(never, { concurrency: 3 });
+  await node.advance('31s');
+  await queue.add(2);
+  for (const expected of [['0#1', '1#1'], ['0#2'], ['2#1']]) {
+    await node.advance('25s');
+    assert.deepEqual(runs.splice(0), expected);
+  }
+});
+
+const afterAbort = (errorOf: (signal: AbortSignal) => unknown) => async (signal: AbortSignal) => {
+  await once(signal, 'abort');
+  throw errorOf(signal);
+};
+
+for (const [name, run, counted] of [
+  ['an AbortError', (signal: AbortSignal) => sleep(3_600_000, 0, { signal }), 0],
+  ['the reason', afterAbort(({ reason }) => reason), 0],
+  ['a wrapped reason', afterAbort(({ reason }) => new Error('no upload', { cause: reason })), 0],
+  ['another error', afterAbort(() => new Error('no')), 1],
+] as const) {
+  test(`a job that ends with ${name} when its worker stops loses ${counted} attempts`, async (t) => {
+    const { node, queue, errors, start } = await setUp(t, { backoff: 0, attempts: 9 });
+    await queue.add(0);
+    for (const round of [1, 2, 3]) {
+      const worker = start((): unknown => run(worker.stop.signal));
+      await node.advance(0);
+      worker.stop.abort('deployment');
+      await worker.working;
+      const job = await queue.take({ wait: 0 });
+      assert.deepEqual([job?.attempt, errors.length], [round * (1 + counted), round * counted]);
+      await job?.retry();
+    }
+  });
+}
+
+test('a postponed job keeps its id and place, and starts again with its attempts', async (t) => {
+  const { node, queue, keys } = await setUp(t, { attempts: 2 });
+  await queue.add(0, { id: 'first' });
+  for (const delay of [-5, 0, 999.5, '1s']) {
+    await (await queue.take())?.retry({ delay: -1 });
+    await (await queue.take())?.postpone(delay);
+    assert.equal((await queue.counts()).delayed, Number(delay) <= 0 ? 0 : 1);
+    await node.advance('1s');
+  }
+  await queue.add(1);
+  const job = await queue.take();
+  assert.deepEqual([job?.id, job?.attempt], ['first', 1]);
+  await job?.done();
+  await (await queue.take())?.done();
+  assert.deepEqual(await keys(), []);
+});
+
+test('an overdue attempt fails, its worker goes on, and its late result is refused', async (t) => {
+  const { node, queue, runs, errors, start, dead } = await setUp(t, { attempts: 2, backoff: '1h' });
+  await queue.addMany([0, 1], { id: String });
+  const jobs: Job<number>[] = [];
+  const late = new Deferred<void>();
+  start((job) => jobs.push(job) && job.value === 0 && late.promise, { timeLimit: '1m' });
+  await node.advance('59s');
+  assert.deepEqual([runs, jobs[0]?.signal.aborted], [['0#1'], false]);
+  await node.advance('1s');
+  assert.deepEqual([runs, errors], [['0#1', '1#1'], ['ClientError: job 0 ran longer than its timeLimit of 60000 ms']]);
+  assert.equal((await failure(Promise.resolve(jobs[0]?.done()))).code, 'CONDITION_FAILED');
+  await node.advance('2h');
+  late.reject(new Error('too late'));
+  assert.deepEqual(
+    [await dead(), errors.length, jobs.map(({ signal }) => signal.reason.code)],
+    [[0], 2, ['TIMEOUT', 'CANCELLED', 'TIMEOUT']],
+  );
+});
+
+test('the attempts and backoff of a job replace those of the queue, and end with the job', async (t) => {
+  const { node, queue, runs, start, keys, dead } = await setUp(t, { attempts: 2, backoff: '1h' });
+  await queue.add(0, { attempts: 1 });
+  await queue.add(1, { attempts: 3, backoff: '1s' });
+  await queue.add(2);
+  const worker = start(() => assert.fail('no'));
+  await node.advance('2s');
+  assert.deepEqual(
+    [runs, await dead()],
+    [
+      ['0#1', '1#1', '2#1', '1#2', '1#3'],
+      [0, 1],
+    ],
+  );
+  worker.stop.abort();
+  for (const letter of await queue.deadLetters()) await letter.retry();
+  await queue.addMany(numbers(200), { attempts: 7, id: String });
+  start(() => undefined, { concurrency: 200 });
+  await node.advance('1h');
+  assert.deepEqual(await keys(), []);
+});
+
+test('a worker deletes what earlier versions leave behind, and nothing else', async (t) => {
+  const { node, kv, queue, start, keys } = await setUp(t);
+  await queue.addMany(numbers(150), { attempts: 3 });
+  await (await queue.take())?.retry();
+  for (const part of ['jobs', 'tries', 'order']) await kv.deletePrefix(`queues/q/${part}/`);
+  await queue.add(0, { attempts: 1 });
+  await (await queue.take())?.retry();
+  await queue.add(1, { attempts: 1, delay: '1h' });
+  await kv.set('queues/q/options/jobs/of-another-queue', '0');
+  start(() => undefined);
+  await node.advance(0);
+  assert.deepEqual(await keys(), ['dead', 'jobs', 'marks', 'options', 'options', 'options']);
+});
+
+test('an onError that throws or rejects ends nothing', async (t) => {
+  const { node, queue, runs, start } = await setUp(t);
+  const warn = t.mock.method(console, 'warn', () => undefined);
+  await queue.addMany([0, 1, 2]);
+  const onError = (_: unknown, job: Job | undefined): unknown =>
+    job?.value === 0 ? assert.fail('down') : Promise.reject(new Error('down'));
+  start(({ value }) => assert.equal(value, 2), { onError });
+  await node.advance(0);
+  assert.deepEqual([runs, warn.mock.callCount()], [['0#1', '1#1', '2#1'], 4]);
+});
+
+test('wrong arguments and an aborted signal change nothing', async (t) => {
+  const { kv, queue } = await setUp(t);
+  await queue.addMany([0, 1]);
+  const job = (await queue.take()) ?? assert.fail('no job');
+  const before = await kv.list().toArray();
+  const wrong = 'wrong' as never;
+  for (const [expected, call] of [
+    ['run', () => queue.work(wrong)],
+    ['onError', () => queue.work(never, { onError: wrong })],
+    ['concurrency', () => queue.work(never, { concurrency: 0 })],
+    ['timeLimit', () => queue.work(never, { timeLimit: 0 })],
+    ['timeoutMs', () => queue.take({ timeoutMs: wrong })],
+    ['timeoutMs', () => job.done({ timeoutMs: wrong })],
+    ['delay', () => job.postpone(undefined as never)],
+    ['delay', () => job.retry({ delay: Number.NaN })],
+    ['signal', () => job.bury('no', { signal: wrong })],
+    ['CANCELLED', () => job.done({ signal: AbortSignal.abort() })],
+  ] as const) {
+    const { field, code } = await failure(call());
+    assert.equal(field ?? code, expected);
+  }
+  assert.deepEqual(await kv.list().toArray(), before);
+  await job.done();
+});
