@@ -62,7 +62,7 @@ async function outside(args) {
 }
 
 async function inside(args, { missing, versions }) {
-  const { scenarios, seed, megabytes, minutes } = readOptions(args);
+  const { scenarios, seed, megabytes, minutes, jobs } = readOptions(args);
   const network = missing.network === undefined ? await Network.open() : undefined;
   let lab;
   let ending;
@@ -83,7 +83,7 @@ async function inside(args, { missing, versions }) {
     lab = current;
   };
   const isOver = () => ending !== undefined;
-  const sizes = { megabytes, minutes };
+  const sizes = { megabytes, minutes, jobs };
   const counts = await runScenarios({ scenarios, seed, sizes, network, versions, missing, onLab, isOver });
   if (ending !== undefined) return ending;
   const { passed, short, failed, skipped } = counts;

@@ -9,13 +9,14 @@ const MINUTES = 30;
 const MINUTES_MIN = 20;
 const MINUTES_MAX = 7 * 24 * 60;
 
-export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [--minutes N] [NAME…]
+export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [--minutes N] [--jobs N] [NAME…]
 
   NAME           only these scenarios; without a name all but the last three:
 ${scenarios.map(({ name, about }) => `                   ${name.padEnd(16)} ${about}`).join('\n')}
   --seed N       victims and pauses (default: random, and printed)
   --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})
-  --minutes N    the length of the soak (default: ${MINUTES})`;
+  --minutes N    the length of the soak (default: ${MINUTES})
+  --jobs N       shared-queue also does this many jobs while leaders and workers are killed (default: 0)`;
 
 /** Invalid arguments; the message is for users. */
 export class OptionsError extends Error {}
@@ -37,7 +38,10 @@ export function readOptions(args) {
     throw new OptionsError(
       `--minutes is "${String(values.minutes)}"; allowed is an integer from ${MINUTES_MIN} to ${MINUTES_MAX}`,
     );
-  return { scenarios: scenarios.filter(isChosen), seed, megabytes, minutes, isHelp: values.help };
+  const jobs = Number(values.jobs ?? 0);
+  if (!Number.isInteger(jobs) || jobs < 0)
+    throw new OptionsError(`--jobs is "${String(values.jobs)}"; allowed is an integer from 0`);
+  return { scenarios: scenarios.filter(isChosen), seed, megabytes, minutes, jobs, isHelp: values.help };
 }
 
 function parse(args) {
@@ -45,6 +49,7 @@ function parse(args) {
     seed: { type: 'string' },
     megabytes: { type: 'string' },
     minutes: { type: 'string' },
+    jobs: { type: 'string' },
     help: { type: 'boolean', default: false },
   };
   try {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
 import { KEYSPACES_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
+import { requireQueueUnderKills } from '../lib/queue-kills.mjs';
 
 const JOBS = 150;
 /** Enough delayed jobs that new workers follow changes with a watch, and no longer list them. */
@@ -13,8 +14,8 @@ export const sharedQueue = {
   name: 'shared-queue',
   about: `producers and workers of ${RECIPES_COMMIT}, ${KEYSPACES_COMMIT} and this version share a queue, while the node is upgraded`,
   needs: [RECIPES_COMMIT, KEYSPACES_COMMIT],
-  limitMs: 180_000,
-  async run(lab, versions) {
+  limitMs: ({ jobs }) => (jobs === 0 ? 180_000 : 360_000 + 5 * jobs),
+  async run(lab, versions, { jobs }) {
     const old = versions[RECIPES_COMMIT];
     const [place] = await lab.places(1);
     const node = lab.addNode({ id: 1, place, flags: [], script: old.script });
@@ -26,7 +27,10 @@ export const sharedQueue = {
     assert.ok(await node.start(), 'the upgraded node starts');
     await requireEachState(await lab.client());
     const { byOld, byLater, byNew } = await requireSharing(lab, versions, 'new-node');
-    return `every job done once, none held twice; ${byOld + byLater} by old workers and ${byNew} by new ones`;
+    const summary = `every job done once, none held twice; ${byOld + byLater} by old workers and ${byNew} by new ones`;
+    if (jobs === 0) return summary;
+    await lab.destroy(1);
+    return `${summary}; ${await requireQueueUnderKills(lab, versions[KEYSPACES_COMMIT], jobs)}`;
   },
 };
 
@@ -67,6 +71,8 @@ async function requireSharing(lab, versions, name) {
   const counts = { byOld: 0, byLater: 0, byNew: 0 };
   const stop = new AbortController();
   const workLoop = async (queue, counter) => {
+    // A claim wins almost every race, so the old workers get a head start.
+    if (queue === newQueue) await until(WAIT_MS, () => (counts.byOld > 0 && counts.byLater > 0) || undefined);
     while (!stop.signal.aborted) {
       const job = await queue.take({ wait: 100 });
       if (job === undefined) continue;
