@@ -2,11 +2,14 @@
  * The recipes of one client in this process, with one node in another: jobs, lock hand-overs and rate-limit calls per
  * second, each at a usual size and at ten times that. For comparison: the client's plain writes, and BullMQ on a
  * `redis-server` that syncs every write, as the node does. Jobs do nothing, and are deleted when they are done.
+ * Then the queue with 1, 4 and 16 worker processes; `--workers` measures only that, and the cost of its calls.
  * `node bench/recipes.mjs`; build first.
  */
+import { parseArgs } from 'node:util';
 import { connect } from '../packages/client/dist/index.js';
 import { measureCalls } from './lib/calls.mjs';
 import { startCluster } from './lib/node-processes.mjs';
+import { measureSizes, measureWorkers } from './lib/queues.mjs';
 import { redisVersion, withRedis } from './lib/redis-server.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
@@ -28,21 +31,32 @@ const LIMIT_NAMES = [1_000, 10_000];
 const HOUR_MS = 3_600_000;
 const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 
-await inScratch(async (folder) => {
-  const bullRates = await measureBull(folder);
+const { values: only } = parseArgs({ options: { workers: { type: 'boolean' } } });
+
+if (!only.workers) {
+  await inScratch(async (folder) => {
+    const bullRates = await measureBull(folder);
+    await withNode(folder, (kv) => measureRecipes(kv, bullRates));
+  });
+}
+await inScratch((folder) =>
+  withNode(folder, async (kv, node) => {
+    await measureWorkers(folder, kv, node);
+    await measureSizes(kv, node);
+  }),
+);
+
+async function withNode(folder, measure) {
   const cluster = await startCluster(folder, 1);
   try {
-    await cluster.leader();
-    const kv = await connect(`127.0.0.1:${cluster.ports[0]}`);
-    try {
-      await measureRecipes(kv, bullRates);
-    } finally {
-      await kv.close();
-    }
+    const { child, port } = await cluster.leader();
+    const address = `127.0.0.1:${port}`;
+    const kv = await connect(address);
+    await measure(kv, { address, pid: child.pid }).finally(() => kv.close());
   } finally {
     await cluster.close();
   }
-});
+}
 
 async function measureRecipes(kv, bullRates) {
   const writes = await callsPerSecond((at) => kv.json.set(`plain/${at % 1_000}`, value));
