@@ -322,23 +322,46 @@ test('a token that expires needs this version on all nodes, and ends also on one
   inWorld(async (world) => {
     for (const number of [1, 2, 3]) world.machine(number).protocolMax = 5;
     await world.cluster(3);
-    const upgrade = async (number: number) => {
-      await world.machine(number).stop();
-      world.machine(number).protocolMax = undefined;
-      await world.drive((await world.start(number, {})).ready(10_000));
-    };
-    for (const number of [1, 2]) await upgrade(number);
+    for (const number of [1, 2]) await upgrade(world, number);
     const one = storeOf(world, 1);
     await world.drive(one.enable(TRUSTED));
     const change = { kind: 'addToken', user: 'root', token: 'ci', hash: 'aa', ttlMs: 5_000 } as const;
     await assert.rejects(world.drive(one.change(change)), { message: /finish the upgrade/ });
-    await upgrade(3);
+    await upgrade(world, 3);
     await world.drive(one.change(change));
     const counts = () => [1, 2, 3].map((number) => storeOf(world, number).local().tokens.size);
     isolate(world, 2);
     assert.deepEqual(counts(), [1, 1, 1]);
     await world.pass(5_000);
-    await upgrade(3);
+    await upgrade(world, 3);
     assert.equal((await world.drive(storeOf(world, 3).read())).tokens.size, 1);
     assert.deepEqual(counts(), [0, 0, 0]);
   }));
+
+test('names that are not plain, and renewable tokens, need this version on all nodes', () =>
+  inWorld(async (world) => {
+    for (const number of [1, 2, 3]) world.machine(number).protocolMax = 5;
+    await world.cluster(3);
+    for (const number of [1, 2]) await upgrade(world, number);
+    const one = storeOf(world, 1);
+    const changes = [
+      { kind: 'addUser', user: 'system:master' },
+      { kind: 'addRole', role: 'app/readers' },
+    ] as const;
+    const message = /^names with such characters need this version of kvorum on all nodes/;
+    for (const change of changes)
+      await assert.rejects(world.drive(one.change(change)), { code: 'UNAVAILABLE', message });
+    await world.drive(one.change({ kind: 'addUser', user: 'ann@example.com' }));
+    assert.equal(one.renewals.isSupported, false);
+    await upgrade(world, 3);
+    for (const change of changes) await world.drive(one.change(change));
+    const { users, roles } = await world.drive(storeOf(world, 3).read());
+    assert.deepEqual([...users.keys()].sort(), ['ann@example.com', 'system:master']);
+    assert.deepEqual([roles.has('app/readers'), one.renewals.isSupported], [true, true]);
+  }));
+
+async function upgrade(world: JoiningWorld, number: number): Promise<void> {
+  await world.machine(number).stop();
+  world.machine(number).protocolMax = undefined;
+  await world.drive((await world.start(number, {})).ready(10_000));
+}
