@@ -18,6 +18,8 @@ interface Write {
   readonly key: string;
   readonly value: string;
   readonly ttl?: number;
+  /** Left out if the keyspace is full. */
+  readonly isOptional?: boolean;
 }
 
 export interface SharedLease {

@@ -297,13 +297,16 @@ export class Holder {
     return hold.own ?? {};
   }
 
-  async #sendAgain(hold: Hold, change: Change, firstError: unknown): Promise<void> {
+  async #sendAgain(hold: Hold, whole: Change, firstError: unknown): Promise<void> {
     const { prefix, lease } = hold.claim.shared;
     let doubt: unknown;
     let isUnmarked = false;
-    for (let error = firstError; ; ) {
+    for (let error = firstError, change = whole; ; ) {
       if (mayHaveHappened(error)) doubt ??= error;
-      if (doubt !== undefined && error instanceof ClientError && error.code === 'CONDITION_FAILED') isUnmarked = true;
+      const code = error instanceof ClientError ? error.code : undefined;
+      if (doubt !== undefined && code === 'CONDITION_FAILED') isUnmarked = true;
+      else if (code === 'NO_SPACE' && change.sets?.some(({ isOptional }) => isOptional))
+        change = { ...change, sets: change.sets.filter(({ isOptional }) => !isOptional) };
       else await this.#beforeRepeating(hold, error, doubt);
       try {
         // If the lease still exists, the mark has not expired: the call without an answer has removed it.

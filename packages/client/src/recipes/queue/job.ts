@@ -126,7 +126,8 @@ export function failing(parts: JobParts<unknown>, own: OwnOptions, error: unknow
   const { hold, attemptsMax } = parts;
   if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error));
   const { sets, deletes } = freeing(hold, delayMs);
-  return { sets: [...sets, hold.record('failed')], deletes };
+  // Without the record, the job has the same attempts, but is a suspect.
+  return { sets: [...sets, { ...hold.record('failed'), isOptional: true }], deletes };
 }
 
 function freeing({ keys }: Hold, ttl: number): Required<Pick<Change, 'sets' | 'deletes'>> {

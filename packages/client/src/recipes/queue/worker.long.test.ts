@@ -187,6 +187,27 @@ test('the attempts and backoff of a job replace those of the queue, and end with
   assert.deepEqual(await keys(), []);
 });
 
+test('in a full keyspace, failed jobs wait for their backoff, and count each attempt', async (t) => {
+  const { node } = await setUp(t);
+  await node.cluster.keyspaces.create('full', { shards: 1, maxBytes: '1MiB' });
+  const kv = node.keyspace('full');
+  const queue = kv.queue<number>('q', { backoff: '10s' });
+  await queue.addMany(numbers(4));
+  for (let bytes = 1 << 19, key = 0; bytes > 0; key += 1)
+    await kv.set(String(key), 'x'.repeat(bytes)).catch(() => (bytes >>= 1));
+  const errors: unknown[] = [];
+  const onError = (error: unknown): unknown => errors.push(Number((error as Error).message));
+  // One job goes on, because the last of a claim may use the quota's reserve.
+  const run = ({ value, attempt }: Job<number>) => (value === 0 ? never() : assert.ok(attempt > 2, String(attempt)));
+  void queue.work(run, { concurrency: 4, onError });
+  for (const attempt of [1, 2]) {
+    await node.advance('9s');
+    assert.deepEqual([errors.splice(0), (await queue.counts()).delayed], [[attempt, attempt, attempt], 3]);
+  }
+  await node.advance('9s');
+  assert.deepEqual([errors, await queue.counts()], [[], { waiting: 0, delayed: 0, active: 1, dead: 0 }]);
+});
+
 test('a worker deletes what earlier versions leave behind, and nothing else', async (t) => {
   const { node, kv, queue, start, keys } = await setUp(t);
   await queue.addMany(numbers(150), { attempts: 3 });
