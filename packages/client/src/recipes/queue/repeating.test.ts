@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { ClientError } from '../../base/errors.js';
 import type { Job } from './job.js';
+import { Ticker } from './ticker.js';
 
 async function start(t: TestContext, keyspace = 'default') {
   const node = await testNode();
@@ -84,4 +86,15 @@ test('an invalid key is reported once, and does not stop the other repeating job
     'ClientError: this worker skips the repeating job "a": its key has no valid value; call repeat() again',
     `ClientError: this worker skips the repeating job "b": unknown timeZone "Mars/Base"; use a name such as 'Europe/Berlin' or 'UTC'`,
   ]);
+});
+
+test('ticks go on after a denial that has not ended their worker', async (t) => {
+  const { node, queue, jobs, errors, work } = await start(t);
+  t.mock.method(Ticker.prototype, 'run', () => Promise.reject(new ClientError('PERMISSION_DENIED', 'no')), {
+    times: 1,
+  });
+  await queue.repeat('a', 'v', { every: '50s' });
+  work();
+  await node.advance('61s');
+  assert.deepEqual([jobs.length, errors], [1, []]);
 });

@@ -91,6 +91,7 @@ const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'sig
 /** The default delay after a failed attempt: it doubles each time, up to the maximum. */
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 300_000;
+const DENIED_RETRY_MS = 60_000;
 const SWEEP_EVERY_MS = 60_000;
 /** How many causes of an error are looked at. This bound also ends cycles. */
 const CAUSES_MAX = 8;
@@ -159,9 +160,10 @@ export class Consumer<T> {
       try {
         return await chore(signal);
       } catch (error) {
-        if (signal.aborted || isCancelled(error) || isDenial(error) || isCacheRefusal(error)) return;
-        report(error, undefined);
-        await pause(this.#deps, RETRY_MS, signal);
+        if (signal.aborted || isCancelled(error) || isCacheRefusal(error)) return;
+        // A denial ends the loops, unless the rights are back before they take their next job.
+        if (!isDenial(error)) report(error, undefined);
+        await pause(this.#deps, isDenial(error) ? DENIED_RETRY_MS : RETRY_MS, signal);
       }
     }
   }
