@@ -168,12 +168,56 @@ for (const [name, read] of Object.entries(reads)) {
   });
 }
 
+test('a burst of answers above the whole part succeeds, and one above three parts is refused', {
+  timeout: 60_000,
+}, async (t) => {
+  const { session, untilUsed } = await smallNode(t);
+  const read = (count: number) => {
+    const success = Array.from({ length: count }, () => ({ requestRange }));
+    const txn: Call = ['gRPC', '/etcdserverpb.KV/Txn', encodeTxnRequest({ success })];
+    return open(session, txn).end(bodyOf(txn));
+  };
+  const [refusal] = await once(read(25).resume(), 'response');
+  assert.match(decodeURIComponent(refusal['grpc-message']), /needs more than 25165824 bytes of memory: set a lower/);
+  for (const answer of await Promise.all([9, 9, 9].map((count) => buffer(read(count)))))
+    assert.equal(Math.floor(answer.length / MIB), 9);
+  await untilUsed('answers', 0);
+});
+
 function smallTransfers() {
   const clock = new ManualClock({ isStepped: true });
   const pool = new TransferPool(4 * MIB);
   const budget = { uploads: pool, answers: pool };
   return { clock, pool, transfers: new Transfers({ budget, requestQueueBytes: 4 * MIB, clock, userOf: () => 1 }) };
 }
+
+test('answers above the whole part take turns, however the earlier one ends', async () => {
+  const { clock, pool, transfers } = smallTransfers();
+  const request = () => ({ bytes: 0, isWritten: false });
+  const grown = () => {
+    const room = transfers.openRoom({ connection: {} });
+    assert.equal(room.take(1, request()), undefined);
+    assert.equal(room.growTo(4 * MIB, request), undefined);
+    return { room, wait: room.growTo(5 * MIB, request) };
+  };
+  const refusal = { code: 'TOO_MANY_REQUESTS' };
+  const first = grown();
+  const onSent = first.room.handOver(5 * MIB);
+  first.room.close();
+  const late = grown();
+  clock.advance(ROOM_MS_MAX);
+  await assert.rejects(late.wait ?? assert.fail(), refusal);
+  const [gone, cancelled, last] = [grown(), grown(), grown()];
+  gone.room.close();
+  await assert.rejects(gone.wait ?? assert.fail(), refusal);
+  onSent?.();
+  await (cancelled.wait ?? assert.fail());
+  cancelled.room.close();
+  await assert.rejects(cancelled.room.growTo(1, request) ?? assert.fail('a cancelled read goes on'), refusal);
+  await (last.wait ?? assert.fail());
+  for (const { room } of [late, last]) room.close();
+  assert.deepEqual([pool.usedBytes, grown().wait], [0, undefined]);
+});
 
 test('whole uploads run when earlier ones have ended or take long, and never after their own end', () => {
   const { clock, transfers } = smallTransfers();

@@ -33,6 +33,7 @@ export class Transfers {
   readonly answers: TransferPool;
   readonly #uploads: TransferPool;
   readonly #running: TransferPool;
+  readonly #turn = new TransferPool(1);
   readonly #clock: Clock;
   readonly #userOf: (connection: object) => number;
   readonly #rooms = new WeakMap<ClientCall, AnswerRoom>();
@@ -113,7 +114,7 @@ export class Transfers {
 
   /** The caller must close it. */
   openRoom(call: ClientCall, readMsMax?: number): AnswerRoom {
-    const room = new AnswerRoom(this.answers, this.#userOf(call.connection), this.#clock, readMsMax);
+    const room = new AnswerRoom(this.answers, this.#turn, this.#userOf(call.connection), this.#clock, readMsMax);
     this.#rooms.set(call, room);
     return room;
   }

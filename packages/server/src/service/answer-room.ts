@@ -1,16 +1,20 @@
 /**
  * The memory for the large answer of one call. A read that finds none drops its rows, keeps its revision readable, and
- * reads them again when there is room. A call that has room never waits for more, so calls cannot block each other.
+ * reads them again when there is room. An answer that outgrows the whole pool waits once more, for its turn: a node has
+ * one such answer at a time. The call that has the turn waits for nothing, so calls cannot deadlock.
  */
 import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { type Release, ROOM_MS_MAX, SMALL_BODY_BYTES, type TransferPool } from '../shard/transfer-pool.js';
+import { everybody, type Release, ROOM_MS_MAX, SMALL_BODY_BYTES, type TransferPool } from '../shard/transfer-pool.js';
+import { answerTooLarge } from './range-reader.js';
 
 /** The wait of a write that has happened. It has a limit only because it delays compaction. */
 export const WRITTEN_MS_MAX = 300_000;
 /** What an answer counts until its size is known. */
 const GROWING_BYTES = 64 * 1024 * 1024;
+/** The largest answer, as a multiple of the pool. It takes twice its size while it is built. */
+const POOLS_PER_ANSWER_MAX = 3;
 /** The memory of a waiting request, besides its keys and values. */
 const REQUEST_BYTES = 4 * 1024;
 
@@ -51,18 +55,22 @@ export function noRoomForAnswer(details: { readonly mayHaveHappened?: boolean } 
 
 export class AnswerRoom {
   readonly #pool: TransferPool;
+  readonly #turn: TransferPool;
   readonly #user: number;
   readonly #clock: Clock;
   readonly #readMsMax: number;
   /** What the call has taken, or waits for. */
   #bytes = 0;
   #release: Release | undefined;
+  #releaseTurn: Release | undefined;
   /** Ends the wait of each read; a batch has several. */
   readonly #waits = new Set<(hasRoom: boolean) => void>();
   #isClosed = false;
 
-  constructor(pool: TransferPool, user: number, clock: Clock, readMsMax = ROOM_MS_MAX) {
+  /** @param turn the node's pool of size 1 for answers that are larger than `pool` */
+  constructor(pool: TransferPool, turn: TransferPool, user: number, clock: Clock, readMsMax = ROOM_MS_MAX) {
     this.#pool = pool;
+    this.#turn = turn;
     this.#user = user;
     this.#clock = clock;
     this.#readMsMax = readMsMax;
@@ -79,8 +87,28 @@ export class AnswerRoom {
   take(bytes: number, request: WaitingRequest): Promise<void> | undefined {
     if (this.#isClosed) return Promise.reject(noRoomForAnswer());
     this.#bytes += Number.isFinite(bytes) ? bytes : Math.min(GROWING_BYTES, Math.ceil(this.#pool.limitBytes / 2));
-    if (this.#release === undefined && !this.#pool.hasRoom(this.#user)) return this.#wait(request);
-    this.#hold();
+    if (this.#release !== undefined || this.#pool.hasRoom(this.#user)) {
+      this.#hold();
+      return undefined;
+    }
+    if (!request.isWritten && !this.mayWait) return Promise.reject(noRoomForAnswer());
+    const leave = this.#pool.wait(this.#user, REQUEST_BYTES + request.bytes, () => this.#hold());
+    return this.#wait(request, leave);
+  }
+
+  /** For a read that has room, after each slice. Returns a promise only if it has to wait, or fails. */
+  growTo(bytes: number, request: () => WaitingRequest): Promise<void> | undefined {
+    // Others have its room now.
+    if (this.#isClosed) return Promise.reject(noRoomForAnswer());
+    const bytesMax = POOLS_PER_ANSWER_MAX * this.#pool.limitBytes;
+    if (bytes > bytesMax) return Promise.reject(answerTooLarge(bytesMax));
+    if (bytes <= this.#pool.limitBytes || this.#releaseTurn !== undefined) return undefined;
+    const takeTurn = (): void => {
+      this.#releaseTurn = this.#turn.take(everybody, 1);
+      for (const end of this.#waits) end(true);
+    };
+    if (!this.#turn.hasRoom(everybody)) return this.#wait(request(), this.#turn.wait(everybody, 0, takeTurn));
+    takeTurn();
     return undefined;
   }
 
@@ -88,8 +116,13 @@ export class AnswerRoom {
   handOver(bytes: number): Release | undefined {
     if (this.#release === undefined) return undefined;
     const release = this.#pool.take(this.#user, bytes);
+    const releaseTurn = this.#releaseTurn;
+    this.#releaseTurn = undefined;
     this.#free();
-    return release;
+    return () => {
+      releaseTurn?.();
+      release();
+    };
   }
 
   /** Call it when the call is over. Idempotent. */
@@ -99,8 +132,7 @@ export class AnswerRoom {
     this.#free();
   }
 
-  #wait({ bytes, isWritten }: WaitingRequest): Promise<void> {
-    if (!isWritten && !this.mayWait) return Promise.reject(noRoomForAnswer());
+  #wait({ isWritten }: WaitingRequest, leave: Release): Promise<void> {
     return new Promise((resolve, reject) => {
       const end = (hasRoom: boolean): void => {
         this.#waits.delete(end);
@@ -109,7 +141,6 @@ export class AnswerRoom {
         if (hasRoom) resolve();
         else reject(noRoomForAnswer());
       };
-      const leave = this.#pool.wait(this.#user, REQUEST_BYTES + bytes, () => this.#hold());
       const timer = this.#clock.setTimer(isWritten ? WRITTEN_MS_MAX : this.#readMsMax, () => end(false));
       this.#waits.add(end);
     });
@@ -124,6 +155,8 @@ export class AnswerRoom {
   }
 
   #free(): void {
+    this.#releaseTurn?.();
+    this.#releaseTurn = undefined;
     this.#release?.();
     this.#release = undefined;
     this.#bytes = 0;

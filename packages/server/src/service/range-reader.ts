@@ -250,7 +250,7 @@ function bytesOf({ key, rank }: Ranked): number {
   return key.length + (typeof rank === 'number' ? 0 : rank.length);
 }
 
-function answerTooLarge(): Error {
-  const message = `the read needs more than ${ANSWER_BYTES_MAX} bytes of memory: set a lower limit, and read the keys in pages`;
-  return refusedWith('limit', message, `answers of up to ${ANSWER_BYTES_MAX} bytes`);
+export function answerTooLarge(bytesMax = ANSWER_BYTES_MAX): Error {
+  const message = `the read needs more than ${bytesMax} bytes of memory: set a lower limit, and read the keys in pages`;
+  return refusedWith('limit', message, `answers of up to ${bytesMax} bytes`);
 }

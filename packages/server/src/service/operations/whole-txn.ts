@@ -44,6 +44,7 @@ export class WholeReads {
   readonly #kept: Pin;
   #reader: RangeReader;
   #pin: Pin | undefined;
+  #room: AnswerRoom | undefined;
 
   /**
    * @param revision of the request
@@ -69,7 +70,7 @@ export class WholeReads {
     return shard
       .inSlices(this.#machine, this.#attempt(start, receiver, request))
       .then((first) =>
-        'result' in first ? first.result : first.wait.then(() => shard.inSlices(this.#machine, start())),
+        'result' in first ? first.result : first.wait.then(() => this.run(shard, start, receiver, request)),
       );
   }
 
@@ -79,16 +80,17 @@ export class WholeReads {
     request: () => WaitingRequest,
   ): Sliced<{ readonly result: Result } | { readonly wait: Promise<void> }> {
     const work = start();
-    let room: AnswerRoom | undefined;
     for (let step = work.next(); ; step = work.next()) {
-      if (room === undefined) {
-        const { heldBytes } = this.#reader;
-        room = roomFor(receiver, heldBytes);
-        const wait = room?.take(step.done === true ? heldBytes : Number.POSITIVE_INFINITY, request());
-        if (wait !== undefined) {
-          this.#reader = new RangeReader(this.#machine);
-          return { wait };
-        }
+      const { heldBytes } = this.#reader;
+      let wait: Promise<void> | undefined;
+      if (this.#room === undefined) {
+        this.#room = roomFor(receiver, heldBytes);
+        wait = this.#room?.take(step.done === true ? heldBytes : Number.POSITIVE_INFINITY, request());
+      }
+      wait ??= this.#room?.growTo(heldBytes, request);
+      if (wait !== undefined) {
+        this.#reader = new RangeReader(this.#machine);
+        return { wait };
       }
       if (step.done === true) return { result: step.value };
       yield step.value;
