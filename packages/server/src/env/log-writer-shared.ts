@@ -10,9 +10,6 @@ export const WORD = { request: 0, fd: 1, memory: 2, offset: 3, length: 4 } as co
 export const POSITION_BYTE = 24;
 export const CONTROL_BYTES = 32;
 
-/** The buffer id for bytes that were sent to the worker for a single append. */
-export const ONE_SHOT = 0;
-
 /** Sent to the worker before a request refers to it. */
 export interface MemoryMessage {
   readonly memory: number;

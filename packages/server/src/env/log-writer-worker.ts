@@ -5,7 +5,7 @@
 import { fdatasyncSync, writeSync } from 'node:fs';
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import { errorCode } from './disk-failure.js';
-import { type MemoryMessage, ONE_SHOT, POSITION_BYTE, WORD, type WorkerMessage } from './log-writer-shared.js';
+import { type MemoryMessage, POSITION_BYTE, WORD, type WorkerMessage } from './log-writer-shared.js';
 
 const memories = new Map<number, Uint8Array>();
 
@@ -33,7 +33,7 @@ function append(port: MessagePort, words: Int32Array, position: number): WorkerM
   const length = words[WORD.length] ?? 0;
   let operation = 'write';
   try {
-    const memory = findMemory(port, words[WORD.memory] ?? ONE_SHOT);
+    const memory = findMemory(port, words[WORD.memory] ?? 0);
     for (let written = 0; written < length; ) {
       const count = writeSync(fd, memory, offset + written, length - written, position + written);
       if (count === 0) throw new Error('nothing was written');
@@ -51,10 +51,7 @@ function append(port: MessagePort, words: Int32Array, position: number): WorkerM
 function findMemory(port: MessagePort, wanted: number): Uint8Array {
   for (;;) {
     const known = memories.get(wanted);
-    if (known !== undefined) {
-      if (wanted === ONE_SHOT) memories.delete(ONE_SHOT);
-      return known;
-    }
+    if (known !== undefined) return known;
     const received: { message: MemoryMessage } | undefined = receiveMessageOnPort(port);
     if (received === undefined) throw new Error(`no memory ${wanted}`);
     memories.set(received.message.memory, new Uint8Array(received.message.buffer));

@@ -8,14 +8,7 @@ import { Worker } from 'node:worker_threads';
 import { setImmediate } from '@kvorum/grpc/internal/node/real-time.js';
 import { DiskError, type LogAppend, type LogWriter } from './disk.js';
 import { asDiskCall } from './disk-failure.js';
-import {
-  CONTROL_BYTES,
-  type MemoryMessage,
-  ONE_SHOT,
-  POSITION_BYTE,
-  WORD,
-  type WorkerMessage,
-} from './log-writer-shared.js';
+import { CONTROL_BYTES, type MemoryMessage, POSITION_BYTE, WORD, type WorkerMessage } from './log-writer-shared.js';
 import { withDescriptors } from './spare-descriptors.js';
 
 /** Starts the thread; resolves when it is ready. */
@@ -40,6 +33,7 @@ class RealLogWriter implements LogWriter {
   readonly #position: Float64Array;
   readonly #files = new Map<string, fs.FileHandle>();
   readonly #memories = new Map<ArrayBufferLike, number>();
+  #spare: Uint8Array | undefined;
   #pending: { readonly path: string; readonly done: (error: DiskError | undefined) => void } | undefined;
   #idle: (() => void) | undefined;
   #failure: DiskError | undefined;
@@ -84,13 +78,11 @@ class RealLogWriter implements LogWriter {
       setImmediate(() => this.#finish(refusal));
       return;
     }
-    const { bytes } = request;
-    const memory = this.#memories.get(bytes.buffer);
-    if (memory === undefined) this.#post({ memory: ONE_SHOT, buffer: toShared(bytes) });
+    const bytes = this.#memories.has(request.bytes.buffer) ? request.bytes : this.#toShared(request.bytes);
     const words = this.#words;
     words[WORD.fd] = handle.fd;
-    words[WORD.memory] = memory ?? ONE_SHOT;
-    words[WORD.offset] = memory === undefined ? 0 : bytes.byteOffset;
+    words[WORD.memory] = this.#memories.get(bytes.buffer) ?? 0;
+    words[WORD.offset] = bytes.byteOffset;
     words[WORD.length] = bytes.length;
     this.#position[0] = request.position;
     this.#raise();
@@ -107,6 +99,16 @@ class RealLogWriter implements LogWriter {
     // alive by a timer or socket.
     await this.#worker.terminate();
     for (const path of [...this.#files.keys()]) await this.closeFile(path);
+  }
+
+  /**
+   * The copy is valid until the next append. Its memory is reused, because the worker hardly ever collects garbage, and
+   * so keeps what it was sent. Sizes at least double, so all earlier ones together are smaller than the last.
+   */
+  #toShared(bytes: Uint8Array): Uint8Array {
+    if (this.#spare === undefined || this.#spare.length < bytes.length) this.#spare = this.allocate(2 * bytes.length);
+    this.#spare.set(bytes);
+    return this.#spare.subarray(0, bytes.length);
   }
 
   /** The atomic add publishes the plain writes before it. */
@@ -138,10 +140,4 @@ class RealLogWriter implements LogWriter {
     pending?.done(error);
     if (this.#pending === undefined) this.#idle?.();
   }
-}
-
-function toShared(bytes: Uint8Array): SharedArrayBuffer {
-  const buffer = new SharedArrayBuffer(bytes.length);
-  new Uint8Array(buffer).set(bytes);
-  return buffer;
 }
