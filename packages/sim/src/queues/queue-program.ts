@@ -87,7 +87,7 @@ export class QueueProgram {
       this.work();
       return new Promise(() => undefined);
     }
-    if (!this.isCalm && chance(random, RETRY_SHARE)) return job.retry({ delay: pick(random, [undefined, 200]) });
+    if (!this.isCalm && chance(random, RETRY_SHARE)) return job.retry({ delay: pick(random, [0, 200]) });
     notes.done.add(job.id);
     await job.done();
     notes.lastAttempts.push(attempt);
