@@ -112,9 +112,7 @@ export class Job<T = unknown> {
 /** Released versions ignore this argument, so programs may pass anything, as in `job.done(result)`. */
 function limitsIn(options: CallOptions): CallOptions {
   const { signal, timeoutMs }: CallOptions = Object(options);
-  const limits = { signal: signal ?? undefined, timeoutMs };
-  checkCallOptions(limits);
-  return limits;
+  return { signal: typeof signal?.addEventListener === 'function' ? signal : undefined, timeoutMs };
 }
 
 export function finishing({ keys, own, hasRecord }: Hold): Change {

@@ -248,12 +248,13 @@ test('wrong arguments and an aborted signal change nothing', async (t) => {
     ['timeoutMs', () => job.done({ timeoutMs: wrong })],
     ['delay', () => job.postpone(undefined as never)],
     ['delay', () => job.retry({ delay: Number.NaN })],
-    ['signal', () => job.bury('no', { signal: wrong })],
+    ['signal', () => job.retry({ signal: wrong })],
     ['CANCELLED', () => job.done({ signal: AbortSignal.abort() })],
   ] as const) {
     const { field, code } = await failure(call());
     assert.equal(field ?? code, expected);
   }
   assert.deepEqual(await kv.list().toArray(), before);
-  await job.done();
+  // Released versions ignore the argument, which may be the result of a child process.
+  await job.done({ signal: wrong });
 });
