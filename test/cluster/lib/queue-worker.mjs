@@ -11,7 +11,7 @@ const note = (event, job, more) =>
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 process.once('disconnect', () => process.exit(1));
-const client = await (await import(library)).connect(addresses, { token, timeoutMs: 30_000 });
+const client = await (await import(library)).connect(addresses, { token, timeoutMs: 30_000, connectTimeoutMs: 30_000 });
 const queue = client.keyspace('work').queue('jobs', { timeout: '5s', attempts: 100, backoff: 100 });
 const run = async (job) => {
   const { value, attempt } = job;
