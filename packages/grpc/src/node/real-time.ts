@@ -9,5 +9,8 @@ import { runInNewContext } from 'node:vm';
 export const { performance } = hooks;
 export const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = timers;
 
+/** Vitest and Jest set `clock`, and `node:test` sets `isMock`. A preloaded script that only shifts `Date.now` is obeyed. */
+const isDateFake = 'clock' in Date || 'isMock' in Date;
+
 /** `Date.now`. No module has it, so if it is fake already, it comes from a new context. */
-export const wallMs: () => number = String(Date.now).includes('[native code]') ? Date.now : runInNewContext('Date.now');
+export const wallMs: () => number = isDateFake ? runInNewContext('Date.now') : Date.now;
