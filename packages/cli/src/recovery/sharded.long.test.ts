@@ -93,7 +93,8 @@ test('the offline recover joins the shards of all survivors, and names the slots
   );
   const done = await type(lineIn(plan, /^To recover: (.*)$/m));
   const saved = await type(`recover --save ${pathOf('saved')} --data-dir ${pathOf(2)}`);
-  const node = await serve(t, { dataDir: pathOf(1), clientAddress, peerAddress: peers[1] });
+  const gossipAddress = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const node = await serve(t, { dataDir: pathOf(1), clientAddress, peerAddress: peers[1], gossipAddress });
   await node.ready(30_000);
   const restore = `${lineIn(done, /^ {2}(kvorum keyspace restore .*)$/m)} ${lineIn(saved, /^ {2}(--with .*)$/m)}`;
   assert.match(await type(restore, 1), /add --allow-missing/);
