@@ -98,13 +98,19 @@ async function startTicks(kv, queue) {
   const watch = kv.watch({ key: `${PREFIX}repeat/clock` });
   await watch.started();
   await queue.repeat('clock', 'tick', { every: TICK_MS });
-  const stop = async () => {
-    await queue.removeRepeating('clock');
-    const stored = [];
+  const stored = [];
+  const read = async () => {
     for await (const { events } of watch) {
       for (const event of events) if (event.type === 'put') stored.push(event.kv.text());
       if (events.at(-1)?.type === 'delete') break;
     }
+  };
+  // An unread watch would fall behind the compaction. `stop` throws its error.
+  const reading = read();
+  reading.catch(() => undefined);
+  const stop = async () => {
+    await queue.removeRepeating('clock');
+    await reading;
     assert.equal(new Set(stored).size, stored.length, 'a tick was added twice');
     return stored.length - 1;
   };
