@@ -73,11 +73,14 @@ export async function waitUnclaimed(depsOf: () => ListDeps, range: ClaimRange, s
   const stops = [aborts.listen(signal, () => ending.abort()), closer.onClose(() => ending.abort())];
   try {
     for (let failures = 0, oddFailures = 0; !ending.signal.aborted && history === servers.history; ) {
+      const askedMs = deps.clock.nowMs();
       const answer = await ask(depsOf(), range, ending.signal);
       if (answer === 'found') return;
       failures = answer === 'ended' ? 0 : failures + 1;
       oddFailures = answer instanceof ClientError ? oddFailures + 1 : 0;
       if (answer instanceof ClientError && oddFailures >= ODD_FAILURES_MAX) throw answer;
+      // The wait has only reached its limit. A pause would delay a key that comes just now.
+      if (answer === 'ended' && deps.clock.nowMs() - askedMs >= waitUnclaimedMsMax) continue;
       let stopListening: (() => void) | undefined;
       await new Promise<void>((resolve) => {
         const timer = deps.clock.schedule(backoffMs(failures + 1, deps.random), resolve);

@@ -258,3 +258,14 @@ test('wrong arguments and an aborted signal change nothing', async (t) => {
   // Released versions ignore the argument, which may be the result of a child process.
   await job.done({ signal: wrong });
 });
+
+test('an idle worker gets a job in the very millisecond in which it is due, however long it has waited', async (t) => {
+  const { node, queue } = await setUp(t);
+  const runs: number[] = [];
+  void queue.work((job) => runs.push(job.value));
+  for (const delay of [1, 250, 1_000, 5_000, 29_999, 30_000, 30_001, 60_000, 86_400_000]) {
+    await queue.add(delay, { delay });
+    await node.advance(delay);
+    assert.deepEqual(runs.splice(0), [delay]);
+  }
+});
