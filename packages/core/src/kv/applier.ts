@@ -49,7 +49,9 @@ export class Applier {
     this.#begin(entry, index, term);
     if (entry.length === 0) return this.#finish();
     this.#cursor.open(this.#misread === undefined ? entry : this.#misread(entry, index));
-    this.#state.shardTimeMs = Math.max(this.#state.shardTimeMs, this.#cursor.shardTimeMs);
+    // The children begin with the time of the seal, whenever a replica founds them.
+    if (this.#state.children === undefined)
+      this.#state.shardTimeMs = Math.max(this.#state.shardTimeMs, this.#cursor.shardTimeMs);
     return this.#run();
   }
 
@@ -85,7 +87,8 @@ export class Applier {
     for (let row = this.#cursor.next(); row !== undefined; row = this.#cursor.next()) {
       // Checked here, because a command that was proposed before the seal was applied can follow it in the log.
       if (this.#state.isSealed && this.#cursor.type !== COMMAND_COMPARE) {
-        this.#outcomes.push({ kind: 'sealed', revision: this.#state.currentRevision });
+        const { currentRevision: revision, children } = this.#state;
+        this.#outcomes.push({ kind: 'sealed', revision, ...(children && { isSplit: true }) });
         continue;
       }
       const result = row.run(this.#execution);

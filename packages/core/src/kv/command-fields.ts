@@ -104,6 +104,14 @@ export function decodeFeatureLevel(fields: CommandFields): void {
   decodeNumber(fields, FEATURE_LEVEL_MIN + 1, FEATURE_LEVEL_BOUND);
 }
 
+/** Checks the ids of the children. The ConfState follows them. */
+export function decodeSplit(fields: CommandFields): void {
+  fields.restStart = fields.bodyStart + 16;
+  fields.check(fields.restStart <= fields.bodyEnd, 'command body is cut short');
+  numberAt(fields, fields.bodyStart, 1);
+  numberAt(fields, fields.bodyStart + 8, 1);
+}
+
 export function decodeOpenSession(fields: CommandFields): void {
   decodeNumber(fields, 1, TWO_POW_32 - 1);
 }

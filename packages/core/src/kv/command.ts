@@ -23,6 +23,7 @@
  * - setHistoryId: id u64
  * - advanceKeyTime: how far key time is ahead of shard time, in ms u64
  * - seal: empty
+ * - split: lower child u64, upper child u64, the ConfState that the shard must have
  * - setQuota: u64: twice the bytes, plus 1 to evict; 0 for no quota
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
  * - expire: [session stamp] [ttl ms u64] key length u32, key
@@ -39,7 +40,7 @@
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
 import { copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
-import type { Quota } from './meta.js';
+import type { Children, Quota } from './meta.js';
 import type { KeyRange } from './read-types.js';
 
 export const COMMAND_PUT = 1;
@@ -62,6 +63,7 @@ export const COMMAND_ADVANCE_KEY_TIME = 17;
 export const COMMAND_EXPIRE = 18;
 export const COMMAND_SEAL = 19;
 export const COMMAND_SET_QUOTA = 20;
+export const COMMAND_SPLIT = 21;
 
 /** Only these can be encoded, and each must have a row in `command-table.ts`. */
 export type CommandType =
@@ -84,6 +86,7 @@ export type CommandType =
   | typeof COMMAND_ADVANCE_KEY_TIME
   | typeof COMMAND_EXPIRE
   | typeof COMMAND_SEAL
+  | typeof COMMAND_SPLIT
   | typeof COMMAND_SET_QUOTA;
 
 export const FLAG_LEASE = 1;
@@ -325,6 +328,15 @@ export function encodeAdvanceKeyTime(aheadMs: number): Uint8Array {
 /** Encodes the end of the shard: all later commands are refused. Only its leader proposes it. */
 export function encodeSeal(): Uint8Array {
   return startCommand(COMMAND_SEAL, 0, 0);
+}
+
+/** Encodes a seal after which two children have the shard's keys. It has no effect under another `confState`. */
+export function encodeSplit([lower, upper]: Children, confState: Uint8Array): Uint8Array {
+  const command = startCommand(COMMAND_SPLIT, 0, 16 + confState.length);
+  writeU64(command, COMMAND_HEAD_BYTES, lower);
+  writeU64(command, COMMAND_HEAD_BYTES + 8, upper);
+  command.set(confState, COMMAND_HEAD_BYTES + 16);
+  return command;
 }
 
 /** Encodes the shard's new quota. Only its leader proposes it, and only if all nodes support quotas. */

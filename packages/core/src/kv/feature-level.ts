@@ -9,7 +9,7 @@
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
- * | 5 | records with a checksum; a reserve of leases; command 20 and quotas in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
+ * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -60,6 +60,9 @@ export const CHECKSUMS_LEVEL = 5;
 
 /** The first level with quotas. Keyspaces get one only when the system shard has this level. */
 export const QUOTAS_LEVEL = 5;
+
+/** The level that a split needs, in its shard and in the system shard. */
+export const SPLITS_LEVEL = 5;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -6,7 +6,7 @@
  * | offset | field (little-endian) |
  * |---|---|
  * | 0 | format u8: 1 at feature level 1, 2 at levels 2 and 3, else 3. Older programs refuse newer formats |
- * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1); 3: quota u8 (0; from level 5 on also 1 refuse, 2 evict) |
+ * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1; from level 5 on also 2: by a split); 3: quota u8 (0; from level 5 on also 1 refuse, 2 evict) |
  * | 4 | ConfState length u32 |
  * | 8 | applied index u64, 16: applied term u64 |
  * | 24 | currentRevision u64, 32: compactRevision u64 |
@@ -15,16 +15,18 @@
  * | 72 | shardTime ms u64 |
  * | 80 | only in format 3: history id u64, 88: number of gaps u64, 96: key time ahead ms u64, 104: the gaps, each as start u64, end u64 |
  * | then | only with a quota: its bytes u64 |
+ * | then | only after a split: lower child u64, upper child u64 |
  * | then | ConfState, opaque |
  */
 import { byteAt, cloneBytes, EMPTY_BYTES, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { DecodeError } from './errors.js';
-import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL, QUOTAS_LEVEL } from './feature-level.js';
+import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL, QUOTAS_LEVEL, SPLITS_LEVEL } from './feature-level.js';
 
 const META_FIXED_BYTES = 80;
 /** Where the gaps begin in format 3. All fields from offset 80 to the ConfState are u64. */
 const GAPS_AT = 104;
 const GAP_BYTES = 16;
+const CHILDREN_BYTES = 16;
 const SAFE_U64_OFFSETS: readonly number[] = [8, 16, 24, 32, 40, 72];
 
 /** A 64-bit hash as two unsigned halves, since BigInt is slow. */
@@ -49,6 +51,9 @@ export interface Quota {
   readonly maxBytes: number;
   readonly whenFull: (typeof WHEN_FULL)[number];
 }
+
+/** The shards that get the lower and the upper half of the slots in a split. */
+export type Children = readonly [number, number];
 
 /** State of a shard apart from its records. */
 export interface ShardMeta {
@@ -78,6 +83,8 @@ export interface ShardMeta {
   readonly historyId: number;
   /** The shard has ended, and refuses every command. */
   readonly isSealed: boolean;
+  /** Set if a split has sealed it. */
+  readonly children?: Children | undefined;
   readonly quota?: Quota | undefined;
   /** In ascending order. */
   readonly gaps: readonly RevisionGap[];
@@ -119,7 +126,9 @@ export function encodeMeta(meta: ShardMeta): Uint8Array {
   const format = formatOf(meta.featureLevel);
   const quota = meta.featureLevel >= QUOTAS_LEVEL ? meta.quota : undefined;
   const quotaAt = format === 3 ? GAPS_AT + meta.gaps.length * GAP_BYTES : META_FIXED_BYTES;
-  const confStateAt = quotaAt + (quota === undefined ? 0 : 8);
+  const children = meta.isSealed && meta.featureLevel >= SPLITS_LEVEL ? meta.children : undefined;
+  const childrenAt = quotaAt + (quota === undefined ? 0 : 8);
+  const confStateAt = childrenAt + (children === undefined ? 0 : CHILDREN_BYTES);
   const bytes = new Uint8Array(confStateAt + meta.confState.length);
   bytes[0] = format;
   bytes[1] = format === 1 ? 0 : meta.featureLevel;
@@ -150,6 +159,11 @@ export function encodeMeta(meta: ShardMeta): Uint8Array {
     bytes[3] = 1 + WHEN_FULL.indexOf(quota.whenFull);
     writeU64(bytes, quotaAt, quota.maxBytes);
   }
+  if (children !== undefined) {
+    bytes[2] = 2;
+    writeU64(bytes, childrenAt, children[0]);
+    writeU64(bytes, childrenAt + 8, children[1]);
+  }
   bytes.set(meta.confState, confStateAt);
   return bytes;
 }
@@ -161,14 +175,16 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
   check(format >= 1 && format <= 3, 'unknown format');
   const featureLevel = format === 1 ? FEATURE_LEVEL_MIN : byteAt(bytes, 1);
   check(format === 1 ? byteAt(bytes, 1) === 0 : formatOf(featureLevel) === format, 'bad feature level');
-  const isSealed = format === 3 && byteAt(bytes, 2) === 1;
+  const isSplit = featureLevel >= SPLITS_LEVEL && byteAt(bytes, 2) === 2;
+  const isSealed = isSplit || (format === 3 && byteAt(bytes, 2) === 1);
   const whenFull = featureLevel >= QUOTAS_LEVEL ? WHEN_FULL[byteAt(bytes, 3) - 1] : undefined;
   check(
     (isSealed || byteAt(bytes, 2) === 0) && (whenFull !== undefined || byteAt(bytes, 3) === 0),
     'reserved bytes are not zero',
   );
   const confStateAt = bytes.length - readU32(bytes, 4);
-  const quotaAt = confStateAt - (whenFull === undefined ? 0 : 8);
+  const childrenAt = confStateAt - (isSplit ? CHILDREN_BYTES : 0);
+  const quotaAt = childrenAt - (whenFull === undefined ? 0 : 8);
   const isLong = format === 3;
   check(!isLong || bytes.length >= GAPS_AT, 'cut short');
   check(quotaAt === (isLong ? GAPS_AT + readU64(bytes, 88) * GAP_BYTES : META_FIXED_BYTES), 'wrong length');
@@ -192,6 +208,7 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
     featureLevel,
     historyId: isLong ? readU64(bytes, 80) : 0,
     isSealed,
+    ...(isSplit && { children: [readU64(bytes, childrenAt), readU64(bytes, childrenAt + 8)] as const }),
     ...(whenFull && { quota: { maxBytes: readU64(bytes, quotaAt), whenFull } }),
     gaps,
     confState: cloneBytes(bytes, confStateAt),

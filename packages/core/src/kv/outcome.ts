@@ -182,6 +182,8 @@ export interface KeyTimeOutcome {
 /** The shard is sealed, by this command or an earlier one. Nothing else changed. */
 export interface SealedOutcome {
   readonly kind: 'sealed';
+  /** Its children have its keys. */
+  readonly isSplit?: true;
   readonly revision: number;
 }
 

@@ -1,4 +1,5 @@
 /** Runs the commands on the shard as a whole. None of them uses a revision. */
+import { compareBytes, readU64 } from '../base/bytes.js';
 import {
   COMMAND_ADVANCE_KEY_TIME,
   COMMAND_COMPACT,
@@ -7,11 +8,12 @@ import {
   COMMAND_SET_FEATURE_LEVEL,
   COMMAND_SET_HISTORY_ID,
   COMMAND_SET_QUOTA,
+  COMMAND_SPLIT,
 } from './command.js';
-import { decodeEmpty, decodeFeatureLevel, decodeNumber } from './command-fields.js';
+import { decodeEmpty, decodeFeatureLevel, decodeNumber, decodeSplit } from './command-fields.js';
 import { noteCompaction } from './compactor.js';
 import type { CommandRow, Execution } from './execution.js';
-import { QUOTAS_LEVEL, requireFeatureLevel, SEAL_LEVEL } from './feature-level.js';
+import { QUOTAS_LEVEL, requireFeatureLevel, SEAL_LEVEL, SPLITS_LEVEL } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
 import type { Outcome } from './outcome.js';
 
@@ -41,6 +43,7 @@ export const shardCommands = {
   },
   [COMMAND_SEAL]: { level: 4, needsRoom: false, isLeaderOnly: true, decode: decodeEmpty, run: runSeal },
   [COMMAND_SET_QUOTA]: { level: 5, needsRoom: false, isLeaderOnly: true, decode: decodeNumber, run: runSetQuota },
+  [COMMAND_SPLIT]: { level: 5, needsRoom: false, isLeaderOnly: true, decode: decodeSplit, run: runSplit },
 } satisfies Record<number, CommandRow>;
 
 function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
@@ -77,6 +80,16 @@ function runSeal({ state }: Execution): Outcome {
   // Older formats of the meta row have no place for the flag.
   state.featureLevel = Math.max(state.featureLevel, SEAL_LEVEL);
   return { kind: 'sealed', revision: state.currentRevision };
+}
+
+/** The voters found the children, so they must be those that the leader saw, without a change under way. */
+function runSplit({ state, fields: { bytes, bodyStart, restStart, bodyEnd } }: Execution): Outcome {
+  const { currentRevision: revision, featureLevel } = state;
+  const hasSameMembers = compareBytes(bytes.subarray(restStart, bodyEnd), state.confState) === 0;
+  if (!hasSameMembers || featureLevel < SPLITS_LEVEL) return { kind: 'featureLevel', revision, featureLevel };
+  state.isSealed = true;
+  state.children = [readU64(bytes, bodyStart), readU64(bytes, bodyStart + 8)];
+  return { kind: 'sealed', revision, isSplit: true };
 }
 
 function runSetQuota({ state, fields: { number }, featureLevelMax }: Execution): Outcome {

@@ -4,7 +4,7 @@ import { PrefixCache } from './claims/prefix-cache.js';
 import { CorruptError } from './errors.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
-import { type Hash64, keyTimeOf, type Quota, type RevisionGap, type ShardMeta } from './meta.js';
+import { type Children, type Hash64, keyTimeOf, type Quota, type RevisionGap, type ShardMeta } from './meta.js';
 import type { RecordStore } from './ports.js';
 import { Pins } from './pins.js';
 import { RecordRing } from './record-ring.js';
@@ -34,6 +34,7 @@ export class ShardState {
   featureLevel: number;
   historyId: number;
   isSealed: boolean;
+  children: Children | undefined;
   confState: Uint8Array;
   quota: Quota | undefined = undefined;
   /** Since this state was opened. */
@@ -72,6 +73,7 @@ export class ShardState {
     this.featureLevel = meta.featureLevel;
     this.historyId = meta.historyId;
     this.isSealed = meta.isSealed;
+    this.children = meta.children;
     this.gaps = meta.gaps;
     this.confState = meta.confState;
     this.compactedMain = meta.compactedTo.main;
@@ -135,6 +137,7 @@ export class ShardState {
       featureLevel: this.featureLevel,
       historyId: this.historyId,
       isSealed: this.isSealed,
+      ...(this.children && { children: this.children }),
       ...(this.quota && { quota: this.quota }),
       gaps: this.gaps,
       confState: this.confState,

@@ -17,7 +17,7 @@ import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type IndexPart, indexPart } from './index-items.js';
 import type { KeyBudget } from './key-writer.js';
-import { type Hash64, INITIAL_META, type Quota, type ShardMeta, type StateHashes } from './meta.js';
+import { type Children, type Hash64, INITIAL_META, type Quota, type ShardMeta, type StateHashes } from './meta.js';
 import type { ApplyResult } from './outcome.js';
 import type { RecordStore } from './ports.js';
 import type {
@@ -137,6 +137,11 @@ export class StateMachine {
   /** The shard has ended: it refuses every command, and must not be read. */
   get isSealed(): boolean {
     return this.#state.isSealed;
+  }
+
+  /** Set if a split has sealed it. */
+  get children(): Children | undefined {
+    return this.#state.children;
   }
 
   /** See `quota.ts`. */

@@ -1,6 +1,6 @@
 /** Gives the planner its input from the registry, and turns its result into rows. */
 import type { NodeRow, Registry } from '../registry/registry.js';
-import { knownVoters, type Placement, type ShardRow } from '../registry/placement.js';
+import { isReplaced, knownVoters, type Placement, type ShardRow } from '../registry/placement.js';
 import { isFull, lacksRoom, storageRankOf } from './node-choice.js';
 import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
 
@@ -52,6 +52,7 @@ export function planShards({ nodes, placement }: PlanInput, from: 'planned' | 'w
   return [...placement.shards.values()].flatMap((row) => {
     const keyspace = placement.keyspaces.get(row.keyspace);
     if (keyspace === undefined || keyspace.state === 'dropping' || row.isStopped === true) return [];
+    if (isReplaced(row)) return [];
     const voters = knownVoters(row);
     const tooLargeFor = [...nodes.keys()].filter(
       (id) => lacksRoom(nodes.get(id), row.keyspace) && !voters.includes(id),

@@ -12,11 +12,13 @@ import { boolean, checked, count, type Field, list, object, oneOf, optional, whe
 import {
   EMPTY_PLACEMENT,
   FIRST_PLACED_SHARD,
+  isReplaced,
   type KeyspaceRow,
   type Placement,
   type PlacementChange,
   REPLICAS_MAX,
   type ShardRow,
+  SPLIT_OBSTACLES,
 } from './placement.js';
 import type { BadRow, StoredRow } from './build-registry.js';
 import type { Registry } from './registry.js';
@@ -46,6 +48,8 @@ const keyspaceRow: Field<KeyspaceRow> = object({
   state: oneOf(['active', 'restoring', 'dropping']),
   isSharded: optional(oneOf([true])),
   quota: optional(checked(isQuota)),
+  targetShards: optional(count(1)),
+  splitAtBytes: optional(count(1)),
   shards: list(shardId),
 });
 
@@ -71,6 +75,12 @@ const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
     }),
   ),
   firstRevision: optional(count(0)),
+  parent: optional(shardId),
+  originalSlots: optional(range),
+  children: optional(range),
+  split: optional(object({ phase: oneOf(['copying', 'replaced']), waitsFor: nodeIds })),
+  splitObstacle: optional(object({ nodeId: count(1), reason: oneOf(SPLIT_OBSTACLES) })),
+  isOversized: optional(oneOf([true])),
 });
 
 export function isPlacementKey(key: string): boolean {
@@ -122,9 +132,13 @@ export function shardWrite(row: ShardRow, modRevision: number): RowWrite {
  */
 export function encodePlacementChange({ placement, revision }: Registry, change: PlacementChange): Uint8Array {
   const { keyspaces = [], shards = [], deleteKeyspaces = [], endShards = [] } = change;
+  const unusedIds = endShards.flatMap((id) => {
+    const row = placement.shards.get(id);
+    return row === undefined || isReplaced(row) ? [] : (row.children ?? []);
+  });
   const common = {
     nextShardId: Math.max(placement.nextShardId, change.nextShardId ?? 0, ...shards.map(({ id }) => id + 1)),
-    ended: withIds(placement.ended, endShards),
+    ended: withIds(placement.ended, [...endShards, ...unusedIds]),
     isPaused: change.isPaused ?? placement.isPaused,
     deadNodes: change.deadNodes ?? placement.deadNodes,
   };

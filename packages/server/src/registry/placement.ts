@@ -1,5 +1,5 @@
 /** The part of the registry that says which keyspaces exist, and which nodes hold their shards. */
-import type { Quota } from '@kvorum/core/kv/meta.js';
+import type { Children, Quota } from '@kvorum/core/kv/meta.js';
 import { countBelow } from '@kvorum/core/kv/transaction.js';
 
 /** These two are on every node, and have no row. Their numbers are fixed since the first data format. */
@@ -13,6 +13,8 @@ export const SYSTEM_KEYSPACE = 'system';
 export const KEYSPACES_MAX = 1_024;
 /** Of one keyspace. */
 export const SHARDS_MAX = 256;
+/** For a new sharded keyspace. */
+export const SPLIT_AT_BYTES_DEFAULT = 2 ** 30;
 /** Of one shard. */
 export const REPLICAS_MAX = 7;
 export const REPLICAS_DEFAULT = 3;
@@ -34,6 +36,10 @@ export interface KeyspaceRow {
   readonly isSharded?: true | undefined;
   /** Of all its shards together. Their leaders copy it into their logs. */
   readonly quota?: Quota | undefined;
+  /** A power of two. Shards split until none has more slots than each of so many equal ones. */
+  readonly targetShards?: number | undefined;
+  /** A shard with more live bytes splits. */
+  readonly splitAtBytes?: number | undefined;
   /** In the order of their slots. */
   readonly shards: readonly number[];
 }
@@ -49,7 +55,7 @@ export interface ShardRow {
   readonly keyspace: string;
   /** From the first slot to the one after the last. Never changes. */
   readonly slots: readonly [number, number];
-  /** What its founders begin with: nothing, or data that a restore or a recovery gives them. */
+  /** What its founders begin with: nothing, or data that a restore, a recovery or a split gives them. */
   readonly origin: 'empty' | 'copy';
   /** The voters at the start of its log. */
   readonly founders: readonly number[];
@@ -71,9 +77,30 @@ export interface ShardRow {
   readonly recovery?: ShardRecovery | undefined;
   /** The revision near which a `copy` began. If all replicas are lost, the successor begins above it. */
   readonly firstRevision?: number | undefined;
+  /** The shard whose split has made it. */
+  readonly parent?: number | undefined;
+  /** The slots of its first ancestor. */
+  readonly originalSlots?: readonly [number, number] | undefined;
+  /** Reserved for its split. They stay if that is cancelled, because its seal may be on the way. */
+  readonly children?: Children | undefined;
+  readonly split?: ShardSplit | undefined;
+  /** Why a voter cannot split it, until that voter finds that it can. */
+  readonly splitObstacle?: { readonly nodeId: number; readonly reason: SplitObstacle } | undefined;
+  /** Its leader has found more live bytes than `splitAtBytes`. */
+  readonly isOversized?: true | undefined;
   /** When the row was last written, for compare-and-set. Not stored; 0 in a new row. */
   readonly revision: number;
 }
+
+export interface ShardSplit {
+  /** `replaced`: it is sealed, and its keyspace lists its children instead. */
+  readonly phase: 'copying' | 'replaced';
+  /** The voters whose copy is not nearly done; once it is replaced, those that have yet to found a child. */
+  readonly waitsFor: readonly number[];
+}
+
+export const SPLIT_OBSTACLES = ['disk', 'memory', 'quota'] as const;
+export type SplitObstacle = (typeof SPLIT_OBSTACLES)[number];
 
 export interface ShardRecovery {
   /** The stopped shard. */
@@ -139,6 +166,34 @@ export function shardOfSlot({ shards }: Pick<Placement, 'shards'>, keyspace: Key
 /** The shard that a recovery has begun in the place of a stopped one. */
 export function successorOf({ shards }: Pick<Placement, 'shards'>, shard: number): ShardRow | undefined {
   return [...shards.values()].find(({ recovery }) => recovery?.of === shard);
+}
+
+/** Whether its children serve its slots. It only stays until all its voters have founded them. */
+export function isReplaced({ split }: Pick<ShardRow, 'split'>): boolean {
+  return split?.phase === 'replaced';
+}
+
+/** The range that it, or its first ancestor, got when the keyspace was created or restored. */
+export function originalSlotsOf({ slots, originalSlots = slots }: Pick<ShardRow, 'slots' | 'originalSlots'>) {
+  return originalSlots;
+}
+
+export function halvesOf([first, end]: ShardRow['slots']): readonly [ShardRow['slots'], ShardRow['slots']] {
+  const middle = Math.floor((first + end) / 2);
+  return [
+    [first, middle],
+    [middle, end],
+  ];
+}
+
+/** The first rows of a shard's children. These serve from the seal on, before the registry has their rows. */
+export function childRows(parent: ShardRow, founders = parent.holders): readonly ShardRow[] {
+  const [lower, upper] = halvesOf(parent.slots);
+  return (parent.children ?? []).map((id, at) => ({
+    ...{ id, keyspace: parent.keyspace, slots: at === 0 ? lower : upper, origin: 'copy' },
+    ...{ founders, planned: founders, wanted: founders, holders: founders, voters: [], corrupt: [] },
+    ...{ parent: parent.id, originalSlots: originalSlotsOf(parent), isSealed: false, revision: 0 },
+  }));
 }
 
 /** The shards that have the node among their holders. */

@@ -217,6 +217,7 @@ export const failureCauses: Record<FailureReason, string> = {
   catchingUp: 'the node is still copying its data',
   notMember: 'the node that was asked has no copy of it yet',
   sealed: 'its shard has ended',
+  split: 'its shard has ended',
   failed: 'the node has stopped after an error',
   corrupt: "the node's data is corrupt",
 };

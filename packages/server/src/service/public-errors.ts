@@ -71,6 +71,7 @@ const failureTable: Record<FailureReason, FailureRow> = {
   },
   notMember: { code: 'UNAVAILABLE', problem: 'this node has no copy of the data', elsewhere: 'another node' },
   sealed: { code: 'KEYSPACE_NOT_FOUND', problem: 'the keyspace was dropped' },
+  split: { code: 'UNAVAILABLE', problem: 'the shard has just been split' },
   failed: {
     code: 'STOPPED',
     problem: 'this node has stopped after an error (see its log)',

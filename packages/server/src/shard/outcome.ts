@@ -27,6 +27,8 @@ export type FailureReason =
   | 'notMember'
   /** The shard has ended for good, because its keyspace was dropped. */
   | 'sealed'
+  /** The shard has ended, and its two children have its keys. */
+  | 'split'
   /** The node has failed. */
   | 'failed'
   /** This replica's data is, or may be, corrupt, so it has stopped serving. Other replicas may work. */

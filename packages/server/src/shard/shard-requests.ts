@@ -89,7 +89,7 @@ export class ShardRequests {
     const { endReason } = this.#loop;
     if (endReason !== undefined) return endReason;
     const { isServing, machine } = this.#replica;
-    if (machine?.isSealed === true) return 'sealed';
+    if (machine?.isSealed === true) return machine.children === undefined ? 'sealed' : 'split';
     if (isServing) return machine ?? 'catchingUp';
     return this.#replica.isRemoved ? 'notMember' : 'corrupt';
   }

@@ -230,6 +230,6 @@ export class PlacedCommands {
 function resultAt(isSameTerm: boolean, outcome: Outcome | undefined): CommandResult {
   if (!isSameTerm) return definite('superseded');
   if (outcome === undefined) return unknown('failed');
-  if (outcome.kind === 'sealed') return definite('sealed');
+  if (outcome.kind === 'sealed') return definite(outcome.isSplit === true ? 'split' : 'sealed');
   return { kind: 'outcome', outcome };
 }

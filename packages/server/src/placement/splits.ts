@@ -1,0 +1,116 @@
+/** Which shards should split, and which of them can now (docs/architecture.md, "Splitting a shard"). Pure. */
+import { slotCount } from '@kvorum/protocol';
+import {
+  haveSameNodes,
+  isReplaced,
+  type KeyspaceRow,
+  REPLICAS_PER_NODE_MAX,
+  SHARDS_MAX,
+  type ShardRow,
+  shardsHeldBy,
+} from '../registry/placement.js';
+import { isMajority } from '../shard/configuration/membership.js';
+import type { PlanInput } from './replan.js';
+
+const SLOTS_MIN = slotCount / SHARDS_MAX;
+
+const waitTexts = {
+  paused: () => 'moves and splits are paused',
+  silent: (node) => `${node} does not answer`,
+  moving: () => 'its replicas are not in place yet',
+  repair: (node) => `${node} repairs another shard first`,
+  busy: (node) => `${node} splits another shard first`,
+  replicas: (node) => `${node} cannot hold more replicas; add a node`,
+  disk: (node) => `${node} has no disk space for a second copy of the shard; free some space`,
+  memory: (node) => `${node} has no memory for a second copy of the shard's keys; give it more (memoryBytes)`,
+  quota: () => "one half needs more than half of the shard's quota; raise the quota, or spread the keys over more tags",
+} satisfies Record<string, (node: string) => string>;
+
+interface Wait {
+  readonly reason: keyof typeof waitTexts;
+  readonly nodeId?: number;
+}
+
+export interface Split extends Partial<Wait> {
+  readonly row: ShardRow;
+  /** `due`: it starts now. `ending`: its children serve. Only `waiting` has a reason. */
+  readonly state: 'due' | 'copying' | 'ending' | 'waiting';
+  /** This split, and those of its descendants that the keyspace's target needs. */
+  readonly count: number;
+}
+
+/** The widest shards first. A copy that is not listed as `copying` has to be cancelled. */
+export function splitsOf(registry: PlanInput, isHeard: (nodeId: number) => boolean): Split[] {
+  const { nodes, placement } = registry;
+  const rows = [...placement.shards.values()].sort((a, b) => widthOf(b) - widthOf(a));
+  const busy = new Set(rows.flatMap(({ split, holders }) => (split === undefined ? [] : holders)));
+  const repairs = rows.filter((row) => isInRepair(row, registry) && isMajority(row.voters, isHeard));
+  const isAtLimit = (id: number): boolean =>
+    shardsHeldBy(placement, id).length >= (nodes.get(id)?.replicasMax ?? REPLICAS_PER_NODE_MAX);
+  const waitToStart = (row: ShardRow): Wait | undefined => {
+    if (placement.isPaused) return { reason: 'paused' };
+    if (!haveSameNodes(row.planned, row.voters)) return { reason: 'moving' };
+    return (
+      waitFor(row, 'repair', (id) => repairs.some(({ planned }) => planned.includes(id))) ??
+      waitFor(row, 'busy', (id) => busy.has(id)) ??
+      waitFor(row, 'replicas', isAtLimit)
+    );
+  };
+  return rows.flatMap((row): Split | [] => {
+    if (isReplaced(row)) return { row, state: 'ending', count: 1 };
+    const count = countSplits(row, placement.keyspaces.get(row.keyspace));
+    if (count === 0) return [];
+    const wait = waitToCopy(row, isHeard) ?? (row.split === undefined ? waitToStart(row) : undefined);
+    if (wait !== undefined) return { row, state: 'waiting', count, ...wait };
+    for (const id of row.voters) busy.add(id);
+    return { row, state: row.split === undefined ? 'due' : 'copying', count };
+  });
+}
+
+/** Why a split waits, as a clause; undefined if it does not. */
+export function waitText({ reason, nodeId }: Partial<Wait>): string | undefined {
+  return reason && waitTexts[reason](`node ${nodeId}`);
+}
+
+/** Whether it is above `splitAtBytes`, and has too few slots to split. */
+export function staysTooLarge(row: ShardRow): boolean {
+  return row.isOversized === true && widthOf(row) < 2 * SLOTS_MIN;
+}
+
+/** How many splits the keyspace's target needs in the slots of this shard. */
+export function splitsToTarget(row: ShardRow, { targetShards = 1 }: KeyspaceRow): number {
+  return Math.ceil((widthOf(row) * targetShards) / slotCount) - 1;
+}
+
+function countSplits(row: ShardRow, keyspace: KeyspaceRow | undefined): number {
+  if (keyspace?.state !== 'active' || keyspace.isSharded !== true || widthOf(row) < 2 * SLOTS_MIN) return 0;
+  if (row.isStopped === true || row.recovery !== undefined) return 0;
+  const isOversized = row.isOversized === true && keyspace.splitAtBytes !== undefined;
+  return Math.max(splitsToTarget(row, keyspace), Number(isOversized));
+}
+
+/** These reasons also cancel a copy. */
+function waitToCopy(row: ShardRow, isHeard: (nodeId: number) => boolean): Wait | undefined {
+  const { voters, wanted, holders, corrupt, splitObstacle } = row;
+  const silent = waitFor(row, 'silent', (id) => !isHeard(id));
+  if (silent !== undefined) return silent;
+  if (corrupt.length > 0 || !haveSameNodes(voters, wanted) || !haveSameNodes(voters, holders))
+    return { reason: 'moving' };
+  return splitObstacle !== undefined && voters.includes(splitObstacle.nodeId) ? splitObstacle : undefined;
+}
+
+function waitFor({ voters }: ShardRow, reason: Wait['reason'], holds: (nodeId: number) => boolean): Wait | undefined {
+  const nodeId = voters.find(holds);
+  return nodeId === undefined ? undefined : { reason, nodeId };
+}
+
+function isInRepair(row: ShardRow, { nodes, placement }: PlanInput): boolean {
+  const { voters, planned } = row;
+  if (row.isSealed || row.isStopped === true || haveSameNodes(voters, planned)) return false;
+  const isGone = (id: number): boolean => nodes.get(id)?.state === 'lost' || placement.deadNodes.includes(id);
+  return voters.length < planned.length || voters.some(isGone);
+}
+
+function widthOf({ slots: [first, end] }: ShardRow): number {
+  return end - first;
+}
