@@ -18,6 +18,7 @@ const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^oper
 /** Other lines that no scene runs: which, how many, and why. */
 const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.long.test.mjs runs it'],
+  [/^README: etcdctl /, 1, 'snippets.long.test.mjs runs it'],
   [/^(README|upgrading): (npm run pack|npm install|npx kvorum demo$)/, 4, 'scripts/pack-test.mjs runs them'],
   [/^(README|testing): npm (test|run test:all|run check|run sim)/, 6, 'they run the tests, as .ci/run does'],
   [/^kubernetes: (kind|minikube) /, 7, 'kind and minikube need images from the internet'],

@@ -12,7 +12,11 @@ import { pathToFileURL } from 'node:url';
 import { transformSync } from 'esbuild';
 import { startNode } from 'kvorum';
 import { connect } from 'kvorum/client';
+import { readmeApplication } from '../../scripts/lib/readme.mjs';
 import { root } from '../../scripts/lib/root.mjs';
+import { run } from '../../scripts/lib/run.mjs';
+import { PATH } from '../kubernetes/lib/requirements.mjs';
+import { commandLines } from './command-lines.mjs';
 import { snippetsOf } from './snippets.mjs';
 
 /** What the snippets under these headings print. The others print nothing. */
@@ -70,3 +74,19 @@ for (const [heading, snippets] of sections) {
     assert.deepEqual(printed, PRINTED[heading] ?? []);
   });
 }
+
+test("the README's etcdctl reads what its program has written", async (t) => {
+  const env = { PATH };
+  if ((await run('etcdctl', ['version'], { env })).code !== 0) return t.skip('needs etcdctl');
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const written = await run(process.execPath, [
+    '--input-type=module',
+    '-e',
+    readmeApplication(() => node.clientAddress),
+  ]);
+  assert.equal(written.code, 0, written.output);
+  const { command } = commandLines().find(({ name }) => name.startsWith('README: etcdctl'));
+  const [program, ...args] = command.replace('localhost:30080', node.clientAddress).split(' ');
+  assert.equal((await run(program, args, { env })).output, 'greeting\nhello\n');
+});
