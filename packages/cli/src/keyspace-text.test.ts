@@ -20,6 +20,7 @@ test('describe shortens 256 shards on 256 nodes, and keeps the one that is down'
   assert.deepEqual(lines.slice(70), [
     'and 224 more; --all lists them',
     '',
+    'Its shards do not split by size (--split-at off).',
     'There is no majority for slots 16320-16383.',
     'Replicas are missing on node 256. For advice: kvorum health',
   ]);

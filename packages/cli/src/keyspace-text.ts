@@ -1,5 +1,12 @@
 /** Keyspaces and their shards as lines for people. They stay short with hundreds of shards or nodes. */
-import { counted, listed, quotaText, slotRange, slotsOf } from '@kvorum/server/internal/cluster/health/words.js';
+import {
+  counted,
+  listed,
+  movesText,
+  quotaText,
+  slotRange,
+  slotsOf,
+} from '@kvorum/server/internal/cluster/health/words.js';
 import type { SeenKeyspace } from './client/cluster.js';
 import type { SeenLocation } from './client/keyspaces.js';
 import { formatTable } from './output.js';
@@ -32,6 +39,7 @@ export function stateOf(keyspace: SeenKeyspace): string {
   const stopped = shards.filter(({ hasMajority }) => !hasMajority).length;
   if (stopped > 0) return stopped === shards.length ? 'down' : 'partly down';
   if (shards.some(isHurt) || shortage(keyspace).length > 0) return 'degraded';
+  if (shards.some(({ split }) => split !== undefined)) return 'splitting';
   return movesLeft > 0 ? 'moving' : 'ok';
 }
 
@@ -39,7 +47,7 @@ export function stateOf(keyspace: SeenKeyspace): string {
 export function createdLines(
   keyspace: SeenKeyspace,
   askedShards?: string,
-  asked: { readonly maxBytes?: number; readonly whenFull?: string } = {},
+  asked: { readonly maxBytes?: number; readonly whenFull?: string; readonly splitAt?: number } = {},
 ): readonly string[] {
   const { name, isSharded, shards } = keyspace;
   const divided = isSharded ? `, with ${counted(shards.length, 'shard')}` : '';
@@ -51,13 +59,23 @@ export function createdLines(
   const keptQuota = isAsAsked
     ? []
     : [`It existed before, so its quota was not set. To set it: kvorum keyspace alter ${name}`];
-  return [ready, ...(differs ? [kept] : []), ...keptQuota, ...quotaText(keyspace, showBytes), ...shortage(keyspace)];
+  const splitsAsAsked = asked.splitAt === undefined || asked.splitAt === (keyspace.splitAtBytes ?? 0);
+  const keptSplitAt = splitsAsAsked ? [] : ['It existed before: --split-at had no effect.'];
+  return [
+    ready,
+    ...(differs ? [kept] : []),
+    ...keptSplitAt,
+    ...keptQuota,
+    ...quotaText(keyspace, showBytes),
+    ...shortage(keyspace),
+  ];
 }
 
 export function alteredLines(keyspace: SeenKeyspace, isQuotaRemoved: boolean): readonly string[] {
   const { name, wantedReplicas } = keyspace;
   return [
     `keyspace ${name} is set to ${counted(wantedReplicas, 'replica')}`,
+    ...splitSize(keyspace),
     ...(isQuotaRemoved ? ['It has no quota.'] : quotaText(keyspace, showBytes)),
     ...shortage(keyspace),
     ...moves(keyspace),
@@ -72,6 +90,7 @@ export function describeLines(keyspace: SeenKeyspace, showsAll: boolean): readon
   const rowsMax = showsAll ? Number.POSITIVE_INFINITY : ROWS_MAX;
   const stopped = shards.filter(({ hasMajority }) => !hasMajority);
   const notes = [
+    ...splitSize(keyspace),
     ...quotaText(keyspace, showBytes),
     ...(name === 'default' ? ['Every node holds it; the nodes above are its voters.'] : []),
     ...(isSharded && stopped.length > 0 ? [`There is no majority for ${slotsOf(stopped)}.`] : []),
@@ -139,10 +158,21 @@ function shortage({ name, wantedReplicas, shards }: SeenKeyspace): readonly stri
   return [`Only ${counted(placed, 'node')} can hold it: it grows to ${wantedReplicas} replicas when more nodes join.`];
 }
 
+function splitSize({ isSharded, splitAtBytes }: SeenKeyspace): readonly string[] {
+  if (splitAtBytes !== undefined) return [`A shard splits when it exceeds ${showBytes(splitAtBytes)}.`];
+  return isSharded ? ['Its shards do not split by size (--split-at off).'] : [];
+}
+
 function moves({ shards, movesLeft }: SeenKeyspace): readonly string[] {
   if (movesLeft === 0) return [];
-  const goal = nodesText(nodesOf(shards, 'planned'));
-  return [`After ${counted(movesLeft, 'move')} it will be on ${goal}. To see the progress: kvorum rebalance`];
+  const splits = shards.flatMap(({ split }) => split ?? []);
+  const total = splits.reduce((sum, { count }) => sum + count, shards.length);
+  const goal = splits.length > 0 ? `have ${total} shards` : `be on ${nodesText(nodesOf(shards, 'planned'))}`;
+  const held = splits.filter(({ state }) => state === 'blocked' || state === 'paused');
+  return [
+    `After ${movesText(movesLeft, splits)} it will ${goal}. To see the progress: kvorum rebalance`,
+    ...new Set(held.map(({ reason }) => `A split waits, because ${reason}.`)),
+  ];
 }
 
 function nodesOf(

@@ -1,5 +1,5 @@
 /** The page of one keyspace: its shards and their nodes, its moves, and where a key is. */
-import { quotaText } from '@kvorum/server/internal/cluster/health/words.js';
+import { movesText, quotaText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { KeyLocation, Rebalance } from '@kvorum/server/internal/membership/keyspace-service.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -59,6 +59,7 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
             />
           )}
         </div>
+        {keyspace.splitAtBytes && <p>A shard splits when it exceeds {bytes(keyspace.splitAtBytes)}.</p>}
         {keyspace.quota && <p>{quotaText(keyspace, bytes).join(' ')}</p>}
       </section>
       {keyspace.shards.length > 0 && <Placement keyspace={keyspace} nodes={nodes} />}
@@ -263,30 +264,34 @@ function Moves({ keyspace }: PartProps): JSX.Element {
       });
   }, [keyspace]);
   const moves = known.all?.moves.filter((move) => move.keyspace === keyspace.name) ?? [];
+  const splits = keyspace.shards.flatMap(({ split }) => split ?? []);
   const nodeOf = (nodeId: number | null): string => (nodeId === null ? '–' : `node ${nodeId}`);
   return (
     <section class="panel">
-      <h2>{counted(known.all === undefined ? keyspace.movesLeft : moves.length, 'move')} left</h2>
+      <h2>{movesText(keyspace.movesLeft, splits)} left</h2>
       {known.problem && <p class="danger">{known.problem}</p>}
       {known.all?.isPaused && (
         <p>
           Paused: only repairs start. To continue: <code>kvorum rebalance --resume</code>
         </p>
       )}
-      <Table label="Moves" columns={['Shard', 'From', 'To', 'State', 'Copied']}>
-        {moves.slice(0, MOVES_MAX).map(({ shard, from, to, state, bytes: total, copiedBytes }) => (
-          <tr key={`${shard} ${from} ${to}`}>
-            <th scope="row">{shard}</th>
-            <td>{nodeOf(from)}</td>
-            <td>{nodeOf(to)}</td>
-            <td class={state === 'blocked' ? 'down' : state === 'running' ? 'moving' : 'quiet'}>{state}</td>
-            <td>
-              {total > 0 && <progress aria-label={`Shard ${shard}`} max={total} value={copiedBytes} />}
-              {total > 0 ? ` of ${bytes(total)}` : '–'}
-            </td>
-          </tr>
-        ))}
-      </Table>
+      {splits.length > 0 && <p class="quiet">Dashed lines in the ring show where shards split.</p>}
+      {moves.length > 0 && (
+        <Table label="Moves" columns={['Shard', 'From', 'To', 'State', 'Copied']}>
+          {moves.slice(0, MOVES_MAX).map(({ shard, from, to, state, bytes: total, copiedBytes }) => (
+            <tr key={`${shard} ${from} ${to}`}>
+              <th scope="row">{shard}</th>
+              <td>{nodeOf(from)}</td>
+              <td>{nodeOf(to)}</td>
+              <td class={state === 'blocked' ? 'down' : state === 'running' ? 'moving' : 'quiet'}>{state}</td>
+              <td>
+                {total > 0 && <progress aria-label={`Shard ${shard}`} max={total} value={copiedBytes} />}
+                {total > 0 ? ` of ${bytes(total)}` : '–'}
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
       {moves.length > MOVES_MAX && <span class="quiet">and {count(moves.length - MOVES_MAX)} more</span>}
     </section>
   );

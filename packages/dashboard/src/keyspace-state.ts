@@ -22,11 +22,12 @@ export function stateOfKeyspace(keyspace: KeyspaceInfo): State {
   if (hurt !== undefined) return hurt;
   if (name !== 'default' && shards.some(({ planned }) => planned.length < wantedReplicas))
     return { level: 'degraded', text: 'too few nodes' };
+  if (shards.some(({ split }) => split !== undefined)) return { level: 'moving', text: 'splitting' };
   return movesLeft > 0 ? { level: 'moving', text: 'moving' } : { level: 'ok', text: 'ok' };
 }
 
 export function stateOfShard(shard: ShardInfo): State {
-  const { replicas, planned, leader, hasMajority } = shard;
+  const { replicas, planned, leader, hasMajority, split } = shard;
   if (!hasMajority) return { level: 'down', text: 'no majority' };
   const hurt = hurtOf([shard]);
   if (hurt !== undefined) return hurt;
@@ -35,7 +36,9 @@ export function stateOfShard(shard: ShardInfo): State {
   if (arriving.length > 0) return { level: 'moving', text: `moving to ${named('node', arriving)}` };
   const leaving = replicas.filter((nodeId) => !planned.includes(nodeId));
   if (leaving.length > 0) return { level: 'moving', text: `leaving ${named('node', leaving)}` };
-  return { level: 'ok', text: 'ok' };
+  if (split === undefined) return { level: 'ok', text: 'ok' };
+  if (split.state === 'blocked') return { level: 'degraded', text: `cannot split: ${split.reason}` };
+  return { level: 'moving', text: split.state === 'running' ? 'splitting' : 'waits to split' };
 }
 
 export const roles = ['leader', 'follower', 'arriving', 'missing'] as const;

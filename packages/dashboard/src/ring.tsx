@@ -6,7 +6,7 @@ import { roleIn, roles, slotRange, stateOfShard } from './keyspace-state.js';
 
 /** More tracks would be too thin for their labels. */
 export const TRACKS_MAX = 10;
-/** With more shards, an arc has no room for its id. */
+/** An arc with a smaller part of the slots than one in so many has no room for its id. */
 const LABELS_MAX = 32;
 const OUTER = 236;
 const SHARD_WIDTH = 26;
@@ -55,12 +55,14 @@ export function Ring({ keyspace, nodeIds, chosen, slot, onChoose }: Props): JSX.
       <text y={SHARD_WIDTH / 2 - OUTER}>shard</text>
       {shards.map((shard) => {
         const { level, text } = stateOfShard(shard);
-        const [x, y] = point(angleOf((shard.firstSlot + shard.endSlot) / 2), OUTER - SHARD_WIDTH / 2);
+        const middle = angleOf((shard.firstSlot + shard.endSlot) / 2);
+        const [x, y] = point(middle, OUTER - SHARD_WIDTH / 2);
         return (
           <g key={shard.id} class={`shard ${level}`} onClick={() => onChoose(shard.id)}>
             <title>{`Shard ${shard.id}${isSharded ? `, slots ${slotRange(shard)}` : ''}: ${text}`}</title>
             <path class="state" d={arcOf(shard, OUTER - SHARD_WIDTH, OUTER)} />
-            {shards.length <= LABELS_MAX && (
+            {shard.split && <path class="split" d={`M${point(middle, inner)}L${point(middle, OUTER - SHARD_WIDTH)}`} />}
+            {(shard.endSlot - shard.firstSlot) * LABELS_MAX >= slots && (
               <text x={x} y={y}>
                 {shard.id}
               </text>

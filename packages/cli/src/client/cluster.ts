@@ -42,10 +42,13 @@ const nodeHealth = z.object({
 const nodeIds = z.array(z.number());
 const dataSize = { keys: z.number(), bytes: z.number(), historyBytes: z.number() };
 
+export const splitInfo = z.object({ state: z.string(), count: z.number(), reason: z.string().nullable() });
+
 export const shardInfo = z.object({
   ...{ id: z.number(), firstSlot: z.number(), endSlot: z.number() },
   ...{ leader: z.number().nullable(), hasMajority: z.boolean(), ...dataSize },
   ...{ replicas: nodeIds, planned: nodeIds, missing: nodeIds, corrupt: nodeIds },
+  split: splitInfo.optional(),
 });
 
 export const keyspaceInfo = z.object({
@@ -54,6 +57,7 @@ export const keyspaceInfo = z.object({
   isSharded: z.boolean(),
   wantedReplicas: z.number(),
   quota: z.object({ maxBytes: z.number(), whenFull: z.string() }).optional(),
+  splitAtBytes: z.number().optional(),
   movesLeft: z.number(),
   ...dataSize,
   shards: z.array(shardInfo),

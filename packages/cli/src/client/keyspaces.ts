@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { askAny } from './ask-any.js';
-import { askCluster, keyspaceInfo, type SeenKeyspace, shardInfo, withQuery } from './cluster.js';
+import { askCluster, keyspaceInfo, type SeenKeyspace, shardInfo, splitInfo, withQuery } from './cluster.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
 import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
@@ -29,6 +29,7 @@ const rebalance = z.object({
       copiedBytes: z.number(),
     }),
   ),
+  splits: z.array(splitInfo.extend({ keyspace: z.string(), shard: z.number(), bytes: z.number() })).default([]),
 });
 
 const loadedKeyspace = z.object({

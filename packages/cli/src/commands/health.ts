@@ -56,7 +56,7 @@ export function describeHealth(health: SeenHealth): readonly string[] {
     ),
     '',
     summary || `Voters that can still fail: ${toleratedFailures}`,
-    ...(moves === 0 ? [] : [`Moves of replicas left: ${moves}. To see the progress: kvorum rebalance`]),
+    ...(moves === 0 ? [] : [`Moves and splits left: ${moves}. To see the progress: kvorum rebalance`]),
     ...(warnings.length === 0 ? [] : ['', ...warnings.map((warning) => `- ${warning}`)]),
     ...(suggestions.length === 0 ? [] : ['', ...suggestions.map((suggestion) => `suggestion: ${suggestion}`)]),
   ];

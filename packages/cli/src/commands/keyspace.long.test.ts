@@ -39,7 +39,7 @@ ${grows}`,
     ],
     ['keyspace alter orders --replicas 1', 'keyspace orders is set to 1 replica'],
     ['rebalance --pause', 'No moves left. Paused: only repairs start. To continue: kvorum rebalance --resume'],
-    ['rebalance --json', '{"isPaused":true,"movesLeft":0,"bytesLeft":0,"msLeft":0,"moves":[]}'],
+    ['rebalance --json', '{"isPaused":true,"movesLeft":0,"bytesLeft":0,"msLeft":0,"moves":[],"splits":[]}'],
     ['rebalance --resume --wait', 'No moves left.'],
   ] as const) {
     assert.deepEqual(await kvorum(line), { code: 0, out: `${out}\n`, err: '' }, line);
@@ -61,7 +61,9 @@ SHARD  SLOTS       NODES  LEADER  KEYS  SIZE     HISTORY
 3      8192-16383  1      1       0     0 bytes  0 bytes
 
 NODE  REPLICAS  LEADS  SIZE
-1     2         2      0 bytes`,
+1     2         2      0 bytes
+
+A shard splits when it exceeds 1.0 GiB.`,
     ],
     // The slots are those of Redis Cluster.
     ['keyspace locate s foo', 'slot 12182, in shard 3 (slots 8192-16383), on node 1; node 1 leads'],
@@ -71,9 +73,46 @@ NODE  REPLICAS  LEADS  SIZE
   ] as const) {
     assert.deepEqual(await kvorum(line), { code: 0, out: `${out}\n`, err: '' }, line);
   }
-  const refused = await kvorum('keyspace alter s --shards 4');
-  assert.equal(refused.code, exitCodes.usage.code);
-  assert.match(refused.err, /^kvorum: the number of shards is chosen at create, and cannot be changed/);
+});
+
+test('alter stores how a keyspace splits, and a pause holds the splits back', async (t) => {
+  const kvorum = await withNode(t);
+  await kvorum('keyspace create plain --replicas 1');
+  await kvorum('keyspace create s --shards 2 --replicas 1 --split-at 4GiB');
+  await kvorum('rebalance --pause');
+  const set = 'keyspace s is set to 1 replica';
+  const off = `${set}\nIts shards do not split by size (--split-at off).`;
+  const waits = `${off}
+After 6 splits it will have 8 shards. To see the progress: kvorum rebalance
+A split waits, because moves and splits are paused.`;
+  for (const [line, out] of [
+    ['keyspace alter s --shards 2', `${set}\nA shard splits when it exceeds 4.0 GiB.`],
+    ['keyspace alter s --split-at off', off],
+    ['keyspace alter s --shards 8', waits],
+    ['keyspace alter s --shards 8', waits],
+    [
+      'rebalance',
+      `KEYSPACE  SHARD  SPLITS INTO  SIZE     STATE
+s         3      4 shards     0 bytes  paused
+s         4      4 shards     0 bytes  paused
+
+6 splits left: 0 bytes to copy. Paused: only repairs start. To continue: kvorum rebalance --resume`,
+    ],
+  ] as const) {
+    assert.deepEqual(await kvorum(line), { code: 0, out: `${out}\n`, err: '' }, line);
+  }
+  for (const [line, error] of [
+    ['keyspace alter s --shards 1', /has 2 shards, and shards never merge.*export.*import/],
+    ['keyspace alter s --split-at 5', /from 1KiB/],
+    ['keyspace alter plain --shards 2', /is plain, and cannot split.*export.*import/],
+    ['keyspace alter plain --split-at 1GiB', /is plain, and cannot split/],
+    ['keyspace alter default --shards 2', /cannot be altered/],
+    ['keyspace create other --split-at 1GiB', /a plain keyspace never splits/],
+  ] as const) {
+    const { code, err } = await kvorum(line);
+    assert.notEqual(code, 0, line);
+    assert.match(err, error);
+  }
 });
 
 test('drop needs the name, or --yes', async (t) => {

@@ -1,6 +1,6 @@
 /** `kvorum keyspace`: creates, shows, changes and drops keyspaces. */
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
-import { shardsAreFixed } from '@kvorum/server/internal/placement/keyspace-changes.js';
+import { splitAtKind } from '@kvorum/server/internal/placement/keyspace-changes.js';
 import { maxBytesKind } from '@kvorum/server/internal/placement/quotas.js';
 import { REPLICAS_MAX, SHARDS_MAX } from '@kvorum/server/internal/registry/placement.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
@@ -23,12 +23,15 @@ Examples:
   kvorum keyspace alter orders --replicas 5`;
 
 const WAIT = 'how long to wait for the result; after that, the change continues in the background (default: 30s)';
-const SHARDS = 'spread its keys over this many shards; it cannot be changed later. Without it, the keyspace is plain';
+const SHARDS = 'spread its keys over this many shards, which split as it grows. Without it, the keyspace is plain';
 const SHARD_COUNTS = Array.from({ length: Math.log2(SHARDS_MAX) + 1 }, (_, power) => String(2 ** power));
 const ANSWER = 'time limit for the answer (default: 5s)';
 
 interface SettingFlags extends ClientFlags {
   readonly replicas?: number;
+  readonly shards?: string;
+  /** 0 for off. */
+  readonly splitAt?: number;
   /** 0 for none. */
   readonly maxBytes?: number;
   readonly whenFull?: string;
@@ -59,20 +62,16 @@ function createCommand(terminal: Terminal): Command {
     .argument('<name>', 'letters, digits, "-", "_" and "."')
     .addOption(replicasOption(' (default: 3)'))
     .addOption(new Option('--shards <count>', SHARDS).choices(SHARD_COUNTS))
+    .addOption(splitAtOption(' (default: 1GiB)'))
     .option('--if-missing', 'if the keyspace exists, leave it as it is, and succeed');
   return addClientFlags(addQuotaFlags(command), WAIT)
     .addHelpText(
       'after',
       '\nExamples:\n  kvorum keyspace create orders\n  kvorum keyspace create sessions --shards 16\n  kvorum keyspace create cache --max-bytes 2GiB --when-full evict --if-missing',
     )
-    .action(async (name: string, flags: SettingFlags & { shards?: string; ifMissing?: true }) => {
+    .action(async (name: string, flags: SettingFlags & { ifMissing?: true }) => {
       const { shards, ifMissing, timeout } = flags;
-      const answer = await askKeyspace(terminal, flags, 'PUT', name, {
-        ...settingsOf(flags),
-        shards,
-        ifMissing,
-        timeout,
-      });
+      const answer = await askKeyspace(terminal, flags, 'PUT', name, { ...settingsOf(flags), ifMissing, timeout });
       print(terminal, flags, answer, (keyspace) => createdLines(keyspace, shards, flags));
     });
 }
@@ -118,25 +117,22 @@ function locateCommand(terminal: Terminal): Command {
 
 function alterCommand(terminal: Terminal): Command {
   const command = new Command('alter')
-    .summary('change the number of replicas, or the quota')
+    .summary('change the number of replicas or shards, or the quota')
     .description(
-      'Changes the settings that you name, while the keyspace serves. The cluster then adds or removes replicas. Only a cache deletes keys to fit a lower quota.',
+      'Changes the settings that you name, while the keyspace serves. The cluster then adds or removes replicas, and splits shards. Shards never merge, and a plain keyspace never splits. Only a cache deletes keys to fit a lower quota.',
     )
     .argument('<name>', 'from kvorum keyspace list')
     .addOption(replicasOption(''))
-    .addOption(
-      new Option('--shards <count>').hideHelp().argParser(() => {
-        throw usageError(shardsAreFixed().message);
-      }),
-    );
+    .addOption(new Option('--shards <count>', 'split its shards until it has at least this many').choices(SHARD_COUNTS))
+    .addOption(splitAtOption(''));
   return addClientFlags(addQuotaFlags(command), 'time limit for the answer (default: 30s)')
     .addHelpText(
       'after',
-      '\nExamples:\n  kvorum keyspace alter orders --replicas 5\n  kvorum keyspace alter orders --max-bytes 2GiB',
+      '\nExamples:\n  kvorum keyspace alter orders --replicas 5\n  kvorum keyspace alter sessions --shards 32\n  kvorum keyspace alter orders --max-bytes 2GiB',
     )
     .action(async (name: string, flags: SettingFlags) => {
-      if ((flags.replicas ?? flags.maxBytes ?? flags.whenFull) === undefined)
-        throw usageError('name a setting to change: --replicas, --max-bytes or --when-full');
+      if (Object.values(settingsOf(flags)).every((value) => value === undefined))
+        throw usageError('name a setting to change: --replicas, --shards, --split-at, --max-bytes or --when-full');
       const answer = await askKeyspace(terminal, flags, 'POST', name, settingsOf(flags));
       print(terminal, flags, answer, (keyspace) => alteredLines(keyspace, flags.maxBytes === 0));
     });
@@ -173,16 +169,22 @@ function replicasOption(more: string): Option {
   return numberOption('--replicas <count>', description, integer(1, REPLICAS_MAX, 'count'));
 }
 
+function splitAtOption(more: string): Option {
+  const description = `split a shard when its live keys and values exceed this size, or "off"${more}`;
+  return numberOption('--split-at <size>', description, splitAtKind);
+}
+
 function addQuotaFlags(command: Command): Command {
-  const maxBytes = 'a quota on its live keys and values, such as 2GiB, or "none"; each shard gets an equal part';
+  const maxBytes = 'a quota on its live keys and values, such as 2GiB, or "none"; each shard gets a part, by its slots';
   const whenFull = 'at the quota, refuse writes (as a new keyspace does), or evict the keys whose ttl ends soonest';
   return command
     .addOption(numberOption('--max-bytes <size>', maxBytes, maxBytesKind))
     .addOption(new Option('--when-full <action>', whenFull).choices(['refuse', 'evict']));
 }
 
-function settingsOf({ replicas, maxBytes, whenFull }: SettingFlags) {
-  return { replicas, maxBytes: maxBytes === 0 ? 'none' : maxBytes, whenFull };
+function settingsOf({ replicas, shards, splitAt, maxBytes, whenFull }: SettingFlags) {
+  const sizes = { splitAt: splitAt === 0 ? 'off' : splitAt, maxBytes: maxBytes === 0 ? 'none' : maxBytes };
+  return { replicas, shards, ...sizes, whenFull };
 }
 
 function print<T>(

@@ -35,6 +35,18 @@ export interface ShardInfo extends DataSize {
   readonly corrupt: readonly number[];
   /** Without a majority of its voters, a shard takes no writes and no linearizable reads. */
   readonly hasMajority: boolean;
+  /** Missing unless it splits, or should. */
+  readonly split?: SplitInfo;
+}
+
+/** The split of a shard into two. */
+export interface SplitInfo {
+  /** `waiting`: for its turn. `blocked`: for a node or for room. */
+  readonly state: Move['state'];
+  /** This split, and those of its halves that `targetShards` needs. */
+  readonly count: number;
+  /** Why it does not run, for people. */
+  readonly reason: string | null;
 }
 
 export interface KeyspaceInfo extends DataSize {
@@ -45,9 +57,13 @@ export interface KeyspaceInfo extends DataSize {
   readonly isSharded: boolean;
   /** As set by `create` or `alter`; for `default`, the cluster's number of voters. */
   readonly wantedReplicas: number;
-  /** The limit on `bytes`, of which each shard has an equal part. Missing without one. */
+  /** The limit on `bytes`, of which each shard has a part, by its slots. Missing without one. */
   readonly quota?: Quota;
-  /** Replicas to add, remove or move; 0 when `replicas` equal `planned` in every shard. */
+  /** As set by `alter`; missing before. */
+  readonly targetShards?: number;
+  /** A shard with more `bytes` splits. Missing if that is off. */
+  readonly splitAtBytes?: number;
+  /** Replicas to add, remove or move, and splits. */
   readonly movesLeft: number;
   /** How many more nodes may fail while it keeps working. While rights are on, that takes the system shard, too. */
   readonly toleratedFailures: number;
@@ -79,12 +95,15 @@ export interface Move {
 export interface Rebalance {
   /** Only repairs start. */
   readonly isPaused: boolean;
+  /** Both include the splits. */
   readonly movesLeft: number;
   readonly bytesLeft: number;
-  /** An estimate; null if a move is paused or blocked, or the speed is not known yet. */
+  /** An estimate; null until a speed was measured, and while a move is paused or blocked, or a split is left. */
   readonly msLeft: number | null;
   /** Running ones first. */
   readonly moves: readonly Move[];
+  /** The shards that split, or should. Running ones first. */
+  readonly splits: readonly (SplitInfo & Pick<Move, 'keyspace' | 'shard' | 'bytes'>)[];
 }
 
 export interface KeyspaceWaitOptions {
@@ -95,8 +114,10 @@ export interface KeyspaceWaitOptions {
 export interface CreateKeyspaceOptions extends KeyspaceWaitOptions, QuotaOptions {
   /** 1 to 7; default: 3. With fewer nodes, the keyspace grows when nodes join. */
   readonly replicas?: number | undefined;
-  /** A power of two from 1 to 256, which cannot be changed later. Default: a plain keyspace, without slots. */
+  /** A power of two from 1 to 256; `alter` can raise it. Default: a plain keyspace, without slots. */
   readonly shards?: number | undefined;
+  /** A shard splits when its live keys and values exceed this size; or `off`. Needs `shards`. Default: `1GiB`. */
+  readonly splitAt?: number | string | undefined;
   /** Leaves an active keyspace of this name as it is, instead of failing with KEYSPACE_EXISTS. */
   readonly ifMissing?: boolean | undefined;
 }
@@ -109,7 +130,7 @@ export interface KeyspaceService {
   describe(name: string): Promise<KeyspaceInfo>;
   /** The key need not exist. */
   locate(name: string, key: string | Uint8Array): Promise<KeyLocation>;
-  /** Resolves when the change is saved, and its quota holds in every shard with a majority; the moves follow. */
+  /** Resolves when the change is saved, and its quota holds in every shard with a majority; moves and splits follow. */
   alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo>;
   /** Deletes the keyspace with all its keys. Resolves when the name is free. */
   drop(name: string, options?: KeyspaceWaitOptions): Promise<void>;

@@ -32,7 +32,6 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       ...{ nodeId, incarnation, clusterId, epoch, clusterName: options.clusterName, stats },
       wantedVoters: firstWantedVoters(data, options),
       firstSettings: firstSettings(data),
-      snapshotBytesPerSecond: options.snapshotBytesPerSecond,
       hasRegistry: () => directory.hasRegistry,
       areRightsOn: deps.areRightsOn,
       history: (sinceMs) => telemetry.since(sinceMs),

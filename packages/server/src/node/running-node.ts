@@ -6,7 +6,11 @@ import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import { BackupSchedule } from '../recovery/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
-import { requireKeyspaceLevel, requireQuotaLevel } from '../cluster/keyspaces/node-keyspace-service.js';
+import {
+  requireKeyspaceLevel,
+  requireQuotaLevel,
+  requireSplitLevel,
+} from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
@@ -152,6 +156,7 @@ function createUpkeep(
     registry,
     requireLevel,
     requireQuotas,
+    requireSplits: () => requireSplitLevel(forCluster),
     dataDir,
   };
   const backups = createBackupService({ ...forBackups, peers: forCluster.peers }, options);

@@ -14,7 +14,11 @@ export const keyspaceMetricRows: readonly NumberMetric[] = [
     '1 if the keyspace is active, and this node is connected to a majority of its replicas, otherwise 0.',
     ({ state, shards }) => Number(state === 'active' && shards.every(({ hasMajority }) => hasMajority)),
   ),
-  keyspaceGauge('moves_left', 'Replicas that still have to be added, removed or moved.', ({ movesLeft }) => movesLeft),
+  keyspaceGauge(
+    'moves_left',
+    'Replicas that still have to be added, removed or moved, and splits.',
+    ({ movesLeft }) => movesLeft,
+  ),
   {
     type: 'gauge',
     name: 'kvorum_rebalance_paused',

@@ -5,6 +5,7 @@
 import { isKeyspaceName, KvorumError, keyspaceNamesAllowed, slotCount } from '@kvorum/protocol';
 import type { Random } from '../env/env.js';
 import { randomId } from '../env/random-ids.js';
+import type { OptionKind } from '../options/option-kinds.js';
 import {
   KEYSPACES_MAX,
   type KeyspaceRow,
@@ -17,11 +18,11 @@ import {
 } from '../registry/placement.js';
 import type { RestoredData } from '../storage/directory/restored-data.js';
 import { type PlanNode, type PlanShard, planPlacement, takesReplicas } from './planner.js';
-import { changedQuota, isSameQuota, type QuotaOptions } from './quotas.js';
+import { changedQuota, isSameQuota, type QuotaOptions, readSetting, sizeKind } from './quotas.js';
 import { type PlanInput, planNodes, planShards } from './replan.js';
 
 /** `id` is random, and the same in each round of one change. */
-export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'quota'> {
+export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'quota' | 'splitAtBytes'> {
   /** Undefined for a plain keyspace. */
   readonly shards?: number | undefined;
 }
@@ -29,7 +30,7 @@ export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas
 /** @param isReachable only such nodes found the shard, so that it serves at once; the others get it by a move */
 export function createKeyspace(
   registry: PlanInput,
-  { name, id, replicas, quota, shards: count }: NewKeyspace,
+  { name, id, replicas, quota, splitAtBytes, shards: count }: NewKeyspace,
   isReachable: (nodeId: number) => boolean,
 ): PlacementChange | undefined {
   const { placement } = registry;
@@ -62,6 +63,7 @@ export function createKeyspace(
     state: 'active',
     isSharded,
     ...(quota && { quota }),
+    splitAtBytes,
     shards: ids,
   };
   return { keyspaces: [keyspace], shards: rows };
@@ -70,29 +72,61 @@ export function createKeyspace(
 /** What is not named stays as it is. */
 export interface KeyspaceChange extends QuotaOptions {
   readonly replicas?: number | undefined;
+  /** A power of two up to 256. Shards split until the keyspace has at least so many. They never merge. */
+  readonly shards?: number | undefined;
+  /** A shard splits when its live keys and values exceed this size, such as `4GiB`; or `off`. */
+  readonly splitAt?: number | string | undefined;
 }
 
-/** The planner then adds or removes replicas, and the leaders of the shards set their quotas. */
+/** 0 stands for `off`. */
+export const splitAtKind: OptionKind<number> = {
+  ...sizeKind,
+  allowed: 'a size from 1KiB to 1024TiB, such as 4GiB; or "off"',
+  read: (given) => (given === 'off' ? { value: 0 } : sizeKind.read(given)),
+};
+
+/** Of a new keyspace: 0 for `off`, and undefined for the default. */
+export function firstSplitAt({ shards, splitAt }: KeyspaceChange): number | undefined {
+  const bytes = readSetting('splitAt', splitAt, splitAtKind);
+  if (shards !== undefined) return bytes;
+  if (bytes === undefined || bytes === 0) return 0;
+  throw invalid('splitAt', 'a plain keyspace never splits', 'splitAt together with shards, such as --shards 1');
+}
+
+/** The planner then adds or removes replicas and splits shards, and the leaders of the shards set their quotas. */
 export function alterKeyspace(registry: PlanInput, name: string, change: KeyspaceChange): PlacementChange | undefined {
   if (change.replicas !== undefined) checkReplicas(change.replicas);
-  else if (change.maxBytes === undefined && change.whenFull === undefined)
-    throw invalid('replicas', 'no setting to change was given', 'replicas, maxBytes and whenFull');
+  else if ([change.maxBytes, change.whenFull, change.shards, change.splitAt].every((one) => one === undefined))
+    throw invalid('replicas', 'no setting to change was given', 'replicas, shards, splitAt, maxBytes and whenFull');
   const row = existingKeyspace(registry.placement, name);
   if (row.state === 'dropping') throw notFound(name);
   const { replicas = row.replicas } = change;
   const quota = changedQuota(row.quota, change);
-  if (row.replicas === replicas && isSameQuota(row.quota, quota)) return undefined;
+  const splits = changedSplits(row, change);
+  const splitsAlike = splits.targetShards === row.targetShards && splits.splitAtBytes === row.splitAtBytes;
+  if (splitsAlike && row.replicas === replicas && isSameQuota(row.quota, quota)) return undefined;
   if (replicas > row.replicas) {
     const shards = planShards(registry, 'planned').map((one) => (one.keyspace === name ? { ...one, replicas } : one));
     planOrRefuse(planNodes(registry), shards, name);
   }
-  return { keyspaces: [{ ...row, replicas, quota }] };
+  return { keyspaces: [{ ...row, replicas, quota, ...splits }] };
 }
 
-export function shardsAreFixed(): KvorumError {
-  const message =
-    'the number of shards is chosen at create, and cannot be changed. Create another keyspace with the number that you need, and copy the keys';
-  return new KvorumError('INVALID_ARGUMENT', message, { field: 'shards', mayHaveHappened: false });
+function changedSplits(row: KeyspaceRow, { shards, splitAt }: KeyspaceChange) {
+  const { name } = row;
+  const bytes = readSetting('splitAt', splitAt, splitAtKind) ?? row.splitAtBytes ?? 0;
+  const refuse = (problem: string, flag: string): KvorumError => {
+    const message = `the keyspace ${name} ${problem}. Create another one with ${flag}, stop the writers, and copy the keys: kvorum export --keyspace ${name} | kvorum import - --keyspace NEW`;
+    const field = shards === undefined ? 'splitAt' : 'shards';
+    return new KvorumError('INVALID_ARGUMENT', message, { field, mayHaveHappened: false });
+  };
+  if (shards !== undefined) checkShards(shards);
+  if (row.isSharded !== true && (shards !== undefined || bytes > 0))
+    throw refuse('is plain, and cannot split, because its transactions and leases can span all keys', '--shards');
+  // The same command may come again after shards have split by size.
+  if (shards !== undefined && shards < row.shards.length && shards !== row.targetShards)
+    throw refuse(`has ${row.shards.length} shards, and shards never merge`, `--shards ${shards}`);
+  return { targetShards: shards ?? row.targetShards, splitAtBytes: bytes || undefined };
 }
 
 /**
@@ -128,8 +162,7 @@ export function checkNewKeyspace(
 ): void {
   checkName(name);
   checkReplicas(replicas);
-  if (!(Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX && (shards & (shards - 1)) === 0))
-    throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
+  checkShards(shards);
   // Status and metrics show shard 0 under this name.
   if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
   const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
@@ -204,6 +237,11 @@ function checkName(name: unknown): void {
 function checkReplicas(replicas: number): void {
   if (Number.isInteger(replicas) && replicas >= 1 && replicas <= REPLICAS_MAX) return;
   throw invalid('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
+}
+
+function checkShards(shards: number): void {
+  if (Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX && (shards & (shards - 1)) === 0) return;
+  throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
 }
 
 function invalid(field: string, problem: string, allowed: string): KvorumError {

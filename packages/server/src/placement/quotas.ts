@@ -10,18 +10,18 @@ export interface QuotaOptions {
   readonly whenFull?: Quota['whenFull'] | undefined;
 }
 
-const size = integer(1024, QUOTA_BYTES_MAX, 'bytes');
+export const sizeKind = integer(1024, QUOTA_BYTES_MAX, 'bytes');
 
 /** 0 stands for `none`. */
 export const maxBytesKind: OptionKind<number> = {
-  ...size,
+  ...sizeKind,
   allowed: 'a size from 1KiB to 1024TiB, such as 2GiB; or "none"',
-  read: (given) => (given === 'none' ? { value: 0 } : size.read(given)),
+  read: (given) => (given === 'none' ? { value: 0 } : sizeKind.read(given)),
 };
 
 /** The quota after a change; what that does not name stays. @throws KvorumError */
 export function changedQuota(before: Quota | undefined, change: QuotaOptions): Quota | undefined {
-  const maxBytes = read('maxBytes', change.maxBytes, maxBytesKind) ?? before?.maxBytes ?? 0;
+  const maxBytes = readSetting('maxBytes', change.maxBytes, maxBytesKind) ?? before?.maxBytes ?? 0;
   const whenFull = readWhenFull(change.whenFull);
   if (maxBytes > 0) return { maxBytes, whenFull: whenFull ?? before?.whenFull ?? 'refuse' };
   if (whenFull !== 'evict') return undefined;
@@ -31,10 +31,10 @@ export function changedQuota(before: Quota | undefined, change: QuotaOptions): Q
 
 /** @throws KvorumError */
 export function readWhenFull(given: unknown): Quota['whenFull'] | undefined {
-  return read('whenFull', given, oneOf(WHEN_FULL));
+  return readSetting('whenFull', given, oneOf(WHEN_FULL));
 }
 
-/** Shards have equal parts of the slots, and so of the quota. No write has to ask another shard. */
+/** The part of a shard with one in `shards` of the slots. No write has to ask another shard. */
 export function shardQuota(quota: Quota | undefined, shards: number): Quota | undefined {
   return quota && { maxBytes: Math.max(1, Math.floor(quota.maxBytes / shards)), whenFull: quota.whenFull };
 }
@@ -43,7 +43,8 @@ export function isSameQuota(a: Quota | undefined, b: Quota | undefined): boolean
   return a?.maxBytes === b?.maxBytes && a?.whenFull === b?.whenFull;
 }
 
-function read<T>(field: keyof QuotaOptions, given: unknown, kind: OptionKind<T>): T | undefined {
+/** @throws KvorumError */
+export function readSetting<T>(field: string, given: unknown, kind: OptionKind<T>): T | undefined {
   if (given === undefined) return undefined;
   const found = kind.read(given);
   if (found !== undefined) return found.value;

@@ -33,7 +33,13 @@ import type { ClockReading } from '../storage/directory/clock-reading.js';
 import { type RevisionStore, StoreError } from '../storage/revision-store.js';
 import { verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
-import { type BackupPart, type MissingPart, readParts } from '../storage/snapshots/backup-format.js';
+import {
+  type BackupPart,
+  type KeyspaceSettings,
+  type MissingPart,
+  readParts,
+  settingsOf,
+} from '../storage/snapshots/backup-format.js';
 import { type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
 import { checkBump, clockReadingOf, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
@@ -46,8 +52,9 @@ export interface RestoreDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
   /** Rejects unless all nodes know keyspaces. */
   readonly requireLevel: () => Promise<void>;
-  /** The same for quotas. */
+  /** The same for quotas, and for splits. */
   readonly requireQuotas: () => Promise<void>;
+  readonly requireSplits: () => Promise<void>;
   /** Whether the node's disk or memory is. */
   readonly isFull: () => boolean;
   readonly replicas: {
@@ -124,11 +131,12 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
   try {
     for (let end = 0; end < slotCount; ) {
       const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
-      const { replicas, isSharded, quota, slots } = part;
+      const { quota, targetShards, splitAtBytes, slots } = part;
       if (quota !== undefined) await deps.requireQuotas();
+      if ((targetShards ?? splitAtBytes) !== undefined) await deps.requireSplits();
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;
       if (end > 0) await waitUntil(env.clock, env.clock.nowMs() + PLACING_MS_MAX, hasRoom);
-      const keyspace = { name, id, replicas, isSharded, quota };
+      const keyspace = { ...settingsOf(part), id };
       const { placement } = await registry.changePlacement((now) => addShard(now, keyspace, slots, nodeId));
       shard = placement.keyspaces.get(name)?.shards.at(-1) ?? 0;
       end = slots[1];
@@ -211,10 +219,10 @@ function unplaced({ shards }: Placement, name: string): number {
   return [...shards.values()].filter((row) => row.keyspace === name && !haveSameNodes(row.voters, row.planned)).length;
 }
 
-/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas, its grants, and a quota that it was given. */
+/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas, its grants, and settings that it was given. */
 function addShard(
   { nodes, placement }: Registry,
-  keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded' | 'quota'>,
+  keyspace: KeyspaceSettings & Pick<KeyspaceRow, 'id'>,
   slots: Slots,
   nodeId: number,
 ): PlacementChange | undefined {
@@ -239,6 +247,8 @@ function addShard(
   const kept = before && {
     replicas: before.replicas,
     quota: before.quota ?? keyspace.quota,
+    targetShards: before.targetShards ?? keyspace.targetShards,
+    splitAtBytes: before.splitAtBytes ?? keyspace.splitAtBytes,
     firstId: firstIdOf(before),
   };
   return {

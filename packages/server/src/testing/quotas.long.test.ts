@@ -127,12 +127,14 @@ test('a list that nobody reads does not keep the history of a cache', async (t) 
   await assert.rejects(rig.drive(rowsOf(listing)), { code: 'COMPACTED' });
 });
 
-test('quotas are refused while a node is older, and work after its upgrade', async (t) => {
+test('quotas and splits are refused while a node is older, and work after its upgrade', async (t) => {
   const rig = new RequestRig({ nodes: 3 });
   rig.machine(3).protocolMax = protocolFor(4);
   await rig.serve(t);
   const { keyspaces } = rig.node(1).cluster;
-  await rig.drive(keyspaces.create('s'));
+  assert.equal((await rig.drive(keyspaces.create('s', { shards: 1 }))).splitAtBytes, undefined);
+  await assert.rejects(rig.drive(keyspaces.create('t', { shards: 1, splitAt: 1_024 })), /splits need this version/);
+  await assert.rejects(rig.drive(keyspaces.alter('s', { shards: 2 })), /splits need this version/);
   const refusal = { code: 'UNAVAILABLE', message: /^quotas need this version of kvorum on all nodes: upgrade node 3/ };
   await assert.rejects(rig.drive(keyspaces.create('t', { maxBytes: 1_024 })), refusal);
   await assert.rejects(rig.drive(keyspaces.alter('s', { maxBytes: 1_024 })), refusal);

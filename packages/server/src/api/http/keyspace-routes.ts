@@ -1,5 +1,4 @@
 /** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
-import { shardsAreFixed } from '../../placement/keyspace-changes.js';
 import { readWhenFull } from '../../placement/quotas.js';
 import { change, read } from './cluster-routes.js';
 import type { Exchange } from './exchange.js';
@@ -12,6 +11,7 @@ type Keyspaces = RouteDeps['cluster']['keyspaces'];
 const settings = {
   replicas: parseSigned,
   shards: parseSigned,
+  splitAt: parseText,
   maxBytes: parseText,
   whenFull: (text = '') => readWhenFull(text),
 };
@@ -39,10 +39,7 @@ export const keyspaceRoutes: readonly Route[] = [
       return keyspaces.create(name, { ...options, timeoutMs: timeout });
     },
   ),
-  named(['POST'], settings, (keyspaces, name, { shards, ...wanted }) => {
-    if (shards !== undefined) throw shardsAreFixed();
-    return keyspaces.alter(name, wanted);
-  }),
+  named(['POST'], settings, (keyspaces, name, wanted) => keyspaces.alter(name, wanted)),
   {
     ...named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {
       await keyspaces.drop(name, { timeoutMs: timeout });

@@ -52,8 +52,10 @@ export function answerStop(
   }
   const canStop = blocked.size === 0;
   const margin = toleratedFailures === 0 ? 'no other node' : counted(toleratedFailures, 'more node');
+  const endsSplit = serving.some(({ isSplitting, voters }) => isSplitting && voters.some((id) => nodes.includes(id)));
+  const note = endsSplit ? ' This cancels a running split, which starts again later.' : '';
   const summary = canStop
-    ? `You can ${erase ? 'erase' : 'stop'} ${nodeNames(nodes)}: every shard keeps a working majority. After that, ${margin} may fail.`
+    ? `You can ${erase ? 'erase' : 'stop'} ${nodeNames(nodes)}: every shard keeps a working majority. After that, ${margin} may fail.${note}`
     : `Do not ${erase ? 'erase' : 'stop'} ${nodeNames(nodes)} now: ${counted(blocked.size, 'shard')} would be ${stopped.length === blocked.size ? 'without a working majority' : 'at risk'}.`;
   return { canStop, nodes, summary, obstacles: obstaclesOf(blocked) };
 }

@@ -16,7 +16,6 @@ function ask(send: () => Promise<Uint8Array>): Promise<NodeAnswer> {
     ...identity,
     wantedVoters: 3,
     firstSettings: {},
-    snapshotBytesPerSecond: 0,
     areRightsOn: () => false,
     hasRegistry: () => true,
     stats: () => assert.fail(),

@@ -4,7 +4,8 @@
  */
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
-import { counted, listed, nameOf, namesOf, slotsOf } from './words.js';
+import { oversizedShards } from '../keyspaces/split-view.js';
+import { bytesAtFullest, counted, listed, nameOf, namesOf, slotsOf } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
 const SLOT_WARNINGS_MAX = 5;
@@ -43,6 +44,8 @@ export function keyspaceWarnings(
     ...nodes.flatMap((node) => corruptOn(node, up)),
     ...tooFewNodes(up),
     ...nearQuota(up),
+    ...blockedSplits(up),
+    ...tooLarge(up),
     ...about(unloaded, (names) => `no data in ${names} since the restore. Load it: kvorum keyspace restore FILE`),
     ...about(loading, (names) => {
       return `restoring ${names}: wait. If kvorum keyspace restore was interrupted, run it again`;
@@ -116,13 +119,32 @@ function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly str
 function nearQuota(up: readonly KeyspaceInfo[]): readonly string[] {
   const full = up.filter(
     ({ quota, shards }) =>
-      quota?.whenFull === 'refuse' &&
-      shards.some(({ bytes }) => 100 * bytes * shards.length >= QUOTA_WARNING_PERCENT * quota.maxBytes),
+      quota?.whenFull === 'refuse' && 100 * bytesAtFullest(shards) >= QUOTA_WARNING_PERCENT * quota.maxBytes,
   );
   const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
   const name = full.length === 1 ? full[0]?.name : 'NAME';
   return about(full, (names) => {
     return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}, and writes beyond it fail. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+  });
+}
+
+function blockedSplits(up: readonly KeyspaceInfo[]): readonly string[] {
+  const reasons = up.flatMap(({ shards }) =>
+    shards.flatMap(({ split }) => (split?.state === 'blocked' ? split.reason : [])),
+  );
+  return [...new Set(reasons)].flatMap((reason) =>
+    about(
+      having(up, ({ split }) => split?.reason === reason),
+      (names) => `a split waits in ${names}, because ${reason}`,
+    ),
+  );
+}
+
+function tooLarge(up: readonly KeyspaceInfo[]): readonly string[] {
+  const keyspaces = up.filter((keyspace) => oversizedShards(keyspace).some(({ split }) => split === undefined));
+  const name = keyspaces.length === 1 ? keyspaces[0]?.name : 'NAME';
+  return about(keyspaces, (names) => {
+    return `a shard of ${names} is larger than its limit, and has too few slots to split again. Spread the keys over more tags, or raise the limit: kvorum keyspace alter ${name} --split-at SIZE`;
   });
 }
 

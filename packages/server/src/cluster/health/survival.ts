@@ -20,6 +20,7 @@ export interface ShardVotes {
   /** The voters after the move that runs now, if the plan has changed since it began. */
   readonly votersBetween?: readonly number[];
   readonly faults: ReadonlyMap<number, VoterFault>;
+  readonly isSplitting?: boolean;
 }
 
 export interface Survival {

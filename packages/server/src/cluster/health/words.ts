@@ -55,7 +55,7 @@ export function listed(words: readonly string[], last: string): string {
 interface QuotaUse {
   readonly quota?: { readonly maxBytes: number; readonly whenFull: string } | undefined;
   readonly bytes: number;
-  readonly shards: readonly { readonly bytes: number }[];
+  readonly shards: readonly (Slots & { readonly bytes: number })[];
 }
 
 /** Sentences about how much of its quota a keyspace uses; none without a quota. */
@@ -63,9 +63,24 @@ export function quotaText({ quota, bytes, shards }: QuotaUse, show: (bytes: numb
   if (quota === undefined) return [];
   const percent = (used: number): string => `${Math.floor((100 * used) / quota.maxBytes)} %`;
   const action = quota.whenFull === 'evict' ? 'evicts the keys whose ttl ends soonest' : 'refuses writes';
-  const use = `It uses ${show(bytes)} of ${show(quota.maxBytes)} (${percent(bytes)}). When full, it ${action}.`;
+  // Rounded sizes can be equal below 100 %.
+  const used = bytes < quota.maxBytes && show(bytes) === show(quota.maxBytes) ? 'almost all' : show(bytes);
+  const use = `It uses ${used} of ${show(quota.maxBytes)} (${percent(bytes)}). When full, it ${action}.`;
   if (shards.length < 2) return [use];
-  const fullest = Math.max(...shards.map((shard) => shard.bytes));
-  const part = show(Math.floor(quota.maxBytes / shards.length));
-  return [use, `Each shard may have ${part}; the fullest uses ${percent(fullest * shards.length)} of that.`];
+  const isEven = new Set(shards.map(({ firstSlot, endSlot }) => endSlot - firstSlot)).size === 1;
+  const part = isEven ? `may have ${show(Math.floor(quota.maxBytes / shards.length))}` : 'gets a part by its slots';
+  return [use, `Each shard ${part}; the fullest uses ${percent(bytesAtFullest(shards))} of that.`];
+}
+
+/** The size of a keyspace if all its slots were as full as those of its fullest shard. */
+export function bytesAtFullest(shards: QuotaUse['shards']): number {
+  const slots = shards.at(-1)?.endSlot ?? 0;
+  return Math.max(...shards.map(({ bytes, firstSlot, endSlot }) => (bytes * slots) / (endSlot - firstSlot)));
+}
+
+/** `3 moves`, `1 split` or `3 moves and 1 split`. @param movesLeft including the splits */
+export function movesText(movesLeft: number, splits: readonly ({ readonly count: number } | undefined)[]): string {
+  const count = splits.reduce((sum, split) => sum + (split?.count ?? 0), 0);
+  if (count === 0) return counted(movesLeft, 'move');
+  return `${movesLeft > count ? `${counted(movesLeft - count, 'move')} and ` : ''}${counted(count, 'split')}`;
 }

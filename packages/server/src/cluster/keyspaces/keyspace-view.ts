@@ -7,6 +7,7 @@ import { isSameQuota, shardQuota } from '../../placement/quotas.js';
 import {
   DEFAULT_SHARD,
   isPlaced,
+  isReplaced,
   type KeyspaceRow,
   knownVoters,
   type Placement,
@@ -110,7 +111,9 @@ export function unplacedVotes(
 export function placedVotes({ keyspaces, shards, isPaused }: Placement, reports: Reports): ClusterVotes {
   const stateOf = (row: ShardRow) => (row.recovery === undefined ? keyspaces.get(row.keyspace)?.state : 'restoring');
   const inState = (state: KeyspaceRow['state']): readonly ShardVotes[] =>
-    [...shards.values()].flatMap((row) => (stateOf(row) === state ? seeShard(row, reports, isPaused).votes : []));
+    [...shards.values()].flatMap((row) =>
+      stateOf(row) === state && !isReplaced(row) ? seeShard(row, reports, isPaused).votes : [],
+    );
   return { serving: inState('active'), loading: inState('restoring') };
 }
 
@@ -122,10 +125,10 @@ export function lacksShards(nodeId: number, { shards }: Pick<Placement, 'shards'
 
 /** Whether each shard with a majority has applied its part of the keyspace's quota, or that there is none. */
 export function hasAppliedQuota({ quota, shards }: KeyspaceInfo, reports: Reports): boolean {
-  return shards.every(({ id, hasMajority }) => {
+  return shards.every(({ id, firstSlot, endSlot, hasMajority }) => {
     const all = [...reports.values()].flatMap((own) => own?.get(id) ?? []);
     const [newest] = all.sort((a, b) => b.appliedIndex - a.appliedIndex);
-    return !hasMajority || isSameQuota(newest?.quota, shardQuota(quota, shards.length));
+    return !hasMajority || isSameQuota(newest?.quota, shardQuota(quota, slotCount / (endSlot - firstSlot)));
   });
 }
 
@@ -158,7 +161,7 @@ function seeUnplaced(id: number, voters: readonly number[], reports: Reports): S
 function seeShard(
   row: Pick<
     ShardRow,
-    'id' | 'keyspace' | 'slots' | 'holders' | 'voters' | 'founders' | 'planned' | 'wanted' | 'corrupt'
+    'id' | 'keyspace' | 'slots' | 'holders' | 'voters' | 'founders' | 'planned' | 'wanted' | 'corrupt' | 'split'
   >,
   reports: Reports,
   isPaused: boolean,
@@ -195,7 +198,8 @@ function seeShard(
     ids.length > 0 && ids.every((nodeId) => voters.includes(nodeId) || reports.has(nodeId));
   const votersBetween = canMoveTo(row.wanted) ? ascending(row.wanted) : voters;
   const votersNext = canMoveTo(target) ? target : votersBetween;
-  const votes = { shard: id, keyspace, voters, votersOutgoing, votersBetween, votersNext, faults };
+  const splitting = row.split && { isSplitting: true };
+  const votes = { shard: id, keyspace, voters, votersOutgoing, votersBetween, votersNext, faults, ...splitting };
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: hasMajority(votes) };
   return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes };
@@ -209,11 +213,11 @@ function isBehind(nodeId: number, own: ReplicaReport | undefined, all: readonly 
 }
 
 function summed(
-  row: Pick<KeyspaceRow, 'name' | 'state' | 'isSharded' | 'replicas' | 'quota'>,
+  row: Pick<KeyspaceRow, 'name' | 'state' | 'isSharded' | 'replicas' | 'quota' | 'targetShards' | 'splitAtBytes'>,
   seen: readonly SeenShard[],
   needed: readonly ShardVotes[],
 ): KeyspaceInfo {
-  const { name, state, isSharded = false, replicas: wantedReplicas, quota } = row;
+  const { name, state, isSharded = false, replicas: wantedReplicas, quota, targetShards, splitAtBytes } = row;
   const shards = seen.map(({ shard }) => shard);
   const sum = (field: keyof DataSize): number => shards.reduce((total, shard) => total + shard[field], 0);
   const size = { keys: sum('keys'), bytes: sum('bytes'), historyBytes: sum('historyBytes') };
@@ -225,6 +229,8 @@ function summed(
     isSharded,
     wantedReplicas,
     ...(quota && { quota }),
+    ...(targetShards !== undefined && { targetShards }),
+    ...(splitAtBytes !== undefined && { splitAtBytes }),
     ...size,
     movesLeft,
     toleratedFailures,

@@ -1,5 +1,5 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
-import { KEYSPACES_LEVEL, QUOTAS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { KEYSPACES_LEVEL, QUOTAS_LEVEL, SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
@@ -17,10 +17,16 @@ import {
   createKeyspace,
   dropKeyspace,
   existingKeyspace,
+  firstSplitAt,
   type KeyspaceChange,
-  shardsAreFixed,
 } from '../../placement/keyspace-changes.js';
-import { type KeyspaceRow, type Placement, type PlacementChange, REPLICAS_DEFAULT } from '../../registry/placement.js';
+import {
+  type KeyspaceRow,
+  type Placement,
+  type PlacementChange,
+  REPLICAS_DEFAULT,
+  SPLIT_AT_BYTES_DEFAULT,
+} from '../../registry/placement.js';
 import { changedQuota } from '../../placement/quotas.js';
 import { replan } from '../../placement/replan.js';
 import type { Registry } from '../../registry/registry.js';
@@ -45,6 +51,7 @@ import {
 } from './keyspace-view.js';
 import { rebalanceOf } from './rebalance-view.js';
 import { ReplicaReports } from './replica-reports.js';
+import { withSplits } from './split-view.js';
 
 /** How often a change looks whether it is done, in milliseconds. */
 const LOOK_MS = 25;
@@ -73,14 +80,19 @@ export class NodeKeyspaceService implements KeyspaceService {
     const waitMs = readTimeout(timeoutMs);
     const untilMs = clock.nowMs() + waitMs;
     const quota = changedQuota(undefined, options);
+    const splitAt = firstSplitAt(options);
     if (ifMissing && name === 'default') return this.describe(name);
     if (quota !== undefined) await requireQuotaLevel(this.#parts, untilMs);
+    if (splitAt) await requireSplitLevel(this.#parts, untilMs);
     const id = randomId(random.float());
-    await this.#change(untilMs, (now) =>
-      ifMissing && now.placement.keyspaces.get(name)?.state === 'active'
-        ? undefined
-        : createKeyspace(now, { name, id, replicas, shards, quota }, (nodeId) => peers.isConnected(nodeId)),
-    );
+    await this.#change(untilMs, (now) => {
+      if (ifMissing && now.placement.keyspaces.get(name)?.state === 'active') return undefined;
+      // During an upgrade, it begins like a keyspace of the old version.
+      const canSplit = this.#parts.shards.featureLevel(this.#parts.shards.systemShard) >= SPLITS_LEVEL;
+      const splitAtBytes = (splitAt ?? (canSplit ? SPLIT_AT_BYTES_DEFAULT : 0)) || undefined;
+      const keyspace = { name, id, replicas, shards, quota, splitAtBytes };
+      return createKeyspace(now, keyspace, (nodeId) => peers.isConnected(nodeId));
+    });
     // A leader soon writes its voters into the row. Waiting for that costs nothing, unlike asking the nodes.
     const hasReported = (): boolean => {
       const { placement } = this.#parts.registry.local();
@@ -123,10 +135,10 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 
   async alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo> {
-    if ('shards' in change) throw shardsAreFixed();
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
     const isOfQuota = change.maxBytes !== undefined || change.whenFull !== undefined;
     if (isOfQuota) await requireQuotaLevel(this.#parts, untilMs);
+    if ((change.shards ?? change.splitAt) !== undefined) await requireSplitLevel(this.#parts, untilMs);
     const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, change));
     const row = existingKeyspace(registry.placement, name);
     if (!isOfQuota || row.state !== 'active') return (await this.#describe(registry, row)).info;
@@ -162,7 +174,9 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   /** As {@link NodeKeyspaceService.list}, from reports that the caller has. */
   describeAll(registry: Registry, reports: Reports): readonly KeyspaceInfo[] {
-    return describeAll(this.#default(registry), this.#planOf(registry), reports, this.#needed(registry, reports));
+    const placement = this.#planOf(registry);
+    const all = describeAll(this.#default(registry), placement, reports, this.#needed(registry, reports));
+    return withSplits(all, { ...registry, placement }, reports);
   }
 
   /** The voters of all shards, from reports that the caller has. */
@@ -177,8 +191,8 @@ export class NodeKeyspaceService implements KeyspaceService {
     const placement = this.#planOf(registry);
     const connected = viewOf(this.#parts, registry).members.filter(({ isConnected }) => isConnected);
     const reports = new Map(connected.map(({ nodeId }) => [nodeId, undefined]));
-    const keyspaces = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
-    return { keyspaces, isRebalancePaused: placement.isPaused };
+    const all = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
+    return { keyspaces: withSplits(all, { ...registry, placement }, reports), isRebalancePaused: placement.isPaused };
   }
 
   /** The placement as it will be when the planner has run: right after a join, its rows would show no move. */
@@ -201,8 +215,7 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async #rebalance(registry: Registry): Promise<Rebalance> {
     const reports = await this.askAll(registry);
-    const { snapshotBytesPerSecond } = this.#parts.self;
-    return rebalanceOf(this.describeAll(registry, reports), this.#planOf(registry), reports, snapshotBytesPerSecond);
+    return rebalanceOf(this.describeAll(registry, reports), this.#planOf(registry), reports);
   }
 
   async #describe(registry: Registry, row: KeyspaceRow): Promise<{ info: KeyspaceInfo; reports: Reports }> {
@@ -213,7 +226,8 @@ export class NodeKeyspaceService implements KeyspaceService {
     const { voters, votersOutgoing } = shards.membership(shards.systemShard).confState;
     if (self.areRightsOn()) for (const nodeId of [...voters, ...votersOutgoing]) nodeIds.add(nodeId);
     const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => nodes.get(nodeId) ?? []));
-    return { info: describeKeyspace(row, placement, reports, this.#needed(registry, reports)), reports };
+    const info = describeKeyspace(row, placement, reports, this.#needed(registry, reports));
+    return { info: withSplits([info], { nodes, placement }, reports)[0] ?? info, reports };
   }
 
   /**
@@ -314,6 +328,10 @@ export class NodeKeyspaceService implements KeyspaceService {
 
 export function requireQuotaLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
   return requireKeyspaceLevel(parts, untilMs, 'quotas', QUOTAS_LEVEL);
+}
+
+export function requireSplitLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
+  return requireKeyspaceLevel(parts, untilMs, 'splits', SPLITS_LEVEL);
 }
 
 /**

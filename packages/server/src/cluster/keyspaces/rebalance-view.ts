@@ -1,4 +1,4 @@
-/** The moves that are left, and an estimate of the time that they need. Pure. */
+/** The moves and splits that are left, and an estimate of the time that they need. Pure. */
 import type { KeyspaceInfo, Move, Rebalance, ShardInfo } from '../../membership/keyspace-service.js';
 import { INCOMING_MOVES_MAX } from '../../autopilot/next-change.js';
 import type { Placement } from '../../registry/placement.js';
@@ -11,13 +11,7 @@ const MEASURED_MS_MIN = 500;
 
 const stateOrder: readonly Move['state'][] = ['running', 'blocked', 'waiting', 'paused'];
 
-/** @param bytesPerSecond the limit for a node's snapshots, 0 for none: the speed until one has been measured */
-export function rebalanceOf(
-  keyspaces: readonly KeyspaceInfo[],
-  placement: Placement,
-  reports: Reports,
-  bytesPerSecond: number,
-): Rebalance {
+export function rebalanceOf(keyspaces: readonly KeyspaceInfo[], placement: Placement, reports: Reports): Rebalance {
   const moves: Move[] = [];
   const bytesBySender = new Map<number, number>();
   const movesByReceiver = new Map<number, number>();
@@ -33,20 +27,35 @@ export function rebalanceOf(
       }
     }
   }
+  const splits = keyspaces.flatMap(({ name: keyspace, shards }) =>
+    shards.flatMap(({ id: shard, split, bytes, historyBytes }) =>
+      split === undefined ? [] : { keyspace, shard, ...split, bytes: bytes + historyBytes },
+    ),
+  );
+  // Each halving copies all data once.
+  const splitBytes = splits.map(({ bytes, count }) => bytes * Math.ceil(Math.log2(count + 1)));
+  const movesLeft = splits.reduce((sum, { count }) => sum + count, moves.length);
+  const speeds = [...bytesBySender.keys()].flatMap((nodeId) => measuredSpeed(nodeId, reports) ?? []);
   // Nodes work side by side, so the busiest one decides.
   const copyMs = [...bytesBySender].map(([nodeId, bytes]) =>
-    bytes === 0 ? 0 : (1000 * bytes) / (measuredSpeed(nodeId, reports) ?? bytesPerSecond),
+    bytes === 0 ? 0 : (1000 * bytes) / (measuredSpeed(nodeId, reports) ?? Math.min(...speeds)),
   );
   const ms =
     Math.max(0, ...copyMs) + Math.ceil(Math.max(0, ...movesByReceiver.values()) / INCOMING_MOVES_MAX) * MOVE_MS;
   const willEnd = moves.every(({ state }) => state === 'running' || state === 'waiting');
+  const hasEstimate = movesLeft === 0 || (willEnd && speeds.length > 0 && splits.length === 0 && Number.isFinite(ms));
   return {
     isPaused: placement.isPaused,
-    movesLeft: moves.length,
-    bytesLeft: [...bytesBySender.values()].reduce((sum, bytes) => sum + bytes, 0),
-    msLeft: willEnd && Number.isFinite(ms) ? Math.ceil(ms) : null,
-    moves: moves.sort((a, b) => stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state)),
+    movesLeft,
+    bytesLeft: [...bytesBySender.values(), ...splitBytes].reduce((sum, bytes) => sum + bytes, 0),
+    msLeft: hasEstimate ? Math.ceil(ms) : null,
+    moves: moves.sort(byState),
+    splits: splits.sort(byState),
   };
+}
+
+function byState(a: Pick<Move, 'state'>, b: Pick<Move, 'state'>): number {
+  return stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state);
 }
 
 function stateOf(

@@ -100,7 +100,6 @@ export class FakeCluster {
         epoch: 1,
         wantedVoters: this.wantedVoters ?? this.confState.voters.length,
         firstSettings: {},
-        snapshotBytesPerSecond: 0,
         hasRegistry: () => this.hasRegistry,
         areRightsOn: () => false,
         stats: () => this.#stats(nodeId),

@@ -4,14 +4,14 @@
  * the keyspace's slots in ascending order, each slot exactly once:
  *
  * ```
- * record {keyspaces: [{name, replicas, isSharded, quota}]} the manifest
+ * record {keyspaces: [{name, replicas, isSharded, …}]}   the manifest
  * record {keyspace, shard, slots}, snapshot stream  the data of a shard
  * record {keyspace, slots, problem}                 these slots were not available; without `slots`: all
  * record {keyspace, isDropped: true}                it was dropped during the backup; its earlier parts do not count
  * ```
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
- * A manifest with a quota has format 3, so that versions which would skip the quota refuse the file.
+ * A manifest with a quota or settings of splits has format 3, so that versions without these refuse the file.
  * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
@@ -44,6 +44,10 @@ export interface KeyspaceSettings {
   readonly replicas: number;
   readonly isSharded?: true | undefined;
   readonly quota?: Quota | undefined;
+  /** Its shards split until there are at least so many. */
+  readonly targetShards?: number | undefined;
+  /** A shard with more live bytes splits. */
+  readonly splitAtBytes?: number | undefined;
 }
 
 /** What a file without a manifest has. */
@@ -72,8 +76,10 @@ export interface BackupPart extends KeyspaceSettings {
 }
 
 /** Without further fields. */
-export function settingsOf({ name, replicas, isSharded, quota }: KeyspaceSettings): KeyspaceSettings {
-  return { name, replicas, ...(isSharded && { isSharded }), ...(quota && { quota }) };
+export function settingsOf(keyspace: KeyspaceSettings): KeyspaceSettings {
+  const { name, replicas, isSharded, quota, targetShards, splitAtBytes } = keyspace;
+  const splits = { ...(targetShards && { targetShards }), ...(splitAtBytes && { splitAtBytes }) };
+  return { name, replicas, ...(isSharded && { isSharded }), ...(quota && { quota }), ...splits };
 }
 
 /** For parsed JSON. */
@@ -83,7 +89,8 @@ export function isQuota(value: unknown): value is Quota {
 }
 
 export function manifestRecord(keyspaces: readonly KeyspaceSettings[]): Uint8Array {
-  const format = keyspaces.some(({ quota }) => quota !== undefined) ? QUOTAS_FORMAT : BACKUP_FORMAT;
+  const isNew = keyspaces.some((one) => (one.quota ?? one.targetShards ?? one.splitAtBytes) !== undefined);
+  const format = isNew ? QUOTAS_FORMAT : BACKUP_FORMAT;
   return encodeRecord({ keyspaces: keyspaces.map(settingsOf) }, format);
 }
 
@@ -153,11 +160,14 @@ export function keyspaceSettingsOf(value: unknown): readonly KeyspaceSettings[] 
   if (!Array.isArray(value)) return undefined;
   const found = new Map<string, KeyspaceSettings>();
   for (const item of value) {
-    const { name, replicas, isSharded, quota } = isObject(item) ? item : {};
+    const { name, replicas, isSharded, quota, targetShards, splitAtBytes } = isObject(item) ? item : {};
     if (!isKeyspaceName(name) || found.has(name)) return undefined;
     if (!isCount(replicas, name === DEFAULT_PART.name ? 0 : 1)) return undefined;
     if (quota !== undefined && !isQuota(quota)) return undefined;
-    found.set(name, settingsOf({ name, replicas, quota, isSharded: isSharded === true || undefined }));
+    if (targetShards !== undefined && !(isCount(targetShards, 1) && PARTS_MAX % targetShards === 0)) return undefined;
+    if (splitAtBytes !== undefined && !isCount(splitAtBytes, 1)) return undefined;
+    const limits = { quota, targetShards, splitAtBytes };
+    found.set(name, settingsOf({ name, replicas, ...limits, isSharded: isSharded === true || undefined }));
   }
   return [...found.values()];
 }
