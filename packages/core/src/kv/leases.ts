@@ -144,6 +144,17 @@ export class Leases {
     return true;
   }
 
+  /** Like {@link restore}, for a row that has changed or is gone. It is newer than a row with its id in another place. */
+  restoreAgain(sub: number, row: Uint8Array | undefined): boolean {
+    const body = SIDE_ROW_HEADER_BYTES;
+    for (const old of [sub - LEASE_ROWS_START, row && this.find(readU32(row, body), readU32(row, body + 4))]) {
+      if (old === undefined || !this.#isTaken(old)) continue;
+      this.end(old);
+      this.#unflushed.delete(old);
+    }
+    return row === undefined || this.restore(sub, row);
+  }
+
   /** The current content of all rows that changed since the last call, in order. */
   takeRows(): readonly SideRow[] {
     const places = [...this.#unflushed].sort((a, b) => a - b);

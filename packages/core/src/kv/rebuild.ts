@@ -110,12 +110,17 @@ export class Rebuild {
     return this.#builder.slice(costMax);
   }
 
+  /** What has been built so far. */
+  protected get state(): ShardState {
+    return this.#state;
+  }
+
   /** Verifies the content hash against the meta row and returns the state machine. @throws CorruptError */
-  finish(): StateMachine {
+  finish(expected = this.#meta.contentHash): StateMachine {
     assert(!this.#isFinished, 'a rebuild finishes once');
     this.#isFinished = true;
     const { low, high } = this.#state.contentHash();
-    const isRight = low === this.#meta.contentHash.low && high === this.#meta.contentHash.high;
+    const isRight = low === expected.low && high === expected.high;
     if (!isRight) {
       throw new CorruptError('the content hash of the records differs from the one in the meta row');
     }

@@ -78,6 +78,18 @@ export class Sessions {
     return true;
   }
 
+  /** Like {@link restore}, for a row that has changed or is gone. It is newer than a row with its id in another place. */
+  restoreAgain(place: number, row: Uint8Array | undefined): boolean {
+    for (const old of [this.#byPlace[place], row && decodeSession(row)]) if (old !== undefined) this.close(old.id);
+    this.takeRows();
+    return row === undefined || this.restore(place, row);
+  }
+
+  /** What the rows add to the content hash, as of the last {@link hash}. */
+  get rowHashes(): Iterable<Hash64> {
+    return this.#hashes.values();
+  }
+
   isFull(sessionsMax: number): boolean {
     return this.#byId.size >= Math.min(sessionsMax, PLACES_MAX);
   }

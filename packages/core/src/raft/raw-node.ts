@@ -133,6 +133,11 @@ export class RawNode {
     return role === 'follower' && leaderId !== NO_NODE && ticksSinceLeader >= 2 * config.electionTicks;
   }
 
+  /** For a new replica on a node that never had one of this group: it has promised its vote to no leader. */
+  waiveFirstPromise(): void {
+    this.#state.ticksSinceLeader = this.#state.config.electionTicks;
+  }
+
   /** Number of committed entries that are not applied yet. */
   get unappliedEntries(): number {
     const { raftLog } = this.#state;

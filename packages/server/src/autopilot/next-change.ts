@@ -1,12 +1,14 @@
 /**
  * What the leader of the system shard writes next about keyspaces. It notes dead nodes, ends dropped keyspaces, plans,
- * opens restored keyspaces and recovered shards, and starts moves: the first of these that has something to do. Pure.
+ * opens restored keyspaces and recovered shards, and starts moves and splits: the first of these that has something to do.
+ * Pure.
  */
 import { slotCount } from '@kvorum/protocol';
 import { isMajority } from '../shard/configuration/membership.js';
 import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
 import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from '../registry/placement.js';
 import { isDraining, type PlanInput, replan } from '../placement/replan.js';
+import { nextSplitChange } from '../placement/splits.js';
 import type { MemberState } from './member-views.js';
 import { isFull, lacksRoom } from '../placement/node-choice.js';
 
@@ -29,7 +31,8 @@ export function nextPlacementChange(view: LeaderView): PlacementChange | undefin
     rows(replan(view)) ??
     openRestored(view) ??
     openRecovered(view) ??
-    rows(startMoves(view))
+    rows(startMoves(view)) ??
+    nextSplitChange(view, (id) => view.stateOf(id) === 'heard')
   );
 }
 
@@ -121,7 +124,7 @@ function startMoves(view: LeaderView): ShardRow[] {
       const { planned, wanted, holders } = row;
       const keepsDeadVoter = (id: number): boolean => row.voters.includes(id) && placement.deadNodes.includes(id);
       const newcomers = planned.filter((id) => !wanted.includes(id) && !keepsDeadVoter(id));
-      if (reason === 'balance' && !haveSameNodes(wanted, row.voters)) continue;
+      if (reason === 'balance' && (!haveSameNodes(wanted, row.voters) || row.split !== undefined)) continue;
       if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
       count(newcomers);
       started.push({ ...row, wanted: planned, holders: [...new Set([...holders, ...planned])] });

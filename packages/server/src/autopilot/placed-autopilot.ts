@@ -1,17 +1,19 @@
 /**
  * Manages one placed shard while this node leads it: moves its members towards the row's `wanted`, reports them in the
- * row, gives the shard its part of the keyspace's quota, and seals it when the keyspace is dropped.
+ * row, gives the shard its part of the keyspace's quota, and seals it for a drop or a split.
  *
  * The local registry only shows when there may be something to do. Each action is planned from a linearizable read, by
  * a leader whose term began before that read. So no other leader can have taken a node out of `holders` that this one
  * then adds.
  */
-import type { Quota } from '@kvorum/core/kv/meta.js';
+import { SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { Children, Quota } from '@kvorum/core/kv/meta.js';
 import { slotCount } from '@kvorum/protocol';
 import type { Clock, Log } from '../env/env.js';
 import { isSameQuota, shardQuota } from '../placement/quotas.js';
+import { oversizeOf } from '../placement/splits.js';
 import type { Replica } from '../shard/replica.js';
-import type { Placement, ShardRow } from '../registry/placement.js';
+import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { passBarrier } from '../shard/shard-requests.js';
 import type { Shards } from './all-shards.js';
@@ -41,6 +43,7 @@ export interface PlacedAutopilotOptions {
 type Action =
   | { readonly kind: 'step'; readonly step: MembershipStep }
   | { readonly kind: 'seal' }
+  | { readonly kind: 'split'; readonly children: Children }
   | { readonly kind: 'quota'; readonly quota: Quota | undefined }
   | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
 
@@ -88,6 +91,7 @@ export class PlacedAutopilot {
     const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
     const action = planInTerm();
     if (action?.kind === 'seal') replica.seal();
+    else if (action?.kind === 'split') replica.split(action.children);
     else if (action?.kind === 'quota') replica.setQuota(action.quota);
     else if (action?.kind === 'step') await this.#steps.propose(action.step);
     else if (action?.kind === 'report') {
@@ -105,13 +109,15 @@ export class PlacedAutopilot {
     const { raw, machine, shard } = replica;
     const row = shards.get(shard);
     if (row === undefined || machine === undefined || this.#deps.loop.shard(shard) !== replica) return undefined;
+    // Its founders report that seal, together with the children.
+    if (machine.children !== undefined) return undefined;
     if (machine.isSealed)
       return row.isSealed ? undefined : { kind: 'report', before: row, after: { ...row, isSealed: true } };
     const keyspace = keyspaces.get(row.keyspace);
     const isDropped = keyspace?.state === 'dropping';
     const quota = shardQuota(keyspace?.quota, slotCount / (row.slots[1] - row.slots[0]));
     if (keyspace !== undefined && !isDropped && !isSameQuota(quota, machine.quota)) return { kind: 'quota', quota };
-    if (!isDropped && isSettled(row, raw.confState())) return undefined;
+    if (!isDropped && isSettled(row, raw.confState())) return this.#planSplit(row, keyspace);
     const { confState, sinceIndex, progress, isJoint, isChangePending, transferringTo } = replica.membershipStatus();
     const { hasCommittedInTerm, lastIndex } = raw.basicStatus();
     if (!raw.isLeader || !hasCommittedInTerm || isChangePending || transferringTo !== undefined) return undefined;
@@ -124,6 +130,20 @@ export class PlacedAutopilot {
     const after = reportMembers(row, confState);
     const firstRevision = row.firstRevision ?? (row.origin === 'copy' ? machine.currentRevision : undefined);
     return after && { kind: 'report', before: row, after: { ...after, firstRevision } };
+  }
+
+  /** Only for a shard whose members are all voters, and as wanted. */
+  #planSplit(row: ShardRow, keyspace: KeyspaceRow | undefined): Action | undefined {
+    const { machine, raw, state } = this.#replica;
+    if (machine === undefined || machine.featureLevel < SPLITS_LEVEL) return undefined;
+    const isOversized = oversizeOf(row, keyspace, machine.sizes.liveBytes);
+    if (isOversized !== row.isOversized) return { kind: 'report', before: row, after: { ...row, isOversized } };
+    const { children, split } = row;
+    // After a restart, the row can still say that this node is nearly done.
+    if (children === undefined || split?.waitsFor.length !== 0 || state.split?.isNear !== true) return undefined;
+    const status = this.#replica.membershipStatus();
+    const members = memberViews({ ...status, leader: raw.id, lastIndex: raw.basicStatus().lastIndex });
+    return [...members.values()].every(({ isCaughtUp }) => isCaughtUp) ? { kind: 'split', children } : undefined;
   }
 
   #isDrained(voters: string): boolean {

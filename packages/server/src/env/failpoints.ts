@@ -84,6 +84,7 @@ export const failpoints = [
   'compactionBeforeCommit',
   'compactionAfterCommit',
   // An incoming snapshot: each commit into the staging store, the record in the log, the new state.
+  // The commits of a split into its staging stores count, too.
   'snapshotBeforeCommit',
   'snapshotAfterCommit',
   'snapshotBeforeRecord',

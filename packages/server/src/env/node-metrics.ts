@@ -112,6 +112,9 @@ export interface ShardMetrics {
   logReadBytes: number;
   /** Indexes at which this node, as leader, found a quorum of replicas equal. */
   stateComparisons: number;
+  /** Splits whose children this node has founded, and copies for a split that it has given up. */
+  splits: number;
+  cancelledSplits: number;
   leaseReads: number;
 }
 
@@ -210,6 +213,8 @@ export function createNodeMetrics(): NodeMetrics {
       logReads: 0,
       logReadBytes: 0,
       stateComparisons: 0,
+      splits: 0,
+      cancelledSplits: 0,
       leaseReads: 0,
     },
     forwarding: { forwardedRequests: 0, receivedRequests: 0, repeatedRequests: 0 },

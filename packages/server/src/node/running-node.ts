@@ -83,6 +83,7 @@ export function createNode(
         telemetry.delayed(ms);
       },
       onTick: () => {
+        replicas.splitter.tick();
         tickBudget(parts);
         repairWait.tick();
         diskGuard.tick();
@@ -112,7 +113,7 @@ export function createNode(
   const served = new ServedShards({ ...base, nodeLog, fail, cluster: forCluster, members, getAfterDamage });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { peers } = forCluster;
-  const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
+  const replicas: ReplicaSet = new ReplicaSet({ ...parts, directory, served, registry, peers });
   const repairWait: RepairWait = new RepairWait({ ...parts, registry });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp, repairWait };
   const limits = limitsOf(parts);

@@ -1,5 +1,6 @@
 /** Opens the shards of a node and hands them to its loop; closes them. */
 import { BUILDER_BYTES_MAX } from '@kvorum/core/kv/index-builder.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { hasMajorityWithout, memberKind } from '../shard/configuration/membership.js';
@@ -66,6 +67,7 @@ export async function restoreShard(
   shard: number,
   store: ShardStore,
   found: RecoveredShard | undefined,
+  built?: StateMachine,
 ): Promise<OpenedShard> {
   const { data, deps, env, loop, options, storage } = parts;
   const { voters = data.firstVoters, learners } = deps.firstMembers ?? {};
@@ -81,6 +83,7 @@ export async function restoreShard(
       logWindowBytes,
       sliceRecords,
       saved,
+      built,
       mayKeepDamage: mayKeepDamage(shard),
     },
     recovered,
@@ -147,7 +150,7 @@ export function createReplica(
   );
 }
 
-function machineOptions({ budget, deps, options }: ShardsDeps, shard: number) {
+export function machineOptions({ budget, deps, options }: ShardsDeps, shard: number) {
   const { misread, protocolMax = PROTOCOL_MAX } = deps;
   return {
     ringBytesMax: options.ringBytes,

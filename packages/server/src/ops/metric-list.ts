@@ -195,6 +195,12 @@ function shardCounterRows(): MetricRow[] {
       'Corruption checks passed: this leader found the same data on a majority of replicas.',
       ({ counts }) => counts.shard.stateComparisons,
     ),
+    counter('kvorum_shard_splits_total', 'Shards that this node has split.', ({ counts }) => counts.shard.splits),
+    counter(
+      'kvorum_shard_cancelled_splits_total',
+      'Copies for a split that this node has given up.',
+      ({ counts }) => counts.shard.cancelledSplits,
+    ),
     counter(
       'kvorum_shard_lease_reads_total',
       'Linearizable reads that this leader answered without asking other nodes, because it had a lease.',

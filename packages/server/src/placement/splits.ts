@@ -1,9 +1,12 @@
 /** Which shards should split, and which of them can now (docs/architecture.md, "Splitting a shard"). Pure. */
 import { slotCount } from '@kvorum/protocol';
 import {
+  childRows,
   haveSameNodes,
   isReplaced,
   type KeyspaceRow,
+  type Placement,
+  type PlacementChange,
   REPLICAS_PER_NODE_MAX,
   SHARDS_MAX,
   type ShardRow,
@@ -67,6 +70,53 @@ export function splitsOf(registry: PlanInput, isHeard: (nodeId: number) => boole
   });
 }
 
+/** What the leader of the system shard writes next: it ends a parent, cancels a copy, or starts one. */
+export function nextSplitChange(
+  registry: PlanInput,
+  isHeard: (nodeId: number) => boolean,
+): PlacementChange | undefined {
+  const { shards, nextShardId } = registry.placement;
+  const splits = splitsOf(registry, isHeard);
+  for (const row of shards.values()) {
+    if (row.split === undefined) continue;
+    if (isReplaced(row)) {
+      if (!row.children?.some((child) => needsParent(shards.get(child), row))) return { endShards: [row.id] };
+    } else if (!splits.some((one) => one.row === row && one.state === 'copying'))
+      return { shards: [{ ...row, split: undefined }] };
+  }
+  const { row } = splits.find(({ state }) => state === 'due') ?? {};
+  if (row === undefined) return undefined;
+  const { children = [nextShardId, nextShardId + 1] as const } = row;
+  const split = { phase: 'copying', waitsFor: row.voters } as const;
+  return { shards: [{ ...row, children, split, splitObstacle: undefined }], nextShardId: children[1] + 1 };
+}
+
+/** Puts its children in the place of a shard that these voters have sealed. Undefined if that is done, or too late. */
+export function replaceByChildren(
+  { keyspaces, shards }: Placement,
+  parent: number,
+  voters: readonly number[],
+  firstRevision: number,
+): PlacementChange | undefined {
+  const row = shards.get(parent);
+  const keyspace = row && keyspaces.get(row.keyspace);
+  if (row === undefined || keyspace === undefined || isReplaced(row) || row.isStopped === true) return undefined;
+  // The first one should lead.
+  const founders = haveSameNodes(row.wanted, voters) ? row.wanted : voters;
+  const children = childRows(row, founders).map((child) => ({ ...child, firstRevision }));
+  const listed = keyspace.shards.flatMap((id) => (id === parent ? children.map((child) => child.id) : id));
+  const members = { planned: founders, wanted: founders, holders: founders, voters };
+  const split = { phase: 'replaced', waitsFor: voters } as const;
+  const replaced = { ...row, ...members, split, isSealed: true, splitObstacle: undefined };
+  return { keyspaces: [{ ...keyspace, shards: listed }], shards: [replaced, ...children] };
+}
+
+/** What the row's `isOversized` should be. It stays a little below the limit, so that a few deletes cancel no copy. */
+export function oversizeOf(row: ShardRow, keyspace: KeyspaceRow | undefined, liveBytes: number): true | undefined {
+  const bytesMax = keyspace?.splitAtBytes ?? Number.POSITIVE_INFINITY;
+  return liveBytes > (row.isOversized === true ? 0.9 : 1) * bytesMax || undefined;
+}
+
 /** Why a split waits, as a clause; undefined if it does not. */
 export function waitText({ reason, nodeId }: Partial<Wait>): string | undefined {
   return reason && waitTexts[reason](`node ${nodeId}`);
@@ -80,6 +130,11 @@ export function staysTooLarge(row: ShardRow): boolean {
 /** How many splits the keyspace's target needs in the slots of this shard. */
 export function splitsToTarget(row: ShardRow, { targetShards = 1 }: KeyspaceRow): number {
   return Math.ceil((widthOf(row) * targetShards) / slotCount) - 1;
+}
+
+/** The recovery of a child may find no other copy than its parent. */
+function needsParent(child: ShardRow | undefined, { split }: ShardRow): boolean {
+  return child !== undefined && (child.isStopped === true || child.holders.some((id) => split?.waitsFor.includes(id)));
 }
 
 function countSplits(row: ShardRow, keyspace: KeyspaceRow | undefined): number {

@@ -99,7 +99,7 @@ export interface ShardSplit {
   readonly waitsFor: readonly number[];
 }
 
-export const SPLIT_OBSTACLES = ['disk', 'memory', 'quota'] as const;
+export const SPLIT_OBSTACLES = ['disk', 'memory', 'quota', 'silent'] as const;
 export type SplitObstacle = (typeof SPLIT_OBSTACLES)[number];
 
 export interface ShardRecovery {
@@ -155,6 +155,12 @@ export function isPlaced(shard: number): boolean {
 /** A shard without a row need not have ended: this registry may be behind, or may have lost the row in a recovery. */
 export function isEnded({ ended }: Pick<Placement, 'ended'>, shard: number): boolean {
   return ended.some(([first, end]) => shard >= first && shard < end);
+}
+
+/** Whether it has a row, has ended, or is reserved for a split. */
+export function isKnownShard(placement: Placement, shard: number): boolean {
+  if (placement.shards.has(shard) || isEnded(placement, shard)) return true;
+  return [...placement.shards.values()].some(({ children }) => children?.includes(shard));
 }
 
 /** Undefined if the keyspace has no shards at the moment. */

@@ -61,6 +61,8 @@ export class NodeBudget {
   readonly plan: MemoryPlan;
   readonly uploads: TransferPool;
   readonly answers: TransferPool;
+  /** Counts as data: what the copies of running splits take when they are complete. */
+  splitBytes = 0;
   #dataBytes = 0;
   #isMemoryFull = false;
   readonly #totals: () => Resources;
@@ -110,7 +112,7 @@ export class NodeBudget {
 
   /** Call it with every tick. */
   count(replicas: Iterable<{ readonly machine: StateMachine | undefined }>): void {
-    this.#dataBytes = 0;
+    this.#dataBytes = this.splitBytes;
     for (const { machine } of replicas) this.#dataBytes += this.bytesOf(machine);
     this.#isMemoryFull = this.roomBelow(this.#isMemoryFull ? 'recovered' : 'full') <= 0;
   }

@@ -4,8 +4,8 @@
  *
  * Longer than 400 lines because it is the one place that tells each part about each event.
  */
-import { encodeSeal, encodeSetQuota } from '@kvorum/core/kv/command.js';
-import type { Quota } from '@kvorum/core/kv/meta.js';
+import { encodeSeal, encodeSetQuota, encodeSplit } from '@kvorum/core/kv/command.js';
+import type { Children, Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
@@ -18,6 +18,7 @@ import { APPEND_THREAD, APPLY_THREAD, type HardState, type Role } from '@kvorum/
 import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { AppliedMembership, ConfHistory } from './configuration/applied-membership.js';
+import { encodeConfState } from './configuration/conf-state-codec.js';
 import { MembershipChanges } from './configuration/membership-changes.js';
 import type { MembershipStatus } from './configuration/membership.js';
 import { Intake } from './intake.js';
@@ -217,6 +218,12 @@ export class Replica {
   /** On a leader, proposes the end of the shard. The entry may be refused or lost: `machine.isSealed` tells. */
   seal(): void {
     this.notifyCore(() => this.#entries.propose([[encodeSeal()]], true));
+  }
+
+  /** The same for the seal of a split among the present members: `machine.children` tells. */
+  split(children: Children): void {
+    const command = encodeSplit(children, encodeConfState(this.raw.confState()));
+    this.notifyCore(() => this.#entries.propose([[command]], true));
   }
 
   /** The same for a new quota: `machine.quota` tells. */

@@ -58,7 +58,9 @@ export class ShardRequests {
       if (result.kind === 'failure') metrics.failedProposals += 1;
       onResult(result);
     });
-    if (replica.isPaused) pending.settle(definite('paused'));
+    // It may end at any moment, and then the outcome of a waiting command would be unknown.
+    if (replica.machine?.children !== undefined) pending.settle(definite('split'));
+    else if (replica.isPaused) pending.settle(definite('paused'));
     else if (replica.isMember) replica.proposer.add(pending);
     else pending.settle(definite('notMember'));
     replica.schedule();
@@ -73,7 +75,8 @@ export class ShardRequests {
   readBarrier(timeoutMs: number, onReady: OnReadReady, mayUseLease: boolean, isCheck?: boolean): void {
     const replica = this.#replica;
     const read = new PendingRead(this.#deadlineMs(timeoutMs), onReady, mayUseLease, isCheck);
-    if (replica.isPaused) read.settle(definite('paused'));
+    if (mayUseLease && replica.machine?.children !== undefined) read.settle(definite('split'));
+    else if (replica.isPaused) read.settle(definite('paused'));
     // It would most likely time out, and its client can ask another node meanwhile.
     else if (mayUseLease && !replica.isLeader && replica.freshness.isBehindBy(timeoutMs))
       read.settle(definite('catchingUp'));

@@ -21,7 +21,14 @@ import {
   copiesCall,
 } from '../../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.js';
-import { isEnded, isPlaced, type Placement, type ShardRecovery, type ShardRow } from '../../registry/placement.js';
+import {
+  isEnded,
+  isKnownShard,
+  isPlaced,
+  type Placement,
+  type ShardRecovery,
+  type ShardRow,
+} from '../../registry/placement.js';
 import { keyNames } from '../../recovery/damaged-values.js';
 import { beginSuccessor } from '../../recovery/new-epoch.js';
 import { RegistryError } from '../../registry/registry-error.js';
@@ -45,10 +52,11 @@ import { CatchUp, type Returning } from '../catch-up.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
+import { Splitter } from './splitter.js';
 import { logBehindStore, reportCopy } from './stopped-replica.js';
 
 export interface ReplicaSetDeps extends ShardsDeps {
-  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard'>;
+  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard' | 'changePlacement'>;
   readonly peers: PeersPart;
 }
 
@@ -68,6 +76,7 @@ const CAMPAIGNS_PER_TICK = 5;
 /** One per node: `load`, `start`, `close`. */
 export class ReplicaSet implements PlacedInbox {
   readonly catchUp: CatchUp;
+  readonly splitter: Splitter;
   readonly #deps: ReplicaSetDeps;
   readonly #storage: ReplicaStorage;
   readonly #slots: SnapshotSlots;
@@ -99,6 +108,14 @@ export class ReplicaSet implements PlacedInbox {
     this.catchUp = new CatchUp(deps.env.clock, deps.options.electionTimeoutMs, (shard) => this.#returning(shard));
     this.#storage = new ReplicaStorage(deps);
     this.#slots = new SnapshotSlots(deps.options.snapshotBytesPerSecond);
+    this.splitter = new Splitter(deps, {
+      storage: this.#storage,
+      mayFound: (row) => this.#mayFound(row),
+      isVacant: (shard) => this.#isVacant(shard) && !this.#leftovers.has(shard),
+      take: (shard, step) => this.#take(shard, step),
+      run: (row, restored) => this.#run(row, restored),
+      campaign: (replica) => this.#campaignFirst(replica),
+    });
   }
 
   /** Finds what is on disk. Call it when the other shards are open. */
@@ -144,7 +161,7 @@ export class ReplicaSet implements PlacedInbox {
     this.#unsubscribe?.();
     this.#retry?.cancel();
     for (const end of this.#onClose) end();
-    await Promise.all(this.#steps.values());
+    await Promise.all([this.splitter.close(), ...this.#steps.values()]);
   }
 
   /** Calls from other nodes. */
@@ -256,6 +273,7 @@ export class ReplicaSet implements PlacedInbox {
     const shards = new Set([...this.#held.keys(), ...this.#tombstones.keys(), ...this.#leftovers, ...rows.keys()]);
     if (this.#isCurrent) for (const shard of shards) this.#look(shard);
     else if (shards.size > 0 && !this.#isReading) this.#readRegistry().catch(this.#deps.lifecycle.fail);
+    if (this.#isCurrent) this.splitter.look();
   }
 
   async #readRegistry(): Promise<void> {
@@ -266,7 +284,7 @@ export class ReplicaSet implements PlacedInbox {
     if (read === false) return this.#retryLater();
     this.#isCurrent = true;
     const { placement } = read;
-    const unknown = [...this.#held.keys()].filter((id) => !placement.shards.has(id) && !isEnded(placement, id));
+    const unknown = [...this.#held.keys()].filter((id) => !isKnownShard(placement, id));
     if (unknown.length > 0)
       env.log.warn(
         'this node has data of shards that its cluster does not know; it keeps the data, but does not serve it',
@@ -288,7 +306,7 @@ export class ReplicaSet implements PlacedInbox {
     const row = placement.shards.get(shard);
     const held = this.#held.get(shard);
     const hasEnded = row === undefined && isEnded(placement, shard);
-    if (this.#leftovers.has(shard) && (row !== undefined || hasEnded || this.#tombstones.has(shard)))
+    if (this.#leftovers.has(shard) && (isKnownShard(placement, shard) || this.#tombstones.has(shard)))
       return () => this.#removeLeftover(shard);
     if (this.#sources.has(shard)) return undefined;
     if (held !== undefined && hasEnded) return () => this.#delete(shard, held, endOf(held));

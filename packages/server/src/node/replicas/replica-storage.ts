@@ -5,6 +5,7 @@
  */
 import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
@@ -30,27 +31,48 @@ export class ReplicaStorage {
     tombstone: Tombstone | undefined,
     fill: (store: ShardStore) => Promise<void>,
   ): Promise<RestoredShard> {
+    let store: ShardStore | undefined;
+    let restored: RestoredShard;
+    try {
+      store = await this.stage(shard);
+      await fill(store);
+      restored = { shard, store, opened: await restoreShard(this.#deps, shard, store, emptyLog(tombstone)) };
+    } catch (error) {
+      await store?.close();
+      await this.removeStore(shard);
+      throw error;
+    }
+    return this.#recordFirst(restored);
+  }
+
+  /** An empty store. Unless it becomes a replica, the caller closes and removes it. */
+  async stage(shard: number): Promise<ShardStore> {
     const { data, env, storage } = this.#deps;
     await data.directory.allowPlaced();
     await storage.stores.remove(shard);
-    const empty = { ...NO_OUTLINES, logStart: { index: 0, term: 0 }, confState: new Uint8Array(0), isRemoved: false };
-    const restored = await this.#restore(shard, { ...empty, hardState: hardStateAfter(tombstone) }, fill).catch(
-      async (error: unknown) => {
-        await this.removeStore(shard);
-        throw error;
-      },
-    );
-    env.failpoints?.hit('replicaBeforeRecord');
-    await this.#record(restored);
-    env.failpoints?.hit('replicaAfterRecord');
-    return restored;
+    const store = await storage.stores.open(shard);
+    env.failpoints?.hit('replicaBeforeFill');
+    return store;
+  }
+
+  /** Makes a founder's replica from a complete store, whose state is `machine`. */
+  async beginStaged(shard: number, store: ShardStore, machine: StateMachine): Promise<RestoredShard> {
+    return this.#recordFirst({
+      shard,
+      store,
+      opened: await restoreShard(this.#deps, shard, store, emptyLog(), machine),
+    });
   }
 
   /** Opens a replica that the log has. If that fails, its data stays as it is. */
   async open(shard: number, log: RecoveredShard): Promise<RestoredShard> {
-    const restored = await this.#restore(shard, log);
-    if (restored.opened.mustRepairWal) await this.#record(restored);
-    return restored;
+    const store = await this.#deps.storage.stores.open(shard);
+    const opened = await restoreShard(this.#deps, shard, store, log).catch(async (error: unknown) => {
+      await store.close();
+      throw error;
+    });
+    if (opened.mustRepairWal) await this.#record({ shard, store, opened });
+    return { shard, store, opened };
   }
 
   /** Rule 4: the tombstone comes first. `store` is the replica's, if that is open. */
@@ -69,23 +91,12 @@ export class ReplicaStorage {
     await this.#deps.storage.stores.remove(shard);
   }
 
-  async #restore(
-    shard: number,
-    log: RecoveredShard,
-    fill?: (store: ShardStore) => Promise<void>,
-  ): Promise<RestoredShard> {
-    const { env, storage } = this.#deps;
-    const store = await storage.stores.open(shard);
-    try {
-      if (fill !== undefined) {
-        env.failpoints?.hit('replicaBeforeFill');
-        await fill(store);
-      }
-      return { shard, store, opened: await restoreShard(this.#deps, shard, store, log) };
-    } catch (error) {
-      await store.close();
-      throw error;
-    }
+  async #recordFirst(restored: RestoredShard): Promise<RestoredShard> {
+    const { failpoints } = this.#deps.env;
+    failpoints?.hit('replicaBeforeRecord');
+    await this.#record(restored);
+    failpoints?.hit('replicaAfterRecord');
+    return restored;
   }
 
   #record({ shard, opened }: RestoredShard): Promise<void> {
@@ -115,4 +126,9 @@ export function commitFounding(store: RevisionStore, founders: readonly number[]
     confState: encodeConfState(confStateOf(founders.toSorted((a, b) => a - b))),
   });
   return store.commit({ puts: [], deletes: [], meta });
+}
+
+function emptyLog(tombstone?: Tombstone): RecoveredShard {
+  const empty = { ...NO_OUTLINES, logStart: { index: 0, term: 0 }, confState: new Uint8Array(0), isRemoved: false };
+  return { ...empty, hardState: hardStateAfter(tombstone) };
 }

@@ -29,6 +29,8 @@ export interface OpenShardOptions extends StoreReading {
   readonly shard: number;
   readonly machine: StateMachineOptions;
   readonly logWindowBytes: number;
+  /** The state of the store, if it is in memory already. */
+  readonly built?: StateMachine | undefined;
   /** Damaged values are left to the replica (`corruption-guard.ts`). */
   readonly mayKeepDamage?: boolean;
 }
@@ -75,13 +77,9 @@ export async function openShard(
   const knownConfState = log.confState.length > 0 ? log.confState : encodeConfState(firstConfState);
   const damagedValues: DamagedValueError[] = [];
   const onDamagedValue = (found: DamagedValueError) => void noteDamagedValue(damagedValues, found);
-  const machine = await rebuildMachine(
-    deps.store,
-    deps.clock,
-    { ...options.machine, onDamagedValue },
-    knownConfState,
-    options,
-  );
+  const machine =
+    options.built ??
+    (await rebuildMachine(deps.store, deps.clock, { ...options.machine, onDamagedValue }, knownConfState, options));
   const start = reconcile(log, { index: machine.appliedIndex, term: machine.appliedTerm });
   if (start.kind === 'damaged') throw new ShardDamagedError(options.shard, start.reason);
   const confState = decodeConfState(machine.meta.confState);

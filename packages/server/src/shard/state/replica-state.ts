@@ -19,8 +19,18 @@ const KEEP_UP_RECORDS_MAX = 5_000;
 /** The replica, with the functions that it gets called back by. */
 export type StatefulReplica = Pick<Replica, 'flushed' | 'guard' | 'schedule'>;
 
+/** The copy of a split, as its parent sees it. */
+export interface RunningSplit {
+  /** Little is left to copy after a seal. */
+  readonly isNear: boolean;
+  beforeCommit(batch: FlushBatch): void;
+  afterCommit(): void;
+}
+
 /** One per replica. */
 export class ReplicaState {
+  /** While it is set, physical compaction is paused. */
+  split: RunningSplit | undefined;
   #machine: StateMachine | undefined;
   #flusher: Flusher;
   #check: StoreCheck | undefined;
@@ -119,7 +129,7 @@ export class ReplicaState {
     if (machine === undefined || machine.isApplying) return;
     const written = machine.writtenRecords - this.#writtenRecords;
     this.#writtenRecords = machine.writtenRecords;
-    if (!machine.isCompacting) return;
+    if (!machine.isCompacting || this.split !== undefined) return;
     // Under full load, one slice between two flushes removes less than is written, and the history would fill the disk.
     const forWrites = Math.min(2 * written, KEEP_UP_RECORDS_MAX);
     const records = Math.max(forWrites, machine.isFlushing ? 0 : COMPACT_SLICE_RECORDS_MAX);
@@ -166,9 +176,15 @@ export class ReplicaState {
 
   #newFlusher(source: StateMachine): Flusher {
     const { clock, gate, store, storeMetrics: metrics, fail, failpoints } = this.#deps;
-    const onFlushed = (appliedIndex: number): void => this.#replica.flushed(appliedIndex);
+    const onFlushed = (appliedIndex: number): void => {
+      this.split?.afterCommit();
+      this.#replica.flushed(appliedIndex);
+    };
     const deps = { clock, gate, source, metrics, store: store.store, onFlushed, onFailed: fail, failpoints };
-    const beforeCommit = (batch: FlushBatch) => this.#check?.beforeCommit(batch);
+    const beforeCommit = (batch: FlushBatch) => {
+      this.split?.beforeCommit(batch);
+      return this.#check?.beforeCommit(batch);
+    };
     return new Flusher({ ...deps, beforeCommit }, this.#policy);
   }
 }

@@ -99,6 +99,21 @@ export class Timekeeper {
     return phase === 'open' ? 'everything' : phase === 'catchingUp' ? 'priority' : 'nothing';
   }
 
+  /**
+   * For a child that was just founded: key time runs on as its parent counts it, and shard time stands at the seal. So
+   * its first leader need not wait for all voters, as after a cold start.
+   */
+  continueFrom(parent: Timekeeper): void {
+    const { machine } = this.#replica;
+    const clock = parent.#clock;
+    if (machine === undefined || clock === undefined || clock.term < parent.#loggedTerm) return;
+    const nowMs = this.#deps.clock.nowMs();
+    this.#clock = new ShardClock(
+      { ...clock.known(nowMs), term: machine.appliedTerm, limitMs: machine.shardTimeMs },
+      nowMs,
+    );
+  }
+
   /** New entries are in the log. */
   appended(entries: readonly Entry[]): void {
     if (this.#clock === undefined) this.#logClock.appended(entries);

@@ -8,14 +8,14 @@ import { KeyList } from '../gathered-batch.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
 
 /** A slice ends with the row that reaches this size. */
-const SLICE_BYTES = 1024 * 1024;
+export const SLICE_BYTES = 1024 * 1024;
 
 /** Meta row of an incomplete copy; no format can read it. */
 const UNFINISHED_META = Uint8Array.of(0);
 
 export class StoreCopy {
   readonly #from: RevisionStore;
-  readonly #to: RevisionStore;
+  readonly #to: Pick<RevisionStore, 'commit'>;
   readonly #sliceRows: number;
   /** Rows before this one are copied. */
   #next = { main: 0, sub: 0 };
@@ -26,7 +26,7 @@ export class StoreCopy {
   #redone = 0;
 
   /** No commit to `from` may be running. From now on, pass all completed ones to {@link noteChanged}. */
-  constructor(from: RevisionStore, to: RevisionStore, sliceRows: number) {
+  constructor(from: RevisionStore, to: Pick<RevisionStore, 'commit'>, sliceRows: number) {
     this.#from = from;
     this.#to = to;
     this.#sliceRows = sliceRows;

@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { encodePut } from '@kvorum/core/kv/command.js';
+import type { QuotaOptions } from '../../../placement/quotas.js';
 import type { CommandResult } from '../../../shard/outcome.js';
 import type { Replica } from '../../../shard/replica.js';
 import type { MachineOptions } from '../../../testing/machines/machine.js';
 import { PeerCluster } from '../../../testing/machines/peer-cluster.js';
+import { awaitShards, splitKeyspace } from './split-keyspace.js';
 import type { StartOptions } from '../../start.js';
 
 export interface PlacedClusterOptions extends Pick<MachineOptions, 'onHit'> {
@@ -68,9 +70,9 @@ export class PlacedCluster extends PeerCluster {
     return find() ?? assert.fail();
   }
 
-  /** Resolves with its shard when that has all its replicas. */
-  async create(name: string, replicas: number): Promise<number> {
-    await this.drive(this.node(1).cluster.keyspaces.create(name, { replicas }));
+  /** Resolves with its first shard when that has all its replicas. */
+  async create(name: string, replicas: number, options: { shards?: number } & QuotaOptions = {}): Promise<number> {
+    await this.drive(this.node(1).cluster.keyspaces.create(name, { replicas, ...options }));
     const [shard = 0] = this.registry(1).local().placement.keyspaces.get(name)?.shards ?? [];
     await this.settle(shard, replicas);
     return shard;
@@ -78,6 +80,12 @@ export class PlacedCluster extends PeerCluster {
 
   async alter(name: string, replicas: number, via = 1): Promise<void> {
     await this.drive(this.node(via).cluster.keyspaces.alter(name, { replicas }));
+  }
+
+  /** Resolves with the shards of the keyspace when it has so many, and their parents have ended. */
+  async split(name: string, shards: number, via = 1): Promise<readonly number[]> {
+    await this.drive(splitKeyspace(this.registry(via), name, shards));
+    return awaitShards(this, name, shards, via);
   }
 
   /** Waits until exactly this many nodes run the shard, all as voters with the same state. */

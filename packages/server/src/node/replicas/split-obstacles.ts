@@ -1,0 +1,93 @@
+/** What keeps this node from splitting a shard, and for how long. */
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { splitsToTarget } from '../../placement/splits.js';
+import type { ShardRow, SplitObstacle } from '../../registry/placement.js';
+import type { Replica } from '../../shard/replica.js';
+import type { ShardsDeps } from '../shards.js';
+import { FreeSpace } from '../space/free-space.js';
+
+/** A copy begins only if the shard could grow by this factor meanwhile. */
+const GROWTH = 1.25;
+/** In election timeouts: the shortest wait after an obstacle, and the longest one for a quota. */
+const WAIT_TIMEOUTS_MIN = 10;
+const QUOTA_TIMEOUTS_MAX = 3_600;
+/** A half with more than this share of the bytes has large tags, which may need the whole quota later. */
+const UNEVEN_SHARE = 0.6;
+/** One half of a full cache is always a little above its part. */
+const CACHE_SHARE_MAX = 0.55;
+
+interface Found {
+  readonly reason: SplitObstacle;
+  readonly atMs: number;
+  readonly settings: string;
+  readonly liveBytes: number;
+}
+
+/** One per node. */
+export class SplitObstacles {
+  readonly space: FreeSpace;
+  readonly #deps: ShardsDeps;
+  readonly #found = new WeakMap<Replica, Found>();
+
+  constructor(deps: ShardsDeps) {
+    this.#deps = deps;
+    this.space = new FreeSpace(deps);
+  }
+
+  note(row: ShardRow, parent: Replica, reason: SplitObstacle): void {
+    const { liveBytes = 0 } = parent.machine?.sizes ?? {};
+    this.#found.set(parent, { reason, atMs: this.#deps.env.clock.nowMs(), settings: this.#settings(row), liveBytes });
+  }
+
+  /** The noted obstacle, while it lasts. */
+  of(row: ShardRow, parent: Replica): SplitObstacle | undefined {
+    const found = this.#found.get(parent);
+    if (found === undefined || this.#lasts(found, row, parent)) return found?.reason;
+    this.#found.delete(parent);
+    return undefined;
+  }
+
+  /** After the seal, the keys are unavailable without the copy, so it may use reserves. */
+  beforeCopy({ state }: Replica, machine: StateMachine): SplitObstacle | undefined {
+    const { budget } = this.#deps;
+    const { store } = state.store;
+    const bytes = store.sizeBytes() - store.unusedBytes();
+    if (machine.isSealed) return this.space.isBelow('catchUp', bytes) ? 'disk' : undefined;
+    if (this.space.isBelow('newReplica', GROWTH * bytes)) return 'disk';
+    return budget.roomBelow('recovered') < GROWTH * budget.bytesOf(machine) ? 'memory' : undefined;
+  }
+
+  /** A copy ends before the node is full, so that no write is refused for it. */
+  duringCopy(machine: StateMachine): SplitObstacle | undefined {
+    if (this.space.isBelow(machine.isSealed ? 'last' : 'recovered')) return 'disk';
+    return !machine.isSealed && this.#deps.budget.roomBelow('recovered') < 0 ? 'memory' : undefined;
+  }
+
+  /** Whether half of the quota is too little for the larger half. */
+  lacksQuota(row: ShardRow, { quota, sizes }: StateMachine, halfBytes: number): boolean {
+    const keyspace = this.#deps.registry.local().placement.keyspaces.get(row.keyspace);
+    if (quota === undefined || keyspace === undefined) return false;
+    const isAutomatic = splitsToTarget(row, keyspace) === 0;
+    if (isAutomatic && halfBytes > UNEVEN_SHARE * sizes.liveBytes) return true;
+    return halfBytes > (quota.whenFull === 'evict' ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes;
+  }
+
+  #lasts({ reason, atMs, settings, liveBytes }: Found, row: ShardRow, parent: Replica): boolean {
+    const { env, options } = this.#deps;
+    const { machine } = parent;
+    if (machine === undefined || !parent.isServing || (machine.isSealed && reason !== 'disk')) return false;
+    if (reason === 'silent') return parent.leader === undefined;
+    const timeouts = (env.clock.nowMs() - atMs) / options.electionTimeoutMs;
+    if (reason !== 'quota')
+      return timeouts < (machine.isSealed ? 1 : WAIT_TIMEOUTS_MIN) || this.beforeCopy(parent, machine) === reason;
+    // Only another copy can tell the size of the halves.
+    const hasSameSize = Math.abs(machine.sizes.liveBytes - liveBytes) <= (GROWTH - 1) * liveBytes;
+    return hasSameSize && settings === this.#settings(row) && timeouts < QUOTA_TIMEOUTS_MAX;
+  }
+
+  #settings({ id, keyspace }: ShardRow): string {
+    const { loop, registry } = this.#deps;
+    const { targetShards } = registry.local().placement.keyspaces.get(keyspace) ?? {};
+    return JSON.stringify([loop.shard(id)?.machine?.quota, targetShards]);
+  }
+}
