@@ -7,6 +7,7 @@ import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { run } from '../../scripts/lib/run.mjs';
+import { imageName } from '../../scripts/lib/version.mjs';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { commandLines, FOR_DOCKER } from '../docs/command-lines.mjs';
 import { writeBase } from '../kubernetes/lib/image.mjs';
@@ -22,7 +23,8 @@ test('Docker builds the image on a stand-in for its base, and the image serves',
   await writeStandIn(join(folder, 'base'));
   const [{ command }, ...others] = commandLines().filter(({ name }) => FOR_DOCKER.test(name));
   assert.deepEqual(others, []);
-  const { code, output } = await run('unshare', [...NAMESPACES, 'sh', 'test/deploy/lib/docker.sh', folder, command]);
+  const script = ['sh', 'test/deploy/lib/docker.sh', folder, command, imageName];
+  const { code, output } = await run('unshare', [...NAMESPACES, ...script]);
   if (output.includes('ENOTCACHED')) return t.skip("needs all packages in npm's cache: run npm ci");
   assert.equal(code, 0, output);
 });

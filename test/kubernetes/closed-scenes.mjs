@@ -1,5 +1,6 @@
 /** The chart keeps other pods away from the peer port. Each scene begins and ends without a release. */
 import assert from 'node:assert/strict';
+import { imageName } from '../../scripts/lib/version.mjs';
 
 const CHART = 'kvorum deploy/helm/kvorum';
 const AUTH = '--set auth.secretName=closed-root';
@@ -119,7 +120,7 @@ async function requireClosed(story, gossipSecret) {
       ...['serve', '--join', 'dns://kvorum-peers.default.svc', '--storage', 'memory'],
       ...['--client-address', '$(IP):2379', '--peer-address', '$(IP):2380', '--gossip-address', '$(IP):7946'],
     ];
-    const spec = { enableServiceLinks: false, containers: [{ name: 'other', image: 'kvorum:0.1.0', args, env }] };
+    const spec = { enableServiceLinks: false, containers: [{ name: 'other', image: imageName, args, env }] };
     const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'other' }, spec };
     await story.shell(`echo '${JSON.stringify(pod)}' | kubectl create -f -`);
     const log = await story.until('kubectl logs other', (output) => refusal.test(output) || /joined the/.test(output));

@@ -5,6 +5,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
+import { imageName } from '../../scripts/lib/version.mjs';
 import { seconds } from '../cluster/lib/words.mjs';
 import { closedScenes } from './closed-scenes.mjs';
 import { writeImages } from './lib/image.mjs';
@@ -40,7 +41,7 @@ try {
   await timed(name, async () => {
     const folder = '/run/images';
     mkdirSync(folder);
-    const images = await writeImages(folder, { 'kvorum:0.1.0': root, ...(old && { 'kvorum:0.0.9': old }) });
+    const images = await writeImages(folder, { [imageName]: root, ...(old && { 'kvorum:0.0.9': old }) });
     await node.start([images], { isOnEtcd: only.move });
     rmSync(folder, { recursive: true });
   });

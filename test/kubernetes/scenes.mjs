@@ -3,6 +3,7 @@
  * Each scene starts with the result of the one before. `--short` runs those with `isShort`.
  */
 import assert from 'node:assert/strict';
+import { imageName } from '../../scripts/lib/version.mjs';
 import { commandLines } from '../docs/command-lines.mjs';
 import { closedScenes, createPeerSecrets } from './closed-scenes.mjs';
 
@@ -127,7 +128,7 @@ export const scenes = [
       await story.until(`curl -sS ${CERTIFICATE} ${NODE}/kv/hello`, (output) => output.includes('UNAUTHENTICATED'));
       const { increments } = await load.finish();
       const images = await story.shell("kubectl get pods -o jsonpath='{.items[*].spec.containers[0].image}'");
-      assert.equal(images, 'kvorum:0.1.0 kvorum:0.1.0 kvorum:0.1.0');
+      assert.equal(images, `${imageName} ${imageName} ${imageName}`);
       // The user of the certificate, for the dashboard.
       await story.type('kubectl exec kvorum-0 -- kvorum user add admin --role root --no-password');
       // With a new password in the Secret, the test and the jobs of later scenes go on working.

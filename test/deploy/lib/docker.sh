@@ -1,8 +1,8 @@
 #!/bin/sh
-# `docker.sh FOLDER LINE`, as process 1 of separate namespaces without a network: starts a Docker engine with its files in FOLDER, imports
-# FOLDER/base as node:22-slim, types LINE, and uses the image that it builds.
+# `docker.sh FOLDER LINE IMAGE`, as process 1 of separate namespaces without a network: starts a Docker engine with its files in FOLDER, imports
+# FOLDER/base as node:22-slim, types LINE, and uses the IMAGE that it builds.
 set -eux
-folder=$1 line=$2
+folder=$1 line=$2 image=$3
 export DOCKER_HOST="unix://$folder/socket" DOCKER_CONFIG="$folder/client"
 
 # The engine also writes to these places of the machine.
@@ -21,7 +21,7 @@ tar -C "$folder/base" -c . | docker import - node:22-slim
 DOCKER_BUILDKIT=0 sh -c "$line"
 
 trap 'docker logs node; docker rm --force node' EXIT
-docker run --detach --name node --health-interval 200ms --health-start-period 30s kvorum:0.1.0
+docker run --detach --name node --health-interval 200ms --health-start-period 30s "$image"
 until docker inspect --format '{{.State.Health.Status}}' node | grep -v starting; do :; done
 test "$(docker inspect --format '{{.State.Health.Status}}' node)" = healthy
 docker exec node kvorum put hello world

@@ -1,2 +1,2 @@
-/** The version of kvorum; a test compares it with package.json. */
-export const version = '0.1.0';
+/** The version of kvorum. `npm run set-version` writes it. */
+export const version = '0.2.0';
