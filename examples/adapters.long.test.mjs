@@ -51,10 +51,10 @@ async function install(...packages) {
   const [, path] = /npm install "?(.*\.tgz)/.exec(packed.output) ?? assert.fail(packed.output);
   const file = join(application, basename(path));
   renameSync(path, file);
-  const { command, prefix, options } = npmCommand();
+  const { command, prefix } = npmCommand();
   const quick = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund', '--fetch-retries=0'];
   const args = [...prefix, 'install', ...quick, file, ...packages];
-  const { code, output } = await run(command, args, { ...options, cwd: application });
+  const { code, output } = await run(command, args, { cwd: application });
   return code === 0 ? undefined : `npm can't install ${packages.join(', ')}: ${output.trim().split('\n')[0]}`;
 }
 

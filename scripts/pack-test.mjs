@@ -1,18 +1,21 @@
 // `npm run pack-test`: tests the package as users get it. Installs kvorum in empty folders, from a packed file and from
 // a git URL, and follows the README: `npx kvorum demo`, and the application next to it. `--versions` runs applications
-// on every supported version of Node.
+// on every supported version of Node. Other arguments choose the steps whose name contains one of them.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeMajors, nodeOf } from './lib/node-versions.mjs';
+import { pack } from './lib/pack.mjs';
+import { checkContent, lintPackage, loadProtos } from './lib/pack-checks.mjs';
 import * as loaders from './lib/pack-loaders.mjs';
-import { prepare } from './lib/prepare.mjs';
+import { preparePackage } from './lib/prepare.mjs';
 import { readmeApplication } from './lib/readme.mjs';
 import { root } from './lib/root.mjs';
-import { npmCommand, run, tool } from './lib/run.mjs';
+import { mustRun, npm, npmCommand, tool } from './lib/run.mjs';
+import { step } from './lib/step.mjs';
 
 const READY_MS_MAX = 60_000;
 
@@ -82,31 +85,6 @@ const TSCONFIG = {
   files: ['typed.ts'],
 };
 
-async function step(name, work) {
-  const started = performance.now();
-  const error = await work().then(
-    () => undefined,
-    (cause) => cause,
-  );
-  const seconds = ((performance.now() - started) / 1000).toFixed(1);
-  console.log(`${error === undefined ? 'ok    ' : 'FAILED'} ${name} (${seconds} s)`);
-  if (error !== undefined) console.log(error.stack);
-  return error === undefined;
-}
-
-async function mustRun(command, args, options) {
-  const { code, output } = await run(command, args, options);
-  if (code !== 0) throw new Error(`${basename(command)} ${args.join(' ')}: exit code ${code}\n${output.trim()}`);
-  return output;
-}
-
-function npm(args, cwd) {
-  const { command, prefix, options } = npmCommand();
-  // The npm that runs this script passes on settings from the repository's .npmrc, which applications don't have.
-  const env = { ...process.env, npm_config_ignore_scripts: undefined };
-  return mustRun(command, [...prefix, ...args, '--no-audit', '--no-fund'], { ...options, cwd, env });
-}
-
 /** Creates an application without code. */
 function makeFolder(name, type = 'module') {
   const path = join(parent, name);
@@ -118,20 +96,6 @@ function makeFolder(name, type = 'module') {
 function runProgram(folder, file, text, { command, prefix } = { command: process.execPath, prefix: [] }) {
   writeFileSync(join(folder, file), text);
   return mustRun(command, [...prefix, file], { cwd: folder });
-}
-
-/** Checks that the package has code, docs and the license, but no tests. Returns its files. */
-function checkContent(folder) {
-  const path = join(folder, 'node_modules', 'kvorum');
-  const files = readdirSync(path, { recursive: true }).map(String).sort();
-  const wrong = files.filter((file) =>
-    /\.test\.|(^|[/\\])(testing|scenario|src|node_modules)[/\\]|tsbuildinfo/.test(file),
-  );
-  if (wrong.length > 0) throw new Error(`the package has files that users do not need:\n${wrong.join('\n')}`);
-  const pages = readdirSync(join(root, 'docs'), { recursive: true }).map((name) => join('docs', name));
-  for (const file of ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', ...pages])
-    if (!files.includes(file)) throw new Error(`the package lacks ${file}`);
-  return files;
 }
 
 /** Runs `npx kvorum demo`, and the application of the README with only the port changed. */
@@ -168,8 +132,8 @@ async function checkDashboard(url) {
  * the command.
  */
 function startNpx(folder, args) {
-  const { command, prefix, options } = npmCommand();
-  const spawned = { ...options, cwd: folder, detached: process.platform !== 'win32' };
+  const { command, prefix } = npmCommand();
+  const spawned = { cwd: folder, detached: process.platform !== 'win32' };
   const child = spawn(command, [...prefix, 'exec', '--', ...args], spawned);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
@@ -214,8 +178,7 @@ async function loadBothWays(folder) {
 
 /** Jest and Vitest without any settings, in a CommonJS project. */
 async function useTestRunners(folder) {
-  const tools = ['jest@30', 'vitest@3', 'vite@6', 'typescript@5', '@types/node@20'];
-  await npm(['install', '--prefer-offline', '--ignore-scripts', file, ...tools], folder);
+  await npm(['install', '--prefer-offline', '--ignore-scripts', file, 'jest@30', 'vitest@3', 'vite@6'], folder);
   writeFileSync(join(folder, 'jest-a.test.js'), loaders.JEST);
   writeFileSync(join(folder, 'jest-b.test.js'), loaders.JEST_FAKE_FROM_START);
   writeFileSync(join(folder, 'vitest.test.mjs'), loaders.VITEST);
@@ -225,6 +188,7 @@ async function useTestRunners(folder) {
 }
 
 async function resolveTypes(folder) {
+  await npm(['install', '--prefer-offline', '--ignore-scripts', file, 'typescript@5', '@types/node@20'], folder);
   for (const kind of ['ts', 'cts', 'mts']) writeFileSync(join(folder, `anywhere.${kind}`), loaders.TYPED_ANYWHERE);
   writeFileSync(join(folder, 'mixed.mts'), loaders.TYPED_MIXED);
   const compilers = { 5: join(folder, 'node_modules/typescript/bin/tsc'), 7: tool('typescript', 'bin', 'tsc') };
@@ -264,22 +228,22 @@ async function runOnVersions(folder) {
   }
 }
 
-await prepare();
+await preparePackage();
 const parent = mkdtempSync(join(tmpdir(), 'kvorum-pack-'));
-const packed = /npm install (\S+)/.exec(await mustRun(process.execPath, [join(root, 'scripts', 'pack.mjs')]))[1];
-const file = join(parent, basename(packed));
-renameSync(packed, file);
+const file = await pack(parent);
 const [application, fromGit] = [makeFolder('application'), makeFolder('from-git')];
 const commonJs = makeFolder('commonjs', 'commonjs');
 let files;
 const steps = [
   [
-    'installs from the file',
+    'installs from the file, with docs whose links work',
     async () => {
       await npm(['install', '--prefer-offline', '--ignore-scripts', file], application);
       files = checkContent(application);
     },
   ],
+  ['publint and arethetypeswrong', () => lintPackage(makeFolder('linters'), file)],
+  ['the .proto files', () => loadProtos(application)],
   ['npx kvorum demo, its dashboard, and the application of the README', () => runReadme(application)],
   ['the examples, as their READMEs say', () => runExamples(application)],
   ['a strict TypeScript program', () => compileTyped(application)],
@@ -290,7 +254,7 @@ const steps = [
   ['esbuild bundles the client', () => bundleClient(application)],
   ['programs that import @kvorum/client and @kvorum/server', () => useOldNames(application)],
   [
-    'installs from a git URL, with the same files',
+    'installs from a git URL, with the same files, and runs the application of the README',
     async () => {
       await npm(['install', '--prefer-offline', '--allow-git=root', `git+file://${root}`], fromGit);
       assert.deepEqual(checkContent(fromGit), files);
@@ -299,7 +263,12 @@ const steps = [
   ],
   ...(process.argv.includes('--versions') ? [['other versions of Node', () => runOnVersions(application)]] : []),
 ];
+const words = process.argv.slice(2).filter((word) => word !== '--versions');
+// The other steps need the first.
+const chosen = steps.filter(
+  ([name], at) => at === 0 || words.length === 0 || words.some((word) => name.includes(word)),
+);
 let good = true;
-for (const [name, work] of steps) good = (await step(name, work)) && good;
+for (const [name, work] of chosen) good = (await step(name, work)) && good;
 rmSync(parent, { recursive: true, force: true });
 process.exitCode = good ? 0 : 1;

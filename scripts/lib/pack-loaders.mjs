@@ -1,9 +1,11 @@
 // For `npm run pack-test`: programs and settings that load the package in every way that users have.
 
-/** The entries that have a CommonJS copy. */
-const ENTRIES = ['', '/client', '/testing', '/keyv', '/express-session', '/express-rate-limit', '/unstorage'].map(
+/** The entries that most applications use. */
+const USUAL = ['', '/client', '/testing', '/keyv', '/express-session', '/express-rate-limit', '/unstorage'].map(
   (path) => `kvorum${path}`,
 );
+/** Compiling the types of the others takes long, so they are left to arethetypeswrong. */
+const ENTRIES = [...USUAL, 'kvorum/server', 'kvorum/grpc', 'kvorum/protocol'];
 
 /** CommonJS. `require` and `import` give the same objects if Node can require ES modules, and copies otherwise. */
 export const BOTH_WAYS = `
@@ -114,7 +116,7 @@ ${TESTS}`;
 
 /** Compiles only if the types are found, and are not `any`. */
 export const TYPED_ANYWHERE = `
-${ENTRIES.map((name, at) => `export * as entry${at} from '${name}';`).join('\n')}
+${USUAL.map((name, at) => `export * as entry${at} from '${name}';`).join('\n')}
 import { startNode } from 'kvorum';
 import { connect, type Kv } from 'kvorum/client';
 import { KeyvKvorum } from 'kvorum/keyv';

@@ -53,9 +53,9 @@ export async function ensureInstalled() {
   const problem = installProblem(root);
   if (problem === undefined) return;
   console.log(`kvorum: ${problem}, running "npm ci --ignore-scripts"`);
-  const { command, prefix, options } = npmCommand();
+  const { command, prefix } = npmCommand();
   const args = [...prefix, 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
-  const { code, output, seconds } = await run(command, args, options);
+  const { code, output, seconds } = await run(command, args);
   if (code !== 0) fail(`npm ci failed (exit code ${code}): is the package registry reachable?`, output);
   console.log(`kvorum: installed in ${seconds.toFixed(1)} s`);
 }

@@ -6,12 +6,11 @@ import assert from 'node:assert/strict';
 import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { run } from '../../scripts/lib/run.mjs';
+import { mustRun, run } from '../../scripts/lib/run.mjs';
 import { imageName } from '../../scripts/lib/version.mjs';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { commandLines, FOR_DOCKER } from '../docs/command-lines.mjs';
 import { writeBase } from '../kubernetes/lib/image.mjs';
-import { must } from '../kubernetes/lib/must.mjs';
 import { containerProblem, NAMESPACES } from './lib/run-check.mjs';
 
 const hasEngine = (await run('dockerd', ['--version'])).code === 0;
@@ -30,13 +29,13 @@ test('Docker builds the image on a stand-in for its base, and the image serves',
 });
 
 async function writeStandIn(top) {
-  const answer = async (line) => (await must('sh', ['-c', line])).trim();
+  const answer = async (line) => (await mustRun('sh', ['-c', line])).trim();
   await writeBase(top, ['sh', 'env', 'rm', 'ln', 'install']);
   writeFileSync(join(top, 'etc/group'), 'root:x:0:\nnode:x:1000:\n');
-  await must('cp', ['-a', join(realpathSync(await answer('command -v npm')), '../..'), join(top, 'usr/local/npm')]);
+  await mustRun('cp', ['-a', join(realpathSync(await answer('command -v npm')), '../..'), join(top, 'usr/local/npm')]);
   symlinkSync('../npm/bin/npm-cli.js', join(top, 'usr/local/bin/npm'));
   mkdirSync(join(top, 'root/.npm'), { recursive: true });
-  await must('cp', ['-a', join(await answer('npm config get cache'), '_cacache'), join(top, 'root/.npm')]);
+  await mustRun('cp', ['-a', join(await answer('npm config get cache'), '_cacache'), join(top, 'root/.npm')]);
   // The registry's address is part of the keys in the cache.
   writeFileSync(join(top, 'root/.npmrc'), `offline=true\nregistry=${await answer('npm config get registry')}\n`);
 }

@@ -40,7 +40,7 @@ async function build(folder, commit) {
   const steps = [
     { command: 'git', args: ['archive', '--output', archive, commit], options: { cwd: root } },
     { command: 'tar', args: ['-xf', archive] },
-    { command: npm.command, args: install, options: npm.options },
+    { command: npm.command, args: install },
     { command: process.execPath, args: [tool('typescript', 'bin', 'tsc'), '-b'] },
   ];
   for (const { command, args, options } of steps) {

@@ -7,7 +7,7 @@ import { createReadStream, mkdirSync, readFileSync, realpathSync, symlinkSync, w
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { readImage } from '../../deploy/lib/image.mjs';
-import { must } from './must.mjs';
+import { mustRun } from '../../../scripts/lib/run.mjs';
 
 /** Programs that manifests, chart and docs run in a pod; `kubectl cp` needs `tar`. */
 const PROGRAMS = ['sh', 'env', 'sleep', 'date', 'cat', 'ls', 'rm', 'grep', 'tar'];
@@ -30,7 +30,7 @@ export async function writeImages(folder, versions) {
   writeFileSync(join(folder, 'manifest.json'), JSON.stringify(images));
   const files = new Set(['manifest.json', ...images.flatMap(({ Config, Layers }) => [Config, ...Layers])]);
   const archive = join(folder, 'images.tar');
-  await must('tar', ['-C', folder, '-cf', archive, ...files]);
+  await mustRun('tar', ['-C', folder, '-cf', archive, ...files]);
   return archive;
 }
 
@@ -43,16 +43,16 @@ export async function writeBase(root, names = PROGRAMS) {
   symlinkSync('usr/bin', join(root, 'bin'));
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\nnode:x:1000:1000::/tmp:/bin/sh\n');
   const node = join(root, 'usr/local/bin/node');
-  await must('cp', [realpathSync(process.execPath), node]);
-  const programs = (await must('sh', ['-c', 'for name; do command -v "$name"; done', 'sh', ...names]))
+  await mustRun('cp', [realpathSync(process.execPath), node]);
+  const programs = (await mustRun('sh', ['-c', 'for name; do command -v "$name"; done', 'sh', ...names]))
     .trim()
     .split('\n');
-  await must('cp', ['-L', ...programs, join(root, 'usr/bin')]);
-  const needed = await must('ldd', [node, ...programs]);
+  await mustRun('cp', ['-L', ...programs, join(root, 'usr/bin')]);
+  const needed = await mustRun('ldd', [node, ...programs]);
   const libraries = new Set([...needed.matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path));
   for (const path of libraries) {
     mkdirSync(join(root, dirname(path)), { recursive: true });
-    await must('cp', ['-L', path, join(root, path)]);
+    await mustRun('cp', ['-L', path, join(root, path)]);
   }
 }
 
@@ -68,8 +68,8 @@ async function writeApp(root, checkout, program) {
   const list = join(root, '..', 'files');
   writeFileSync(list, [...kept, program.split('/')[2], 'package.json'].join('\n'));
   const copy = `tar -C "$1" --exclude=src --exclude='*.test.*' --exclude='*.map' --exclude='*.d.ts' -cf - -T "$2" | tar -C "$3" -xf -`;
-  await must('sh', ['-c', copy, 'sh', checkout, list, app]);
-  await must('cp', [join(checkout, 'deploy/docker/healthcheck.mjs'), app]);
+  await mustRun('sh', ['-c', copy, 'sh', checkout, list, app]);
+  await mustRun('cp', [join(checkout, 'deploy/docker/healthcheck.mjs'), app]);
   mkdirSync(join(root, 'usr/local/bin'), { recursive: true });
   symlinkSync(program, join(root, 'usr/local/bin/kvorum'));
 }
@@ -79,7 +79,7 @@ async function layer(folder, name, write) {
   mkdirSync(root, { recursive: true });
   await write(root);
   const file = `${name}.tar`;
-  await must('tar', ['-C', root, '--owner=0', '--group=0', '-cf', join(folder, file), '.']);
+  await mustRun('tar', ['-C', root, '--owner=0', '--group=0', '-cf', join(folder, file), '.']);
   const hash = createHash('sha256');
   await pipeline(createReadStream(join(folder, file)), hash);
   return { file, digest: `sha256:${hash.digest('hex')}` };

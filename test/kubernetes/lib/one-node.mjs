@@ -9,8 +9,7 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { run } from '../../../scripts/lib/run.mjs';
-import { must } from './must.mjs';
+import { mustRun, run } from '../../../scripts/lib/run.mjs';
 import { Store } from './store.mjs';
 
 export const NODE_ADDRESS = '10.77.0.1';
@@ -50,7 +49,7 @@ export class OneNode {
     await (isOnEtcd ? this.startEtcd('etcd') : this.startStore());
     await this.#startControl(isOnEtcd ? ['--etcd-servers', ETCD] : this.store.apiServerFlags);
     await this.#until('containerd', () => run('ctr', this.containerd('version')));
-    for (const image of images) await must('ctr', this.containerd('images', 'import', image));
+    for (const image of images) await mustRun('ctr', this.containerd('images', 'import', image));
     this.#startNode();
     await this.#makeVolumes();
     await this.#until('the node', () => this.kubectl('wait', '--for=condition=Ready', 'node/here', '--timeout=1s'));
@@ -98,11 +97,11 @@ export class OneNode {
 
   async #network() {
     // With an address of its own, a bridge does not take that of a port.
-    await must('ip', ['link', 'set', 'lo', 'up']);
-    await must('ip', ['link', 'add', 'eth0', 'address', '02:00:00:00:00:01', 'type', 'bridge']);
-    await must('ip', ['address', 'add', `${NODE_ADDRESS}/24`, 'dev', 'eth0']);
-    await must('ip', ['link', 'set', 'eth0', 'up']);
-    await must('ip', ['route', 'add', 'default', 'dev', 'eth0']);
+    await mustRun('ip', ['link', 'set', 'lo', 'up']);
+    await mustRun('ip', ['link', 'add', 'eth0', 'address', '02:00:00:00:00:01', 'type', 'bridge']);
+    await mustRun('ip', ['address', 'add', `${NODE_ADDRESS}/24`, 'dev', 'eth0']);
+    await mustRun('ip', ['link', 'set', 'eth0', 'up']);
+    await mustRun('ip', ['route', 'add', 'default', 'dev', 'eth0']);
     writeFileSync('/proc/sys/net/ipv4/ip_forward', '1');
   }
 
@@ -218,9 +217,9 @@ conf_dir = "${networks}"
         },
       };
     });
-    for (const { spec } of items) await must('install', ['-d', '-g', '1000', '-m', '2775', spec.hostPath.path]);
+    for (const { spec } of items) await mustRun('install', ['-d', '-g', '1000', '-m', '2775', spec.hostPath.path]);
     const list = this.#file('volumes.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-    await must('kubectl', ['create', '-f', list], { env: this.env });
+    await mustRun('kubectl', ['create', '-f', list], { env: this.env });
   }
 
   startProgram(program, args) {

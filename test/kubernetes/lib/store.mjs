@@ -7,8 +7,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../../scripts/lib/root.mjs';
-import { run } from '../../../scripts/lib/run.mjs';
-import { must } from './must.mjs';
+import { mustRun, run } from '../../../scripts/lib/run.mjs';
 
 const KVORUM = join(root, 'lib/bin.js');
 const IDS = [1, 2, 3];
@@ -48,20 +47,30 @@ export class Store {
   /** Before any pod runs: the first `ip netns add` mounts over the namespaces of pods, which then cannot be deleted. */
   async create() {
     const nodes = IDS.flatMap((id) => ['--node', `node-${id}=${hostOf(id)}`]);
-    await must(process.execPath, [KVORUM, 'certs', 'create', ...nodes, '--client', 'apiserver', '--out', this.#home]);
+    await mustRun(process.execPath, [
+      KVORUM,
+      'certs',
+      'create',
+      ...nodes,
+      '--client',
+      'apiserver',
+      '--out',
+      this.#home,
+    ]);
     for (const id of IDS) {
       const name = namespaceOf(id);
-      await must('ip', ['netns', 'add', name]);
-      await must('ip', ['link', 'add', name, 'master', 'eth0', 'up', 'type', 'veth', 'peer', 'eth0', 'netns', name]);
-      await must('ip', ['-n', name, 'address', 'add', `${hostOf(id)}/24`, 'dev', 'eth0']);
-      await must('ip', ['-n', name, 'link', 'set', 'eth0', 'up']);
+      await mustRun('ip', ['netns', 'add', name]);
+      await mustRun('ip', ['link', 'add', name, 'master', 'eth0', 'up', 'type', 'veth', 'peer', 'eth0', 'netns', name]);
+      await mustRun('ip', ['-n', name, 'address', 'add', `${hostOf(id)}/24`, 'dev', 'eth0']);
+      await mustRun('ip', ['-n', name, 'link', 'set', 'eth0', 'up']);
     }
   }
 
   /** `restore`: the arguments of `kvorum restore`, unless the nodes begin empty. */
   async startAll(restore) {
     for (const id of IDS) {
-      if (restore !== undefined) await must(process.execPath, [KVORUM, 'restore', ...restore, ...this.#identity(id)]);
+      if (restore !== undefined)
+        await mustRun(process.execPath, [KVORUM, 'restore', ...restore, ...this.#identity(id)]);
       this.start(id);
     }
   }
@@ -96,7 +105,7 @@ export class Store {
   /** Drops all packets between this node and the others. Resolves with the function that ends that. */
   async cutOff(id) {
     const others = IDS.flatMap((other) => (other === id ? [] : hostOf(other))).join();
-    const iptables = (...args) => must('ip', ['netns', 'exec', namespaceOf(id), 'iptables', ...args]);
+    const iptables = (...args) => mustRun('ip', ['netns', 'exec', namespaceOf(id), 'iptables', ...args]);
     await iptables('-A', 'INPUT', '-s', others, '-j', 'DROP');
     await iptables('-A', 'OUTPUT', '-d', others, '-j', 'DROP');
     return () => iptables('-F');
@@ -124,7 +133,7 @@ export class Store {
     const restore = async (id) => {
       await this.kill(id);
       rmSync(this.#dataDir(id), { recursive: true });
-      await must(process.execPath, [KVORUM, 'restore', file, ...this.#identity(id)]);
+      await mustRun(process.execPath, [KVORUM, 'restore', file, ...this.#identity(id)]);
     };
     await Promise.all(IDS.map(restore));
     for (const id of IDS) this.start(id);
