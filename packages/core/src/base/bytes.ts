@@ -9,6 +9,9 @@ export const TWO_POW_32 = 0x1_0000_0000;
 /** Above this length, copying with `set` is faster than byte by byte (measured on Node 20). */
 const COPY_LOOP_BYTES_MAX = 24;
 
+/** V8 keeps an array up to this length in its heap. The first view of it moves it out, which costs ten copies. */
+const HEAP_ARRAY_BYTES_MAX = 64;
+
 /** An empty byte string, shared. */
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -65,10 +68,14 @@ export function byteAt(bytes: Uint8Array, at: number): number {
   return bytes[at] ?? 0;
 }
 
+/** Like `subarray`, but returns a whole array itself: creating a view costs as much as copying a few hundred bytes. */
+export function viewOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
+}
+
 export function copyBytes(target: Uint8Array, at: number, source: Uint8Array, start: number, end: number): void {
-  if (end - start > COPY_LOOP_BYTES_MAX) {
-    // Creating a view costs as much as copying a few hundred bytes.
-    target.set(start === 0 && end === source.length ? source : source.subarray(start, end), at);
+  if (end - start > COPY_LOOP_BYTES_MAX && (source.length > HEAP_ARRAY_BYTES_MAX || end - start === source.length)) {
+    target.set(viewOf(source, start, end), at);
     return;
   }
   for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = byteAt(source, from);
@@ -77,7 +84,7 @@ export function copyBytes(target: Uint8Array, at: number, source: Uint8Array, st
 /** A copy of `bytes[start, end)`. Avoids `bytes.slice`, which returns a view for a Node Buffer. */
 export function cloneBytes(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
   const copy = new Uint8Array(end - start);
-  copy.set(bytes.subarray(start, end));
+  copyBytes(copy, 0, bytes, start, end);
   return copy;
 }
 

@@ -68,7 +68,12 @@ export class Comparisons {
     const groups = targets.map((target) => groupOf(target, compares, bounds));
     for (const [section, start] of bounds.entries()) {
       const covers = ({ first, end, hasFailed }: Check): boolean => first <= section && section < end && !hasFailed;
-      const open = groups.map((all) => ({ ...all, checks: all.checks.filter(covers), seenRanks: new Set<number>() }));
+      const open = groups.map(({ target, operands, checks }) => ({
+        target,
+        operands,
+        checks: checks.filter(covers),
+        seenRanks: new Set<number>(),
+      }));
       if (open.some(({ checks }) => checks.length > 0)) yield* this.#scan(start, bounds[section + 1], open);
     }
     const failing = groups

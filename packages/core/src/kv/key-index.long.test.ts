@@ -278,3 +278,22 @@ test('after ranges of keys are removed, any key can be inserted in the gap', () 
     assert.deepEqual(seen, live);
   }
 });
+
+test('keys that differ in one byte or in length are told apart, at every position and alignment', () => {
+  const keys = [23, 24, 25, 26, 27, 28, 65, 255, 256, 257]
+    .flatMap((length) => Array.from({ length: length + 1 }, (_, at) => new Uint8Array(length).fill(200, at, at + 1)))
+    .sort(compareBytes);
+  const index = new KeyIndex();
+  for (const key of keys) {
+    assert.equal(index.locate(key), false);
+    index.insert(key);
+  }
+  for (const [at, key] of keys.entries()) {
+    assert.ok(index.locate(Uint8Array.of(1, ...key, 1), 1, key.length + 1));
+    assert.deepEqual(index.copyKey(), key);
+    assert.deepEqual(
+      [keys[at - 1] ?? key, key, keys[at + 1]].map((end) => index.isBelow(end)),
+      [false, false, true],
+    );
+  }
+});

@@ -305,8 +305,7 @@ export class KeyIndex {
   /** Walks from the root to the leaf of the key. */
   #descend(key: Uint8Array, start: number, end: number): void {
     let page = this.#root;
-    this.#pages.sharedLow = 0;
-    this.#pages.sharedHigh = 0;
+    this.#pages.beginSearch(key, start, end);
     for (let level = this.#rootLevel; level > 0; level -= 1) {
       const bound = this.#pages.search(page, 1, key, start, end);
       const slot = this.#pages.isMatch ? bound : bound - 1;

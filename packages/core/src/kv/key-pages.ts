@@ -47,6 +47,12 @@ export const SEPARATOR_ROOM_BYTES = INNER_HEAD_BYTES + INLINE_KEY_BYTES_MAX + SL
 /** Space for entries and their slots. */
 export const PAGE_ROOM_BYTES = PAGE_BYTES - HEADER_BYTES;
 
+/** The start of the key that is compared, aligned like the keys in a page, so that four bytes are compared at once. */
+const alignedKey = new Uint8Array(INLINE_KEY_BYTES_MAX);
+const alignedWords = new Uint32Array(alignedKey.buffer);
+/** A shorter key is not worth the copy. */
+const ALIGNED_BYTES_MIN = 25;
+
 /** The page store. It does not check `page` and `slot` arguments, since only the index calls it. */
 export class KeyPages {
   readonly heap = new KeyHeap();
@@ -137,10 +143,14 @@ export class KeyPages {
     this.#slabs.setWord(page, offset, value);
   }
 
-  /**
-   * Finds the first slot ≥ `first` whose key is ≥ `key[start, end)`. The caller sets `sharedLow` and `sharedHigh` to 0,
-   * or leaves what the search in the parent page set.
-   */
+  /** Call it before the search in the root page. */
+  beginSearch(key: Uint8Array, start: number, end: number): void {
+    this.sharedLow = 0;
+    this.sharedHigh = 0;
+    align(key, start, end);
+  }
+
+  /** Finds the first slot ≥ `first` whose key is ≥ `key[start, end)`. It follows the search in the parent page. */
   search(page: number, first: number, key: Uint8Array, start: number, end: number): number {
     const bytes = this.#slabs.bytes(page);
     const words = this.#slabs.words(page);
@@ -185,6 +195,7 @@ export class KeyPages {
       }
       const shared = keyBytes < otherBytes ? keyBytes : otherBytes;
       let at = sharedLow < sharedHigh ? sharedLow : sharedHigh;
+      if (other === bytes) at = skipEqualWords(words, otherAt, at, shared);
       let difference = 0;
       for (; at < shared; at += 1) {
         difference = (key[start + at] ?? 0) - (other[otherAt + at] ?? 0);
@@ -245,7 +256,9 @@ export class KeyPages {
     this.#findKey(page, slot);
     const length = this.#keyEnd - this.#keyStart;
     const shared = Math.min(length, key.length);
-    for (let index = 0; index < shared; index += 1) {
+    align(key, 0, key.length);
+    const from = length > INLINE_KEY_BYTES_MAX ? 0 : skipEqualWords(this.words(page), this.#keyStart, 0, shared);
+    for (let index = from; index < shared; index += 1) {
       const difference = byteAt(this.#keyBytes, this.#keyStart + index) - byteAt(key, index);
       if (difference !== 0) return difference < 0;
     }
@@ -436,6 +449,19 @@ export class KeyPages {
     }
     this.#keyEnd = this.#keyStart + length;
   }
+}
+
+function align(key: Uint8Array, start: number, end: number): void {
+  if (end - start >= ALIGNED_BYTES_MIN) copyBytes(alignedKey, 0, key, start, Math.min(end, start + alignedKey.length));
+}
+
+/** A length up to which the aligned key equals the inline key at `keyAt`. Both have `length` bytes, and share `from`. */
+function skipEqualWords(words: Uint32Array, keyAt: number, from: number, length: number): number {
+  if (length < ALIGNED_BYTES_MIN || from >= length) return from;
+  const first = keyAt >>> 2;
+  let word = from >>> 2;
+  while (word < length >>> 2 && alignedWords[word] === words[first + word]) word += 1;
+  return Math.max(from, 4 * word);
 }
 
 /** Two bytes of a key from `at` on, 0 after its end. */

@@ -2,7 +2,7 @@
  * The `claim` step of a transaction as plain data, with its limits. The key `PREFIX + NAME` is *unclaimed* while there is
  * no key `MARKS + NAME`. A claim writes the marks of the first unclaimed keys. All replicas must have the same limits.
  */
-import { commonPrefixBytes } from '../../base/bytes.js';
+import { cloneBytes, commonPrefixBytes, copyBytes } from '../../base/bytes.js';
 
 export const SLASH = 0x2f;
 
@@ -66,7 +66,7 @@ export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
 export function movedKey(key: Uint8Array, from: Uint8Array, to: Uint8Array): Uint8Array {
   const moved = new Uint8Array(key.length - from.length + to.length);
   moved.set(to);
-  moved.set(key.subarray(from.length), to.length);
+  copyBytes(moved, to.length, key, from.length, key.length);
   return moved;
 }
 
@@ -79,7 +79,7 @@ export function successorOf(key: Uint8Array): Uint8Array {
 
 /** The lowest key above all that begin like `key`, up to its slash at `slashAt`. */
 export function endOfPrefix(key: Uint8Array, slashAt = key.length - 1): Uint8Array {
-  const end = new Uint8Array(key.subarray(0, slashAt + 1));
+  const end = cloneBytes(key, 0, slashAt + 1);
   end[slashAt] = SLASH + 1;
   return end;
 }

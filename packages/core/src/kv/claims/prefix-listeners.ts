@@ -2,7 +2,7 @@
  * Tells listeners when a key below their prefix is created or deleted. Prefixes end with a slash, so a write costs one
  * lookup for each slash in its key, however many prefixes there are.
  */
-import { byteAt } from '../../base/bytes.js';
+import { byteAt, viewOf } from '../../base/bytes.js';
 import { type ClaimRange, hasPrefix, SLASH } from './claim.js';
 
 /** Called in the middle of a write, so it must not use the key index. `key` is a view. */
@@ -49,7 +49,7 @@ export class PrefixListeners {
       hash = hashWith(hash, byte);
       const listeners = byte === SLASH ? this.#byHash.get(hash) : undefined;
       if (listeners === undefined) continue;
-      const key = bytes.subarray(start, end);
+      const key = viewOf(bytes, start, end);
       for (const { prefix, onKey } of listeners) if (hasPrefix(key, prefix)) onKey(key, isCreated);
     }
   }

@@ -1,5 +1,5 @@
 /** Executes the `claim` step, after all other steps of its transaction. It writes the marks, the tries, then the names. */
-import { EMPTY_BYTES } from '../../base/bytes.js';
+import { copyBytes, EMPTY_BYTES } from '../../base/bytes.js';
 import type { Execution } from '../execution.js';
 import type { OverQuotaOutcome } from '../outcome.js';
 import { RECORD_HEADER_BYTES } from '../record.js';
@@ -83,7 +83,7 @@ function joinedNames(chosen: readonly Unclaimed[], prefixBytes: number): Uint8Ar
   const joined = new Uint8Array(chosen.reduce((sum, { key }) => sum + key.length - prefixBytes + 1, -1)).fill(SLASH);
   let at = 0;
   for (const { key } of chosen) {
-    joined.set(key.subarray(prefixBytes), at);
+    copyBytes(joined, at, key, prefixBytes, key.length);
     at += key.length - prefixBytes + 1;
   }
   return joined;

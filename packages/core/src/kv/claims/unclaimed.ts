@@ -31,9 +31,13 @@ export class UnclaimedSearch {
   next(budget: KeyBudget): Unclaimed | 'paused' | undefined {
     const { index } = this.#state;
     const { keys } = this.#candidates;
+    // After an empty range, the index stands at the next key. The ranges before that one need no search.
+    let isAhead = false;
     for (let range = keys.first; range !== undefined; range = keys.first) {
       if (budget.left === 0) return 'paused';
-      if (!index.seek(range.start) || !index.isBelow(range.end)) {
+      const isThere: boolean = (isAhead && !index.isBelow(range.start)) || index.seek(range.start);
+      isAhead = isThere && !index.isBelow(range.end);
+      if (!isThere || isAhead) {
         keys.advance(range.end);
         budget.spend(range.start.length);
         continue;
