@@ -18,32 +18,31 @@ export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
   /** Watchers by prefix length. */
   readonly #prefixLengths = new Map<number, number>();
   readonly #ranges = new Set<W>();
+  /** How many watched keys and prefixes have each fingerprint. Most changes have none of them, and need no name. */
+  readonly #fingerprints = new Map<number, number>();
 
   add(watcher: W): void {
     const { keys } = watcher;
-    if (keys.kind === 'key') addTo(this.#byKey, keys.key, watcher);
-    else if (keys.kind === 'range') this.#ranges.add(watcher);
-    else if (addTo(this.#byPrefix, keys.prefix, watcher)) {
-      const { length } = keys.prefix;
-      this.#prefixLengths.set(length, (this.#prefixLengths.get(length) ?? 0) + 1);
-    }
+    if (keys.kind === 'range') this.#ranges.add(watcher);
+    else if (keys.kind === 'key' ? addTo(this.#byKey, keys.key, watcher) : addTo(this.#byPrefix, keys.prefix, watcher))
+      this.#count(keys, 1);
   }
 
   delete(watcher: W): void {
     const { keys } = watcher;
-    if (keys.kind === 'key') deleteFrom(this.#byKey, keys.key, watcher);
-    else if (keys.kind === 'range') this.#ranges.delete(watcher);
-    else if (deleteFrom(this.#byPrefix, keys.prefix, watcher)) {
-      const { length } = keys.prefix;
-      const left = (this.#prefixLengths.get(length) ?? 1) - 1;
-      if (left === 0) this.#prefixLengths.delete(length);
-      else this.#prefixLengths.set(length, left);
-    }
+    if (keys.kind === 'range') this.#ranges.delete(watcher);
+    else if (
+      keys.kind === 'key'
+        ? deleteFrom(this.#byKey, keys.key, watcher)
+        : deleteFrom(this.#byPrefix, keys.prefix, watcher)
+    )
+      this.#count(keys, -1);
   }
 
   /** All watchers that want `key`, in an order that depends only on the order of `add`. */
   match(key: Uint8Array): readonly W[] {
     const found: W[] = [];
+    if (!this.#mayMatch(key)) return found;
     const name = nameOf(key);
     pushAll(found, this.#byKey.get(name));
     for (const length of this.#prefixLengths.keys()) {
@@ -52,6 +51,32 @@ export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
     for (const watcher of this.#ranges) if (isInRange(watcher.keys, name)) found.push(watcher);
     return found;
   }
+
+  #mayMatch(key: Uint8Array): boolean {
+    if (this.#ranges.size > 0 || this.#fingerprints.has(fingerprintOf(key, key.length))) return true;
+    for (const length of this.#prefixLengths.keys())
+      if (length < key.length && this.#fingerprints.has(fingerprintOf(key, length))) return true;
+    return false;
+  }
+
+  #count(keys: Exclude<WatchedKeys, { kind: 'range' }>, change: number): void {
+    const name = keys.kind === 'key' ? keys.key : keys.prefix;
+    countIn(this.#fingerprints, fingerprintOf(Buffer.from(name, 'latin1'), name.length), change);
+    if (keys.kind === 'prefix') countIn(this.#prefixLengths, name.length, change);
+  }
+}
+
+/** Of the first `length` bytes: their number, and the last three. It fits into V8's small integers. */
+function fingerprintOf(key: Uint8Array, length: number): number {
+  let fingerprint = length & 0x3f;
+  for (let at = Math.max(0, length - 3); at < length; at += 1) fingerprint = (fingerprint << 8) | (key[at] ?? 0);
+  return fingerprint;
+}
+
+function countIn(counts: Map<number, number>, item: number, change: number): void {
+  const count = (counts.get(item) ?? 0) + change;
+  if (count === 0) counts.delete(item);
+  else counts.set(item, count);
 }
 
 function isInRange(keys: WatchedKeys, name: string): boolean {
