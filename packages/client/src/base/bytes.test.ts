@@ -19,6 +19,14 @@ test('text is UTF-8, short or long, with or without characters beyond ASCII', ()
   }
 });
 
+test('values that share memory keep their bytes', () => {
+  const texts = ['x', 'ü', '€', '😀'].flatMap((unit) =>
+    [65, 700, 1_024, 2_048, 2_049].map((count) => unit.repeat(count)),
+  );
+  const values = [...texts, ...texts].map((text) => valueBytes(text));
+  assert.deepEqual(values.map(toText), [...texts, ...texts]);
+});
+
 test('a value that was read does not keep the network buffer in memory', () => {
   const chunk = Buffer.alloc(65_536, 'v');
   const meta = {
@@ -37,7 +45,7 @@ test('a value that was read does not keep the network buffer in memory', () => {
 
 test('text with a lone surrogate is refused: it would be stored as U+FFFD', () => {
   for (const each of ['\ud800', 'x\udc00', '\ude00\ud83d', `${'x'.repeat(100)}\ud83d`]) {
-    assert.throws(() => toBytes('value', each), { code: 'INVALID_ARGUMENT', field: 'value' });
+    assert.throws(() => valueBytes(each), { code: 'INVALID_ARGUMENT', field: 'value' });
     assert.throws(() => KeyPrefix.none.key(each), { code: 'INVALID_ARGUMENT', field: 'key' });
   }
 });

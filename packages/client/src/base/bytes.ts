@@ -13,6 +13,9 @@ const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true })
 /** Short text is encoded here if it is ASCII: calling the encoder costs as much as a few dozen characters. */
 const SHORT_TEXT = 64;
 const loneSurrogate = /\p{Surrogate}/u;
+const BLOCK_BYTES = 16_384;
+/** The unused end of the memory that values share. */
+let freeBlock = new Uint8Array(0);
 
 /**
  * Throws INVALID_ARGUMENT for lone surrogates, and for anything but text and bytes. Arrays and wider typed arrays would
@@ -36,6 +39,17 @@ function encode(field: string, text: string): Uint8Array {
   if (bytes.length !== text.length && loneSurrogate.test(text)) {
     throw invalidArgument(field, `${field} has a lone surrogate, which can't be encoded as UTF-8`);
   }
+  return bytes;
+}
+
+/** Undefined unless the text is well-formed and of medium length. Its own memory would cost more than encoding it. */
+function encodeInBlock(text: string): Uint8Array | undefined {
+  if (text.length <= SHORT_TEXT || text.length > BLOCK_BYTES / 8) return undefined;
+  if (freeBlock.length < 3 * text.length) freeBlock = new Uint8Array(BLOCK_BYTES);
+  const { written } = encoder.encodeInto(text, freeBlock);
+  if (written !== text.length && loneSurrogate.test(text)) return undefined;
+  const bytes = freeBlock.subarray(0, written);
+  freeBlock = freeBlock.subarray(written);
   return bytes;
 }
 
@@ -74,9 +88,12 @@ export function exactText(bytes: Uint8Array): string | undefined {
 /** The client does not know the limit of its cluster, and refuses only what none takes. */
 export const ALLOWED_REQUEST_BYTES = `up to ${requestBytesMax} bytes, or ${requestBytesCeiling} with the nodes' maxRequestBytes`;
 
-/** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the server would for key and value together. */
+/**
+ * For a request; the bytes may share their memory with others. Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the
+ * server would for key and value together.
+ */
 export function valueBytes(value: Bytes): Uint8Array {
-  const bytes = toBytes('value', value);
+  const bytes = (typeof value === 'string' && encodeInBlock(value)) || toBytes('value', value);
   if (bytes.length <= requestBytesCeiling) return bytes;
   const message = `the value has ${bytes.length} bytes; allowed for key and value together: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });

@@ -38,6 +38,8 @@ export interface AttemptOptions {
   readonly historyId?: number | undefined;
   /** No caller waits for it, so it is no reason to send a refused password again. */
   readonly isProbe?: boolean | undefined;
+  /** For a unary call: it leaves at once, not with the others at the end of the turn. */
+  readonly sendsAtOnce?: boolean | undefined;
   /** For a watch: how many shards it may follow. Default: 1. */
   readonly shards?: number | undefined;
   /** For streams: called with the response headers, whose names are in lower case. */

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { failureOf } from '../servers/failure.js';
 import { timeoutError } from './call-errors.js';
-import { newState, type Operation } from './operation.js';
+import { newOperation, type Operation } from './operation.js';
 
 test("the error for a write that may have happened omits the server's advice to retry", () => {
   for (const advice of ['try again', 'send the request to another node']) {
     const last = new KvorumError('UNAVAILABLE', `no leader; ${advice}`);
     const messageOf = (isMaybeDone: boolean): string =>
-      timeoutError({ ...newState(), kind: 'write', timeoutMs: 5, isMaybeDone } as Operation, last).message;
+      timeoutError({ ...newOperation({ kind: 'write', timeoutMs: 5 } as Operation), isMaybeDone }, last).message;
     assert.match(messageOf(true), /may or may not have happened; one attempt failed with: no leader$/);
     assert.equal(
       messageOf(false),
@@ -19,7 +19,7 @@ test("the error for a write that may have happened omits the server's advice to 
 });
 
 test('a timeout quotes the timeout of a server, but not the deadline of its own attempt', () => {
-  const read = { ...newState(), kind: 'get', timeoutMs: 5 } as Operation;
+  const read = newOperation({ kind: 'get', timeoutMs: 5 } as Operation);
   const deadline = Object.assign(new Error('the call timed out (deadline exceeded)'), { code: 4, delivery: 'unknown' });
   assert.equal(timeoutError(read, failureOf(deadline).error).message, 'no answer within 5 ms');
   const answer = new KvorumError('TIMEOUT', 'no quorum answered');

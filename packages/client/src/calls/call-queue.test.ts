@@ -4,13 +4,13 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { Lane } from '../servers/endpoint.js';
 import { Session } from '../session/session.js';
 import { CallQueue } from './call-queue.js';
-import { newState, type Operation } from './operation.js';
+import { newOperation, type Operation, type WriteOperation } from './operation.js';
 
 function write(): Operation {
   const request = { key: new Uint8Array(1), keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
   const method = { ...kvMethods.delete, toBatch: () => ({}), fromBatch: () => undefined };
   const ends = { resolve: () => undefined, reject: () => undefined };
-  return { kind: 'write', lane: Lane.write, method, request, timeoutMs: 1, ...ends, ...newState() };
+  return newOperation<WriteOperation>({ kind: 'write', lane: Lane.write, method, request, timeoutMs: 1, ...ends });
 }
 
 test('a retry that needs a new session does not block writes that have one', () => {

@@ -49,6 +49,23 @@ test('reads are spread over the followers, and large turns are split equally', a
   await clock.until(client.close());
 });
 
+for (const [verb, calls, sizes] of [
+  ['get', 30, [30]],
+  ['get', 51, [26, 25]],
+  ['get', 600, [256, 256, 88]],
+  ['set', 51, [51]],
+] as const) {
+  test(`a lone node gets ${calls} ${verb}s in batches of ${sizes.join(', ')}`, async () => {
+    const cluster = new FakeCluster(['a:1']);
+    const client = createClient(['a:1'], {}, cluster.deps);
+    await cluster.clock.until(client.set('k', 'v'));
+    const call = (): Promise<unknown> => (verb === 'get' ? client.get('k') : client.set('k', 'v'));
+    await cluster.clock.until(Promise.all(Array.from({ length: calls }, call)));
+    assert.deepEqual(cluster.calls.filter(({ method }) => method === 'Batch').map(operations), sizes);
+    await cluster.clock.until(client.close());
+  });
+}
+
 test('under load there are few, larger messages', async () => {
   const { cluster, client } = await start({ maxBatchesInFlight: 2, session: false });
   const { clock } = cluster;

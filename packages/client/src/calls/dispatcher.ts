@@ -40,6 +40,8 @@ import { type ShardBatch, ShardQueues } from './shard-queues.js';
 
 /** The maximum number of microtasks that a batch waits while new calls keep arriving. */
 const HOPS_MAX = 8;
+/** A batch of this size leaves at once, so that the server works on it while this program prepares the next one. */
+const AT_ONCE_CALLS_MIN = 16;
 /** The limit for messages in flight per server and kind, if batching is off. */
 const SINGLES_IN_FLIGHT_MAX = 1_000;
 /**
@@ -235,7 +237,7 @@ export class Dispatcher {
       for (const batch of this.#shardQueues.take(lane, inFlightMax)) this.#sendForShards(batch);
     }
     if (queue.length === 0) return;
-    const share = queue.share(isUnbatched || lane === Lane.write ? 1 : this.#servers.equals(lane));
+    const share = this.#shareOf(lane);
     while (queue.length > 0) {
       const endpoint = this.#servers.pick(lane, inFlightMax);
       if (endpoint === undefined) return;
@@ -243,6 +245,21 @@ export class Dispatcher {
       if (operations.length === 0) return;
       void this.#send(endpoint, lane, operations);
     }
+  }
+
+  /**
+   * The most calls of a message. A lone node gets reads in two halves, so that it and this program work at the same
+   * time. In a cluster, or with writes, each half would also wait for the other's round trip or sync.
+   */
+  #shareOf(lane: LaneIndex): number {
+    const queue = this.#queues[lane];
+    if (isNumbered(lane) || lane === Lane.lease) return queue.share(1);
+    const { list, endpoints } = this.#servers;
+    const half = Math.ceil(queue.length / 2);
+    const isHalved = half >= AT_ONCE_CALLS_MIN && list.length === 1 && this.#inFlightMax > 1;
+    return isHalved && endpoints.every(({ inFlight }) => inFlight[lane] === 0)
+      ? half
+      : queue.share(this.#servers.equals(lane));
   }
 
   /** For reads that were made before the shards were known. */
@@ -307,7 +324,12 @@ export class Dispatcher {
     }
     endpoint.sent(lane, operations.length);
     const { timeoutMs, answerMarginMs } = this.#attemptTimes(lane, deadlineMs);
-    return { timeoutMs, answerMarginMs, historyId: this.#servers.history.id };
+    return {
+      timeoutMs,
+      answerMarginMs,
+      historyId: this.#servers.history.id,
+      sendsAtOnce: operations.length >= AT_ONCE_CALLS_MIN,
+    };
   }
 
   /**

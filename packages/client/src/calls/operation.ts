@@ -136,25 +136,26 @@ export function isRead(operation: Operation): boolean {
   return operation.kind === 'get' || (operation.kind === 'single' && operation.path === kvMethods.listLeases.path);
 }
 
-/** The initial values of the mutable fields. */
-export function newState(): Pick<
-  OperationBase,
-  | 'deadlineMs'
-  | 'isSettled'
-  | 'isInFlight'
-  | 'isMaybeDone'
-  | 'isAlone'
-  | 'attempts'
-  | 'staleAnswers'
-  | 'lastFailure'
-  | 'shardCalls'
-  | 'session'
-  | 'sequence'
-  | 'stopListening'
-  | 'before'
-  | 'after'
-> {
-  return {
+/** What the caller says about an operation. */
+type Given<Kind> = Omit<Kind, Exclude<keyof OperationBase, 'lane' | 'timeoutMs' | 'reject'>>;
+
+/** Gives all kinds the same fields, in one literal: a spread would take a tenth of the client's time. */
+export function newOperation<Kind extends Operation>(given: Given<Kind>): Kind;
+export function newOperation(given: Readonly<Record<string, unknown>>): Record<keyof OperationBase, unknown> {
+  const { kind, lane, timeoutMs, resolve, reject, key, read, method, request, target, path, encode } = given;
+  const operation = {
+    kind,
+    lane,
+    timeoutMs,
+    resolve,
+    reject,
+    key,
+    read,
+    method,
+    request,
+    target,
+    path,
+    encode,
     deadlineMs: 0,
     isSettled: false,
     isInFlight: false,
@@ -170,4 +171,5 @@ export function newState(): Pick<
     before: undefined,
     after: undefined,
   };
+  return operation;
 }

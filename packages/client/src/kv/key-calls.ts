@@ -16,7 +16,13 @@ import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { type KeyValue, keyValueOf } from '../base/key-value.js';
-import { newState, type WriteMethod, type WriteOperation, type WriteRequest } from '../calls/operation.js';
+import {
+  type GetOperation,
+  newOperation,
+  type WriteMethod,
+  type WriteOperation,
+  type WriteRequest,
+} from '../calls/operation.js';
 import { Lane } from '../servers/endpoint.js';
 import {
   type CallOptions,
@@ -82,7 +88,7 @@ export class KeyCalls {
       const { prefix } = this.#deps;
       const bytes = prefix.key(key);
       this.#deps.dispatcher.submit(
-        {
+        newOperation<GetOperation>({
           kind: 'get',
           lane: laneOf(read),
           key: bytes,
@@ -92,8 +98,7 @@ export class KeyCalls {
           resolve: (response) =>
             resolve(response && keyValueOf(bytes === key ? copyOf(bytes) : prefix.strip(bytes), response)),
           reject,
-          ...newState(),
-        },
+        }),
         options.signal,
       );
     });
@@ -176,7 +181,7 @@ export class KeyCalls {
     reject: (error: unknown) => void,
     resolve: (response: Response) => void,
   ): void {
-    const operation: WriteOperation<Response> = {
+    const operation = newOperation<WriteOperation<Response>>({
       kind: 'write',
       lane: Lane.write,
       method,
@@ -184,8 +189,7 @@ export class KeyCalls {
       timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
       resolve,
       reject,
-      ...newState(),
-    };
+    });
     submitWhenKnown(this.#deps, level, operation, options.signal);
   }
 }

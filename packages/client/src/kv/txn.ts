@@ -185,7 +185,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
         `${target} must be compared with ${target === 'value' ? 'text or bytes' : 'a number'}`,
       );
     }
-    this.#compares.push(compareOf(this.#deps.prefix.key(key), target, operators[operator], compared));
+    this.#compares.push(compareOf({ key: this.#deps.prefix.key(key) }, target, operators[operator], compared));
     return this;
   }
 
@@ -197,7 +197,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     operand: number,
   ): this {
     const range = this.#deps.prefix.range({ start: first, end: `${last}\0` });
-    this.#compares.push({ ...range, result: operators[operator], [target]: operand });
+    this.#compares.push(compareOf(range, target, operators[operator], operand));
     return this;
   }
 
@@ -232,7 +232,10 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   claim(options: ClaimOptions): this {
     return this.#add({ claim: claimMessage(this.#deps.prefix, options) }, ({ claim }): ClaimResult => {
       if (claim === undefined) throw unfitting();
-      const keys = claim.keys.flatMap(({ row, tries }) => (row === undefined ? [] : { row: this.#rowOf(row), tries }));
+      const keys = claim.keys.map(({ row, tries }) => {
+        if (row === undefined) throw unfitting();
+        return { row: this.#rowOf(row), tries };
+      });
       return { keys, areNeighbours: claim.areNeighbours };
     });
   }
@@ -260,7 +263,8 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   list(options: TxnListOptions = {}): this {
     checkOptions(options, listNames);
     const { limit = 0, keysOnly = false } = options;
-    const get = { ...rangeOf(this.#deps.prefix, options), limit: checkRevision('limit', limit), keysOnly };
+    const { prefix, start, end } = rangeOf(this.#deps.prefix, options);
+    const get = { prefix, start, end, limit: checkRevision('limit', limit), keysOnly };
     return this.#add({ get }, (result) => ({ rows: this.#rowsOf(result.get), more: result.get?.more }));
   }
 
@@ -347,16 +351,18 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   }
 }
 
-/** A literal with a computed name would take several times as long. */
+/** All results have the same fields, which V8 reads several times as fast as mixed ones. */
 function compareOf(
-  key: Uint8Array,
+  { key, start, end }: Pick<Init<TxnCompare>, 'key' | 'start' | 'end'>,
   target: keyof TxnTargets,
   result: (typeof operators)[keyof typeof operators],
   operand: number | Uint8Array,
 ): Init<TxnCompare> {
-  if (typeof operand !== 'number') return { key, result, value: operand };
-  if (target === 'version') return { key, result, version: operand };
-  return target === 'modRevision' ? { key, result, modRevision: operand } : { key, result, createRevision: operand };
+  const [number, value] = typeof operand === 'number' ? [operand, undefined] : [undefined, operand];
+  const version = target === 'version' ? number : undefined;
+  const modRevision = target === 'modRevision' ? number : undefined;
+  const createRevision = target === 'createRevision' ? number : undefined;
+  return { key, start, end, result, value, version, modRevision, createRevision };
 }
 
 /**

@@ -103,11 +103,10 @@ class GrpcChannel implements Channel {
   }
 
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
-    return this.#orSpare(this.#connection().client).unary(
-      this.#method(path),
-      request,
-      this.#callOptions(path, options),
-    );
+    const client = this.#orSpare(this.#connection().client);
+    const response = client.unary(this.#method(path), request, this.#callOptions(path, options));
+    if (options.sendsAtOnce === true) client.flush();
+    return response;
   }
 
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {

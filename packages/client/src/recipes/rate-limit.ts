@@ -121,7 +121,7 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
       const resetMs = leftMs(window);
       return { allowed: false, remaining: Math.max(0, limit - count), retryAfterMs: resetMs, resetMs };
     }
-    const counted = await kv.increment(key, { ...wanted.call(), by: cost, max: limit, ttl: perMs }).catch(ifFull);
+    const counted = await kv.increment(key, { by: cost, max: limit, ttl: perMs, ...wanted.call() }).catch(ifFull);
     if (counted === undefined) continue;
     const { value } = counted;
     // If the count had gone down before this call, another window has begun.
@@ -152,7 +152,14 @@ async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): 
     const windowOf = (key: string, row: KeyValue | undefined): Window => {
       // `increment` reports a value that is not a number.
       const count = Number(row?.text() ?? 0) || 0;
-      return { ...seen, key, isReserved: key === firstKey, count, endMs: askedMs + (row?.ttlMs ?? perMs) };
+      return {
+        id: seen.id,
+        history: seen.history,
+        key,
+        isReserved: key === firstKey,
+        count,
+        endMs: askedMs + (row?.ttlMs ?? perMs),
+      };
     };
     if (isOwnOnly) return windowOf(ownKey, await kv.get(ownKey, call()));
     const [first, own, period] = await Promise.all([firstKey, ownKey, periodKey].map((key) => kv.get(key, call())));
@@ -173,7 +180,7 @@ async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): 
       const result = await txn.commit(call()).catch((error: unknown) => {
         if (!needsNewKeys(error, deps, seen.history)) throw error;
       });
-      if (result?.succeeded === true) return { ...windowOf(firstKey, first), count: firstCount, isBegun: true };
+      if (result?.succeeded === true) return { isBegun: true, ...windowOf(firstKey, first), count: firstCount };
       continue;
     }
     const condition = period === undefined ? { ifAbsent: true } : { ifModRevision: period.modRevision };

@@ -94,6 +94,10 @@ export class ClientSession implements Http2Handler {
     return this.#http2.roundTripMs;
   }
 
+  flush(): void {
+    this.#http2.flushEarly();
+  }
+
   /** Calls `onAnswer` when the server has answered a PING. Closes the connection if it does not. */
   ping(onAnswer: () => void): void {
     this.#http2.ping().then(

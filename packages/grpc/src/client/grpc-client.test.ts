@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { ByteConnection } from '../base/byte-connection.js';
 import { createRuntime } from '../base/runtime.js';
 import { ManualClock } from '../base/testing/manual-clock.js';
-import { createMemoryPair } from '../base/testing/memory-connection.js';
+import { createMemoryPair, type MemoryConnection } from '../base/testing/memory-connection.js';
 import { bytesCodec } from '../grpc/codec.js';
 import { Status } from '../grpc/status.js';
 import { ErrorCode } from '../http2/error-code.js';
@@ -26,7 +26,7 @@ function clientWithServer(options: GrpcClientOptions = {}, isReachable = true) {
   const closes: string[] = [];
   const servers: Http2Connection[] = [];
   const states: ClientState[] = [];
-  const ends: ByteConnection[] = [];
+  const ends: MemoryConnection[] = [];
   const connect = async (signal: AbortSignal): Promise<ByteConnection> => {
     if (!isReachable)
       return new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('given up'))));
@@ -354,4 +354,24 @@ test('invalid responses are errors', async () => {
     await settle();
     assert.deepEqual(await call, { code, delivery });
   }
+});
+
+test('flush() writes the requests of a turn before its end, and later ones still follow', async () => {
+  const { client, streams, ends, settle } = clientWithServer();
+  client.connect();
+  await settle();
+  const written = (): number => ends[0]?.peer?.writtenBytes ?? 0;
+  const before = written();
+  const first = client.unary(say, new Uint8Array(5_000));
+  assert.equal(written(), before);
+  client.flush();
+  assert.ok(written() > before + 5_000);
+  const second = client.unary(say, EMPTY);
+  await settle();
+  streams.forEach(answer);
+  await settle();
+  assert.deepEqual(
+    (await Promise.all([first, second])).map(({ length }) => length),
+    [0, 0],
+  );
 });

@@ -129,6 +129,11 @@ export class GrpcClient {
     return this.#readMany(method, options, undefined, requests);
   }
 
+  /** Sends the requests of this turn now, instead of at its end. */
+  flush(): void {
+    this.#session?.flush();
+  }
+
   /** Opens the connection now, instead of with the first call. */
   connect(): void {
     if (this.#state === 'idle') this.#startConnecting();

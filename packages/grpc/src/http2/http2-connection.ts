@@ -192,6 +192,13 @@ export class Http2Connection {
     this.#pings.sendThen(() => this.#sendLastGoAway());
   }
 
+  /** Writes what is ready without waiting for the end of the turn, which does the rest and tells the handlers. */
+  flushEarly(): void {
+    if (!this.#isScheduled || this.#isOver || this.#output.isBlocked) return;
+    this.#streams.queue.pump(WRITE_BYTES);
+    this.#output.flush();
+  }
+
   /** Client: opens no more streams, and closes once the present ones have ended, however long they take. */
   closeWhenIdle(): void {
     this.#isDraining = true;

@@ -98,7 +98,8 @@ export class Holder {
     const range = rangeOf(prefix);
     return this.#begin(count, [], shared, async (claim) => {
       const step = {
-        ...range,
+        prefix: range.prefix,
+        marks: range.marks,
         limit: count,
         value: claim.token,
         lease,

@@ -73,9 +73,12 @@ export const PRIORITY_MAX = 9;
 /** Five years. A priority is only an earlier time in the name, so workers of all versions obey it. */
 export const PRIORITY_MS = 5 * 365 * 86_400_000;
 const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+))?$/s;
+/** Jobs that follow each other often have the same time. */
+let last = { time: '', orderName: '' };
 
 export function keysOf(prefix: string, name: string): JobKeys {
   const [, time, rest, index = ALONE, escapedId] = ownName.exec(name) ?? [];
+  if (time !== undefined && time !== last.time) last = { time, orderName: orderName(Number.parseInt(time, 36)) };
   return {
     name,
     id: escapedId === undefined ? name : unescapeName(escapedId),
@@ -87,7 +90,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
     dead: queueKey(prefix, 'dead', name),
     oversized: queueKey(prefix, 'oversized', name),
     // The time counts down, so that the latest one is the first key.
-    order: time && queueKey(prefix, 'order', `${orderName(Number.parseInt(time, 36))}${rest}`),
+    order: time && queueKey(prefix, 'order', `${last.orderName}${rest}`),
     group: index === ALONE ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
   };

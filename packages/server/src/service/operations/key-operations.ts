@@ -232,7 +232,7 @@ function foundOf(
   if (options.revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
   const lifetime =
     row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - reader.time().keyMs) } : { lease: row.lease };
-  return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, reader.expiryTime(options)) };
+  return { result: Object.assign(result, lifetime), isExpired: isPast(row, machine, reader.expiryTime(options)) };
 }
 
 /**
