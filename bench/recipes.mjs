@@ -2,8 +2,8 @@
  * The recipes of one client in this process, with one node in another: jobs, lock hand-overs and rate-limit calls per
  * second, each at a usual size and at ten times that. For comparison: the client's plain writes, and BullMQ on a
  * `redis-server` that syncs every write, as the node does. Jobs do nothing, and are deleted when they are done.
- * Then the queue with 1, 4 and 16 worker processes; `--workers` measures only that, and the cost of its calls.
- * `node bench/recipes.mjs`; build first.
+ * Then the queue with 1, 4 and 16 worker processes; then the cost of its calls.
+ * `npm run bench -- recipes [--jobs] [--calls] [--workers] [--sizes]` runs these parts, by default all.
  */
 import { parseArgs } from 'node:util';
 import { connect } from '../packages/client/dist/index.js';
@@ -31,20 +31,17 @@ const LIMIT_NAMES = [1_000, 10_000];
 const HOUR_MS = 3_600_000;
 const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 
-const { values: only } = parseArgs({ options: { workers: { type: 'boolean' } } });
+const PARTS = {
+  jobs: async (folder, kv) => measureJobs(kv, await measureBull(folder)),
+  calls: (_, kv, node) => measureLocksAndLimits(kv, node),
+  workers: measureWorkers,
+  sizes: (_, kv, node) => measureSizes(kv, node),
+};
+const options = Object.fromEntries(Object.keys(PARTS).map((name) => [name, { type: 'boolean' }]));
+const chosen = Object.keys(parseArgs({ options }).values);
 
-if (!only.workers) {
-  await inScratch(async (folder) => {
-    const bullRates = await measureBull(folder);
-    await withNode(folder, (kv) => measureRecipes(kv, bullRates));
-  });
-}
-await inScratch((folder) =>
-  withNode(folder, async (kv, node) => {
-    await measureWorkers(folder, kv, node);
-    await measureSizes(kv, node);
-  }),
-);
+for (const name of chosen.length > 0 ? chosen : Object.keys(PARTS))
+  await inScratch((folder) => withNode(folder, (kv, node) => PARTS[name](folder, kv, node)));
 
 async function withNode(folder, measure) {
   const cluster = await startCluster(folder, 1);
@@ -58,7 +55,7 @@ async function withNode(folder, measure) {
   }
 }
 
-async function measureRecipes(kv, bullRates) {
+async function measureJobs(kv, bullRates) {
   const writes = await callsPerSecond((at) => kv.json.set(`plain/${at % 1_000}`, value));
   figure(`plain writes, ${CONCURRENCY} in flight`, writes, '/s');
   await jobsPerSecond(kv, WARM_UP);
@@ -68,13 +65,34 @@ async function measureRecipes(kv, bullRates) {
     const target = { least: Math.max(bull, writes / 5), because };
     figure(`jobs, concurrency ${CONCURRENCY}, ${size.name}`, await jobsPerSecond(kv, size), '/s', target);
   }
+}
+
+/** The first call for a name creates its keys, so it is measured apart from later ones. */
+async function measureLocksAndLimits(kv, { address }) {
   for (const waiters of LOCK_WAITERS) {
-    figure(`lock hand-overs, ${waiters.toLocaleString('en-US')} waiting`, await handOversPerSecond(kv, waiters), '/s');
+    const { rate, syncs } = await handOver(kv, address, waiters);
+    figure(`lock hand-overs, ${waiters.toLocaleString('en-US')} waiting`, rate, '/s');
+    figure('  log syncs for 100 of them', 100 * syncs, '');
   }
+  const limit = (name) => kv.rateLimit(name, { limit: 1e9, per: '1h' });
+  const load = { inFlight: CONCURRENCY, pids: [] };
+  await measureCalls({ ...load, count: 60_000, call: (at) => limit(`warm-up/${at % 10_000}`) });
+  await kv.deletePrefix('limit');
   for (const names of LIMIT_NAMES) {
-    const rate = await callsPerSecond((at) => kv.rateLimit(`${names}/${at % names}`, { limit: 1e9, per: '1h' }));
-    figure(`rate-limit calls, ${CONCURRENCY} in flight, ${names.toLocaleString('en-US')} names`, rate, '/s');
+    const call = (at) => limit(`${names}/${at % names}`);
+    const first = await measureCalls({ ...load, count: names, call });
+    figure(
+      `first rate-limit calls, ${CONCURRENCY} in flight, ${names.toLocaleString('en-US')} names`,
+      first.rate,
+      '/s',
+    );
+    figure('  later calls', await callsPerSecond(call), '/s');
   }
+}
+
+async function syncsOf(address) {
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
+  return Number(/^kvorum_wal_sync_duration_seconds_count.* (\d+)$/m.exec(metrics)[1]);
 }
 
 /** The first second is a warm-up. */
@@ -100,7 +118,7 @@ async function jobsPerSecond(kv, { name, waiting, delayed }) {
 }
 
 /** Each holder queues again, so the line keeps its length. The time begins when all have queued. */
-async function handOversPerSecond(kv, waiters) {
+async function handOver(kv, address, waiters) {
   const name = `line-${waiters}`;
   const first = await kv.lock(name);
   let handOvers = 0;
@@ -115,10 +133,11 @@ async function handOversPerSecond(kv, waiters) {
   };
   const all = Promise.all(Array.from({ length: waiters }, takeTurns));
   while ((await kv.count({ prefix: `locks/${name}/` })) <= waiters);
+  const syncsBefore = await syncsOf(address);
   started = performance.now();
   await first.release();
   await all;
-  return rate;
+  return { rate, syncs: ((await syncsOf(address)) - syncsBefore) / handOvers };
 }
 
 /** Resolves with the jobs per second for each of `QUEUES`; with none if there is no `redis-server`. */

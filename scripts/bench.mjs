@@ -18,7 +18,7 @@ const COSTS_SHOWN = 5;
 /** How many processes a profile shows, such as the nodes of a cluster. The busiest come first. */
 const PROCESSES_SHOWN = 3;
 /** A bench that takes longer is assumed to hang, and is killed, unless it has options. */
-const BENCH_MS = 10 * 60_000;
+const BENCH_MS = 20 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';
 const WITH_OPTIONS = ['etcd', 'recipes', 'redis'];

@@ -5,33 +5,36 @@
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { medians } from './comparison.mjs';
 import { ask, cpuMicrosOf } from './node-processes.mjs';
 import { redisVersion, withRedis } from './redis-server.mjs';
 import { figure } from './report.mjs';
 
 const PROCESSES = [1, 4, 16];
-/** Of each process, with the number of jobs that are timed. */
+/** Of each process, with the number of jobs that are timed. The systems take turns; a figure is the median of the rounds. */
 const LOADS = [
-  { concurrency: 50, jobs: 20_000 },
-  { concurrency: 10, jobs: 20_000 },
-  { concurrency: 1, jobs: 5_000 },
+  { concurrency: 50, jobs: 20_000, rounds: 3 },
+  { concurrency: 10, jobs: 20_000, rounds: 1 },
+  { concurrency: 1, jobs: 3_000, rounds: 1 },
 ];
 const SIZES = [20_000, 200_000];
 const CALLS = 1_000;
 const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 
 export async function measureWorkers(folder, kv, { address, pid }) {
-  const bull = await measureBull(folder);
-  const add = (name, values) => kv.queue(name).addMany(values);
-  for (const [name, { processes, cpu, rate }] of await measureSystem({ system: 'kvorum', address, pid, add })) {
-    const other = bull.get(name);
-    const most = other && processes > 1 ? { most: 0.7 * other.cpu, because: '0.7 of BullMQ' } : undefined;
-    const least = other && processes === 1 ? { least: 0.8 * other.rate, because: '0.8 of BullMQ' } : undefined;
-    figure(`CPU per job, concurrency ${name}`, cpu, 'µs', most);
-    if (other) figure('  the same with BullMQ', other.cpu, 'µs');
-    figure(`jobs, concurrency ${name}`, rate, '/s', least);
-    if (other) figure('  the same with BullMQ', other.rate, '/s');
-  }
+  const ours = { system: 'kvorum', address, pid, add: (name, values) => kv.queue(name).addMany(values), workers: [] };
+  if (redisVersion() === undefined) await measureSystems([ours]);
+  else await withRedis(folder, async (...redis) => measureSystems([ours, await bullOn(...redis)]));
+}
+
+function report(processes, { concurrency }, { cpu, rate }, other) {
+  const name = `${concurrency}, ${processes} worker ${processes === 1 ? 'process' : 'processes'}`;
+  const most = other && processes > 1 ? { most: 0.7 * other.cpu, because: '0.7 of BullMQ' } : undefined;
+  const least = other && processes === 1 ? { least: 0.8 * other.rate, because: '0.8 of BullMQ' } : undefined;
+  figure(`CPU per job, concurrency ${name}`, cpu, 'µs', most);
+  if (other) figure('  the same with BullMQ', other.cpu, 'µs');
+  figure(`jobs, concurrency ${name}`, rate, '/s', least);
+  if (other) figure('  the same with BullMQ', other.rate, '/s');
 }
 
 /** Half of the jobs are delayed, and come first, so that each claim has to get past them. */
@@ -60,44 +63,46 @@ async function cpuPerCall(call, pid) {
   return (cpuOf([pid, process.pid]) - before) / CALLS;
 }
 
-async function measureBull(folder) {
-  if (redisVersion() === undefined) return new Map();
+async function bullOn(address, pid) {
   const { Queue } = await import('bullmq');
-  return withRedis(folder, (address, pid) => {
-    const add = async (name, values) => {
-      const queue = new Queue(name, { connection: address });
-      const jobs = values.map((data) => ({ name: 'job', data, opts: { removeOnComplete: true } }));
-      while (jobs.length > 0) await queue.addBulk(jobs.splice(0, 1_000));
-      await queue.close();
-    };
-    return measureSystem({ system: 'BullMQ', address, pid, add });
-  });
+  const add = async (name, values) => {
+    const queue = new Queue(name, { connection: address });
+    const jobs = values.map((data) => ({ name: 'job', data, opts: { removeOnComplete: true } }));
+    while (jobs.length > 0) await queue.addBulk(jobs.splice(0, 1_000));
+    await queue.close();
+  };
+  return { system: 'BullMQ', address, pid, add, workers: [] };
 }
 
-async function measureSystem(server) {
-  const { system, address } = server;
-  const results = new Map();
-  const workers = [];
+async function measureSystems(servers) {
   try {
     for (const processes of PROCESSES) {
-      while (workers.length < processes) {
-        workers.push(fork(new URL('./queue-child.mjs', import.meta.url), [JSON.stringify({ system, address })]));
-        await once(workers.at(-1), 'message');
-      }
-      await drain(server, workers, `warm-up-${processes}`, { concurrency: 10, jobs: 10_000 + 2_000 * processes });
+      for (const server of servers) await warmUp(server, processes);
       for (const load of LOADS) {
-        const name = `${load.concurrency}, ${processes} worker ${processes === 1 ? 'process' : 'processes'}`;
-        results.set(name, { processes, ...(await drain(server, workers, `jobs-${results.size}`, load)) });
+        const results = servers.map(() => []);
+        for (let round = 0; round < load.rounds; round += 1) {
+          const name = `jobs-${processes}-${load.concurrency}-${round}`;
+          for (const [at, server] of servers.entries()) results[at].push(await drain(server, name, load));
+        }
+        report(processes, load, ...results.map(medians));
       }
     }
   } finally {
-    for (const worker of workers) worker.disconnect();
+    for (const worker of servers.flatMap(({ workers }) => workers)) worker.disconnect();
   }
-  return results;
+}
+
+async function warmUp(server, processes) {
+  const { system, address, workers } = server;
+  while (workers.length < processes) {
+    workers.push(fork(new URL('./queue-child.mjs', import.meta.url), [JSON.stringify({ system, address })]));
+    await once(workers.at(-1), 'message');
+  }
+  await drain(server, `warm-up-${processes}`, { concurrency: 10, jobs: 10_000 + 2_000 * processes });
 }
 
 /** Fills a queue, and measures from the start of the workers until its last job runs. */
-async function drain({ pid, add }, workers, name, { concurrency, jobs }) {
+async function drain({ pid, add, workers }, name, { concurrency, jobs }) {
   await add(name, [...new Array(jobs - 1).fill(value), { isLast: true }]);
   const pids = [pid, ...workers.map((worker) => worker.pid)];
   const [before, startedMs] = [cpuOf(pids), performance.now()];
