@@ -218,8 +218,9 @@ test('an entry evicts all that its writes need, but only a part for a lower quot
   const { liveBytes } = machine.sizes;
   apply(machine, limit(liveBytes), command.encodePut(bytes('large'), new Uint8Array(liveBytes >> 1)));
   assert.ok(machine.sizes.liveBytes <= liveBytes);
-  const { keyCount } = machine;
+  const { keyCount, currentRevision } = machine;
   apply(machine, limit(1));
+  assert.equal(machine.currentRevision, currentRevision + ENTRY_EVICTIONS_MAX, 'no revision has several slots');
   assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [keyCount - ENTRY_EVICTIONS_MAX, true]);
   apply(machine, command.encodeCompare());
   assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [1, false]);

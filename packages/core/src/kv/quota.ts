@@ -81,13 +81,13 @@ export class QuotaKeeper {
   }
 
   /**
-   * Evicts keys at one revision. Pauses like a range delete.
+   * Evicts each key at a revision of its own: a cursor within a revision of several slots would not survive a split.
+   * Pauses like a range delete.
    * @param bytesBefore the size of the live keys before this entry
    */
   *evict(bytesBefore: number): Generator<void, undefined> {
     const state = this.#state;
     const { index, lifetimes } = state;
-    const revision = state.currentRevision + 1;
     let evicted = 0;
     for (; state.mustEvict && (evicted < ENTRY_EVICTIONS_MAX || index.liveBytes > bytesBefore); evicted += 1) {
       if (this.#budget.left === 0) yield;
@@ -95,9 +95,9 @@ export class QuotaKeeper {
       const key = cloneBytes(this.#rows.read(state.requireRecord(main, sub, verifyOutline)).key);
       assert(index.locate(key) && index.state.main === main, 'a key with a deadline lives');
       this.#budget.spend(index.state.recordBytes);
-      this.#writer.writeTombstone(revision, evicted, key, 0, key.length, true);
+      this.#writer.writeTombstone(state.currentRevision + 1, 0, key, 0, key.length, true);
+      state.currentRevision += 1;
     }
     state.evictedKeys += evicted;
-    state.currentRevision = revision;
   }
 }
