@@ -135,7 +135,9 @@ async function follow(terminal: Terminal, client: Client, options: WatchOptions,
   const handle = async ({ events, cursor: last }: WatchBatch): Promise<void> => {
     for (const event of events) {
       const after =
-        cursor === undefined || event === events.at(-1) ? last : cursorAfterEvent(cursor, event.key, event.revision);
+        cursor === undefined || last === undefined || event === events.at(-1)
+          ? last
+          : cursorAfterEvent(cursor, last, event.key, event.revision);
       let hasRoom = true;
       if (words.length > 0) await runOnChange(terminal, words, event, after);
       else hasRoom = stdout.write(`${isJson ? JSON.stringify(jsonEvent(event, after)) : showEvent(event)}\n`);

@@ -126,7 +126,8 @@ export class Leases {
   async list(verbs: VerbDeps, options: CallOptions): Promise<readonly LeaseInfo[]> {
     checkCallOptions(options);
     const { path, request, response } = kvMethods.listLeases;
-    const all: LeaseInfo[] = [];
+    // By id, because pages can overlap after a split.
+    const all = new Map<bigint, LeaseInfo>();
     let cursor = 0;
     do {
       const page = { cursor, limit: LIST_PAGE_LEASES, owners: true };
@@ -135,10 +136,10 @@ export class Leases {
         await singleCall(verbs, { path, lane: Lane.lease, encode, target: undefined }, options),
       );
       for (const { lease, ttlMs, remainingMs, owner } of answer.leases)
-        all.push(leaseInfo(lease, ttlMs, remainingMs, owner));
+        all.set(lease, leaseInfo(lease, ttlMs, remainingMs, owner));
       cursor = answer.cursor;
     } while (cursor !== 0);
-    return all;
+    return [...all.values()];
   }
 
   /**

@@ -73,6 +73,7 @@ export class Resolver {
     this.#options = options;
     this.#request = kvMethods.getServers.request.encode({
       keyspace: options.keyspace === 'default' ? '' : options.keyspace,
+      followsSplits: servers.isNamed,
     });
     servers.onDoubt = () => this.refreshSoon();
     servers.onHistoryInDoubt = () => {

@@ -13,14 +13,16 @@ const AVOID_MS = 1_000;
 /** The stored keys of a list or a watch. */
 export type KeyChoice = { readonly [Name in 'key' | 'prefix' | 'start' | 'end']?: Uint8Array };
 
-/** The shards of one history. They keep their slots, also when one is recovered. */
+/**
+ * The shards of one history. After a split, new calls go to the children. Earlier calls stay with the parent's object,
+ * whose session works in both children.
+ */
 export class ShardMap {
-  readonly all: readonly Shard[];
+  all: readonly Shard[] = [];
   readonly #indexOfSlot = new Uint8Array(slotCount);
 
   constructor(shards: readonly WireShard[]) {
-    this.all = shards.map((shard) => new Shard(shard));
-    for (const [at, { firstSlot, endSlot }] of shards.entries()) this.#indexOfSlot.fill(at, firstSlot, endSlot);
+    this.#take(shards.map((shard) => new Shard(shard)));
   }
 
   ofSlot(slot: number): Shard | undefined {
@@ -36,11 +38,23 @@ export class ShardMap {
 
   update(shards: readonly WireShard[], endpoints: readonly Endpoint[]): void {
     const byId = new Map(endpoints.map((endpoint) => [endpoint.info?.id, endpoint]));
+    // A server that is behind still has the parent of known shards. Its lower id keeps them from taking its leader.
+    const children = shards.filter((shard) => this.ofSlot(shard.firstSlot)?.isWiderThan(shard));
+    if (children.length > 0) {
+      const parents = new Set(children.map(({ firstSlot }) => this.ofSlot(firstSlot)));
+      this.#take([...this.all.filter((shard) => !parents.has(shard)), ...children.map((child) => new Shard(child))]);
+    }
     for (const shard of shards) this.ofSlot(shard.firstSlot)?.update(shard, byId);
+  }
+
+  #take(all: readonly Shard[]): void {
+    this.all = all;
+    for (const [at, { slots }] of all.entries()) this.#indexOfSlot.fill(at, slots.firstSlot, slots.endSlot);
   }
 }
 
 export class Shard {
+  readonly slots: Pick<WireShard, 'firstSlot' | 'endSlot'>;
   leader: Endpoint | undefined = undefined;
   /** The servers that answer without forwarding. */
   replicas: readonly Endpoint[] = [];
@@ -49,6 +63,11 @@ export class Shard {
 
   constructor(known: WireShard) {
     this.#known = known;
+    this.slots = { firstSlot: known.firstSlot, endSlot: known.endSlot };
+  }
+
+  isWiderThan({ firstSlot, endSlot }: WireShard): boolean {
+    return this.slots.endSlot - this.slots.firstSlot > endSlot - firstSlot;
   }
 
   get hasLeader(): boolean {
@@ -57,7 +76,7 @@ export class Shard {
 
   /** Some key of this shard, which names it in the calls for sessions. The keys of two bytes cover all slots. */
   someKey(): Uint8Array {
-    const { firstSlot, endSlot } = this.#known;
+    const { firstSlot, endSlot } = this.slots;
     const key = new Uint8Array(2);
     for (let number = 0; number <= 0xffff; number += 1) {
       [key[0], key[1]] = [number >> 8, number & 0xff];

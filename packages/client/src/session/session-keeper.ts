@@ -44,7 +44,7 @@ export class SessionKeeper {
   readonly #keyspace: string;
   #session: Session | undefined = undefined;
   /** Names the shard, if there is one. */
-  readonly #key: Uint8Array | undefined;
+  readonly #place: (Shard['slots'] & { readonly key: Uint8Array }) | undefined;
   #usedMs = 0;
   #isOpening = false;
   #failures = 0;
@@ -59,7 +59,7 @@ export class SessionKeeper {
     this.#options = options;
     this.#waiter = waiter;
     this.#keyspace = options.keyspace === 'default' ? '' : options.keyspace;
-    this.#key = options.shard?.someKey();
+    this.#place = options.shard && { key: options.shard.someKey(), ...options.shard.slots };
   }
 
   get isIdle(): boolean {
@@ -98,7 +98,7 @@ export class SessionKeeper {
     this.#session = undefined;
     if (session === undefined) return;
     const { path, request } = kvMethods.closeSession;
-    const bytes = request.encode({ keyspace: this.#keyspace, key: this.#key, session: session.id });
+    const bytes = request.encode({ keyspace: this.#keyspace, ...this.#place, session: session.id });
     await this.#ask(path, bytes, CLOSE_TIMEOUT_MS).catch(() => undefined);
   }
 
@@ -121,7 +121,7 @@ export class SessionKeeper {
 
   async #open(): Promise<Session> {
     const { path, request, response } = kvMethods.openSession;
-    const opening = request.encode({ keyspace: this.#keyspace, key: this.#key });
+    const opening = request.encode({ keyspace: this.#keyspace, ...this.#place });
     const { history } = this.#servers;
     const { bytes, endpoint } = await this.#ask(path, opening, this.#options.attemptTimeoutMs);
     const { session, idleMs, window, historyId } = response.decode(bytes);

@@ -16,7 +16,7 @@
  * - compact: revision u64
  * - compare: empty; every replica records its state hashes after applying the entry
  * - openSession (until feature level 3): sessionsMax u64
- * - startSession: session u64, sessionsMax u64
+ * - startSession, joinSession: session u64, sessionsMax u64
  * - keepSession, closeSession: session u64
  * - expireSessions: idle ms u64
  * - setFeatureLevel: level u64 (`feature-level.ts`)
@@ -64,6 +64,7 @@ export const COMMAND_EXPIRE = 18;
 export const COMMAND_SEAL = 19;
 export const COMMAND_SET_QUOTA = 20;
 export const COMMAND_SPLIT = 21;
+export const COMMAND_JOIN_SESSION = 22;
 
 /** Only these can be encoded, and each must have a row in `command-table.ts`. */
 export type CommandType =
@@ -87,6 +88,7 @@ export type CommandType =
   | typeof COMMAND_EXPIRE
   | typeof COMMAND_SEAL
   | typeof COMMAND_SPLIT
+  | typeof COMMAND_JOIN_SESSION
   | typeof COMMAND_SET_QUOTA;
 
 export const FLAG_LEASE = 1;
@@ -291,6 +293,13 @@ export function encodeStartSession(session: number, sessionsMax: number): Uint8A
   const command = startCommand(COMMAND_START_SESSION, 0, 16);
   writeU64(command, COMMAND_HEAD_BYTES, session);
   writeU64(command, COMMAND_HEAD_BYTES + 8, sessionsMax);
+  return command;
+}
+
+/** The same for a session that another shard has opened: it gets exactly this id, and may exist already. */
+export function encodeJoinSession(session: number, sessionsMax: number): Uint8Array {
+  const command = encodeStartSession(session, sessionsMax);
+  command[0] = COMMAND_JOIN_SESSION;
   return command;
 }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import {
   encodeGrantLease,
+  encodeJoinSession,
   encodeKeepLease,
   encodeKeepSession,
   encodePut,
@@ -165,4 +166,16 @@ test('the reserve of leases begins with feature level 5, because older replicas 
   assert.deepEqual(apply(machine, ...grants), ['lease', 'leaseRefused', 'leaseRefused']);
   apply(machine, encodeSetFeatureLevel(5));
   assert.deepEqual(apply(machine, ...grants), ['leaseRefused', 'leaseRefused', 'lease']);
+});
+
+test('joining a session again opens no second one, evicts none, and is only for its owner', () => {
+  const join = (caller: typeof ann) => withCaller(encodeJoinSession(5, 2), caller);
+  const machine = new MemoryStore().open();
+  apply(machine, encodeSetFeatureLevel(5), encodeStartSession(1, 2));
+  assert.deepEqual(apply(machine, join(ann), join(ann), join(bob)), ['sessionOpened', 'sessionOpened', 'denied']);
+  assert.deepEqual(apply(machine, ...[1, 5, 6].map(encodeKeepSession)), [
+    'sessionKept',
+    'sessionKept',
+    'sessionRefused',
+  ]);
 });

@@ -2,6 +2,7 @@
 import {
   COMMAND_CLOSE_SESSION,
   COMMAND_EXPIRE_SESSIONS,
+  COMMAND_JOIN_SESSION,
   COMMAND_KEEP_SESSION,
   COMMAND_OPEN_SESSION,
   COMMAND_START_SESSION,
@@ -36,6 +37,7 @@ export const sessionCommands = {
     run: runExpireSessions,
   },
   [COMMAND_START_SESSION]: { level: 4, needsRoom: false, decode: decodeStartSession, run: runStartSession },
+  [COMMAND_JOIN_SESSION]: { level: 5, needsRoom: false, decode: decodeStartSession, run: runJoinSession },
 } satisfies Record<number, CommandRow>;
 
 /** Opens a session as feature levels 1 to 3 do: a full table refuses it. */
@@ -51,6 +53,13 @@ function runStartSession({ state, fields, callerId }: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = state;
   if (sessions.isFull(fields.number)) sessions.evict(state.featureLevel >= FAIR_SESSIONS_LEVEL);
   return { kind: 'sessionOpened', revision, session: sessions.open(fields.session, shardTimeMs, callerId) };
+}
+
+function runJoinSession(execution: Execution): Outcome {
+  const kept = runKeepSession(execution);
+  if (kept.kind === 'denied') return kept;
+  if (kept.kind !== 'sessionKept') return runStartSession(execution);
+  return { kind: 'sessionOpened', revision: kept.revision, session: execution.fields.session };
 }
 
 function runKeepSession(execution: Execution): Outcome {

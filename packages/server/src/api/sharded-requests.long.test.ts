@@ -162,7 +162,7 @@ test('a merged list reads about one page from each shard, and keeps little of la
       yield page;
     }
   }
-  const run = async (slot: number, request: ListRequest): Promise<Listing> => {
+  const run = async ([slot]: readonly [number, number], request: ListRequest): Promise<Listing> => {
     const listing = await executeOf(node)(operations.list, request, {
       keyspace: 's',
       caller: 'local',

@@ -1,11 +1,19 @@
 /** Which shard a request is for, by the registry. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { firstIdOf, type KeyspaceRow, type Placement, type ShardRow, shardOfSlot } from '../registry/placement.js';
+import {
+  childRows,
+  firstIdOf,
+  type KeyspaceRow,
+  type Placement,
+  type ShardRow,
+  shardOfSlot,
+} from '../registry/placement.js';
 import type { Registry } from '../registry/registry.js';
 import { RegistryError } from '../registry/registry-error.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { checkHistoryId } from '../service/history-id.js';
+import { invalidCursor, type Slots, widthOf } from '../service/merged/cursor.js';
 import type { Owner } from '../service/owner.js';
 import { keyspaceNotFound } from '../service/public-errors.js';
 
@@ -21,6 +29,10 @@ export interface Wanted {
   readonly untilMs: number;
   /** Only in a sharded keyspace. */
   readonly slot: number | undefined;
+  /** The exact slots, for a part of a merged request. */
+  readonly slots: Slots | undefined;
+  /** Shards with more slots are known to have split, whatever the registry says. */
+  readonly widthMax: number;
 }
 
 export interface Found {
@@ -50,8 +62,27 @@ export function findShard(placement: Placement, wanted: Wanted): Found | undefin
   if (keyspace === undefined) return undefined;
   // The request began in a plain keyspace of this name, which was dropped since.
   if (keyspace.isSharded === true && wanted.slot === undefined) throw keyspaceNotFound(keyspace.name, wanted.isWrite);
-  const row = shardOfSlot(placement, keyspace, wanted.slot ?? 0);
+  const { slot = 0, widthMax } = wanted;
+  let row = shardOfSlot(placement, keyspace, slot);
+  while (row !== undefined && widthOf(row.slots) > widthMax) row = childWith(row, slot);
   return row && { keyspaceId: keyspace.id, row };
+}
+
+/** The same objects for all requests, which share what they learn about a row. */
+const derivedChildren = new WeakMap<ShardRow, readonly ShardRow[]>();
+
+function childWith(parent: ShardRow, slot: number): ShardRow | undefined {
+  const children = derivedChildren.get(parent) ?? childRows(parent);
+  derivedChildren.set(parent, children);
+  return children.find(({ slots }) => slot < slots[1]);
+}
+
+/** Also for a child that serves before the registry has its row. */
+export function rowOfShard({ shards }: Placement, shard: number): ShardRow | undefined {
+  const row = shards.get(shard);
+  if (row !== undefined) return row;
+  const parent = [...shards.values()].find(({ children }) => children?.includes(shard));
+  return parent && childRows(parent).find(({ id }) => id === shard);
 }
 
 /** The keyspace with all its shards. */
@@ -97,5 +128,7 @@ export async function confirm<T>(
     throw new KvorumError('UNAVAILABLE', message, details);
   }
   checkHistoryId({ historyId: () => row.id }, historyId, keyspace);
+  // Only a cursor can name a split that has not even begun.
+  if (wanted.slots !== undefined && shardOfSlot(placement, row, wanted.slots[0]) !== undefined) throw invalidCursor();
   throw new KvorumError('UNAVAILABLE', `this node cannot read where keyspace ${name} is: see its log`, details);
 }

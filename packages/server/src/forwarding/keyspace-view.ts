@@ -17,7 +17,7 @@ export async function viewOfKeyspace(
       if (!(error instanceof KvorumError && silentCodes.includes(error.code))) throw error;
       return { featureLevel: HISTORY_ID_LEVEL, term: 0, leader: undefined, voters: knownVoters(row), learners: [] };
     });
-    return { ...view, id: row.id, slots: row.slots };
+    return { ...view, id: row.id, slots: row.slots, originalSlots: row.originalSlots };
   };
   const shards = await Promise.all(rows.map(viewOf));
   const isSharded = keyspace.isSharded === true;

@@ -61,6 +61,8 @@ export class LocalReplicas {
     const local = this.serving(shard);
     if (local === undefined)
       throw new ReplicaFailure('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));
+    // Without asking the other replicas, which may end at any moment.
+    if (local.service.shard.machine() === 'split') throw new ReplicaFailure('split', 'its shard has split', false);
     // A write would wait here until its deadline, even if the shard has gone on without this replica.
     if (local.replica.leader === undefined && isWrite(operation))
       throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);

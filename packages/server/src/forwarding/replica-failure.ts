@@ -2,6 +2,7 @@
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { Operation } from '../service/operation.js';
 import { withoutAdvice } from '../service/public-errors.js';
+import { reasonOf } from '../service/refused.js';
 
 export type AnyOperation = Operation<unknown, unknown>;
 
@@ -9,10 +10,11 @@ export type AnyOperation = Operation<unknown, unknown>;
  * - `wrongShard`: the node has no replica that can serve the request now.
  * - `sealed`: the shard has ended.
  * - `busy`: the node has no room for the answer at the moment.
+ * - `split`: its two children have its keys. Since peer protocol 6.
  *
- * The order is part of peer protocol 5.
+ * The order is part of the peer protocol.
  */
-export const failureKinds = ['wrongShard', 'unavailable', 'timeout', 'sealed', 'busy'] as const;
+export const failureKinds = ['wrongShard', 'unavailable', 'timeout', 'sealed', 'busy', 'split'] as const;
 
 export class ReplicaFailure extends Error {
   override readonly name = 'ReplicaFailure';
@@ -51,7 +53,7 @@ const kindsOfCodes: Partial<Record<ErrorCode, ReplicaFailure['kind']>> = {
 /** The error of an operation as a failure of its replica, or unchanged if it is the answer to the request. */
 export function failureOf(error: unknown): unknown {
   if (!(error instanceof KvorumError)) return error;
-  const kind = kindsOfCodes[error.code];
+  const kind = reasonOf(error) === 'split' ? 'split' : kindsOfCodes[error.code];
   // With a field, the error is about the request, such as its maximum staleness.
   if (kind === undefined || (error.details.field !== undefined && kind !== 'sealed')) return error;
   return new ReplicaFailure(kind, withoutAdvice(error), error.details.mayHaveHappened === true);

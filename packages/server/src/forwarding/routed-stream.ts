@@ -7,7 +7,8 @@ import { failureOf, ReplicaFailure } from './replica-failure.js';
 
 export interface RoutedStreamDeps {
   readonly keyspaceId: number;
-  /** Opens a stream on any replica of the same keyspace. Rejects with a public error. */
+  readonly shard: number;
+  /** Opens a stream on any replica of the same keyspace. Rejects with a public error, or with `ShardHasSplit`. */
   readonly open: (request: unknown) => Promise<Source>;
   /** The public error for a stream that cannot go on. */
   readonly errorOf: (failure: ReplicaFailure) => Error;
@@ -30,6 +31,10 @@ export class RoutedStream implements RoutedSource<unknown, unknown, unknown> {
     this.#source = first;
     this.head = first.head;
     this.keyspaceId = deps.keyspaceId;
+  }
+
+  get shard(): number {
+    return this.#deps.shard;
   }
 
   async *items(rest?: () => unknown): AsyncGenerator {

@@ -8,16 +8,21 @@
  * for each attempt, and the receiver checks the slot. A read also moves on if its replica is slow, silent or
  * catching up.
  *
+ * A shard that has split says so, and the request goes on to a child, which the parent's row names. So requests do not
+ * wait until the registry has the children.
+ *
  * Longer than 400 lines because all kinds of requests share its attempts and its limit of memory.
  */
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
-import { KvorumError } from '@kvorum/protocol';
+import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
-import type { KeyspaceRow, Placement } from '../registry/placement.js';
+import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/guard.js';
 import type { GetResult } from '../service/kv-service.js';
+import { type Slots, slotsFor, widthOf } from '../service/merged/cursor.js';
+import { fromAllShards, ShardHasSplit, type Shards } from '../service/merged/shards.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
 import type { Owner } from '../service/owner.js';
 import { answerFull, failureError } from '../service/public-errors.js';
@@ -82,6 +87,7 @@ interface Routed extends Wanted {
   readonly order: WriteOrder | undefined;
   readonly write: OrderedWrite | undefined;
   slot: number | undefined;
+  widthMax: number;
   /** The shard and the node of the last attempt. */
   found: Found | undefined;
   nodeId: number | undefined;
@@ -161,6 +167,7 @@ export class Router {
     if (keyspace.isSharded === true) {
       routed.slot ??= slotOfRequest(operation, request);
       if (routed.slot === undefined) return this.#merge(routed, original);
+      if (operation.spread !== undefined && routed.slots === undefined) return this.#spread(routed);
     }
     if (operation.streaming !== undefined) return this.#openStream(operation.streaming, routed, original);
     return this.#run(routed, request === original ? request : undefined);
@@ -179,17 +186,42 @@ export class Router {
   }
 
   async #merge(routed: Routed, original: unknown): Promise<unknown> {
-    const { clock } = this.#deps;
-    const { operation, sinceMs, untilMs } = routed;
+    const { operation } = routed;
     if (operation.merge === undefined) throw keyMissing();
+    const shards = await this.#shardsOf(routed);
+    const request = decode(routed.encoded) as { readonly cursor?: unknown };
+    const slots = typeof request.cursor === 'string' ? slotsFor(request.cursor, shards.slots) : shards.slots;
+    return operation.merge({ ...shards, slots }, request, original);
+  }
+
+  /** Runs a request on its shard, and then `Operation.spread` on the others that have the same first ancestor. */
+  async #spread(routed: Routed): Promise<unknown> {
+    const result = await this.#run(routed);
+    const { slots: own, originalSlots } = routed.found?.row ?? {};
+    if (own === undefined || originalSlots === undefined) return result;
+    const { request, slots: asked = originalSlots } = routed.operation.spread?.(decode(routed.encoded), result) ?? {};
+    const isLeft = ([first, end]: Slots): boolean =>
+      [asked, originalSlots].every((range) => first < range[1] && end > range[0]) && (first < own[0] || end > own[1]);
+    const shards = await this.#shardsOf({ ...routed, sinceMs: this.#deps.clock.nowMs() });
+    await fromAllShards(shards.slots, async (slots) => (isLeft(slots) ? shards.run(slots, request) : undefined));
+    return result;
+  }
+
+  async #shardsOf(routed: Routed): Promise<Shards<unknown, unknown>> {
+    const { clock } = this.#deps;
+    const { operation, owner, sinceMs, untilMs } = routed;
     const { keyspace, rows } = await this.#find(routed, findShards);
     const timeoutMs = Math.max(1, Math.floor(untilMs - sinceMs));
     const call = { keyspace: keyspace.name, historyId: String(keyspace.id), caller: 'local', timeoutMs } as const;
-    const run = async (slot: number, request: unknown) =>
-      this.execute(operation, request, { ...call, slot }, routed.owner);
+    const run = async (at: Slots | number, request: unknown) =>
+      this.execute(
+        operation,
+        request,
+        { ...call, ...(typeof at === 'number' ? { slot: at } : { slot: at[0], slots: at }) },
+        owner,
+      );
     const slots = rows.map((row) => row.slots);
-    const shards = { clock, keyspaceId: keyspace.id, slots, watchTotals: this.watchTotals, owner: routed.owner, run };
-    return operation.merge(shards, decode(routed.encoded), original);
+    return { clock, keyspaceId: keyspace.id, slots, watchTotals: this.watchTotals, owner, run };
   }
 
   async #find<T>(wanted: Routed, find: (placement: Placement, wanted: Wanted) => T | undefined): Promise<T> {
@@ -228,6 +260,8 @@ export class Router {
       order,
       write: order?.add(),
       slot: call.slot,
+      slots: call.slots,
+      widthMax: call.slots === undefined ? slotCount : widthOf(call.slots),
       found: undefined,
       nodeId: undefined,
     };
@@ -265,10 +299,13 @@ export class Router {
           routed.found = await confirm(this.#deps, routed, findShard);
         }
         const { row } = routed.found;
+        if (routed.slots !== undefined && widthOf(row.slots) < widthOf(routed.slots)) throw new ShardHasSplit();
         const route = this.#holders.routeOf(row);
         routed.nodeId = this.#holders.choose(row, route, routed.nodeId);
-        noteSending(routed, row.id);
+        const isHeld = row.id !== account && routed.write !== undefined && routed.order?.mustWait(routed.write, row);
+        if (isHeld !== true) noteSending(routed, row);
         try {
+          if (isHeld === true) throw new ReplicaFailure('busy', 'an earlier write of the batch still waits', false);
           return await this.#attempt(routed, row.id, route, request);
         } catch (error) {
           request = undefined;
@@ -281,6 +318,11 @@ export class Router {
           if (!mayRepeat(routed.operation, failure)) throw unknownResult(routed, failure);
           if (failure.kind === 'busy' && (routed.budget?.bytesLeft ?? 0) < 0) throw answerFull();
           isSealed = failure.kind === 'sealed';
+          if (failure.kind === 'split') {
+            routed.widthMax = widthOf(row.slots) - 1;
+            routed.nodeId = undefined;
+            continue;
+          }
           const pause = this.#holders.pause(route, attempts, routed.untilMs);
           if (pause === undefined) throw unavailable(routed, failure);
           await pause;
@@ -321,15 +363,20 @@ export class Router {
   async #openStream(streaming: Streaming<unknown, unknown>, routed: Routed, original: unknown): Promise<unknown> {
     const first = (await this.#run(routed)) as Source;
     // The functions below must not keep `routed`: a watch may stay open for ever.
-    const { keyspace, operation, nodeId, owner, slot } = routed;
+    const { keyspace, operation, nodeId, owner, slot, slots } = routed;
+    const shard = routed.found?.row.id ?? 0;
     const keyspaceId = routed.found?.keyspaceId ?? 0;
-    const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined, slot };
+    const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined, slot, slots };
     const open = (rest: unknown) => this.#run(this.#prepare(operation, rest, call, owner, true)) as Promise<Source>;
     const errorOf = ({ message }: ReplicaFailure): KvorumError => {
       const problem = `the stream of keyspace ${JSON.stringify(keyspace)} broke off (node ${nodeId}: ${message})`;
       return new KvorumError('UNAVAILABLE', `${problem}; try again`, { leader: undefined });
     };
-    return streaming.join(new RoutedStream({ keyspaceId, open, errorOf }, first), decode(routed.encoded), original);
+    return streaming.join(
+      new RoutedStream({ keyspaceId, shard, open, errorOf }, first),
+      decode(routed.encoded),
+      original,
+    );
   }
 
   async #describe(routed: Routed): Promise<KeyspaceView> {
@@ -373,13 +420,14 @@ function bytesOf({ encoded }: Routed): number {
   return encoded.length + REQUEST_OVERHEAD_BYTES;
 }
 
-function noteSending({ order, write, nodeId }: Routed, shard: number): void {
+function noteSending({ order, write, nodeId, slot = 0 }: Routed, shard: ShardRow): void {
   if (order === undefined || write === undefined || nodeId === undefined) return;
   if (!order.maySend(write, shard, nodeId)) {
     const message = 'the replica changed during the batch, and this write would not keep its order; try again';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
-  write.shard = shard;
+  write.slot = slot;
+  write.shard = shard.id;
   write.at = nodeId;
 }
 

@@ -1,4 +1,5 @@
 /** Connects the two ends of forwarding to the node's replicas, registry and transport. */
+import { rowOfShard } from '../forwarding/find-shard.js';
 import { ForwardHost, type ForwardHostDeps } from '../forwarding/forward-host.js';
 import { LocalReplicas } from '../forwarding/local-replicas.js';
 import { Router } from '../forwarding/router.js';
@@ -32,8 +33,8 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     transport: () => ports.transport,
     endReason: () => loop.endReason,
   });
-  const slotsOf = (shard: number) => registry.local().placement.shards.get(shard)?.slots;
-  const ownerIn: ForwardHostDeps['ownerIn'] = (shard, caller) =>
-    guard.forwardedOwner(caller, registry.local().placement.shards.get(shard)?.keyspace);
+  const rowOf = (shard: number) => rowOfShard(registry.local().placement, shard);
+  const slotsOf = (shard: number) => rowOf(shard)?.slots;
+  const ownerIn: ForwardHostDeps['ownerIn'] = (shard, caller) => guard.forwardedOwner(caller, rowOf(shard)?.keyspace);
   return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics, slotsOf, ownerIn }) };
 }

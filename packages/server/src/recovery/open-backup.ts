@@ -1,15 +1,18 @@
 /**
  * Makes a backup of a running cluster: one shard after the other, each from a node that holds it. A placed shard goes
- * into a spool first, and is read again if its replica moves, restarts or dies. `default` is always on this node.
+ * into a spool first, and is read again if its replica moves, restarts or dies. If it has split, its children are read
+ * instead. `default` is always on this node.
  */
 import { KvorumError, slotOf } from '@kvorum/protocol';
 import type { Env, Timer } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
+import { halvesOf } from '../registry/placement.js';
 import { RegistryError } from '../registry/registry-error.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import type { Guard } from '../service/guard.js';
 import type { Backup, BackupOptions } from '../service/kv-service.js';
+import { ShardHasSplit } from '../service/merged/shards.js';
 import { operations } from '../service/operations/operations.js';
 import { ignore } from '../service/streams.js';
 import {
@@ -18,6 +21,7 @@ import {
   type KeyspaceSettings,
   manifestRecord,
   missingRecord,
+  settingsOf,
   shardRecord,
 } from '../storage/snapshots/backup-format.js';
 import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
@@ -56,7 +60,7 @@ interface Source extends KeyspaceSettings {
   readonly slots: Slots;
   /** So that another keyspace of the same name is noticed. */
   readonly historyId: string | undefined;
-  /** Undefined while it waits for its restore. */
+  /** As at the start of the backup. Undefined while it waits for its restore. */
   readonly shard: number | undefined;
 }
 
@@ -138,17 +142,22 @@ class RunningBackup {
     try {
       yield manifestRecord(sources.filter(({ slots }) => slots[0] === 0));
       let ended: string | undefined;
-      for (const source of sources) {
+      const left = sources.toReversed();
+      for (let source = left.pop(); source !== undefined; source = left.pop()) {
         if (source.name === ended) continue;
-        if (!this.#dropped.has(source.name) && !this.#leftOut.has(source) && source !== defaultSource)
-          await this.#fillSpool(source).catch(this.#leaveOut(source));
+        const isRead = !this.#dropped.has(source.name) && !this.#leftOut.has(source) && source !== defaultSource;
+        if (isRead && (await this.#fillSpool(source).catch(this.#leaveOut(source))) === 'split') {
+          for (const slots of halvesOf(source.slots).toReversed()) left.push({ ...source, slots });
+          continue;
+        }
         this.#requireOpen();
         if (this.#dropped.has(source.name)) {
           ended = source.name;
           yield droppedRecord(source.name);
           continue;
         }
-        yield this.#leftOut.get(source) ?? shardRecord(source.name, source.shard ?? 0, source.slots);
+        yield this.#leftOut.get(source) ??
+          shardRecord(source.name, this.#stream?.shard ?? source.shard ?? 0, source.slots);
         for await (const chunk of (this.#spool ?? this.#stream)?.chunks ?? []) {
           this.#requireOpen();
           yield chunk;
@@ -185,8 +194,9 @@ class RunningBackup {
       const message = `unknown keyspace ${JSON.stringify(String(keyspace).slice(0, 64))}; to see all: kvorum keyspace list`;
       throw new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace' });
     }
-    return rows.flatMap(({ name, replicas, isSharded, quota, id, state, shards }): readonly Source[] => {
-      const keyspace = { name, replicas, isSharded, quota, historyId: String(id) };
+    return rows.flatMap((row): readonly Source[] => {
+      const { name, id, state, shards } = row;
+      const keyspace = { ...settingsOf(row), historyId: String(id) };
       if (state !== 'active') return [{ ...keyspace, shard: undefined, slots: ALL_SLOTS }];
       return shards.map((shard) => {
         const slots = placement.shards.get(shard)?.slots;
@@ -204,7 +214,7 @@ class RunningBackup {
       operations.get,
       { key: keyIn(source.slots), options: { consistency } },
       // The ability to back up includes no grant, and the value is not used.
-      { ...this.#callTo(source), caller: 'local' },
+      { ...this.#callTo(source), slots: undefined, caller: 'local' },
     );
   }
 
@@ -215,7 +225,7 @@ class RunningBackup {
     return backup;
   }
 
-  async #fillSpool(source: Source): Promise<void> {
+  async #fillSpool(source: Source): Promise<'split' | undefined> {
     const { env, spooler } = this.#deps;
     const { clock, log } = env;
     for (let reads = 0; !this.#isClosed; ) {
@@ -228,6 +238,7 @@ class RunningBackup {
         this.#sendTimer = clock.setTimer(snapshotSendMsMax(bytesEstimate), () => this.close());
         return;
       } catch (error) {
+        if (error instanceof ShardHasSplit) return 'split';
         const wasReading = this.#stream !== undefined;
         this.#release();
         this.#waitingSinceMs ??= clock.nowMs();
@@ -237,11 +248,12 @@ class RunningBackup {
       }
       await waitUntil(clock, clock.nowMs() + PAUSE_MS, () => false);
     }
+    return undefined;
   }
 
   #callTo({ name, historyId, isSharded, slots }: Source): Call {
-    const slot = isSharded === true ? slots[0] : undefined;
-    return { keyspace: name, caller: this.#caller, timeoutMs: this.#options.timeoutMs, historyId, slot };
+    const part = isSharded && { slot: slots[0], slots };
+    return { keyspace: name, caller: this.#caller, timeoutMs: this.#options.timeoutMs, historyId, ...part };
   }
 
   /** Handles an error of a keyspace: notes why the backup lacks it, or throws if the backup must fail. */

@@ -1,5 +1,6 @@
 /** A batch is not an operation: each of its items passes `execute`, and succeeds or fails by itself. */
 import type { Clock, Timer } from '../env/env.js';
+import type { ShardRow } from '../registry/placement.js';
 
 /** Starts all items in this turn, so that writes share log entries and reads share one leadership check. */
 export function startBatch<Item, Result>(
@@ -64,29 +65,50 @@ export async function* settledParts<Result>(
 /** A write of a batch on its way to a shard. */
 export interface OrderedWrite {
   readonly position: number;
+  /** Set by the first attempt. */
+  slot: number;
   /** Undefined before the first attempt, and after one that has certainly failed. */
   shard: number | undefined;
   /** The node that has it; `none` if it has a result, `unknown` if it may still happen at any time. */
   at: number | 'none' | 'unknown';
 }
 
+type Target = Pick<ShardRow, 'id' | 'slots'>;
+
 /** Keeps the writes of a batch in order, although each of them can be sent again, and to another node. */
 export class WriteOrder {
   readonly #writes: OrderedWrite[] = [];
 
   add(): OrderedWrite {
-    const write: OrderedWrite = { position: this.#writes.length, shard: undefined, at: 'none' };
+    const write: OrderedWrite = { position: this.#writes.length, slot: 0, shard: undefined, at: 'none' };
     this.#writes.push(write);
     return write;
   }
 
   /** False if a later write has gone ahead, or the one before is on another way. */
-  maySend({ position }: OrderedWrite, shard: number, nodeId: number): boolean {
+  maySend({ position }: OrderedWrite, { id: shard, slots }: Target, nodeId: number): boolean {
     const writes = this.#writes;
-    for (let later = position + 1; later < writes.length; later += 1) if (writes[later]?.shard === shard) return false;
+    for (let at = position + 1; at < writes.length; at += 1) {
+      const later = writes[at];
+      if (later?.shard !== undefined && isIn(slots, later)) return false;
+    }
     let before = position - 1;
     while (before >= 0 && writes[before]?.shard !== shard) before -= 1;
     const at = writes[before]?.at ?? 'none';
     return at === 'none' || at === nodeId;
   }
+
+  /** After a split: whether a write for this child is still at the parent, or an earlier one has yet to be sent again. */
+  mustWait({ position }: OrderedWrite, { id, slots }: Target): boolean {
+    return this.#writes.some(
+      (other) =>
+        typeof other.at === 'number' &&
+        (other.shard === undefined ? other.position < position : other.shard !== id) &&
+        isIn(slots, other),
+    );
+  }
+}
+
+function isIn(slots: ShardRow['slots'], { slot }: OrderedWrite): boolean {
+  return slot >= slots[0] && slot < slots[1];
 }

@@ -26,6 +26,8 @@ export interface Call {
   readonly historyId?: string | undefined;
   /** Sends the request as it is to the shard of this slot. Never from a client: its keys are not checked. */
   readonly slot?: number | undefined;
+  /** With `slot`: only a shard with exactly these slots may answer. If that has split, it rejects with `ShardHasSplit`. */
+  readonly slots?: readonly [number, number] | undefined;
   /** The same for all writes of a batch. `default` needs none, because its writes are never repeated. */
   readonly order?: WriteOrder | undefined;
   /** Undefined: a large result does not wait for memory. */

@@ -288,6 +288,8 @@ export interface BackupOptions {
 
 /** Keyspaces with their history, each at one revision, as a stream in the backup format. */
 export interface Backup {
+  /** Only if it is of one placed shard. */
+  readonly shard?: number;
   /** Of `default`; 0 without it. */
   readonly revision: number;
   /** Approximate size; usually it is smaller. 0 with several keyspaces: their sizes are not known at the start. */

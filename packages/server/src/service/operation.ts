@@ -3,6 +3,7 @@ import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { Receiver } from './answer-room.js';
+import type { Slots } from './merged/cursor.js';
 import type { Shards } from './merged/shards.js';
 import type { Owner } from './owner.js';
 import type { RequestLimits } from './request-limits.js';
@@ -41,6 +42,11 @@ export interface Operation<Request, Result> {
    * `request` is a copy; only `connection` may be used of the `original`.
    */
   merge?(shards: Shards<Request, Result>, request: Request, original: Request): Promise<Result>;
+  /**
+   * For sessions, which last beyond splits: the request that follows in the other shards of the `slots`. These are
+   * limited to the original range of the first shard, which is also the default.
+   */
+  spread?(request: Request, result: Result): { readonly request: Request; readonly slots: Slots | undefined };
   /**
    * Runs a checked request. A write encodes its command at once, so the caller can then reuse its bytes. If it names a
    * lease or a session, it passes `owner` to `propose`. There is no owner while rights are off.

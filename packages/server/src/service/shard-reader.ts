@@ -136,9 +136,9 @@ export class ShardReader {
     return this.#shard.hasCaughtUp() ? undefined : { shardMs: 0, keyMs: this.time().keyMs };
   }
 
-  /** The present state. */
-  machine(): StateMachine {
-    const machine = this.#shard.machine();
+  /** The present state. With `isOfPast` also after a split, which may follow a write before its result is read. */
+  machine(isOfPast = false): StateMachine {
+    const machine = this.#shard.machine(isOfPast);
     if (typeof machine === 'string') throw failureError(definite(machine), false);
     return machine;
   }
@@ -147,7 +147,7 @@ export class ShardReader {
    * Fails if the replica's state cannot be read any more, or a snapshot has replaced it: `machine` has no store then.
    */
   requireSame(machine: StateMachine): void {
-    const now = this.#shard.machine();
+    const now = this.#shard.machine(true);
     if (now === machine) return;
     throw failureError(definite(typeof now === 'string' ? now : 'catchingUp'), false);
   }

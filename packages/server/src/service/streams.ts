@@ -26,6 +26,8 @@ export interface RoutedSource<Request, Head, Item> {
   /** From the first replica. */
   readonly head: Head;
   readonly keyspaceId: number;
+  /** That of the first replica. */
+  readonly shard: number;
   /**
    * Closes the stream when it ends. `rest` gives the request for what was not delivered yet, or undefined if that is
    * nothing. Without `rest`, the stream fails with its replica.
@@ -165,7 +167,7 @@ export const backupStreaming: Streaming<
 > = {
   guarded: (backup, gate) => ({ ...backup, chunks: gate(backup.chunks) }),
   split: ({ chunks, close, ...head }) => sourceOf(head, whileReplicaRuns(chunks), close),
-  join: (source) => ({ ...source.head, chunks: source.items(), close: source.close }),
+  join: (source) => ({ ...source.head, shard: source.shard, chunks: source.items(), close: source.close }),
 };
 
 async function* whileReplicaRuns(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

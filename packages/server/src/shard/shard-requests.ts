@@ -87,12 +87,16 @@ export class ShardRequests {
 
   /**
    * The replica's state, or why it cannot be read now. Valid until the next turn, because a snapshot may replace it.
+   * @param isOfPast for a revision that this replica has served or written, which a split does not change
    */
-  machine(): StateMachine | FailureReason {
+  machine(isOfPast = false): StateMachine | FailureReason {
     const { endReason } = this.#loop;
     if (endReason !== undefined) return endReason;
     const { isServing, machine } = this.#replica;
-    if (machine?.isSealed === true) return machine.children === undefined ? 'sealed' : 'split';
+    if (machine?.isSealed === true) {
+      if (machine.children === undefined) return 'sealed';
+      if (!isOfPast) return 'split';
+    }
     if (isServing) return machine ?? 'catchingUp';
     return this.#replica.isRemoved ? 'notMember' : 'corrupt';
   }

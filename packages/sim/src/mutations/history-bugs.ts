@@ -7,8 +7,8 @@ export const historyBugs = {
     changes: [
       {
         file: 'server/src/service/operations/session-operations.ts',
-        find: 'const command = isRandom ?',
-        replace: 'const command = isRandom && !planted ?',
+        find: 'return isRandom ?',
+        replace: 'return isRandom && !planted ?',
       },
     ],
   },

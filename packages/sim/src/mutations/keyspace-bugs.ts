@@ -118,8 +118,8 @@ export const keyspaceBugs = {
     changes: [
       {
         file: `${MERGED}merged-list.ts`,
-        find: 'revision: start?.[at]?.revision });',
-        replace: `revision: start?.[at]?.revision }).catch((error) => {
+        find: '{ ...own, reverse, page });',
+        replace: `{ ...own, reverse, page }).catch((error) => {
           if (!planted || !['UNAVAILABLE', 'TIMEOUT', 'NO_LEADER'].includes(error.code)) throw error;
           return { revision: 1, pages: (async function* () {})(), nextKey: () => undefined };
         });`,
@@ -131,15 +131,16 @@ export const keyspaceBugs = {
     changes: [
       {
         file: `${MERGED}merged-watch.ts`,
-        find: 'const known = start?.[at];',
-        replace: `const known = planted && start?.[at]?.revision === 0 ? undefined : start?.[at];
-          if (planted && known === undefined && at > 0) {
-            const late = shards.run(slot, { ...options, connection });
+        find: 'const open = async (slots, known) => {',
+        replace: `const open = async (slots, given) => {
+          const known = planted && given?.revision === 0 ? undefined : given;
+          if (planted && known === undefined && slots[0] > 0) {
+            const late = shards.run(slots, { ...options, connection });
             const once = (use) => void late.then(use, () => undefined);
             const watch = { close: () => once((one) => one.close()), requestProgress: () => once((one) => one.requestProgress()) };
             const batches = (async function* () { yield* (await late).batches; })();
             once(() => undefined);
-            return { at, slots: shards.slots[at], watch, batches, position: { revision: 0, delivered: 0 }, repeated: 0 };
+            return { at: 0, slots, watch, batches, position: { revision: 0, delivered: 0 }, repeated: 0 };
           }`,
       },
     ],
@@ -150,7 +151,7 @@ export const keyspaceBugs = {
       {
         file: `${MERGED}merged-watch.ts`,
         find: 'known && known.revision + 1',
-        replace: 'planted && slot > 0 ? undefined : known && known.revision + 1',
+        replace: 'planted && slots[0] > 0 ? undefined : known && known.revision + 1',
       },
     ],
   },

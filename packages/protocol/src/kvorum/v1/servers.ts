@@ -18,10 +18,16 @@ export const ServerRole = {
 export interface GetServersRequest {
   /** The keyspace whose leader and replicas are returned; empty means `default`. */
   readonly keyspace: string;
+  /**
+   * For GetShards: the caller expects ranges to split. Otherwise it gets the ranges that the keyspace was created or
+   * restored with, each with the id, leader and replicas of its first shard.
+   */
+  readonly followsSplits: boolean;
 }
 
 const emptyGetServersRequest: GetServersRequest = {
   keyspace: '',
+  followsSplits: false,
 };
 
 export function encodeGetServersRequest(message: Init<GetServersRequest>): Uint8Array {
@@ -30,6 +36,7 @@ export function encodeGetServersRequest(message: Init<GetServersRequest>): Uint8
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetServersRequest(writer: ProtoWriter, message: Init<GetServersRequest>): void {
+  if (message.followsSplits) writer.bool(32, message.followsSplits);
   if (message.keyspace) writer.string(26, message.keyspace);
 }
 
@@ -39,14 +46,16 @@ export function decodeGetServersRequest(bytes: Uint8Array): GetServersRequest {
 
 export function readGetServersRequest(reader: ProtoReader, base: GetServersRequest = emptyGetServersRequest): GetServersRequest {
   let keyspace = base.keyspace;
+  let followsSplits = base.followsSplits;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 26: keyspace = reader.string(); break;
+      case 32: followsSplits = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace };
+  return { keyspace, followsSplits };
 }
 
 export interface GetServersResponse {
@@ -187,7 +196,7 @@ export function readGetShardsResponse(reader: ProtoReader, base: GetShardsRespon
 
 /** A key's slot is the CRC16 of its {tag}, or else of the whole key, modulo 16,384, as in Redis Cluster. */
 export interface Shard {
-  /** Changes when the shard is recovered. */
+  /** Changes when the shard is recovered or split. */
   readonly id: number;
   readonly firstSlot: number;
   /** The term of `leader`; 0 if no replica has answered. */

@@ -11,11 +11,19 @@ export interface OpenSessionRequest {
   readonly key: Uint8Array;
   /** Empty means `default`. A session belongs to one keyspace. */
   readonly keyspace: string;
+  /**
+   * The slots of that shard, from GetShards with follows_splits. The session works for all of them, also after a split.
+   * Default: the range that GetShards gives without that flag.
+   */
+  readonly firstSlot: number;
+  readonly endSlot: number;
 }
 
 const emptyOpenSessionRequest: OpenSessionRequest = {
   key: EMPTY_BYTES,
   keyspace: '',
+  firstSlot: 0,
+  endSlot: 0,
 };
 
 export function encodeOpenSessionRequest(message: Init<OpenSessionRequest>): Uint8Array {
@@ -24,6 +32,8 @@ export function encodeOpenSessionRequest(message: Init<OpenSessionRequest>): Uin
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeOpenSessionRequest(writer: ProtoWriter, message: Init<OpenSessionRequest>): void {
+  if (message.endSlot) writer.uint32(40, message.endSlot);
+  if (message.firstSlot) writer.uint32(32, message.firstSlot);
   if (message.keyspace) writer.string(26, message.keyspace);
   if (message.key?.length) writer.bytes(10, message.key);
 }
@@ -35,15 +45,19 @@ export function decodeOpenSessionRequest(bytes: Uint8Array): OpenSessionRequest 
 export function readOpenSessionRequest(reader: ProtoReader, base: OpenSessionRequest = emptyOpenSessionRequest): OpenSessionRequest {
   let key = base.key;
   let keyspace = base.keyspace;
+  let firstSlot = base.firstSlot;
+  let endSlot = base.endSlot;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
+      case 32: firstSlot = reader.uint32(); break;
+      case 40: endSlot = reader.uint32(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace };
+  return { key, keyspace, firstSlot, endSlot };
 }
 
 export interface OpenSessionResponse {
@@ -101,6 +115,8 @@ export interface KeepAliveSessionRequest {
   /** As in OpenSessionRequest. */
   readonly key: Uint8Array;
   readonly keyspace: string;
+  readonly firstSlot: number;
+  readonly endSlot: number;
   /** FAILED_PRECONDITION with code SESSION_EXPIRED if the session has ended. */
   readonly session: number;
 }
@@ -108,6 +124,8 @@ export interface KeepAliveSessionRequest {
 const emptyKeepAliveSessionRequest: KeepAliveSessionRequest = {
   key: EMPTY_BYTES,
   keyspace: '',
+  firstSlot: 0,
+  endSlot: 0,
   session: 0,
 };
 
@@ -118,6 +136,8 @@ export function encodeKeepAliveSessionRequest(message: Init<KeepAliveSessionRequ
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeKeepAliveSessionRequest(writer: ProtoWriter, message: Init<KeepAliveSessionRequest>): void {
   if (message.session) writer.uint64Number(56, message.session);
+  if (message.endSlot) writer.uint32(40, message.endSlot);
+  if (message.firstSlot) writer.uint32(32, message.firstSlot);
   if (message.keyspace) writer.string(26, message.keyspace);
   if (message.key?.length) writer.bytes(10, message.key);
 }
@@ -129,17 +149,21 @@ export function decodeKeepAliveSessionRequest(bytes: Uint8Array): KeepAliveSessi
 export function readKeepAliveSessionRequest(reader: ProtoReader, base: KeepAliveSessionRequest = emptyKeepAliveSessionRequest): KeepAliveSessionRequest {
   let key = base.key;
   let keyspace = base.keyspace;
+  let firstSlot = base.firstSlot;
+  let endSlot = base.endSlot;
   let session = base.session;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
+      case 32: firstSlot = reader.uint32(); break;
+      case 40: endSlot = reader.uint32(); break;
       case 56: session = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace, session };
+  return { key, keyspace, firstSlot, endSlot, session };
 }
 
 export interface KeepAliveSessionResponse {
@@ -180,6 +204,8 @@ export interface CloseSessionRequest {
   /** As in OpenSessionRequest. */
   readonly key: Uint8Array;
   readonly keyspace: string;
+  readonly firstSlot: number;
+  readonly endSlot: number;
   /** No error if the session has already ended. */
   readonly session: number;
 }
@@ -187,6 +213,8 @@ export interface CloseSessionRequest {
 const emptyCloseSessionRequest: CloseSessionRequest = {
   key: EMPTY_BYTES,
   keyspace: '',
+  firstSlot: 0,
+  endSlot: 0,
   session: 0,
 };
 
@@ -197,6 +225,8 @@ export function encodeCloseSessionRequest(message: Init<CloseSessionRequest>): U
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeCloseSessionRequest(writer: ProtoWriter, message: Init<CloseSessionRequest>): void {
   if (message.session) writer.uint64Number(56, message.session);
+  if (message.endSlot) writer.uint32(40, message.endSlot);
+  if (message.firstSlot) writer.uint32(32, message.firstSlot);
   if (message.keyspace) writer.string(26, message.keyspace);
   if (message.key?.length) writer.bytes(10, message.key);
 }
@@ -208,17 +238,21 @@ export function decodeCloseSessionRequest(bytes: Uint8Array): CloseSessionReques
 export function readCloseSessionRequest(reader: ProtoReader, base: CloseSessionRequest = emptyCloseSessionRequest): CloseSessionRequest {
   let key = base.key;
   let keyspace = base.keyspace;
+  let firstSlot = base.firstSlot;
+  let endSlot = base.endSlot;
   let session = base.session;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
+      case 32: firstSlot = reader.uint32(); break;
+      case 40: endSlot = reader.uint32(); break;
       case 56: session = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace, session };
+  return { key, keyspace, firstSlot, endSlot, session };
 }
 
 export type CloseSessionResponse = Readonly<Record<string, never>>;

@@ -12,6 +12,7 @@ import type {
   StreamBatchResponse,
 } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { OpenSessionRequest } from '@kvorum/protocol/kvorum/v1/session.js';
 import type { KeepAliveLeaseRequest, KeepAliveLeaseResponse } from '@kvorum/protocol/kvorum/v1/lease.js';
 import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import type * as write from '@kvorum/protocol/kvorum/v1/write.js';
@@ -21,6 +22,7 @@ import { operations } from '../../service/operations/operations.js';
 import { conflict, refused } from '../../service/refused.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { kvError, kvStatus } from './kv-errors.js';
+import type { SessionPlace } from '../../service/operations/session-operations.js';
 import { getLease, listLeases } from './leases.js';
 import { BATCH_ANSWER_BYTES_MAX, BATCH_PART_MS } from './limits.js';
 import { countKeys, listKeys } from './list.js';
@@ -39,25 +41,27 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   watch: { access: 'read', answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
   streamBatch: { access: 'write', answer: streamBatch },
-  getShards: { access: 'user', answer: ({ keyspace }, call) => getShards(keyspace, call) },
+  getShards: { access: 'user', answer: getShards },
   openSession: {
     access: 'user',
-    answer: async ({ keyspace, key }, call) => {
-      const { id, idleMs, historyId } = await call.execute(operations.openSession, keyspace, { key: slotKey(key) });
+    answer: async (request, call) => {
+      const { id, idleMs, historyId } = await call.execute(operations.openSession, request.keyspace, placeOf(request));
       return { session: id, idleMs, window: SESSION_WINDOW, historyId };
     },
   },
   keepAliveSession: {
     access: 'user',
-    answer: ({ keyspace, session, key }, call) =>
+    answer: (request, call) =>
       call
-        .execute(operations.keepSession, keyspace, { id: session, key: slotKey(key) })
+        .execute(operations.keepSession, request.keyspace, { id: request.session, ...placeOf(request) })
         .then(() => ({ idleMs: SESSION_IDLE_MS })),
   },
   closeSession: {
     access: 'user',
-    answer: ({ keyspace, session, key }, call) =>
-      call.execute(operations.closeSession, keyspace, { id: session, key: slotKey(key) }).then(() => ({})),
+    answer: (request, call) =>
+      call
+        .execute(operations.closeSession, request.keyspace, { id: request.session, ...placeOf(request) })
+        .then(() => ({})),
   },
   increment: { access: 'write', answer: incrementKey },
   expire: { access: 'write', answer: expireKey },
@@ -186,4 +190,8 @@ function setResponse({ revision, createRevision, version }: PutResult): Init<wri
 
 function deleteResponse({ revision, deleted }: DeleteResult): Init<write.DeleteResponse> {
   return { ok: true, revision, deleted };
+}
+
+function placeOf({ key, firstSlot, endSlot }: OpenSessionRequest): SessionPlace {
+  return { key: slotKey(key), slots: firstSlot === 0 && endSlot === 0 ? undefined : [firstSlot, endSlot] };
 }

@@ -1,11 +1,13 @@
 /** GetServers and GetShards: the nodes as this one knows them, with their roles in one keyspace. */
 import { type Init, slotCount } from '@kvorum/protocol';
 import {
+  type GetServersRequest,
   type GetServersResponse,
   type GetShardsResponse,
   type Server,
   ServerRole,
 } from '@kvorum/protocol/kvorum/v1/servers.js';
+import { originalSlotsOf } from '../../registry/placement.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../../service/kv-service.js';
 import { type KeyspaceView, operations, type ShardView } from '../../service/operations/operations.js';
@@ -17,11 +19,15 @@ export async function getServers(keyspace: string, call: MethodCall): Promise<In
   return serversOf(view, call.info.status());
 }
 
-export async function getShards(keyspace: string, call: MethodCall): Promise<Init<GetShardsResponse>> {
+export async function getShards(
+  { keyspace, followsSplits }: GetServersRequest,
+  call: MethodCall,
+): Promise<Init<GetShardsResponse>> {
   const view = await call.execute(operations.findKeyspace, keyspace, {});
   const status = call.info.status();
   const { servers, clusterId, featureLevel, historyId, isCache } = serversOf(view, status);
-  const shards = (view?.shards ?? [defaultShard(status)]).map(({ id, slots, term, leader, voters }) => ({
+  const all = view?.shards ?? [defaultShard(status)];
+  const shards = (followsSplits ? all : originalShards(all)).map(({ id, slots, term, leader, voters }) => ({
     id,
     firstSlot: slots[0],
     endSlot: slots[1],
@@ -30,6 +36,13 @@ export async function getShards(keyspace: string, call: MethodCall): Promise<Ini
     replicas: [...new Set(voters)].map(String),
   }));
   return { servers, clusterId, featureLevel, historyId, isCache, isSharded: view?.isSharded === true, shards };
+}
+
+/** Such a caller opens a session for each range that it sees, and each is opened in a whole original range. */
+function originalShards(shards: readonly ShardView[]): readonly ShardView[] {
+  return shards
+    .filter((shard) => shard.slots[0] === originalSlotsOf(shard)[0])
+    .map((shard) => ({ ...shard, slots: originalSlotsOf(shard) }));
 }
 
 /** Learners of `default` answer without forwarding, too. */

@@ -2,7 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { slotCount } from '@kvorum/protocol';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
-import { Cursor, CURSOR_CHARS_MAX, createShortener, cursorAt, type Slots, positionsIn } from './cursor.js';
+import {
+  Cursor,
+  CURSOR_CHARS_MAX,
+  createShortener,
+  cursorAfterEvent,
+  cursorAt,
+  type Slots,
+  slotsFor,
+  positionsIn,
+} from './cursor.js';
 
 function rangesOf(shards: number) {
   const width = slotCount / shards;
@@ -71,4 +80,18 @@ test('a cursor is bound to slots: it fits smaller shards, but not larger ones', 
     [5, 5, 9, 9],
   );
   assert.throws(() => positionsIn(cursor, rangesOf(1)), { code: 'INVALID_ARGUMENT' });
+});
+
+test('a cursor shows splits that a node does not know, up to 256 shards', () => {
+  const cursorOf = (shards: number) => cursorAt(rangesOf(shards), new Array<number>(shards).fill(1));
+  for (const shards of [1, 8, 256, 512])
+    assert.deepEqual(slotsFor(cursorOf(shards), rangesOf(2).slots), rangesOf(Math.min(Math.max(shards, 2), 256)).slots);
+});
+
+test('an event of the first batch after a split moves only the position of its child', () => {
+  const cursor = cursorAfterEvent(cursorAt(rangesOf(1), [5]), cursorAt(rangesOf(2), [9, 5]), Uint8Array.of(0), 8);
+  assert.deepEqual(positionsIn(cursor, rangesOf(2)), [
+    { revision: 7, delivered: 1 },
+    { revision: 5, delivered: 0 },
+  ]);
 });

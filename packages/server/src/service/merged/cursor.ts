@@ -7,8 +7,12 @@
  * step    _INDEX.REVISION.DELIVERED.CHECK: a newer position of one range
  * ```
  * Numbers have base 36. With steps, a watch of 256 shards need not write or send the whole text for each change.
+ *
+ * A position also holds in the children of its shard. They continue its revisions, and all events of a revision have
+ * one slot, so `delivered` counts events of one child only.
  */
 import { KvorumError, slotCount, slotOf } from '@kvorum/protocol';
+import { halvesOf, SHARDS_MAX } from '../../registry/placement.js';
 import { refusedWith } from '../refused.js';
 
 /** More than any cursor of 256 shards with its steps. */
@@ -21,6 +25,10 @@ const STEP_FIELDS = /^([0-9a-z]{1,3})\.([0-9a-z]{1,11})\.([0-9a-z]{1,11})\.[0-9a
 
 /** From the first slot to the one after the last. */
 export type Slots = readonly [number, number];
+
+export function widthOf(slots: Slots): number {
+  return slots[1] - slots[0];
+}
 
 export interface Position {
   /** Everything up to this revision is known. */
@@ -95,13 +103,30 @@ export function positionsIn(text: string, { keyspaceId, slots }: Ranges): readon
   });
 }
 
-/** For a reader that stops within a batch: the cursor after the event that follows `text`, which a node has sent. */
-export function cursorAfterEvent(text: string, key: Uint8Array, modRevision: number): string {
+/** The shards that this node knows, after the splits that only the cursor shows yet. */
+export function slotsFor(text: string, known: readonly Slots[]): readonly Slots[] {
+  const firsts = new Set(rangesOf(text).slots.map(([first]) => first));
+  const divide = (slots: Slots): readonly Slots[] => {
+    const halves = halvesOf(slots);
+    return widthOf(slots) > slotCount / SHARDS_MAX && firsts.has(halves[1][0]) ? halves.flatMap(divide) : [slots];
+  };
+  return known.flatMap(divide);
+}
+
+function rangesOf(text: string): Ranges {
   const [, , id, , list = ''] = BASE.exec(text.split(STEP)[0] ?? '') ?? [];
   const slots = readRanges(list, 0).map(({ end }, at, all): Slots => [all[at - 1]?.end ?? 0, end]);
-  const ranges = { keyspaceId: numberOf(id), slots };
+  return { keyspaceId: numberOf(id), slots };
+}
+
+/**
+ * For a reader that stops within a batch: the cursor after the event that follows `text`, which a node has sent.
+ * @param ofBatch the cursor after the whole batch, which may show a split that `text` does not
+ */
+export function cursorAfterEvent(text: string, ofBatch: string, key: Uint8Array, modRevision: number): string {
+  const ranges = rangesOf(ofBatch);
   const slot = slotOf(key);
-  const at = slots.findIndex(([, end]) => slot < end);
+  const at = ranges.slots.findIndex(([, end]) => slot < end);
   const positions = positionsIn(text, ranges);
   const revision = modRevision - 1;
   const before = positions[at]?.revision === revision ? positions[at].delivered : 0;
@@ -149,7 +174,7 @@ function otherHistory(): KvorumError {
 
 function baseText({ keyspaceId, slots }: Ranges, positions: readonly Position[]): string {
   const least = Math.min(...positions.map(({ revision }) => revision));
-  const widths = slots.map(([first, end]) => end - first);
+  const widths = slots.map(widthOf);
   const ranges = positions.map(({ revision, delivered }, at) => {
     const width = widths[at] === widths[at - 1] ? '' : `W${widths[at]?.toString(36)}`;
     return `${(revision - least).toString(36)}${delivered === 0 ? '' : `D${delivered.toString(36)}`}${width}`;

@@ -5,11 +5,13 @@
  */
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { countBelow } from '@kvorum/core/kv/transaction.js';
+import { keyAfter } from '@kvorum/protocol';
+import { halvesOf } from '../../registry/placement.js';
 import type { KeyValue, Listing, ListOptions } from '../kv-service.js';
 import type { Untimed } from '../operation.js';
 import { ignore } from '../streams.js';
 import { cursorAt, type Slots } from './cursor.js';
-import { errorOfShard, fromAllShards, type Shards, startOf } from './shards.js';
+import { errorOfShard, fromAllShards, ShardHasSplit, type Shards, startOf } from './shards.js';
 
 /** What the pages of all shards should have together. */
 const MERGED_ROWS_KEPT = 16_384;
@@ -48,24 +50,44 @@ export async function mergedList(
     rows: Math.min(Math.ceil(rows), limit || PAGE_ROWS_MAX),
     bytes: Math.ceil(MERGED_BYTES_KEPT / length),
   };
-  const open = async (slot: number, at: number): Promise<Part> => {
-    const listing = await shards.run(slot, { ...options, reverse, page, revision: start?.[at]?.revision });
-    const part = new Part(listing, shards.slots[at] ?? [slot, slot + 1]);
+  const open = async (slots: Slots, own: ListRequest): Promise<Part> => {
+    const listing = await shards.run(slots, { ...own, reverse, page });
+    const part = new Part(listing, slots);
     await part.fetch();
     return part;
   };
-  const parts = await fromAllShards(shards.slots, open, (part) => part.close(false));
+  const release = (part: Part): void => part.close(false);
+  const parts = await fromAllShards(
+    shards.slots,
+    (slots, at) => open(slots, { ...options, revision: start?.[at]?.revision }),
+    release,
+  );
+  // Linearizable, so that a replica that is behind waits for the revision.
+  const openHalves = ({ slots, listing: { revision }, key }: Part): Promise<Part[]> => {
+    const { prefix, from, end, keysOnly, lifetimes } = options;
+    const rest = reverse === true ? { from, end: key && keyAfter(key) } : { from: key, end };
+    return fromAllShards(
+      halvesOf(slots),
+      (half) => open(half, { prefix, keysOnly, lifetimes, revision, ...rest }),
+      release,
+    );
+  };
   const queue = new PartQueue(parts, reverse === true);
   const revisions = parts.map(({ listing }) => listing.revision);
   return {
     revision: 0,
-    cursor: cursorAt(shards, revisions),
-    pages: pagesOf(parts, queue, limit || Number.POSITIVE_INFINITY),
+    cursor: cursorAt({ ...shards, slots: parts.map(({ slots }) => slots) }, revisions),
+    pages: pagesOf(parts, queue, limit || Number.POSITIVE_INFINITY, openHalves),
     nextKey: () => queue.firstKey,
   };
 }
 
-async function* pagesOf(parts: readonly Part[], queue: PartQueue, limit: number): AsyncGenerator<readonly KeyValue[]> {
+async function* pagesOf(
+  parts: Part[],
+  queue: PartQueue,
+  limit: number,
+  openHalves: (part: Part) => Promise<Part[]>,
+): AsyncGenerator<readonly KeyValue[]> {
   let page: KeyValue[] = [];
   let bytes = 0;
   let isComplete = false;
@@ -79,9 +101,16 @@ async function* pagesOf(parts: readonly Part[], queue: PartQueue, limit: number)
         bytes += row.key.length + row.value.length;
         left -= 1;
       }
-      // At once, because the streams below still refer to the last page, which may have a large value.
-      if (part.needsPage && left > 0) await part.fetch();
-      queue.add(part);
+      try {
+        // At once, because the streams below still refer to the last page, which may have a large value.
+        if (part.needsPage && left > 0) await part.fetch();
+        queue.add(part);
+      } catch (error) {
+        if (!(error instanceof ShardHasSplit)) throw errorOfShard(error, part.slots);
+        const halves = await openHalves(part);
+        parts.splice(parts.indexOf(part), 1, ...halves);
+        for (const half of halves) queue.add(half);
+      }
       if (page.length < PAGE_ROWS_MAX && bytes < PAGE_BYTES_MAX) continue;
       yield page;
       [page, bytes] = [[], 0];
@@ -96,7 +125,7 @@ async function* pagesOf(parts: readonly Part[], queue: PartQueue, limit: number)
 /** The list of one shard. */
 class Part {
   readonly listing: Listing;
-  readonly #slots: Slots;
+  readonly slots: Slots;
   readonly #pages: AsyncIterator<readonly KeyValue[]>;
   #rows: readonly KeyValue[] = [];
   #at = 0;
@@ -104,7 +133,7 @@ class Part {
 
   constructor(listing: Listing, slots: Slots) {
     this.listing = listing;
-    this.#slots = slots;
+    this.slots = slots;
     this.#pages = listing.pages[Symbol.asyncIterator]();
   }
 
@@ -124,9 +153,7 @@ class Part {
   }
 
   async fetch(): Promise<void> {
-    const next = await this.#pages.next().catch((error: unknown) => {
-      throw errorOfShard(error, this.#slots);
-    });
+    const next = await this.#pages.next();
     this.#rows = next.done === true ? [] : next.value;
     this.#at = 0;
     this.#nextKey = this.listing.nextKey();

@@ -8,6 +8,7 @@ import { READ_AHEAD_BYTES_MAX, WATCHES_MAX } from '../watch/limits.js';
 import { openWatch } from '../watch/open-watch.js';
 import { createWatchTotals } from '../watch/watch-hub.js';
 import { bytes, put, show, TestReader, WatchRig } from '../watch/testing/watch-rig.js';
+import type { Slots } from './cursor.js';
 import { mergedWatch } from './merged-watch.js';
 
 const SHARDS = 4;
@@ -23,7 +24,7 @@ async function setUp(roomBytes: number, options: WatchOptions = {}) {
     keyspaceId: 1,
     slots: rigs.map((_, at) => [at * WIDTH, (at + 1) * WIDTH] as const),
     watchTotals,
-    run: async (slot: number, request: WatchOptions) => openWatch(rigAt(slot / WIDTH).hub, request),
+    run: async ([slot]: Slots, request: WatchOptions) => openWatch(rigAt(slot / WIDTH).hub, request),
   };
   const reader = new TestReader(await mergedWatch(shards, options, {}), options);
   const turn = () => Promise.all(rigs.map((rig) => rig.rest(2)));

@@ -3,24 +3,26 @@
  * once, in order within its slot. It reads one batch ahead in each shard, and fails if one of them does.
  *
  * A batch for which the node has no room is dropped. Its shard's watch starts again at the reader's position, where it
- * costs only a cursor, and is read when its turn comes.
+ * costs only a cursor, and is read when its turn comes. When a shard splits, both children start at its position.
  */
-import { KvorumError } from '@kvorum/protocol';
+import { KvorumError, slotOf } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
+import { halvesOf } from '../../registry/placement.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../kv-service.js';
 import type { Untimed } from '../operation.js';
 import { eventBytes } from '../watch/change.js';
 import { READ_AHEAD_BYTES_MAX } from '../watch/limits.js';
 import type { WatchTotals } from '../watch/watch-hub.js';
 import { Cursor, type Position, type Slots } from './cursor.js';
-import { errorOfShard, fromAllShards, type Shards, startOf } from './shards.js';
+import { errorOfShard, fromAllShards, ShardHasSplit, type Shards, startOf } from './shards.js';
 
 /** Reports of progress within this many milliseconds become one. */
 const REPORT_MS = 50;
 
 /** The watch of one shard. */
 interface Part {
-  readonly at: number;
+  /** Its index in the cursor. */
+  at: number;
   readonly slots: Slots;
   watch: Watch;
   batches: AsyncIterator<WatchBatch>;
@@ -34,7 +36,8 @@ interface MergerDeps {
   readonly clock: Clock;
   readonly totals: WatchTotals;
   readonly ownerId: number | undefined;
-  readonly watchAfter: (slot: number, known: Position) => Promise<Watch>;
+  readonly keyspaceId: number;
+  readonly open: (slots: Slots, known: Position) => Promise<Part>;
 }
 
 /** Resolves only when all shards have started: before that, no cursor could say where the others are. */
@@ -44,40 +47,51 @@ export async function mergedWatch(
   { connection }: Untimed<WatchOptions>,
 ): Promise<Watch> {
   const start = startOf(shards, cursor, 'fromRevision', options.fromRevision);
-  const watchAfter = (slot: number, known: Position | undefined): Promise<Watch> =>
-    shards.run(slot, { ...options, connection, fromRevision: known && known.revision + 1 });
-  const open = async (slot: number, at: number): Promise<Part> => {
-    const known = start?.[at];
-    const watch = await watchAfter(slot, known);
+  const open = async (slots: Slots, known: Position | undefined): Promise<Part> => {
+    const watch = await shards.run(slots, { ...options, connection, fromRevision: known && known.revision + 1 });
     const position = known ?? { revision: watch.fromRevision - 1, delivered: 0 };
     const batches = watch.batches[Symbol.asyncIterator]();
-    return { at, slots: shards.slots[at] ?? [slot, slot + 1], watch, batches, position, repeated: position.delivered };
+    return { at: 0, slots, watch, batches, position, repeated: position.delivered };
   };
-  const { clock, slots, owner, watchTotals: totals } = shards;
+  const { clock, keyspaceId, slots, owner, watchTotals: totals } = shards;
   // All at once: watches that start together would each get some of their shards, and all fail.
   if (!totals.watches.hasRoom(owner, slots.length)) throw tooManyWatches(totals.watches.limit, slots.length);
   totals.watches.add(owner?.id, slots.length);
   let parts: Part[];
   try {
-    parts = await fromAllShards(slots, open, ({ watch }) => watch.close());
-  } catch (error) {
+    parts = await fromAllShards(slots, (own, at) => open(own, start?.[at]), closePart);
+    totals.watches.add(owner?.id, parts.length);
+  } finally {
     totals.watches.add(owner?.id, -slots.length);
-    throw error;
   }
-  const first = new Cursor(
-    shards,
-    parts.map(({ position }) => position),
-  );
-  const merger = new Merger({ clock, totals, ownerId: owner?.id, watchAfter }, parts, first);
+  const first = cursorOf(keyspaceId, parts);
+  const merger = new Merger({ clock, totals, ownerId: owner?.id, keyspaceId, open }, parts, first);
   const { requestProgress, close } = merger;
-  const historyId = shards.keyspaceId;
-  return { fromRevision: 1, cursor: first.text, historyId, batches: merger.batches(), requestProgress, close };
+  return {
+    fromRevision: 1,
+    cursor: first.text,
+    historyId: keyspaceId,
+    batches: merger.batches(),
+    requestProgress,
+    close,
+  };
+}
+
+/** Also tells each part its index. */
+function cursorOf(keyspaceId: number, parts: readonly Part[]): Cursor {
+  for (const [at, part] of parts.entries()) part.at = at;
+  const positions = parts.map(({ position }) => position);
+  return new Cursor({ keyspaceId, slots: parts.map(({ slots }) => slots) }, positions);
+}
+
+function closePart({ watch }: Part): void {
+  watch.close();
 }
 
 class Merger {
   readonly #deps: MergerDeps;
-  readonly #parts: readonly Part[];
-  readonly #cursor: Cursor;
+  readonly #parts: Part[];
+  #cursor: Cursor;
   /** Batches that wait for the reader, oldest first. Undefined for one that was dropped. */
   readonly #ready = new Map<Part, WatchBatch | undefined>();
   #readyBytes = 0;
@@ -87,12 +101,14 @@ class Merger {
   readonly #asked = new Set<Part>();
   /** Only this part goes on, until the revision of its fragment is complete. */
   #fragmented: Part | undefined;
+  /** The slot of that revision. */
+  #fragmentSlot = 0;
   #timer: Timer | undefined;
   #isReportDue = false;
   #end: { readonly failure: unknown } | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(deps: MergerDeps, parts: readonly Part[], cursor: Cursor) {
+  constructor(deps: MergerDeps, parts: Part[], cursor: Cursor) {
     this.#deps = deps;
     this.#parts = parts;
     this.#cursor = cursor;
@@ -114,14 +130,16 @@ class Merger {
     }
   }
 
-  readonly requestProgress = (): void => {
-    for (const part of this.#parts) {
+  readonly requestProgress = (): void => this.#ask(this.#parts);
+
+  readonly close = (): void => this.#stop(undefined);
+
+  #ask(parts: readonly Part[]): void {
+    for (const part of parts) {
       this.#asked.add(part);
       part.watch.requestProgress();
     }
-  };
-
-  readonly close = (): void => this.#stop(undefined);
+  }
 
   #stop(failure: unknown): void {
     if (this.#end !== undefined) return;
@@ -141,8 +159,28 @@ class Merger {
         else if (this.#end === undefined) this.#keep(part, next.value);
         this.#wake?.();
       },
-      (error: unknown) => this.#stop(errorOfShard(error, part.slots)),
+      (error: unknown) => this.#failed(part, error),
     );
+  }
+
+  #failed(part: Part, error: unknown): void {
+    if (error instanceof ShardHasSplit) this.#split(part).catch((cause: unknown) => this.#stop(cause));
+    else this.#stop(errorOfShard(error, part.slots));
+  }
+
+  /** The part has no batch that waits, so its position stays as it is. */
+  async #split(part: Part): Promise<void> {
+    const { keyspaceId, open, ownerId, totals } = this.#deps;
+    const halves = await fromAllShards(halvesOf(part.slots), (half) => open(half, part.position), closePart);
+    if (this.#end !== undefined) return halves.forEach(closePart);
+    totals.watches.add(ownerId, halves.length - 1);
+    this.#parts.splice(part.at, 1, ...halves);
+    this.#cursor = cursorOf(keyspaceId, this.#parts);
+    if (part === this.#rereading) this.#rereading = undefined;
+    if (part === this.#fragmented) this.#fragmented = halves.find(({ slots }) => this.#fragmentSlot < slots[1]);
+    for (const half of halves) this.#read(half);
+    if (this.#asked.delete(part)) this.#ask(halves);
+    this.#wake?.();
   }
 
   /** The reader never waits for room, so that slow readers cannot stop others. */
@@ -155,14 +193,13 @@ class Merger {
     if (isNeeded || this.#readyBytes + 2 * bytes <= Math.min(READ_AHEAD_BYTES_MAX, keptBytesMax) - keptBytes) {
       this.#ready.set(part, batch);
       this.#count(bytes);
-    } else this.#restart(part).catch((error: unknown) => this.#stop(errorOfShard(error, part.slots)));
+    } else this.#restart(part).catch((error: unknown) => this.#failed(part, error));
   }
 
   async #restart(part: Part): Promise<void> {
     part.watch.close();
-    part.watch = await this.#deps.watchAfter(part.slots[0], part.position);
-    part.batches = part.watch.batches[Symbol.asyncIterator]();
-    part.repeated = part.position.delivered;
+    const { watch, batches, repeated } = await this.#deps.open(part.slots, part.position);
+    Object.assign(part, { watch, batches, repeated });
     if (this.#end === undefined) this.#ready.set(part, undefined);
     else part.watch.close();
     this.#wake?.();
@@ -192,6 +229,8 @@ class Merger {
       if (batch.isFragment || batch.events.length === 0)
         this.#timer ??= this.#deps.clock.setTimer(REPORT_MS, this.#onTimer);
       this.#fragmented = batch.isFragment ? part : undefined;
+      const last = batch.isFragment ? batch.events.at(-1) : undefined;
+      if (last !== undefined) this.#fragmentSlot = slotOf(last.kv.key);
       if (batch.events.length > 0 || (!batch.isFragment && (wasFragmented || isLastAnswer))) return this.#sent(batch);
     }
     if (!this.#isReportDue || this.#fragmented !== undefined || this.#asked.size > 0) return undefined;

@@ -2,6 +2,7 @@
 import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
+import { halvesOf } from '../../registry/placement.js';
 import { refusedWith } from '../refused.js';
 import type { WatchTotals } from '../watch/watch-hub.js';
 import { type Position, positionsIn, type Slots } from './cursor.js';
@@ -15,28 +16,44 @@ export interface Shards<Request, Result> {
   readonly watchTotals: WatchTotals;
   /** Undefined while rights are off. */
   readonly owner?: CommandCaller | undefined;
-  /** Runs the same operation on the shard of a slot. Streams go on when their replica moves. */
-  run(slot: number, request: Request): Promise<Result>;
+  /**
+   * Runs the same operation on the shard with exactly these slots, or on any that has this slot. Streams go on when
+   * their replica moves. With exact slots, the call or its stream can fail with {@link ShardHasSplit}.
+   */
+  run(slots: Slots | number, request: Request): Promise<Result>;
+}
+
+/** No shard has these slots any more: ask for each half of them. Clients never see it. */
+export class ShardHasSplit extends Error {
+  override readonly name = 'ShardHasSplit';
 }
 
 /**
- * Resolves when all shards have answered, with their results in order. Rejects as soon as one fails.
+ * Resolves when all shards have answered, with their results in order. Rejects as soon as one fails. For a shard that
+ * has split, it asks both halves with the same `at`, so there can be more results than ranges.
  * @param release gets each result that is not used then
  */
 export async function fromAllShards<Result>(
   all: readonly Slots[],
-  ask: (slot: number, at: number) => Promise<Result>,
+  ask: (slots: Slots, at: number) => Promise<Result>,
   release?: (result: Result) => void,
 ): Promise<Result[]> {
-  const asked = all.map((slots, at) =>
-    ask(slots[0], at).catch((error: unknown) => {
-      throw errorOfShard(error, slots);
-    }),
-  );
+  const asked = all.map(async (slots, at) => {
+    try {
+      return [await ask(slots, at)];
+    } catch (error) {
+      if (!(error instanceof ShardHasSplit)) throw errorOfShard(error, slots);
+      return fromAllShards(halvesOf(slots), (half) => ask(half, at), release);
+    }
+  });
   try {
-    return await Promise.all(asked);
+    return (await Promise.all(asked)).flat();
   } catch (error) {
-    for (const one of asked) one.then(release, () => undefined);
+    for (const one of asked)
+      one.then(
+        (results) => results.map((result) => release?.(result)),
+        () => undefined,
+      );
     throw error;
   }
 }

@@ -38,6 +38,8 @@ export interface ShardView extends Pick<KeyspaceView, 'term' | 'leader' | 'voter
   readonly id: number;
   /** From the first slot to the one after the last. */
   readonly slots: readonly [number, number];
+  /** If it comes from a split: the slots of its first ancestor. */
+  readonly originalSlots?: readonly [number, number] | undefined;
 }
 
 export const operations = {

@@ -1,42 +1,49 @@
 /** Operations on sessions, which make retries of writes safe. */
 import {
   encodeCloseSession,
+  encodeJoinSession,
   encodeKeepSession,
   encodeOpenSession,
   encodeStartSession,
 } from '@kvorum/core/kv/command.js';
 import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
-import { KvorumError } from '@kvorum/protocol';
+import { KvorumError, slotCount } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { definite } from '../../shard/outcome.js';
 import type { SessionInfo, SlotOptions } from '../kv-service.js';
+import type { Slots } from '../merged/cursor.js';
 import { defineOperation, type Untimed } from '../operation.js';
 import { failureError, notWritten, outcomeError } from '../public-errors.js';
+import { refused } from '../refused.js';
 import { checkRevision, checkSlotKey } from '../request-checks.js';
 import type { ShardKvService } from '../shard-kv-service.js';
 
-export interface SessionRequest extends Untimed<SlotOptions> {
+export interface SessionPlace extends Untimed<SlotOptions> {
+  /** Those of the key's shard, as the caller knows it. Default: its original range. */
+  readonly slots?: Slots | undefined;
+}
+
+export interface SessionRequest extends SessionPlace {
   readonly id: number;
 }
 
 export const sessionOperations = {
-  openSession: defineOperation<Untimed<SlotOptions>, SessionInfo>({
+  /** Never with an `id` from a client: a session that came back after its end could run a write twice. */
+  openSession: defineOperation<SessionPlace & { readonly id?: number }, SessionInfo>({
     name: 'openSession',
     access: 'write',
     needs: 'user',
     hasSpan: false,
     ranges: () => [],
     slotKey: ({ key }) => key,
-    check: checkSlotKey,
-    async run(service, _request, timeoutMs, owner) {
-      const isRandom = await hasRandomSessions(service, timeoutMs);
-      const command = isRandom
-        ? encodeStartSession(randomId(service.random.float()), SESSIONS_MAX)
-        : encodeOpenSession(SESSIONS_MAX);
+    check: checkPlace,
+    spread: ({ slots }, { id }) => ({ request: { id }, slots }),
+    async run(service, { id }, timeoutMs, owner) {
+      const command = id === undefined ? await openingCommand(service, timeoutMs) : encodeJoinSession(id, SESSIONS_MAX);
       const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
-      return { id: outcome.session, idleMs: SESSION_IDLE_MS, historyId: service.reader.machine().historyId };
+      return { id: outcome.session, idleMs: SESSION_IDLE_MS, historyId: service.reader.machine(true).historyId };
     },
   }),
 
@@ -48,6 +55,7 @@ export const sessionOperations = {
     ranges: () => [],
     slotKey: ({ key }) => key,
     check: checkSessionRequest,
+    spread: ({ id, slots }) => ({ request: { id }, slots }),
     async run(service, { id }, timeoutMs, owner) {
       const outcome = await service.propose(encodeKeepSession(id), timeoutMs, owner);
       if (outcome.kind !== 'sessionKept') throw outcomeError(outcome);
@@ -62,6 +70,7 @@ export const sessionOperations = {
     ranges: () => [],
     slotKey: ({ key }) => key,
     check: checkSessionRequest,
+    spread: ({ id, slots }) => ({ request: { id }, slots }),
     async run(service, { id }, timeoutMs, owner) {
       const outcome = await service.propose(encodeCloseSession(id), timeoutMs, owner);
       if (outcome.kind !== 'sessionsEnded') throw outcomeError(outcome);
@@ -71,7 +80,20 @@ export const sessionOperations = {
 
 function checkSessionRequest(request: SessionRequest): void {
   checkRevision(request.id, 'session.id');
-  checkSlotKey(request);
+  checkPlace(request);
+}
+
+function checkPlace({ key, slots }: SessionPlace): void {
+  checkSlotKey({ key });
+  if (slots !== undefined && !(slots[0] < slots[1] && slots[1] <= slotCount))
+    throw refused('endSlot', 'invalid range of slots', `above the first slot, and at most ${slotCount}`);
+}
+
+async function openingCommand(service: ShardKvService, timeoutMs: number | undefined): Promise<Uint8Array> {
+  const isRandom = await hasRandomSessions(service, timeoutMs);
+  return isRandom
+    ? encodeStartSession(randomId(service.random.float()), SESSIONS_MAX)
+    : encodeOpenSession(SESSIONS_MAX);
 }
 
 /**

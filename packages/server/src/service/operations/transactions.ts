@@ -100,7 +100,7 @@ function resultOf(
     throw readsFailed(revision, error);
   };
   try {
-    const machine = reader.machine();
+    const machine = reader.machine(true);
     const [result, bytes] = reader.now(() => readResult(txn, outcome, machine));
     const wait = roomFor(receiver, bytes)?.take(bytes, { bytes: treeBytes(txn), isWritten: true });
     if (wait === undefined) return result;
