@@ -31,6 +31,7 @@ const PRINTED = {
   Alerting: ['queue_oldest_waiting_seconds{queue="emails"} 0'],
   'Repeating jobs': ['nightly', 'refresh'],
   'A node in your process': ['hello'],
+  'Whether to try again': ['sold out'],
 };
 
 const folder = mkdtempSync(join(tmpdir(), 'kvorum-snippets-'));
@@ -40,7 +41,7 @@ symlinkSync(root, join(folder, 'node_modules', 'kvorum'), 'junction');
 symlinkSync(join(root, 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'), 'junction');
 
 const sections = new Map();
-for (const { heading, code } of ['client', 'recipes', 'queues', 'embedding'].flatMap(snippetsOf)) {
+for (const { heading, code } of ['client', 'recipes', 'queues', 'embedding', 'errors'].flatMap(snippetsOf)) {
   if (heading !== 'TLS') sections.set(heading, [...(sections.get(heading) ?? []), code]);
 }
 let files = 0;

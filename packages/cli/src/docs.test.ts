@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { errorTable } from '@kvorum/protocol';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import type { Command } from 'commander';
 import { allCommands, readCommandTree } from './completion/command-tree.js';
@@ -51,7 +52,20 @@ function exitTable(): string {
   return ['| code | meaning |', '|---|---|', ...rows].join('\n');
 }
 
+async function errorRows(): Promise<string> {
+  const source = await readFile(new URL('../../protocol/src/errors.ts', import.meta.url), 'utf8');
+  const commentsInOneLine = source.replaceAll('\n   * ', ' ');
+  const rows = Object.entries(errorTable).map(([code, { retryable }]) => {
+    const [, meaning, advice] =
+      new RegExp(`/\\*\\* (.+) @advice (.+)\\s+\\*/\\s+${code}:`).exec(commentsInOneLine) ??
+      assert.fail(`the row ${code} of errorTable needs a comment with its meaning and @advice`);
+    return `| \`${code}\` | ${meaning} | ${retryable ? 'yes' : 'no'} | ${advice} |`;
+  });
+  return ['| code | meaning | retry | what to do |', '|---|---|---|---|', ...rows.sort()].join('\n');
+}
+
 for (const [file, name, table] of [
+  ['errors.md', 'errors', await errorRows()],
   ['configuration.md', 'options', optionLists()],
   ['cli.md', 'exit-codes', exitTable()],
 ] as const) {
