@@ -15,7 +15,7 @@ export const PROGRAMS = 'bash cat cp curl fish grep hostname ln mkdir nohup open
 
 const USER = 1000;
 /** Folders that the docs write to. They lead into /data. */
-const WRITABLE = ['var/lib', 'var/log', 'mnt/new'];
+const WRITABLE = ['etc/kvorum', 'var/lib', 'var/log', 'mnt/backups', 'mnt/new'];
 const LINKS = [
   ...PROGRAMS.map((name) => [`opt/bin/${name}`, `/bin/${name}`]),
   ...WRITABLE.map((path) => [path, `/data/${path}`]),
@@ -56,9 +56,9 @@ export class Machine {
     this.#pid = pid;
   }
 
-  /** Creates a file that can also be run. */
-  write(name, text) {
-    writeFileSync(join(this.data, name), text, { mode: 0o755 });
+  /** Creates a file, by default one that can also be run. */
+  write(name, text, mode = 0o755) {
+    writeFileSync(join(this.data, name), text, { mode });
     chownSync(join(this.data, name), USER, USER);
   }
 
