@@ -17,6 +17,7 @@ async function typesThenLint() {
   removeStaleOutput(packageFolders());
   await step('types', [tool('typescript', 'bin', 'tsc'), '-b']);
   await step('bugs', ['packages/sim/dist/mutations/check-bugs.js']);
+  await step('reference', ['scripts/reference.mjs', '--check']);
   await step('lint', [tool('oxlint', 'bin', 'oxlint'), '--type-aware', '--deny-warnings', '--format=unix']);
 }
 

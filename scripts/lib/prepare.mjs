@@ -49,13 +49,13 @@ export function installProblem(folder) {
 }
 
 /** Installs the locked packages if node_modules is missing or outdated. */
-export async function ensureInstalled() {
-  const problem = installProblem(root);
+export async function ensureInstalled(folder = root) {
+  const problem = installProblem(folder);
   if (problem === undefined) return;
   console.log(`kvorum: ${problem}, running "npm ci --ignore-scripts"`);
   const { command, prefix } = npmCommand();
   const args = [...prefix, 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
-  const { code, output, seconds } = await run(command, args);
+  const { code, output, seconds } = await run(command, args, { cwd: folder });
   if (code !== 0) fail(`npm ci failed (exit code ${code}): is the package registry reachable?`, output);
   console.log(`kvorum: installed in ${seconds.toFixed(1)} s`);
 }

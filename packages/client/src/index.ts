@@ -55,4 +55,4 @@ export type { RepeatingJob, RepeatOptions } from './recipes/queue/repeating.js';
 export type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';
 export type { ServerInfo, ServerStats } from './servers/endpoint.js';
 export type { Watch } from './watch/watch.js';
-export type { WatchBatch, WatchEvent, WatchOptions } from './watch/watch-types.js';
+export type { WatchBatch, WatchChange, WatchEvent, WatchOptions } from './watch/watch-types.js';

@@ -267,6 +267,7 @@ export interface ErrorDetails {
    * KEY_NOT_FOUND).
    */
   readonly currentRevision?: number | undefined;
+  /** COMPACTED: the oldest revision that can still be read. */
   readonly compactRevision?: number | undefined;
   /** The client address of the leader, if known. */
   readonly leader?: string | undefined;
@@ -275,7 +276,9 @@ export interface ErrorDetails {
 /** The error class for all errors that users can get. */
 export class KvorumError extends Error {
   override readonly name = 'KvorumError';
+  /** What went wrong. Codes never change; messages can. */
   readonly code: ErrorCode;
+  /** Further facts, such as whether a write may have happened. */
   readonly details: ErrorDetails;
 
   constructor(code: ErrorCode, message: string, details: ErrorDetails = {}, cause?: unknown) {
@@ -284,6 +287,7 @@ export class KvorumError extends Error {
     this.details = details;
   }
 
+  /** Whether the same request may succeed later. */
   get retryable(): boolean {
     return errorTable[this.code].retryable;
   }

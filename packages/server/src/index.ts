@@ -28,7 +28,9 @@ export type {
   Move,
   Rebalance,
   ShardInfo,
+  SplitInfo,
 } from './membership/keyspace-service.js';
+export type { KeyspaceChange } from './placement/keyspace-changes.js';
 export type { NodeRunner } from './membership/node-runner.js';
 export type { ClusterSettings } from './registry/settings.js';
 export type { NodeRow, NodeState, RemovedRow } from './registry/registry.js';

@@ -7,11 +7,13 @@ import type { GetResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.j
 
 /** A timer. `cancel` is idempotent, and has no effect after the timer has run. */
 export interface Scheduled {
+  /** Stops the timer, unless it has run. */
   cancel(): void;
   /** With false, the process may end before the timer has run. Optional. */
   holdProcess?(isHeld: boolean): void;
 }
 
+/** The time and the timers of a client. */
 export interface ClientClock {
   /** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
   nowMs(): number;
@@ -23,16 +25,19 @@ export interface ClientClock {
   defer?(run: () => void): void;
 }
 
+/** The random numbers of a client. */
 export interface ClientRandom {
   /** A number from 0 up to, but not including, 1. */
   next(): number;
 }
 
+/** Options of one attempt of a call on a {@link Channel}. */
 export interface AttemptOptions {
   /** The call rejects after this time. Undefined: no limit. */
   readonly timeoutMs?: number | undefined;
   /** How much earlier the server should give up, so that its answer still arrives in time. */
   readonly answerMarginMs?: number | undefined;
+  /** Cancels the attempt. */
   readonly signal?: AbortSignal | undefined;
   /** Sent as the metadata `kvorum-history-id`, unless it is 0. */
   readonly historyId?: number | undefined;
@@ -53,6 +58,7 @@ export interface AttemptOptions {
 export interface ChannelError {
   /** The gRPC status code, never 0. */
   readonly code: number;
+  /** The reason, for people. */
   readonly message: string;
   /** An encoded `google.rpc.Status` from the server. */
   readonly details?: Uint8Array | undefined;
@@ -94,6 +100,7 @@ export interface Channel {
 /** The token for a call of the method with this path, if it needs one. */
 export type TokenSource = (path: string) => string | undefined;
 
+/** Opens the connections of a client. */
 export interface Connections {
   /**
    * Never throws. Connects later, on the first call.
@@ -103,9 +110,13 @@ export interface Connections {
   open(address: string, tokenFor?: TokenSource): Channel;
 }
 
+/** What a client needs from its platform. Pass your own to `createClient`, as in a simulation. */
 export interface ClientDeps {
+  /** For timeouts, retries and keep-alives. */
   readonly clock: ClientClock;
+  /** For choices such as the pause before a retry. */
   readonly random: ClientRandom;
+  /** The client's only access to the network. */
   readonly connections: Connections;
   /** With true, the client opens no connection and starts no timer before its first call. */
   readonly isLazy?: boolean | undefined;

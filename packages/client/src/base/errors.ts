@@ -29,13 +29,20 @@ const brand = Symbol.for('kvorum.ClientError');
 /** The error that a failed call rejects with, after all retries. */
 export class ClientError extends Error {
   override readonly name = 'ClientError';
+  /** What went wrong. Codes never change; messages can. */
   readonly code: ClientErrorCode;
+  /** Whether the write may have been applied, or may still be. Always false for reads. */
   readonly mayHaveHappened: boolean;
   // These fields use `declare`, because Node.js prints real fields even if they are undefined.
+  /** CONDITION_FAILED: the key's modRevision, 0 if it does not exist. FUTURE_REVISION: the newest revision. */
   declare readonly revision: number | undefined;
+  /** COMPACTED: the oldest revision that can still be read. */
   declare readonly compactRevision: number | undefined;
+  /** In a `json.watch` of several slots: where to go on after a value that is not JSON. */
   declare readonly cursor: string | undefined;
+  /** The name of the invalid argument or option. */
   declare readonly field: string | undefined;
+  /** The address of the server that answered last. */
   declare readonly server: string | undefined;
   /** Why the TLS connection to the last server failed, if that is the reason. */
   declare readonly tls: TlsErrorCode | undefined;

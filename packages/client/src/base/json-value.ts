@@ -7,7 +7,9 @@ import { inspectAsJson, inspectSymbol, type KeyField, keyField, printed } from '
 
 /** One key and its value as JSON. */
 export class JsonValue<T> implements KeyMeta {
+  /** The key as bytes. */
   readonly key: Uint8Array;
+  /** The parsed value. Its type is not checked. */
   readonly value: T;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -37,6 +39,7 @@ export class JsonValue<T> implements KeyMeta {
     return `${printed(this.key)}=${JSON.stringify(this.value)}`;
   }
 
+  /** For `JSON.stringify`: the key as text or base64, the value, and the revisions. */
   toJSON(): KeyField & { readonly value: T } & MetaFields {
     return { ...keyField(this.key), value: this.value, ...metaFields(this) };
   }

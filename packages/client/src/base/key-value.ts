@@ -34,6 +34,7 @@ export type MetaFields = KeyMeta & { readonly ttlMs?: number };
 
 /** One key and its value. It prints as text, in base64 where the bytes are not UTF-8. */
 export class KeyValue implements KeyMeta {
+  /** The key as bytes. */
   readonly key: Uint8Array;
   /** Empty if the key was listed with `keysOnly`. */
   readonly value: Uint8Array;
@@ -92,6 +93,7 @@ export class KeyValue implements KeyMeta {
     return `${printed(this.key)}=${printed(this.value)}`;
   }
 
+  /** For `JSON.stringify`: the key and the value as text or base64, and the revisions. */
   toJSON(): KeyField & ValueField & MetaFields {
     return { ...keyField(this.key), ...valueField(this.value), ...metaFields(this) };
   }

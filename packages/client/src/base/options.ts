@@ -50,6 +50,7 @@ export interface ClientOptions {
   readonly tls?: TlsOption | undefined;
   /** With `password`: the client signs in as this user, and again whenever its token has ended. */
   readonly user?: string | undefined;
+  /** The password of `user`. */
   readonly password?: string | undefined;
   /** A token from `kvorum token create`, instead of `user` and `password`. */
   readonly token?: string | undefined;

@@ -7,11 +7,13 @@ import type { Target } from './target.js';
 /** PEM as text, or the content of a PEM file. */
 export type Pem = string | Uint8Array;
 
+/** The certificates of a client: the contents of PEM files, not their paths. */
 export interface ClientTls {
   /** Certificate authorities (CAs) for the servers' certificates. Default: those that Node.js trusts. */
   readonly ca?: Pem | readonly Pem[] | undefined;
   /** This client's certificate with its chain, if servers ask for one. Needs `key`. */
   readonly cert?: Pem | undefined;
+  /** The private key of `cert`. */
   readonly key?: Pem | undefined;
   /**
    * The name that every server's certificate must have. Default: the host being connected to, or any host in the

@@ -40,6 +40,7 @@ export class JsonView {
     return found === undefined ? undefined : new JsonValue<T>(found);
   }
 
+  /** Writes a value as JSON. Resolves once the write is durable. */
   async set(key: Bytes, value: unknown, options: SetOptions = {}): Promise<SetResult> {
     return this.#client.set(key, encodeJson(value, this.#client.strictJson), options);
   }

@@ -9,6 +9,7 @@ import { checkTimeout } from '../base/options.js';
 import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
 
+/** Options that limit how long a call takes. */
 export interface CallOptions {
   /** Aborting this signal rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined;
@@ -16,6 +17,7 @@ export interface CallOptions {
   readonly timeoutMs?: Duration | undefined;
 }
 
+/** Options of calls that read. */
 export interface ReadOptions extends CallOptions {
   /**
    * `linearizable` (default): sees every write that was acknowledged before the read began. `serializable`: the local

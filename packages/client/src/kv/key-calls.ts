@@ -43,6 +43,7 @@ import {
 } from './call-options.js';
 import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js';
 
+/** The result of `set`. */
 export interface SetResult {
   /** The revision of the write, and the key's new modRevision. */
   readonly revision: number;
@@ -52,6 +53,7 @@ export interface SetResult {
   readonly version: number;
 }
 
+/** The result of `delete`. */
 export interface DeleteResult {
   /** The revision of the deletion, or the current revision if the key did not exist. */
   readonly revision: number;
@@ -59,6 +61,7 @@ export interface DeleteResult {
   readonly deleted: boolean;
 }
 
+/** The result of `increment`. */
 export interface IncrementResult {
   /** The value after the increment. */
   readonly value: number;
@@ -66,6 +69,7 @@ export interface IncrementResult {
   readonly revision: number;
 }
 
+/** The result of `expire`. */
 export interface ExpireResult {
   /** Whether the key existed. If not, it was not created. */
   readonly existed: boolean;

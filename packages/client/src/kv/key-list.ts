@@ -84,6 +84,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
     return new KeyList(changed(this, change), this.#position);
   }
 
+  /** Reads the next row, as `for await` does. */
   next(): Promise<IteratorResult<Row, undefined>> {
     this.#hasBegun = true;
     // Usually the row is already buffered, so no extra promise is needed.

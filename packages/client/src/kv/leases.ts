@@ -17,6 +17,7 @@ import { type Moment, msSince, now } from './moment.js';
 import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
 
+/** Options of `lease`. */
 export interface LeaseOptions extends CallOptions {
   /** How long the lease survives without keep-alives, for example after this program dies. At least 100 ms. */
   readonly ttl: Duration;
@@ -29,7 +30,9 @@ export interface LeaseOptions extends CallOptions {
 
 /** Keys that are set with a lease are deleted together when it ends. In JSON, its `id` is text. */
 export interface Lease {
+  /** Other programs can give keys to this lease with `{ lease: { id } }`. */
   readonly id: bigint;
+  /** How long the lease lasts without a keep-alive. */
   readonly ttlMs: number;
   /**
    * Aborts when the lease has ended, when you call `revoke()`, and when the client closes. If the lease can't be
@@ -45,7 +48,9 @@ export interface Lease {
 
 /** A lease as the servers know it. In JSON, its `id` is text. */
 export interface LeaseInfo {
+  /** Unique in its keyspace. */
   readonly id: bigint;
+  /** How long the lease lasts without a keep-alive. */
   readonly ttlMs: number;
   /** The time until the lease expires, unless it is renewed. */
   readonly remainingMs: number;

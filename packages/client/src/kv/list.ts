@@ -26,6 +26,7 @@ import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeout
 import { type KeyValue, listedRow, pageOf } from '../base/key-value.js';
 import { Deferred, KeyList, type ListPosition } from './key-list.js';
 
+/** Which keys `list` reads, and how. Default: all, in ascending order. */
 export interface ListOptions extends ReadOptions {
   /** Keys that begin with this. Can be combined with `start` and `end`. */
   readonly prefix?: Bytes | undefined;

@@ -16,6 +16,7 @@ export interface ManyDeps {
   list(options: ListOptions): AsyncIterable<KeyValue>;
 }
 
+/** The result of `deletePrefix`. */
 export interface DeletePrefixResult {
   /** How many keys were deleted. */
   readonly deleted: number;

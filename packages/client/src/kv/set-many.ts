@@ -14,6 +14,7 @@ export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string
 
 export interface SetManyOptions extends CallOptions, LifetimeOptions {}
 
+/** The result of `setMany`. */
 export interface SetManyResult {
   /** How many different keys were written. */
   readonly written: number;

@@ -40,18 +40,25 @@ import { LIFETIMES_LEVEL, type VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
 export interface TxnTargets {
+  /** Compared byte by byte. */
   readonly value: Bytes;
+  /** The number of writes since the key was created. */
   readonly version: number;
+  /** The revision that created the key. */
   readonly createRevision: number;
+  /** The revision of its last change. */
   readonly modRevision: number;
 }
 
 /** A range of keys, as for `list`: those with a prefix, or from `start` up to, but not including, `end`. */
 export type TxnListOptions = Pick<ListOptions, 'prefix' | 'start' | 'end' | 'limit' | 'keysOnly'>;
 
+/** Options of `increment` in a transaction. */
 export type TxnIncrementOptions = Omit<IncrementOptions, keyof CallOptions>;
 
+/** The result of `list` in a transaction. */
 export interface TxnRows {
+  /** In key order. */
   readonly rows: readonly KeyValue[];
   /**
    * True if `rows` is incomplete, because of `limit` or because a transaction can read at most 1,000 keys and 1 MiB. To
@@ -90,10 +97,15 @@ export interface Txn<Then extends Results = Results, Else extends Results = Resu
   ): Txn<Then, Else, Branch>;
   /** Starts the branch that runs if any comparison is false. */
   else(): Txn<Then, Else, 'else'>;
+  /** Reads a key, and sees the writes before it. Its result is undefined if the key does not exist. */
   get(key: Bytes): With<KeyValue | undefined, Then, Else, Branch>;
+  /** Reads keys in order, and sees the writes before it. */
   list(options?: TxnListOptions): With<TxnRows, Then, Else, Branch>;
+  /** Writes a key. */
   set(key: Bytes, value: Bytes, options?: LifetimeOptions): With<SetResult, Then, Else, Branch>;
+  /** Deletes a key. No error if it does not exist. */
   delete(key: Bytes): With<DeleteResult, Then, Else, Branch>;
+  /** Deletes all keys with a prefix in one step. */
   deletePrefix(prefix: Bytes): With<DeletePrefixResult, Then, Else, Branch>;
   /**
    * Adds to an integer, which counts as a write of its key. If the value is not an integer, or the result would be

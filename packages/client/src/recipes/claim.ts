@@ -63,6 +63,7 @@ export interface Held {
 
 /** Ownership of a lock or an election. */
 export class Claim {
+  /** The name of the lock or election. */
   readonly name: string;
   /**
    * A fencing token, higher than that of every earlier owner. Pass it to external storage, which can then block earlier

@@ -14,6 +14,7 @@ export type ConfigChange<Values> = {
   [Name in keyof Values]-?: { readonly name: Name; readonly value: Values[Name]; readonly old: Values[Name] };
 }[keyof Values];
 
+/** Options of `config`. */
 export interface ConfigOptions {
   /**
    * Called when a key has an invalid value, or when the keyspace was dropped or no longer allows the prefix. The
@@ -27,6 +28,7 @@ export interface ConfigOptions {
   readonly shallow?: boolean | undefined;
 }
 
+/** Options of `config` with a Standard Schema. */
 export interface SchemaConfigOptions<Input, Values> extends ConfigOptions {
   /**
    * One schema for the object of all settings. It gets them with missing fields filled in, checks their types instead
@@ -141,7 +143,7 @@ export class Config<Values extends object, Input extends object = Values> {
     return Promise.resolve();
   }
 
-  /** Resolves once `values` is up to date, and follows changes from then on. For {@link openConfig}. */
+  /** Resolves once `values` is up to date, and follows changes from then on. For {@link openConfig}. @internal */
   async start(): Promise<void> {
     const changes = this.#changes();
     await this.#take((await changes.next()).value);

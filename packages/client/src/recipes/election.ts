@@ -11,8 +11,13 @@ import { liveKeys } from './live-keys.js';
 import { checkName, pause, type RecipeDeps } from './recipe.js';
 import { storedName } from './stored-name.js';
 
+/**
+ * Options of `elect`.
+ * @interface
+ */
 export type ElectOptions = ClaimOptions;
 
+/** Options of `withLeadership`. */
 export interface WithLeadershipOptions extends Pick<ClaimOptions, 'ttl'> {
   /** Ends the campaign, and aborts the signal that `run` got. The call then resolves, as soon as `run` has ended. */
   readonly signal?: AbortSignal | undefined;
@@ -32,6 +37,7 @@ export class Leadership extends Claim {
 export interface Leader {
   /** The text that the leader passed to `elect`. */
   readonly value: string;
+  /** Its fencing token, higher than that of every earlier leader. */
   readonly token: number;
 }
 

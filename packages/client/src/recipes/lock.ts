@@ -2,6 +2,10 @@
 import { Claim, claim, type ClaimOptions } from './claim.js';
 import type { RecipeDeps } from './recipe.js';
 
+/**
+ * Options of `lock` and `withLock`.
+ * @interface
+ */
 export type LockOptions = ClaimOptions;
 
 /** A lock that this program holds. */

@@ -18,7 +18,9 @@ import { type CallOptions, type Duration, durationMs, timeoutOf, TTL_MS_MAX } fr
 import type { History } from '../servers/history.js';
 import { checkCount, checkName, needsNewKeys, type RecipeDeps, refuseCache } from './recipe.js';
 
+/** Options of `rateLimit`. */
 export interface RateLimitOptions extends CallOptions {
+  /** How many uses each window allows. */
   readonly limit: number;
   /** The length of the window. A window starts with the first use, and the count resets when it ends. */
   readonly per: Duration;
@@ -26,7 +28,9 @@ export interface RateLimitOptions extends CallOptions {
   readonly cost?: number | undefined;
 }
 
+/** The result of `rateLimit`. */
 export interface RateLimitResult {
+  /** Whether the call was within the limit, and was counted. */
   readonly allowed: boolean;
   /** How many uses are left in this window. */
   readonly remaining: number;

@@ -34,6 +34,7 @@ export interface ServerInfo {
   readonly id: string;
   /** `host:port` for clients. */
   readonly address: string;
+  /** Whether it leads the client's keyspace. */
   readonly isLeader: boolean;
   /** In the client's keyspace. `none`: the server has no replica of it, and forwards calls. */
   readonly role: 'leader' | 'follower' | 'learner' | 'none' | 'unknown';
@@ -47,8 +48,11 @@ export interface ServerInfo {
 
 /** Statistics of one server. */
 export interface ServerStats {
+  /** `host:port` of the server. */
   readonly address: string;
+  /** Attempts to read from it. */
   readonly reads: number;
+  /** Attempts to write to it. */
   readonly writes: number;
   /** Attempts that failed because of the server or its connection. */
   readonly failures: number;

@@ -15,7 +15,9 @@ type FieldsButKey<Type, Kv, Value> = Pick<
 
 /** What puts and deletions have in common. */
 export class WatchChange<Type, Kv, Value> {
+  /** `put` or `delete`. */
   readonly type: Type;
+  /** The key as bytes. */
   readonly key: Uint8Array;
   /** The revision of the change. */
   readonly revision: number;
@@ -48,6 +50,7 @@ export class WatchChange<Type, Kv, Value> {
     return `${String(this.type)} ${this.kv === undefined ? printed(this.key) : String(this.kv)}`;
   }
 
+  /** For `JSON.stringify`: the same fields, with the key as text or base64. */
   toJSON(): KeyField & FieldsButKey<Type, Kv, Value> {
     const { type, revision, kv, prevKv, expired } = this;
     return { type, ...keyField(this.key), revision, kv, prevKv, expired };
@@ -72,7 +75,9 @@ export interface WatchBatch<Value = KeyValue> {
 
 /** What to watch: a `key`, a `prefix`, or a range from `start` to `end`. Default: all keys. */
 export interface WatchOptions {
+  /** Only this key. */
   readonly key?: Bytes | undefined;
+  /** All keys that begin with this. */
   readonly prefix?: Bytes | undefined;
   /** The first key of the range. */
   readonly start?: Bytes | undefined;

@@ -119,6 +119,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     return toCaller(this.#started);
   }
 
+  /** Waits for the next batch, as `for await` does. */
   next(): Promise<IteratorResult<WatchBatch<Value>, undefined>> {
     const first = this.#first;
     this.#first = undefined;
@@ -153,12 +154,12 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     return undefined;
   }
 
-  /** Ends the watch with CANCELLED. Internal: use {@link Watch.close}. */
+  /** Ends the watch with CANCELLED. Applications use {@link Watch.close}. @internal */
   cancel(reason: string, cause?: unknown): void {
     this.fail(new ClientError('CANCELLED', reason, {}, cause));
   }
 
-  /** Ends the watch with `error`. Internal. */
+  /** Ends the watch with `error`. @internal */
   fail(error: ClientError): void {
     if (this.#cancelled !== undefined) return;
     this.#cancelled = error;

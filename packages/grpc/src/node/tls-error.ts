@@ -21,6 +21,7 @@ export type TlsErrorCode =
 /** The TLS connection could not be established. */
 export class TlsError extends Error {
   override readonly name = 'TlsError';
+  /** Why TLS failed. */
   readonly code: TlsErrorCode;
 
   constructor(code: TlsErrorCode, message: string, cause?: unknown) {

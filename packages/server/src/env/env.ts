@@ -102,9 +102,13 @@ export interface Random {
 
 /** Structured log. `fields` must not contain secrets. A library never prints: `startNode` logs nothing by default. */
 export interface Log {
+  /** Logs a detail for finding faults. */
   debug(message: string, fields?: LogFields): void;
+  /** Logs a normal event. */
   info(message: string, fields?: LogFields): void;
+  /** Logs something that may need attention. */
   warn(message: string, fields?: LogFields): void;
+  /** Logs a failure. */
   error(message: string, fields?: LogFields): void;
   /** True if `debug` lines are used, so that callers can avoid expensive fields. */
   readonly isDebug: boolean;
@@ -114,4 +118,5 @@ export interface Log {
   child(fields: LogFields): Log;
 }
 
+/** The named values of a log line. */
 export type LogFields = Readonly<Record<string, string | number | boolean | bigint | null | undefined>>;

@@ -14,7 +14,9 @@ import type { ClusterSettings } from '../registry/settings.js';
 export interface ClusterMember extends NodeRow {
   /** Its role in the default keyspace. */
   readonly membership: 'voter' | 'learner' | 'none';
+  /** Whether it leads the default keyspace. */
   readonly isLeader: boolean;
+  /** Whether the answering node is connected to it, or is it. */
   readonly isConnected: boolean;
   /** As seen by gossip on the answering node; undefined if gossip is off. */
   readonly gossip: 'alive' | 'suspect' | 'dead' | 'left' | 'unknown' | undefined;
@@ -22,28 +24,41 @@ export interface ClusterMember extends NodeRow {
 
 /** The members at one revision of the system shard. */
 export interface ClusterView {
+  /** 16 hex digits. */
   readonly clusterId: string;
+  /** The option `clusterName`. */
   readonly name: string;
+  /** Rises with each recovery from a lost majority. */
   readonly epoch: number;
+  /** How many nodes should vote in `default` and the system shard. */
   readonly wantedVoters: number;
   /** `wantedVoters` rises with the replicas of keyspaces. */
   readonly hasAutoVoters?: true | undefined;
+  /** The revision of the registry that this view shows. */
   readonly revision: number;
+  /** Also those that are down, joining or leaving. */
   readonly members: readonly ClusterMember[];
+  /** Former members. */
   readonly removed: readonly RemovedRow[];
 }
 
 /** One node's own stats, or an `error` if it did not answer in time. */
 export interface NodeHealth {
+  /** The node that was asked. */
   readonly nodeId: number;
+  /** As in its status; false if it did not answer. */
   readonly isReady: boolean;
+  /** Its role in the default keyspace, such as `leader`. */
   readonly role: string;
   /** Entries between the leader's last index and what this node has applied; undefined if no leader is known. */
   readonly lagEntries: number | undefined;
   /** Median and p99 of the log's syncs over the last minutes, in milliseconds; undefined without a disk. */
   readonly syncMs: { readonly p50: number; readonly p99: number } | undefined;
+  /** From 0 (best) to 7; undefined without gossip. */
   readonly gossipHealthScore: number | undefined;
+  /** The problems that the node itself reports. */
   readonly warnings: readonly string[];
+  /** Why it did not answer. */
   readonly error: string | undefined;
 }
 
@@ -105,9 +120,11 @@ export interface ClusterHealth {
   readonly toleratedFailures: number;
   /** Whether every shard tolerates the failure of any one zone instead. Nodes without a zone count as one zone. */
   readonly toleratesZoneFailure: boolean;
+  /** One for each member. */
   readonly nodes: readonly NodeHealth[];
   /** `default` first, then by name. */
   readonly keyspaces: readonly KeyspaceInfo[];
+  /** If so, only moves that repair a shard start. */
   readonly isRebalancePaused: boolean;
   /** Problems, each as a sentence with what to do. */
   readonly warnings: readonly string[];
@@ -119,13 +136,17 @@ export type KeyspacesHealth = Pick<ClusterHealth, 'keyspaces' | 'isRebalancePaus
 
 /** Nodes that would stop together: those in `nodes`, and all of `zone`. */
 export interface StopQuestion {
+  /** The ids of nodes. */
   readonly nodes?: readonly number[] | undefined;
+  /** All nodes of this zone. */
   readonly zone?: string | undefined;
   /** Their data will be deleted. So no restore may need it, and each shard must keep a replica on disk. */
   readonly erase?: boolean | undefined;
 }
 
+/** The result of `canStop`. */
 export interface StopAnswer {
+  /** Whether every shard keeps a working majority without the nodes. */
   readonly canStop: boolean;
   /** With those of the zone, in ascending order. */
   readonly nodes: readonly number[];
@@ -141,11 +162,15 @@ export interface StopObstacle {
   readonly message: string;
 }
 
+/** `node.cluster`: shows and changes the cluster. */
 export interface ClusterService {
   /** The keys that encrypt gossip, and changes of them. */
   readonly gossipKeys: GossipKeyService;
+  /** Creates, shows, changes and drops keyspaces. */
   readonly keyspaces: KeyspaceService;
+  /** The members as this node knows them. Needs no quorum. */
   members(): Promise<ClusterView>;
+  /** Asks every node, and says what needs attention. */
   health(timeoutMs?: Timeout): Promise<ClusterHealth>;
   /** Whether every shard keeps a working majority without these nodes. It changes and reserves nothing. */
   canStop(question: StopQuestion): Promise<StopAnswer>;

@@ -10,20 +10,25 @@ import type { KeyspaceChange } from '../placement/keyspace-changes.js';
 import type { QuotaOptions } from '../placement/quotas.js';
 
 export interface DataSize {
+  /** The number of keys that exist now. */
   readonly keys: number;
-  /** Size of the keys' newest values in one replica, and of all older versions; both within 2 %. */
+  /** Size of the keys' newest values in one replica, within 2 %. */
   readonly bytes: number;
+  /** Size of all older versions in one replica, within 2 %. */
   readonly historyBytes: number;
 }
 
 /** A shard as its replicas report it. The lists have node ids, in ascending order. */
 export interface ShardInfo extends DataSize {
+  /** Unique in the cluster. */
   readonly id: number;
   /** Its slots are from `firstSlot` to below `endSlot`. The only shard of a keyspace has all 16,384. */
   readonly firstSlot: number;
+  /** The first slot after its range. */
   readonly endSlot: number;
   /** The voters in the shard's own configuration. If no replica answers: the last ones known. */
   readonly replicas: readonly number[];
+  /** The id of the node that leads it; null if none is known. */
   readonly leader: number | null;
   /** Members that do not vote. In `default`, all other nodes; otherwise nodes that a replica moves to or from. */
   readonly learners: readonly number[];
@@ -49,7 +54,9 @@ export interface SplitInfo {
   readonly reason: string | null;
 }
 
+/** A keyspace with its settings, size and shards. */
 export interface KeyspaceInfo extends DataSize {
+  /** Unique in the cluster. */
   readonly name: string;
   /** Only an `active` keyspace takes requests. */
   readonly state: 'active' | 'restoring' | 'dropping';
@@ -73,30 +80,39 @@ export interface KeyspaceInfo extends DataSize {
 
 /** Where a key is, or would be. */
 export interface KeyLocation {
+  /** The name of the key's keyspace. */
   readonly keyspace: string;
   /** Null unless the keyspace is sharded. */
   readonly slot: number | null;
+  /** The shard that has the key, or would have it. */
   readonly shard: ShardInfo;
 }
 
 /** A replica that is moved, added (`from` is null) or removed (`to` is null). */
 export interface Move {
+  /** The name of the shard's keyspace. */
   readonly keyspace: string;
+  /** The id of the shard. */
   readonly shard: number;
+  /** The node that loses a replica; null if one is only added. */
   readonly from: number | null;
+  /** The node that gets a replica; null if one is only removed. */
   readonly to: number | null;
   /** `waiting`: for its turn. `blocked`: the shard has no majority, or the node `to` does not answer. */
   readonly state: 'running' | 'waiting' | 'paused' | 'blocked';
-  /** How much has to be copied in all, and how much of that has been. */
+  /** How much has to be copied in all. */
   readonly bytes: number;
+  /** How much has been copied so far. */
   readonly copiedBytes: number;
 }
 
+/** The progress of the moves of all keyspaces. */
 export interface Rebalance {
   /** Only repairs start. */
   readonly isPaused: boolean;
-  /** Both include the splits. */
+  /** Replicas to add, remove or move, plus the splits. */
   readonly movesLeft: number;
+  /** How much these moves and splits still have to copy. */
   readonly bytesLeft: number;
   /** An estimate; null until a speed was measured, and while a move is paused or blocked, or a split is left. */
   readonly msLeft: number | null;
@@ -111,6 +127,7 @@ export interface KeyspaceWaitOptions {
   readonly timeoutMs?: Timeout | undefined;
 }
 
+/** The settings of a new keyspace. */
 export interface CreateKeyspaceOptions extends KeyspaceWaitOptions, QuotaOptions {
   /** 1 to 7; default: 3. With fewer nodes, the keyspace grows when nodes join. */
   readonly replicas?: number | undefined;
@@ -122,11 +139,13 @@ export interface CreateKeyspaceOptions extends KeyspaceWaitOptions, QuotaOptions
   readonly ifMissing?: boolean | undefined;
 }
 
+/** `node.cluster.keyspaces`: manages keyspaces, and the moves of their replicas. */
 export interface KeyspaceService {
   /** Resolves when the keyspace serves. */
   create(name: string, options?: CreateKeyspaceOptions): Promise<KeyspaceInfo>;
   /** `default` first, then by name. */
   list(): Promise<readonly KeyspaceInfo[]>;
+  /** Shows one keyspace, or rejects with KEYSPACE_NOT_FOUND. */
   describe(name: string): Promise<KeyspaceInfo>;
   /** The key need not exist. */
   locate(name: string, key: string | Uint8Array): Promise<KeyLocation>;
@@ -138,5 +157,6 @@ export interface KeyspaceService {
   rebalance(): Promise<Rebalance>;
   /** From now on only repairs start. Running moves finish. */
   pause(): Promise<Rebalance>;
+  /** Ends a pause, so that all moves can start. */
   resume(): Promise<Rebalance>;
 }

@@ -10,6 +10,7 @@ import { ChecksummedFileError } from '../storage/checksummed-file.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import { WalDamagedError } from '../storage/wal/wal-errors.js';
 
+/** Why a node could not start, or stopped by itself. */
 export type NodeFailureKind =
   /** A write, sync or rename failed, in log or store. */
   | 'disk'
@@ -29,8 +30,11 @@ export type NodeFailureKind =
 /** `node.closed` rejects with it, and so does `startNode`. The data on disk stays as it is. */
 export class NodeFailedError extends Error {
   override readonly name = 'NodeFailedError';
+  /** The same for every kind. */
   readonly code = 'NODE_FAILED';
+  /** Why the node failed. */
   readonly kind: NodeFailureKind;
+  /** Always false; but see `isToJoinAnew`. */
   readonly retryable = false;
   /**
    * Why it was `removed`: it `left`, an `operator` removed it, another node `replaced` it, or it was `away` and learned

@@ -24,7 +24,9 @@ import type {
 
 /** `prefix` and `from` may be text. */
 export interface NodeListOptions extends Omit<ListOptions, 'prefix' | 'from'> {
+  /** Only keys that begin with this. */
   readonly prefix?: string | Uint8Array | undefined;
+  /** The key to begin at. */
   readonly from?: string | Uint8Array | undefined;
 }
 
@@ -56,6 +58,7 @@ export interface KvorumNode {
   recoverKeyspace(name: string, options?: RecoverOptions): Promise<KeyspaceRecovery>;
   /** The cluster's members and health, and changes of them. */
   readonly cluster: ClusterService;
+  /** What this node knows of itself, its replicas and the members. Asks no other node. */
   status(): NodeStatus;
   /**
    * Changes when the cluster is restored, recovered or emptied, and when the keyspace is dropped and created again. 0

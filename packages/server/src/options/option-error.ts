@@ -27,11 +27,17 @@ export function notAllowed(option: string, value: unknown, allowed: string): Opt
 /** Invalid options. `option`, `value` and `allowed` are those of the first problem; `problems` has all. */
 export class OptionError extends Error {
   override readonly name = 'OptionError';
+  /** The same for every option. */
   readonly code = 'INVALID_OPTION';
+  /** Always false: correct the options first. */
   readonly retryable = false;
+  /** The name of the first wrong option. */
   readonly option: string;
+  /** The value that it was given. */
   readonly value: unknown;
+  /** The values that it allows, in words. */
   readonly allowed: string;
+  /** All problems, including the first. */
   readonly problems: readonly OptionProblem[];
 
   constructor(first: OptionProblem, others: readonly OptionProblem[] = []) {

@@ -71,6 +71,7 @@ export function createKeyspace(
 
 /** What is not named stays as it is. */
 export interface KeyspaceChange extends QuotaOptions {
+  /** The number of copies, from 1 to 7. */
   readonly replicas?: number | undefined;
   /** A power of two up to 256. Shards split until the keyspace has at least so many. They never merge. */
   readonly shards?: number | undefined;

@@ -42,6 +42,7 @@ export interface RecoverDeps {
   readonly replicas: { copies(keyspace: string): CopiesAnswer };
 }
 
+/** How to repair the shards of a keyspace that have lost their majority. */
 export interface RecoverOptions {
   /** The nodes that the operator gives up. They must include the `lostNodes` of the shards that are recovered. */
   readonly lostNodes: readonly number[];
@@ -49,6 +50,7 @@ export interface RecoverOptions {
   readonly withoutCopy?: 'empty' | 'backup' | undefined;
   /** Take a corrupt copy if there is no other. */
   readonly acceptCorrupt?: boolean | undefined;
+  /** How far their revisions jump. Default: a billion. */
   readonly bumpRevision?: number | undefined;
 }
 

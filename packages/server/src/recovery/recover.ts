@@ -45,6 +45,7 @@ export interface RecoveryDeps {
 
 /** What stopped nodes have, and what to do. */
 export interface RecoveryPlan extends Advice {
+  /** What each readable data directory holds. */
   readonly directories: readonly DirectorySurvey[];
   /** The shards of those beside `default`. */
   readonly keyspaces: readonly KeyspacePlan[];
@@ -52,6 +53,7 @@ export interface RecoveryPlan extends Advice {
   readonly unreadable: readonly { readonly path: string; readonly problem: string }[];
 }
 
+/** Options of `applyRecovery`. */
 export interface RecoveryOptions {
   /** The first one is the node to recover. For each shard, the best copy in any of them is used. */
   readonly dataDirs: readonly string[];
@@ -68,11 +70,15 @@ export interface RecoveryOptions {
 export interface RecoveredNode {
   /** The directory to start it with. */
   readonly dataDir: string;
+  /** Its id in the recovered cluster. */
   readonly nodeId: number;
+  /** The id of the recovered cluster: 16 hex digits. */
   readonly clusterId: string;
+  /** Rises with each recovery. */
   readonly epoch: number;
   /** Of the default keyspace. */
   readonly revision: number;
+  /** The number of keys in the default keyspace. */
   readonly keys: number;
   /** Path of the old data; undefined if an earlier call had moved it. */
   readonly oldData: string | undefined;
@@ -88,6 +94,7 @@ export interface RecoveredNode {
 
 /** A backup with keyspaces from the directories of stopped nodes. */
 export interface SavedKeyspaces extends Pick<BackupContent, 'keyspaces' | 'missing'> {
+  /** The path of the backup. */
   readonly file: string;
 }
 

@@ -7,10 +7,13 @@ import { compareCopies } from './best-copy.js';
 
 /** A replica on a node that answers. Its revision and keys leave out the entries that it has not applied. */
 export interface SurvivingCopy extends Pick<CopyReport, 'lastIndex' | 'lastTerm' | 'revision' | 'keys' | 'isCorrupt'> {
+  /** The node that has the copy. */
   readonly nodeId: number;
 }
 
+/** A shard that has lost its majority. */
 export interface BrokenShard {
+  /** Unique in the cluster. */
   readonly id: number;
   /** From the first slot to the one after the last. */
   readonly slots: readonly [number, number];
@@ -30,8 +33,11 @@ export interface BrokenShard {
   } | null;
 }
 
+/** What is left to recover in a keyspace. */
 export interface KeyspaceRecovery {
+  /** The name of the keyspace. */
   readonly name: string;
+  /** Whether it was created with `shards`. */
   readonly isSharded: boolean;
   /** Of the whole keyspace. */
   readonly shardCount: number;

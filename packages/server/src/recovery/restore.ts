@@ -50,7 +50,9 @@ export interface RestoreOptions extends NodeOptions {
 
 /** A data directory created from a backup. */
 export interface RestoredNode extends BackupContent {
+  /** The directory to start the node with. */
   readonly dataDir: string;
+  /** Its id in the new cluster. */
   readonly nodeId: number;
   /** The revision that the new cluster begins with: that of the backup, plus `bumpRevision`. */
   readonly bumpedRevision: number;

@@ -9,6 +9,7 @@ export type NodeState = 'active' | 'leaving' | 'lost';
 
 /** One node. Its id and incarnation never change and are never reused. */
 export interface NodeRow {
+  /** Unique in the cluster. */
   readonly nodeId: number;
   /** Of its data directory: 16 hex digits. */
   readonly incarnation: string;
@@ -20,6 +21,7 @@ export interface NodeRow {
   readonly zone: string;
   /** Of the program. */
   readonly version: string;
+  /** Whether it stays, leaves, or has lost its data. */
   readonly state: NodeState;
   /**
    * The node is `leaving` only because it was stopped with the option of this name; if it starts again, it undoes that.
@@ -43,8 +45,11 @@ export interface NodeRow {
 
 /** Why a node is no longer a member. */
 export interface RemovedRow {
+  /** The id that the node had. */
   readonly nodeId: number;
+  /** The id of its data directory. */
   readonly incarnation: string;
+  /** Whether it left, another node replaced it, or an operator removed it. */
   readonly why: 'left' | 'replaced' | 'operator';
 }
 

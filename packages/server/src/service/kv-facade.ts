@@ -17,11 +17,13 @@ export function createKv(execute: Execute, keyspace = '') {
   const run = <Request, Result>(operation: Operation<Request, Result>, request: NoInfer<Request>, options?: Timed) =>
     execute(operation, request, callOf(options));
   return {
+    /** Reads a key. */
     get: (key: Uint8Array, options: Kv.GetOptions = {}) =>
       run(operations.get, { key, options }, options).then(withOwnBytes),
-    /** `value` may be empty. */
+    /** Writes a key; `value` may be empty. */
     put: (key: Uint8Array, value: Uint8Array, options: Kv.PutOptions = {}) =>
       run(operations.put, { key, value, options }, options),
+    /** Deletes a key. No error if it does not exist. */
     delete: (key: Uint8Array, options: Kv.WriteOptions = {}) => run(operations.delete, { key, options }, options),
     /** Adds to a decimal integer; a missing key counts as 0. */
     increment: (key: Uint8Array, options: Kv.IncrementOptions = {}) =>
@@ -32,22 +34,24 @@ export function createKv(execute: Execute, keyspace = '') {
     /** Reads and writes at one revision, all or nothing. */
     txn: (txn: Kv.Txn, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
       run(operations.txn, { txn, options }, options),
-    /** @param id 0n or absent: a free one */
+    /** Creates a lease. If `id` is 0n or absent, it gets a free one. */
     grantLease: (ttlMs: number, id = 0n, at?: AtKey) => run(operations.grantLease, { ttlMs, id, key: at?.key }, at),
-    /** Resets the lease to its full ttl. This method and the next two reject with LEASE_NOT_FOUND if it has ended. */
+    /** Renews the lease. Like `revokeLease` and `getLease`, it rejects with LEASE_NOT_FOUND if it has ended. */
     keepLease: (id: bigint, options?: Timed) => run(operations.keepLease, { id }, options),
     /** Ends the lease and deletes its keys. */
     revokeLease: (id: bigint, options?: Timed) => run(operations.revokeLease, { id }, options),
-    /** With its keys in order, if requested. */
+    /** Reads a lease, with its keys in order if requested. */
     async getLease(id: bigint, wantsKeys = false): Promise<Kv.LeaseInfo & { readonly keys: readonly Uint8Array[] }> {
       const { lease, pages } = await run(operations.listLeaseKeys, { id });
       const keys: Uint8Array[] = [];
       if (wantsKeys) for await (const page of pages) keys.push(...page);
       return { ...lease, keys };
     },
+    /** All leases of the keyspace. */
     leases: () => run(operations.listLeases, {}).then(allLeases),
-    /** Like the two methods above, but in pages, which need little memory. */
+    /** Like `leases`, but in pages, which need little memory. */
     listLeases: (options: Kv.LeaseListOptions = {}) => run(operations.listLeases, options),
+    /** Like `getLease`, but with the keys in pages. */
     listLeaseKeys: (id: bigint, start?: Uint8Array) => run(operations.listLeaseKeys, { id, start }),
     /**
      * Many independent writes in one request, up to `BATCH_OPERATIONS_MAX`. Not atomic: each has its own result and
@@ -65,20 +69,15 @@ export function createKv(execute: Execute, keyspace = '') {
     keepSession: (id: number, at?: AtKey) => run(operations.keepSession, { id, key: at?.key }, at),
     /** Succeeds also if it has ended already. */
     closeSession: (id: number, at?: AtKey) => run(operations.closeSession, { id, key: at?.key }, at),
+    /** Reads keys in order, page by page. */
     list: (options: Kv.ListOptions = {}) => run(operations.list, options, options),
     /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
     /** Counts the keys of a list, without reading them. */
     count: (options: Kv.CountOptions = {}) => run(operations.count, options, options),
-    /**
-     * `node.kv` saves all keyspaces (recovery/open-backup.ts), `node.keyspace(name)` only its own. One at a time per node;
-     * another one fails with TOO_MANY_REQUESTS.
-     */
+    /** Saves all keyspaces; outside `default`, only its own. A second one at a time fails with TOO_MANY_REQUESTS. */
     backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),
-    /**
-     * Removes versions older than `revision` (revision compaction). Versions that open watches or lists need are kept
-     * for up to five minutes. A sharded keyspace takes the cursor of a list or a watch instead.
-     */
+    /** Removes versions before a revision, or if sharded a cursor. Open readers keep theirs for up to 5 minutes. */
     compact: (revision: number | string) => run(operations.compact, compactRequest(revision)),
   };
 }

@@ -14,6 +14,10 @@ import type {
 import type { KvorumError } from '@kvorum/protocol';
 import type { createKv } from './kv-facade.js';
 
+/**
+ * `node.kv`: the node's own operations, on bytes. They reject with a `KvorumError`.
+ * @interface
+ */
 export type KvService = ReturnType<typeof createKv>;
 
 /** A key's state at a revision. Byte fields belong to the caller. */
@@ -191,6 +195,7 @@ export interface LeaseKeyListing {
   readonly pages: AsyncIterable<readonly Uint8Array[]>;
 }
 
+/** The result of `node.kv.get`. */
 export interface GetResult {
   /** Undefined when the key is absent. */
   readonly kv: KeyValue | undefined;
@@ -202,9 +207,13 @@ export interface GetResult {
   readonly revision: number;
 }
 
+/** The result of `node.kv.put`. */
 export interface PutResult {
+  /** The revision of the write, and the key's new modRevision. */
   readonly revision: number;
+  /** The revision that created the key. */
   readonly createRevision: number;
+  /** The number of writes since the key was created, including this one. */
   readonly version: number;
 }
 
@@ -225,6 +234,7 @@ export type BatchResult =
   | ({ readonly kind: 'delete' } & DeleteResult)
   | { readonly kind: 'failed'; readonly error: KvorumError };
 
+/** The result of `node.kv.compact`. */
 export interface CompactResult {
   /** The newest one. */
   readonly revision: number;
@@ -275,6 +285,7 @@ export interface Listing {
   readonly nextKey: () => Uint8Array | undefined;
 }
 
+/** Options of `node.kv.backup`. */
 export interface BackupOptions {
   /** Only this keyspace; default: all. */
   readonly keyspace?: string | undefined;
@@ -394,25 +405,39 @@ export interface WatchState {
 
 export type NodeRole = 'leader' | 'follower' | 'candidate' | 'preCandidate' | 'learner';
 
+/** One replica on this node. */
 export interface ShardStatus {
+  /** The id of its shard: 0 for the system shard, 1 for `default`. */
   readonly shard: number;
+  /** The name of the shard's keyspace. */
   readonly keyspace: string;
+  /** What it does in Raft now. */
   readonly role: NodeRole;
   /** Undefined if unknown. */
   readonly leader: number | undefined;
+  /** The number of the latest election that it knows. */
   readonly term: number;
+  /** The last log entry that it knows to be on a majority. */
   readonly commitIndex: number;
+  /** The last entry that it has executed. */
   readonly appliedIndex: number;
+  /** The last entry whose changes are in its store. */
   readonly flushedIndex: number;
+  /** The last entry in its log. */
   readonly lastIndex: number;
+  /** Its newest revision. */
   readonly revision: number;
+  /** The oldest revision that can still be read. */
   readonly compactRevision: number;
+  /** The number of keys that exist now. */
   readonly keys: number;
-  /** Size of the keys' newest values, and of all older versions; both within 2 %. */
+  /** Size of the keys' newest values, within 2 %. */
   readonly liveBytes: number;
+  /** Size of all older versions, within 2 %. */
   readonly historyBytes: number;
-  /** Only with a quota: the shard's part of it, and the keys that this replica has evicted since it was opened. */
+  /** Only with a quota: the shard's part of it. */
   readonly maxBytes?: number;
+  /** Only with a quota: the keys that this replica has evicted since it was opened. */
   readonly evictedKeys?: number;
   /**
    * The newest level of commands and formats that every replica supports; it rises by itself after the last node is
@@ -421,15 +446,19 @@ export interface ShardStatus {
   readonly featureLevel: number;
   /** Changes when the cluster is restored, recovered or emptied. 0 until this replica knows it. */
   readonly historyId: number;
-  /** 16 hex digits each; comparable between replicas at the same appliedIndex. */
+  /** A hash of its changes, as 16 hex digits; comparable between replicas at the same appliedIndex. */
   readonly chainHash: string;
+  /** A hash of its stored records, comparable like `chainHash`. */
   readonly contentHash: string;
   /** Why this replica has stopped serving; undefined if it is sound. */
   readonly corruption: string | undefined;
 }
 
+/** A member of the cluster, as this node sees it. */
 export interface MemberStatus {
+  /** Unique in the cluster. */
   readonly nodeId: number;
+  /** `host:port` for other nodes. */
   readonly peerAddress: string;
   /** From the member's handshake; undefined before that. */
   readonly clientAddress: string | undefined;
@@ -439,7 +468,9 @@ export interface MemberStatus {
   readonly version: string;
   /** Its role in the default keyspace, as applied on this node. */
   readonly membership: 'voter' | 'learner' | 'none';
+  /** Whether it is this node. */
   readonly isSelf: boolean;
+  /** Whether this node is connected to it, or is it. */
   readonly isConnected: boolean;
   /** Why it is not connected, from the last attempt. */
   readonly obstacle?: string | undefined;
@@ -447,21 +478,31 @@ export interface MemberStatus {
   readonly isLeader: boolean;
 }
 
+/** The result of `node.status()`. */
 export interface NodeStatus {
+  /** Unique in the cluster. */
   readonly nodeId: number;
   /** 16 hex digits. */
   readonly clusterId: string;
+  /** The version of kvorum. */
   readonly version: string;
+  /** `forming`: it waits for the other nodes of a new cluster. */
   readonly state: 'starting' | 'forming' | 'running' | 'stopping' | 'failed';
   /** As `/readyz`, without its read: this node serves, has caught up, and waits for no repair. */
   readonly isReady: boolean;
   /** Why it is not ready, or what needs attention, in words with what to do. */
   readonly warnings: readonly string[];
+  /** The replicas on this node. */
   readonly shards: readonly ShardStatus[];
+  /** The nodes that it knows, including itself. */
   readonly members: readonly MemberStatus[];
+  /** `host:port` as bound; undefined without a client port. */
   readonly clientAddress: string | undefined;
+  /** `host:port` as bound; undefined without a peer port. */
   readonly peerAddress: string | undefined;
+  /** Where it keeps its data. */
   readonly storage: 'disk' | 'memory';
+  /** The time since its start. */
   readonly uptimeMs: number;
 }
 

@@ -20,7 +20,9 @@ const PAGE_LETTERS = 126;
 
 /** A job that is no longer retried, because it ran out of attempts or was buried. */
 export class DeadLetter<T = unknown> {
+  /** The id that `add` returned. */
   readonly id: string;
+  /** What was passed to `add`. */
   readonly value: T;
   /** Why the last attempt failed. */
   readonly error: string;

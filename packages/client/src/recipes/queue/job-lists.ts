@@ -28,9 +28,13 @@ export type JobState = keyof QueueCounts;
 
 /** A job as `get` or `list` has read it. Points in time are in milliseconds since 1970. */
 export interface JobInfo<T = unknown> {
+  /** The id that `add` returned. */
   readonly id: string;
+  /** Its state when it was read. */
   readonly state: JobState;
+  /** What was passed to `add`. */
   readonly value: T;
+  /** From 0 to 9; higher ones come first. */
   readonly priority: number;
   /** When a delayed job becomes available, or when any other first did. Missing if its key was written by hand. */
   readonly dueAtMs?: number;

@@ -11,6 +11,7 @@ import type { Holder } from './holder.js';
 import type { OwnOptions } from './job-keys.js';
 import { reasonOf } from './reason.js';
 
+/** Options of a job's `retry`. */
 export interface RetryOptions extends CallOptions {
   /** How long to wait before the next attempt. Zero or less: not at all. */
   readonly delay?: Duration | undefined;
@@ -35,7 +36,9 @@ const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
 
 /** A job that this program is working on. */
 export class Job<T = unknown> {
+  /** The id that `add` returned. It is the same in every attempt. */
   readonly id: string;
+  /** What was passed to `add`. Its type is not checked. */
   readonly value: T;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;

@@ -11,6 +11,7 @@ import { Leftovers } from './leftovers.js';
 import type { Taker, Wish } from './taker.js';
 import { Turns } from './turns.js';
 
+/** Options of `queue`. They are not stored: each worker applies its own. */
 export interface QueueOptions {
   /** How long after a worker dies its job becomes available to other workers. At least 100 ms; default 30 s. */
   readonly timeout?: Duration | undefined;
@@ -33,6 +34,7 @@ interface Rules {
 /** Runs beside the jobs of a worker, until the signal aborts. After an error, it is started again. */
 export type Chore = (signal: AbortSignal) => Promise<void>;
 
+/** Options of a queue's `take`. */
 export interface TakeOptions {
   /** How long to wait for a job before resolving with undefined. 0: don't wait. Default: no limit. */
   readonly wait?: Duration | undefined;
@@ -42,6 +44,7 @@ export interface TakeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of a queue's `work`. */
 export interface WorkOptions {
   /** How many jobs to run at the same time. Default 1. */
   readonly concurrency?: number | undefined;

@@ -154,12 +154,17 @@ export const appliedMembersCall = defineCall(
 /** A replica, with the end of its log. */
 const copy = {
   shard: count(1),
+  /** The index of its last log entry. */
   lastIndex: count(0),
+  /** The term of that entry. */
   lastTerm: count(0),
+  /** Its newest revision. */
   revision: count(0),
+  /** The number of its keys. */
   keys: count(0),
   voters: list(count(1)),
   votersOutgoing: list(count(1)),
+  /** Whether its data is known to be wrong. */
   isCorrupt: boolean,
   hasDamagedValues: optional(boolean),
   /** It will never get further. */

@@ -35,8 +35,11 @@ export type DataDirectoryErrorCode =
 /** A data directory that cannot be used; the message names it and says what to do. */
 export class DataDirectoryError extends Error {
   override readonly name = 'DataDirectoryError';
+  /** Why the directory cannot be used. */
   readonly code: DataDirectoryErrorCode;
+  /** The directory or file that the error is about. */
   readonly path: string;
+  /** Whether a later start may succeed without a change. */
   readonly retryable: boolean;
 
   constructor(code: DataDirectoryErrorCode, path: string, message: string, cause?: unknown) {

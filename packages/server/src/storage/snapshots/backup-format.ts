@@ -39,10 +39,13 @@ const JSON_AT = PAYLOAD_AT + 8;
 
 /** What is needed to create a keyspace again. */
 export interface KeyspaceSettings {
+  /** The name of the keyspace. */
   readonly name: string;
   /** 0 for `default`, which is on every node. */
   readonly replicas: number;
+  /** Set if it was created with `shards`. */
   readonly isSharded?: true | undefined;
+  /** Its size limit, if it has one. */
   readonly quota?: Quota | undefined;
   /** Its shards split until there are at least so many. */
   readonly targetShards?: number | undefined;
@@ -55,6 +58,7 @@ export const DEFAULT_PART = { name: 'default', replicas: 0, shard: 1 } as const;
 
 /** A keyspace that a backup should have, but does not. */
 export interface MissingKeyspace extends KeyspaceSettings {
+  /** Why it could not be saved. */
   readonly problem: string;
 }
 

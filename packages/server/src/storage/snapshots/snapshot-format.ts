@@ -61,7 +61,9 @@ export type SnapshotErrorCode =
 /** A snapshot stream that cannot be created or accepted. Nothing of it counts. */
 export class SnapshotError extends Error {
   override readonly name = 'SnapshotError';
+  /** What went wrong. */
   readonly code: SnapshotErrorCode;
+  /** Whether another attempt may succeed. */
   readonly retryable: boolean;
 
   constructor(code: SnapshotErrorCode, message: string, cause?: unknown) {

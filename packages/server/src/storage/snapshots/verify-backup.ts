@@ -15,6 +15,7 @@ import { type Slots } from '../slot-ranges.js';
 
 /** What a backup has of one keyspace. */
 export interface KeyspaceContent {
+  /** The newest revision that it has. */
   readonly revision: number;
   /** It has no versions older than this; 0 if nothing was ever compacted. */
   readonly compactRevision: number;
@@ -24,30 +25,39 @@ export interface KeyspaceContent {
   readonly contentHash: string;
 }
 
+/** One shard in a backup. */
 export interface BackedUpShard extends KeyspaceContent {
+  /** The id that the shard had. */
   readonly shard: number;
+  /** From its first slot to the one after its last. */
   readonly slots: Slots;
   /** The id that its keyspace had. */
   readonly historyId: number;
   /** The last log entry that it includes: of two copies, the newer has the higher term, then the higher index. */
   readonly lastTerm: number;
+  /** The index of the last log entry that it includes. */
   readonly lastIndex: number;
   /** Its place in the file. */
   readonly offset: number;
+  /** Its size in the file. */
   readonly bytes: number;
 }
 
 /** Of several shards, it has the highest revisions and the sums of the other figures. */
 export interface BackedUpKeyspace extends KeyspaceContent, KeyspaceSettings {
+  /** The size of its shards in the file. */
   readonly bytes: number;
   /** At least one. With `missingSlots`, they cover every slot once. */
   readonly shards: readonly BackedUpShard[];
+  /** The slots of shards that could not be saved, with the reasons. */
   readonly missingSlots: readonly Pick<MissingPart, 'slots' | 'problem'>[];
 }
 
 /** The content of a complete and correct backup. Its own figures are those of `default`, and 0 if it lacks that. */
 export interface BackupContent extends KeyspaceContent {
+  /** The keyspace that the revisions, `records` and `contentHash` describe. */
   readonly keyspace: 'default';
+  /** The keyspaces in the backup. */
   readonly keyspaces: readonly BackedUpKeyspace[];
   /** Those that were skipped, because they were not available. */
   readonly missing: readonly MissingKeyspace[];
