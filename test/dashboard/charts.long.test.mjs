@@ -44,7 +44,7 @@ test('a chart of the first minutes has complete time labels, and shows events an
 });
 
 /** Opens the charts with the given metrics. They are served only once, so no later response redraws the charts. */
-async function openCharts(t, figuresOfNodes) {
+async function openCharts(t, figuresOfNodes, linesFrom = () => []) {
   const page = await newPage(t);
   await page.addInitScript(() => {
     const fillText = Reflect.get(CanvasRenderingContext2D.prototype, 'fillText');
@@ -55,7 +55,12 @@ async function openCharts(t, figuresOfNodes) {
   });
   const times = [30_000, 20_000, 10_000].map((agoMs) => Date.now() - agoMs);
   const nodes = figuresOfNodes.map((figures, at) => {
-    return { nodeId: at + 1, startedMs: 1, samples: times.map((atMs) => ({ atMs, ...figures })), lines: [] };
+    return {
+      nodeId: at + 1,
+      startedMs: 1,
+      samples: times.map((atMs) => ({ atMs, ...figures })),
+      lines: linesFrom(times[0]),
+    };
   });
   await page.route('**/cluster/history', (route) => route.fulfill({ json: { nodes } }));
   await page.route('**/cluster/history?*', (route) => route.abort());
@@ -72,6 +77,29 @@ test('disk use is charted for the nodes that report it', { skip }, async (t) => 
   assert.equal(await disk.locator('.legend i').count(), 1);
   const without = await openCharts(t, [{ memoryBytes: 1 }]);
   assert.deepEqual(await without.locator('figcaption').allTextContents(), ['Memory']);
+});
+
+test('of many events, only a leader change crosses a chart, and the others keep their distance', {
+  skip,
+}, async (t) => {
+  const page = await openCharts(t, [{ memoryBytes: 1_000 }], (firstMs) =>
+    Array.from({ length: 200 }, (_, at) => ({
+      atMs: firstMs + 5_000 + at * 20,
+      level: at % 2 === 0 ? 'info' : 'warn',
+      message: `line ${at}`,
+      fields: at === 100 ? { event: 'roleChanged', leader: '1', term: '2' } : {},
+    })),
+  );
+  // For each column of pixels, how many have the colour of marks.
+  const drawn = await page.waitForFunction(() => {
+    const canvas = document.querySelector('canvas');
+    const { data, width } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
+    const counts = new Array(width).fill(0);
+    for (const [at, pixel] of new Uint32Array(data.buffer).entries()) if (pixel === 0xff8c8c8c) counts[at % width] += 1;
+    return counts.some(Boolean) && counts;
+  });
+  const picture = (await drawn.jsonValue()).map((count) => (count > 10 ? '|' : count > 0 ? "'" : ' ')).join('');
+  assert.match(picture, /^ +('{1,3} +)+\| +('{1,3} +)+$/);
 });
 
 test('charts show their current values, and no latency without requests', { skip }, async (t) => {

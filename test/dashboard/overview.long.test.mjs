@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
+import { nameOf } from '../../packages/server/dist/cluster/health/words.js';
 import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { newPage, node, press, skip, useNode } from './browser.mjs';
@@ -155,12 +156,48 @@ test('the overview begins with the data and the load of the nodes that answer', 
   health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
   const nodes = [1, 2, 3].map((nodeId) => {
     const sample = { atMs: Date.now(), requestsPerS: 10 * nodeId, requestP99Ms: nodeId, connections: 4 };
-    return { nodeId, startedMs: 1, samples: [sample], lines: [] };
+    return { nodeId, startedMs: nodeId === 3 ? 0 : 1, samples: [sample], lines: [] };
   });
   await page.route('**/cluster/history*', (route) => route.fulfill({ json: { nodes } }));
   await page.reload();
   await page.locator('.figures').getByText('30', { exact: true }).waitFor();
   assert.deepEqual(await page.locator('.figures dd').allTextContents(), ['1,234', '2 KiB', '30', '2 ms', '8']);
+});
+
+test('the rates do not fall to 0 while the load moves from a killed node to another', { skip }, async (t) => {
+  const { page, health } = await openThreeNodes(t);
+  const sampleOf = (requestsPerS) => ({ atMs: Date.now(), requestsPerS, requestP99Ms: 1 });
+  let nodes = [];
+  /** The samples of all nodes are from before the load. Each answer has a line, which shows that it has arrived. */
+  const rateAt = async (message, rates, poll) => {
+    const lines = [{ atMs: Date.now(), level: 'info', message, fields: {} }];
+    nodes = rates.map((rate, at) =>
+      rate === 'down'
+        ? { nodeId: at + 1, startedMs: 0, samples: [], lines: [], error: 'connection refused' }
+        : { nodeId: at + 1, startedMs: 1, samples: [sampleOf(0)], current: sampleOf(rate), lines },
+    );
+    await poll?.();
+    await page.getByText(message).waitFor({ state: 'attached' });
+    return page.locator('.figures div', { hasText: 'Requests per second' }).locator('dd').textContent();
+  };
+  await page.route('**/cluster/history*', (route) => route.fulfill({ json: { nodes } }));
+  assert.equal(await rateAt('Under load', [25, 0, 0], () => page.reload()), '25');
+  health.nodes[0] = fakeHealth(1, { error: 'connection refused' });
+  assert.equal(await rateAt('Just killed', ['down', 0, 0]), '25');
+  assert.equal(await rateAt('Load moved', ['down', 20, 0]), '20');
+  assert.equal(await rateAt('Load ended', ['down', 0, 0], () => page.reload()), '0');
+});
+
+test('a card shows the address by which warnings name its node, and that for clients', { skip }, async (t) => {
+  const { page, members } = await openThreeNodes(t);
+  members[2].clientAddress = node.clientAddress;
+  const card = page.locator('.card', { hasText: node.clientAddress });
+  await card.waitFor({ state: 'attached' });
+  const [, inWarnings] = /\((.*)\)/.exec(nameOf(members[2]));
+  assert.deepEqual(await card.locator('dl div', { hasText: 'address' }).allTextContents(), [
+    `Client address${node.clientAddress}`,
+    `Peer address${inWarnings}`,
+  ]);
 });
 
 test('the page on the ops port offers no unavailable features', { skip }, async (t) => {

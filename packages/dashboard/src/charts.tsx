@@ -38,11 +38,14 @@ const rows: readonly ChartRow[] = [
 /** Chosen to be distinguishable with colour blindness, and visible in both themes. */
 const colours = ['#1495a5', '#d1495b', '#c07f00', '#7383e0', '#4f9a5e', '#a86ab5', '#d9679f'];
 
-/** Later kinds are drawn over earlier ones. They are grey, because colours stand for nodes. */
+/**
+ * In rising importance, with their sizes in pixels. Only leader changes cross the data; the others are ticks at the
+ * top. They are grey, because colours stand for nodes.
+ */
 const markKinds = {
-  other: { title: 'event', style: 'dotted', dash: [1, 4] },
-  warning: { title: 'warning or error', style: 'dashed', dash: [5, 4] },
-  leader: { title: 'leader change', style: 'solid', dash: [] },
+  other: { title: 'event', width: 1, height: 5 },
+  warning: { title: 'warning or error', width: 3, height: 10 },
+  leader: { title: 'leader change', width: 1, height: Number.POSITIVE_INFINITY },
 } as const;
 
 const MARK_COLOUR = '#8c8c8c';
@@ -54,7 +57,7 @@ interface Mark {
   readonly text: string;
 }
 
-/** Returns the most important marks last, so that they are drawn on top. */
+/** Returns the most important marks last, since those hide the ones near them. */
 function marksOf(nodes: readonly MemberHistory[]): readonly Mark[] {
   const marks = clusterEvents(nodes, Date.now()).map(({ atMs, who, level, message, isNewLeader }): Mark => {
     const atS = atMs / 1_000;
@@ -81,9 +84,9 @@ export function Charts(): JSX.Element {
             <Colour at={at} /> node {nodeId}
           </span>
         ))}
-        {Object.values(markKinds).map(({ title, style }) => (
+        {Object.values(markKinds).map(({ title, width, height }) => (
           <span key={title}>
-            <i class="mark" style={{ borderLeft: `2px ${style} ${MARK_COLOUR}` }} /> {title}
+            <i style={{ width: `${width}px`, height: `${Math.min(height, 16)}px`, background: MARK_COLOUR }} /> {title}
           </span>
         ))}
       </p>
@@ -218,15 +221,14 @@ function optionsOf(
 function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
   const { ctx, bbox } = plot;
   ctx.save();
-  for (const { atS, kind } of marks) {
-    const x = plot.valToPos(atS, 'x', true);
+  ctx.fillStyle = MARK_COLOUR;
+  const drawn: number[] = [];
+  for (const { atS, kind } of marks.toReversed()) {
+    const x = Math.round(plot.valToPos(atS, 'x', true));
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
-    ctx.strokeStyle = MARK_COLOUR;
-    ctx.setLineDash([...kind.dash]);
-    ctx.beginPath();
-    ctx.moveTo(x, bbox.top);
-    ctx.lineTo(x, bbox.top + bbox.height);
-    ctx.stroke();
+    if (drawn.some((other) => Math.abs(other - x) <= NEAR_PIXELS * uPlot.pxRatio)) continue;
+    drawn.push(x);
+    ctx.fillRect(x, bbox.top, kind.width * uPlot.pxRatio, Math.min(kind.height * uPlot.pxRatio, bbox.height));
   }
   ctx.restore();
 }

@@ -12,13 +12,11 @@ export function Figures({
   readonly cluster: Cluster;
   readonly hasHistory: boolean;
 }): JSX.Element {
-  const { keyspaces, nodes } = cluster.health;
-  const answers = (id: number): boolean => nodes.some(({ nodeId, error }) => nodeId === id && error === undefined);
-  const history = useHistory();
-  const samples = history.nodes.flatMap(({ nodeId, samples }) => (answers(nodeId) ? samples.slice(-1) : []));
+  const { keyspaces } = cluster.health;
+  const { load: samples, problem } = useHistory();
   const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
   const busy = samples.filter(({ requestsPerS }) => requestsPerS > 0);
-  const isKnown = samples.length > 0 && history.problem === undefined;
+  const isKnown = samples.length > 0 && problem === undefined;
   const figures = {
     Keys: count(sum(keyspaces.map(({ keys }) => keys))),
     Size: bytes(sum(keyspaces.map((keyspace) => keyspace.bytes))),

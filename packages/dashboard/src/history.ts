@@ -8,6 +8,8 @@ const HOUR_MS = 3_600_000;
 
 interface History {
   readonly nodes: readonly MemberHistory[];
+  /** The last seconds of each node that answers. */
+  readonly load: MemberHistory['samples'];
   /** Why it is not being updated. */
   readonly problem?: string;
 }
@@ -16,11 +18,12 @@ type Listener = (history: History) => void;
 
 const listeners = new Set<Listener>();
 let nodes: readonly MemberHistory[] = [];
+let load: History['load'] = [];
 let timer: ReturnType<typeof setTimeout> | undefined;
 
 /** All components share one polling loop. */
 export function useHistory(): History {
-  const [shown, show] = useState<History>({ nodes });
+  const [shown, show] = useState<History>({ nodes, load });
   useEffect(() => {
     listeners.add(show);
     if (timer === undefined) void refresh();
@@ -38,14 +41,22 @@ async function refresh(): Promise<void> {
     const newest = Math.min(...nodes.filter(({ error }) => error === undefined).map(newestOf), Date.now());
     const since = nodes.length === 0 ? '' : `?since=${Math.max(1, newest - POLL_MS)}`;
     const fetched = await requestJson<{ readonly nodes: readonly MemberHistory[] }>(`/cluster/history${since}`);
+    const answered = answering(nodes).length;
     nodes = merged(nodes, fetched.nodes);
-    for (const listener of listeners) listener({ nodes });
+    // The clients of a node that has just failed may not have reached the others yet, which would look like no load.
+    if (answering(nodes).length >= answered)
+      load = answering(nodes).flatMap(({ current, samples }) => current ?? samples.slice(-1));
+    for (const listener of listeners) listener({ nodes, load });
   } catch (error) {
     const problem = `This is not up to date: ${messageOf(error)}. Trying again …`;
-    for (const listener of listeners) listener({ nodes, problem });
+    for (const listener of listeners) listener({ nodes, load, problem });
   }
   clearTimeout(timer);
   timer = listeners.size === 0 ? undefined : setTimeout(() => void refresh(), POLL_MS);
+}
+
+function answering(all: readonly MemberHistory[]): readonly MemberHistory[] {
+  return all.filter(({ startedMs }) => startedMs > 0);
 }
 
 function newestOf({ samples, lines }: MemberHistory): number {
@@ -69,6 +80,7 @@ export function merged(known: readonly MemberHistory[], fetched: readonly Member
       nodeId,
       startedMs: now?.startedMs ?? 0,
       samples: join(before?.samples, now?.samples),
+      current: now?.current,
       lines: join(before?.lines, now?.lines),
       error: now?.error,
     };

@@ -121,7 +121,9 @@ function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
   const memoryBytes = history?.samples.at(-1)?.memoryBytes;
   const { nodeId, clientAddress, peerAddress, zone, version, health, gossip } = node;
   const facts: readonly (readonly [name: string, value: string | undefined])[] = [
-    ['Address', clientAddress || peerAddress],
+    ['Client address', clientAddress || undefined],
+    // Warnings name a node by this one, because it is where the other nodes have tried to reach it.
+    ['Peer address', peerAddress || undefined],
     ['Zone', zone || undefined],
     ['Version', version],
     ['Uptime', history?.startedMs && node.isAlive ? duration(Date.now() - history.startedMs) : undefined],

@@ -101,6 +101,8 @@ export interface NodeHistory {
   /** When the node started, by its wall clock; 0 if it does not answer. */
   readonly startedMs: number;
   readonly samples: readonly HistorySample[];
+  /** The last seconds up to now, while the newest sample can be ten seconds old. Older versions lack it. */
+  readonly current?: HistorySample | undefined;
   readonly lines: readonly HistoryLine[];
 }
 

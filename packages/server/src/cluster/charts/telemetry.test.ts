@@ -26,6 +26,21 @@ test('the leader records compactions, at most one in five minutes', () => {
   assert.deepEqual(hourOf(() => ({})).lines, []);
 });
 
+test('the current load shows new requests before the next sample does, also to other nodes', () => {
+  const clock = new ManualClock();
+  const history = new Telemetry(clock);
+  // 100 requests a second, from the 12th second on.
+  history.start(() => ({ ...idle, requests: Math.max(0, clock.nowMs() - 12_000) / 10 }));
+  const rates = [1, 11, 16, 21, 22].map((second) => {
+    clock.advance(second * 1_000 - clock.nowMs());
+    const { samples, current } = historyCall.answer.decode(encodeBody(history.since(0)));
+    return [samples.at(-1), current].map((sample) => sample?.requestsPerS.toFixed(0) ?? '-').join(' ');
+  });
+  assert.deepEqual(rates, ['- -', '0 0', '0 67', '80 82', '80 100']);
+  history.close();
+  assert.equal(history.since(0).current, undefined);
+});
+
 test('elections in the shards of keyspaces are not remembered, but their other lines are', () => {
   const history = new Telemetry(new ManualClock());
   const ignore = (): void => undefined;

@@ -23,7 +23,13 @@ export interface TelemetrySource {
   readonly connections?: number;
 }
 
+interface Reading extends TelemetrySource {
+  readonly readMs: number;
+}
+
 const SAMPLE_MS = 10_000;
+/** A rate over less time than this would be mostly chance. */
+const CURRENT_MS_MIN = 2_000;
 const SAMPLES_MAX = 360;
 const LINES_MAX = 200;
 /**
@@ -39,6 +45,9 @@ export class Telemetry {
   readonly #startedMs: number;
   readonly #samples: HistorySample[] = [];
   readonly #lines: HistoryLine[] = [];
+  #read: (() => Reading) | undefined;
+  /** Those of the last two samples, the newer first. */
+  #readings: readonly Reading[] = [];
   #loopDelayMs = 0;
   #compactionNotedMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
@@ -53,8 +62,11 @@ export class Telemetry {
     return new RememberedLog(log, {}, (level, message, fields) => this.#remember(level, message, fields));
   }
 
-  start(read: () => TelemetrySource): void {
+  start(source: () => TelemetrySource): void {
+    const read = (): Reading => ({ ...source(), readMs: this.#clock.nowMs() });
     let before = read();
+    this.#read = read;
+    this.#readings = [before];
     this.#timer ??= this.#clock.setInterval(
       SAMPLE_MS,
       () => {
@@ -63,6 +75,7 @@ export class Telemetry {
         if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
         this.#loopDelayMs = 0;
         if (now.isLeader && now.compactRevision > before.compactRevision) this.#noteCompaction(now.compactRevision);
+        this.#readings = [now, before];
         before = now;
       },
       SAMPLE_MS / 10,
@@ -77,12 +90,21 @@ export class Telemetry {
   /** The samples and lines after the wall-clock time `sinceMs`. */
   since(sinceMs: number): NodeHistory {
     const isNew = ({ atMs }: { readonly atMs: number }): boolean => atMs > sinceMs;
-    return { startedMs: this.#startedMs, samples: this.#samples.filter(isNew), lines: this.#lines.filter(isNew) };
+    const now = this.#read?.();
+    const before = now && this.#readings.find(({ readMs }) => now.readMs - readMs >= CURRENT_MS_MIN);
+    const current = now && before && this.#sampleOf(before, now);
+    return {
+      startedMs: this.#startedMs,
+      samples: this.#samples.filter(isNew),
+      current,
+      lines: this.#lines.filter(isNew),
+    };
   }
 
   /** Idempotent. */
   close(): void {
     this.#timer?.cancel();
+    this.#read = undefined;
   }
 
   #remember(level: HistoryLine['level'], message: string, fields: LogFields): void {
@@ -100,14 +122,15 @@ export class Telemetry {
     this.#remember('info', 'removed old versions of keys (compaction)', { revision });
   }
 
-  #sampleOf(before: TelemetrySource, now: TelemetrySource): HistorySample {
+  #sampleOf(before: Reading, now: Reading): HistorySample {
+    const seconds = Math.max(now.readMs - before.readMs, CURRENT_MS_MIN) / 1_000;
     const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes, diskBytes, connections } = now;
     const requests = difference(now.requestCounts, before.requestCounts);
     const syncs = difference(now.syncCounts, before.syncCounts);
     return {
       atMs: this.#clock.wallMs(),
-      requestsPerS: (now.requests - before.requests) / (SAMPLE_MS / 1_000),
-      writesPerS: (now.writes - before.writes) / (SAMPLE_MS / 1_000),
+      requestsPerS: (now.requests - before.requests) / seconds,
+      writesPerS: (now.writes - before.writes) / seconds,
       requestP50Ms: quantile(requests, boundsMs, 0.5),
       requestP99Ms: quantile(requests, boundsMs, 0.99),
       syncP99Ms: quantile(syncs, boundsMs, 0.99),

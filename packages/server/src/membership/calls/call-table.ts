@@ -291,6 +291,7 @@ export const historyCall = defineCall(
   {
     startedMs: orElse(number, 0),
     samples: orElse(list(object(sample), 'skip'), []),
+    current: optional(object(sample)),
     lines: orElse(list(object(line), 'skip'), []),
   },
 );
