@@ -19,11 +19,14 @@ import { SLICE_BYTES, StoreCopy } from '../../storage/stores/store-copy.js';
 import type { Replica } from '../replica.js';
 import type { RunningSplit } from './replica-state.js';
 
-/** Some 3 ms. */
-const SLICE_ROWS = 1_000;
-/** The copy is at least this many times as fast as the parent's writes, however busy the event loop is. */
+/** A few milliseconds. */
+const SLICE_ROWS = 500;
+const INDEX_SLICE_COST = 20_000;
+/** To catch up, the copy skips pauses until it has done this many times the work of the parent's flushes. */
 const SPEED_FACTOR = 3;
-/** The most slices without a pause, the most that wait for their sync, and the length of a short round. */
+/** It pauses anyway when it has run that many times as long as the rest of the event loop, or for this long. */
+const BURST_MS_MAX = 100;
+/** The most slices that wait for their sync, and the length of a short round. */
 const SLICES_MAX = 16;
 
 export interface SplitCopyDeps extends Pick<Env, 'clock' | 'failpoints'> {
@@ -54,6 +57,7 @@ export class SplitCopy implements RunningSplit {
   readonly #last = { main: 0, sub: 0 };
   /** Slices to do without a pause. */
   #owedSlices = 0;
+  #burstUntilMs = 0;
   readonly #commits: Promise<unknown>[] = [];
   #wake: (() => void) | undefined;
   #isCancelled = false;
@@ -115,7 +119,7 @@ export class SplitCopy implements RunningSplit {
     for (const { key } of batch.records()) this.#flushing.add(key);
     for (const key of batch.deletes) this.#flushing.add(key);
     const slices = Math.max(batch.recordCount / SLICE_ROWS, batch.recordBytes / SLICE_BYTES);
-    this.#owedSlices = Math.min(SLICES_MAX, this.#owedSlices + SPEED_FACTOR * slices);
+    this.#owedSlices += SPEED_FACTOR * slices;
   }
 
   afterCommit(): void {
@@ -195,7 +199,7 @@ export class SplitCopy implements RunningSplit {
   }
 
   async #index({ rebuild }: Half): Promise<void> {
-    while (rebuild.indexSlice()) await this.#pause();
+    while (rebuild.indexSlice(INDEX_SLICE_COST)) await this.#pause();
   }
 
   #commit(store: RevisionStore | undefined, batch: StoreBatch): void {
@@ -213,8 +217,14 @@ export class SplitCopy implements RunningSplit {
   }
 
   async #pause(): Promise<void> {
-    if (this.#owedSlices >= 1) this.#owedSlices -= 1;
-    else await new Promise<void>((resolve) => this.#deps.clock.defer(resolve));
+    const { clock } = this.#deps;
+    const startMs = clock.nowMs();
+    this.#owedSlices = Math.max(0, this.#owedSlices - 1);
+    if (this.#owedSlices === 0 || startMs >= this.#burstUntilMs) {
+      await new Promise<void>((resolve) => clock.defer(resolve));
+      const nowMs = clock.nowMs();
+      this.#burstUntilMs = nowMs + Math.min(SPEED_FACTOR * (nowMs - startMs), BURST_MS_MAX);
+    }
     this.#check();
   }
 

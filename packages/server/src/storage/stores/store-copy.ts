@@ -3,6 +3,7 @@
  * from those commits. Instead, it copies the rows in order, a slice at a time, and copies again what has changed behind
  * it.
  */
+import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { encodeRevisionKey, REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
 import { KeyList } from '../gathered-batch.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
@@ -17,6 +18,7 @@ export class StoreCopy {
   readonly #from: RevisionStore;
   readonly #to: Pick<RevisionStore, 'commit'>;
   readonly #sliceRows: number;
+  readonly #pool = new BytePool();
   /** Rows before this one are copied. */
   #next = { main: 0, sub: 0 };
   /** All rows are copied. */
@@ -59,7 +61,9 @@ export class StoreCopy {
     const deletes: Uint8Array[] = [];
     let bytes = 0;
     const add = (key: Uint8Array, record: Uint8Array): void => {
-      puts.push({ key, record: record.slice() });
+      const copy = this.#pool.allocate(record.length);
+      copy.set(record);
+      puts.push({ key, record: copy });
       bytes += record.length;
     };
     const isFull = (): boolean => puts.length + deletes.length >= this.#sliceRows || bytes >= SLICE_BYTES;
