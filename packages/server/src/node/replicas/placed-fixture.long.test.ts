@@ -24,3 +24,13 @@ test('a directory of format 3 opens, with flushed keys, keys only in the log, an
   const { isRemoved, hardState } = shards.get(2) ?? {};
   assert.deepEqual([isRemoved, hardState], [true, { term: 2, vote: 1, commit: 0 }]);
 });
+
+test('a directory with a shard that a split has sealed opens, and both children serve', async (t) => {
+  const dataDir = await temporaryDirectory();
+  await unpackFiles(dataDir, JSON.parse(await readFixture('split.json.gz')) as Record<string, string>);
+  const node = await startNode({ dataDir, clusterName: 'fixture', clientAddress: 'off', diskReserveBytes: 0 });
+  t.after(() => node.close());
+  await node.ready();
+  for (const key of ['a', 'b'].map((text) => new TextEncoder().encode(text)))
+    assert.deepEqual((await node.keyspace('halved').get(key)).kv?.value, key);
+});

@@ -90,6 +90,7 @@ for (const options of variants)
   test(`under random commands, each child gets its half, and leads at once: ${JSON.stringify(options)}`, async (t) => {
     const { cluster, leader, copy, propose, replica, expectSplit } = await open(t, options);
     const parent = replica().machine ?? assert.fail();
+    const requests = cluster.loop(leader).requests(PARENT, replica());
     const draw = (bound: number): number => below(cluster.random, bound);
     const anyCommand = (): Uint8Array => {
       const key = names[draw(names.length)] ?? assert.fail();
@@ -121,7 +122,11 @@ for (const options of variants)
     load.cancel();
     const sealedMs = cluster.clock.nowMs();
     const expected = halvesOf([0, slotCount]).map((slots) => contentOf(parent, slots));
-    assert.deepEqual(await propose(once), { kind: 'failure', reason: 'split', mayHaveHappened: false });
+    assert.deepEqual(await new Promise((resolve) => requests.propose(once, 1, resolve)), {
+      kind: 'failure',
+      reason: 'split',
+      mayHaveHappened: false,
+    });
     await cluster.until(() => CHILDREN.every((id) => cluster.replica(leader, id)), 'the children');
     assert.deepEqual(await cluster.drive(Promise.all(CHILDREN.map((id) => propose(once, id)))), [counted, counted]);
     assert.ok(cluster.clock.nowMs() - sealedMs < 150, 'less than an election timeout');
@@ -149,21 +154,21 @@ test('shards split by size until each is small enough', async (t) => {
 test('a power failure at each durable step of the only replica loses nothing, and leaves nothing', async (t) => {
   const isStep = (name: Failpoint) => /^(replica|snapshotAfter|flushAfterCommit|currentBeforeRename)/.test(name);
   let left = Number.POSITIVE_INFINITY;
+  let hasBegun = false;
   const cut = new Set<Failpoint>();
   const onHit: PlacedClusterOptions['onHit'] = (machine, name) => {
-    if (!isStep(name) || left-- !== 0) return;
+    hasBegun ||= name === 'replicaBeforeFill';
+    if (!hasBegun || !isStep(name) || left-- !== 0) return;
     cut.add(name);
     machine.cut();
   };
   for (let step = 0; !cut.has('replicaAfterRemove'); step += 1) {
-    const { cluster, alter, expectSplit } = await open(t, { nodes: 1, seed: step, onHit });
-    await cluster.drive(cluster.node(1).cluster.rebalance({ pause: true }));
-    await alter({ shards: 2 });
+    const { cluster, keyspaces, expectSplit } = await open(t, { nodes: 1, seed: step, onHit });
     left = step;
-    void Promise.allSettled([cluster.node(1).cluster.rebalance({ pause: false })]);
+    hasBegun = false;
+    void Promise.allSettled([keyspaces.alter('s', { shards: 2 })]);
     await cluster.until(() => left < 0, `step ${step}`);
     await cluster.start();
-    await cluster.drive(cluster.node(1).cluster.rebalance({ pause: false }));
     await expectSplit();
     cluster.end();
   }
@@ -273,7 +278,7 @@ test('a split gives up its copy before the disk is full, and waits for space', a
 test('a copy counts as memory, and a split waits until it fits', async (t) => {
   const rig = await open(t, { nodes: 1, node: { memoryBytes: 512 << 20 } });
   const allowSeal = await rig.copy();
-  // More than half of the 128 MiB for data.
+  // Twice this nearly fills the 128 MiB for data.
   const { mock } = t.mock.getter(rig.replica().machine ?? assert.fail(), 'memoryBytes', () => 62 << 20);
   await rig.expectCancelled();
   allowSeal();
@@ -297,13 +302,13 @@ for (const whenFull of ['refuse', 'evict'] as const)
 
 test('a founder whose halves do not add up to the parent gets both children from the others', async (t) => {
   const { cluster, follower, alter, replica, expectSplit } = await open(t);
-  const { state } = replica(follower);
+  await cluster.settle(PARENT, 3);
+  const { state, guard } = replica(follower);
   await cluster.drive(state.flush());
   const { store } = state.store;
   await cluster.drive(
     store.commit({ puts: [], deletes: [encodeRevisionKey(5, 0)], meta: store.readMeta() ?? assert.fail() }),
   );
-  const { guard } = replica(follower);
   await alter({ shards: 2 });
   await expectSplit();
   assert.match(guard.corruption?.detail ?? '', /both halves/);
