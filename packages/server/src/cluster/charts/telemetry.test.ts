@@ -34,9 +34,9 @@ test('the current load shows new requests before the next sample does, also to o
   const rates = [1, 11, 16, 21, 22].map((second) => {
     clock.advance(second * 1_000 - clock.nowMs());
     const { samples, current } = historyCall.answer.decode(encodeBody(history.since(0)));
-    return [samples.at(-1), current].map((sample) => sample?.requestsPerS.toFixed(0) ?? '-').join(' ');
+    return [samples.at(-1), current].map((sample) => sample?.requestsPerS ?? '-').join(' ');
   });
-  assert.deepEqual(rates, ['- -', '0 0', '0 67', '80 82', '80 100']);
+  assert.deepEqual(rates, ['- -', '0 0', '0 66.7', '80 81.8', '80 100']);
   history.close();
   assert.equal(history.since(0).current, undefined);
 });

@@ -124,13 +124,14 @@ export class Telemetry {
 
   #sampleOf(before: Reading, now: Reading): HistorySample {
     const seconds = Math.max(now.readMs - before.readMs, CURRENT_MS_MIN) / 1_000;
+    const perSecond = (count: number): number => Math.round((count / seconds) * 10) / 10;
     const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes, diskBytes, connections } = now;
     const requests = difference(now.requestCounts, before.requestCounts);
     const syncs = difference(now.syncCounts, before.syncCounts);
     return {
       atMs: this.#clock.wallMs(),
-      requestsPerS: (now.requests - before.requests) / seconds,
-      writesPerS: (now.writes - before.writes) / seconds,
+      requestsPerS: perSecond(now.requests - before.requests),
+      writesPerS: perSecond(now.writes - before.writes),
       requestP50Ms: quantile(requests, boundsMs, 0.5),
       requestP99Ms: quantile(requests, boundsMs, 0.99),
       syncP99Ms: quantile(syncs, boundsMs, 0.99),
