@@ -1,5 +1,5 @@
-/** The command lines of the docs, except those that keyspaces.long.test.mjs runs. */
+/** The command lines of the docs, except those of keyspaces.long.test.mjs and production.long.test.mjs. */
 import { testPages } from './play.mjs';
 import { KEYSPACE_PAGES, scenes } from './scenes.mjs';
 
-testPages('the docs', scenes, (page) => !KEYSPACE_PAGES.includes(page));
+testPages('the docs', scenes, (page) => ![...KEYSPACE_PAGES, 'production'].includes(page));

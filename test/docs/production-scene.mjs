@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
 import { snippetsOf } from './snippets.mjs';
 
-export async function goToProduction({ machine, line }) {
+export const productionScenes = { 'going to production': goToProduction };
+
+async function goToProduction({ machine, line }) {
   const own = await machine('10.0.0.9');
   const typed = (beginning) => `${line('production: export')}; ${line(`production: ${beginning}`)}`;
   await own.run(line('production: kvorum certs'));

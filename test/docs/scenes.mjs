@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { goToProduction } from './production-scene.mjs';
 import { snippetsOf } from './snippets.mjs';
 
 const STARTED = /kvorum node (\d+) (?:has started|is ready)/;
@@ -89,8 +88,6 @@ export const scenes = {
     for (const action of ['add', 'stop']) await here.run(line(`cli: kvorum demo ${action}`));
     assert.match(await demo.stop(), /was killed.*started.*node 4 .*node 3 stopped.*stopping all nodes/s);
   },
-
-  'going to production': goToProduction,
 
   async certificates({ machine, line }) {
     const here = await machine();

@@ -1,0 +1,5 @@
+/** The checklist for production. With it, commands.long.test.mjs would come too close to its time limit. */
+import { testPages } from './play.mjs';
+import { productionScenes } from './production-scene.mjs';
+
+testPages('the checklist for production', productionScenes, (page) => page === 'production');
