@@ -13,6 +13,7 @@ import { sharedLocks } from './shared-locks.mjs';
 import { sharedQueue } from './shared-queue.mjs';
 import { soak } from './soak.mjs';
 import { failover, idle } from './speed.mjs';
+import { splits } from './splits.mjs';
 import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
 
 /**
@@ -33,6 +34,7 @@ export const scenarios = [
   keyspaces,
   shards,
   shardsOffline,
+  splits,
   rollingRestart,
   upgrade,
   upgradeManaged,
