@@ -8,6 +8,7 @@ import { ADDRESS, ownClientDeps, ownClientOptions } from '../embedded/own-client
 import { silentLog } from '../env/silent-log.js';
 import { waitUntil } from '../env/wait-until.js';
 import { executeOf } from '../node/kvorum-node.js';
+import { awaitShards } from '../node/replicas/testing/split-keyspace.js';
 import type { WantedPlacementChange } from '../registry/changes.js';
 import { isReplaced } from '../registry/placement.js';
 import { RegistryStore } from '../registry/registry-store.js';
@@ -42,17 +43,9 @@ async function setUp(t: TestContext, shards = 1) {
   const { keyspaces } = rig.node(1).cluster;
   const split = async (wanted: number): Promise<void> => {
     await rig.drive(keyspaces.alter('s', { shards: wanted }));
-    for (let looks = 0; ; looks += 1) {
-      const now = await rig.drive(keyspaces.describe('s'));
-      if (now.shards.length === wanted && !rig.ids.some((id) => [...rig.loop(id).all].some(isParent))) return;
-      assert.ok(looks < 600, JSON.stringify(now));
-      await rig.pass(100);
-    }
+    await awaitShards(rig, 's', wanted);
+    await rig.until(() => !rig.ids.some((id) => [...rig.loop(id).all].some(isParent)), 'the end of the parents');
   };
-  let registry: RegistryStore | undefined;
-  /** Works after `seal` was called. */
-  const isCopying = () =>
-    [...(registry?.local().placement.shards.values() ?? [])].some((row) => row.split?.phase === 'copying');
   /** Splits the only shard, but keeps its children out of the registry until the returned function is called. */
   const seal = async (): Promise<() => void> => {
     const { changePlacement } = RegistryStore.prototype;
@@ -60,7 +53,6 @@ async function setUp(t: TestContext, shards = 1) {
     let release = (): void => undefined;
     const released = new Promise<void>((resolve) => (release = resolve));
     async function held(this: RegistryStore, wanted: WantedPlacementChange) {
-      registry ??= this;
       if (wanted(this.local())?.shards?.some(isReplaced)) {
         isSealed = true;
         await released;
@@ -72,7 +64,7 @@ async function setUp(t: TestContext, shards = 1) {
     await rig.until(() => isSealed, 'the seal');
     return release;
   };
-  return { rig, bob, executeAt, kvAt: (id: number) => createKv(executeAt(id)), split, seal, isCopying };
+  return { rig, bob, executeAt, kvAt: (id: number) => createKv(executeAt(id)), split, seal };
 }
 
 /** Reads until it has this many events. */
@@ -172,16 +164,20 @@ const activities: Record<string, Activity> = {
   },
 };
 
-test('no operation fails on any node, before the registry has the children or after', async (t) => {
-  const { rig, executeAt, kvAt, seal, split, isCopying } = await setUp(t);
+test('no operation fails, local or forwarded, before the registry has the children or after', async (t) => {
+  const { rig, executeAt, kvAt, seal, split } = await setUp(t);
   await rig.drive(Promise.all(quarters.map((key) => kvAt(1).put(key, value))));
   const used = new Set<string>();
   const failures: unknown[] = [];
   const rounds = new Map<string, number>();
   let isOver = false;
   let isWanted = false;
-  const loops = rig.ids.flatMap((id) =>
-    Object.entries(activities).map(async ([kind, activity]) => {
+  const registry = rig.registry(1);
+  const isCopying = () => [...registry.local().placement.shards.values()].some((row) => row.split?.phase === 'copying');
+  const [holders = []] = await rig.replicas();
+  const callersOf = (at: number) => rig.ids.filter((id) => id === holders[at % 3] || !holders.includes(id));
+  const loops = Object.entries(activities).flatMap(([kind, activity], at) =>
+    callersOf(at).map(async (id) => {
       const name = `{${kind}${id}}`;
       const execute: Execute = (operation, request, given) => {
         used.add(operation.name);
