@@ -137,6 +137,7 @@ export async function printBackup(stream: Writable, copy: BackupCopy): Promise<C
 
 /** Writes and verifies a backup. Deletes the file if this fails. */
 export async function writeBackupFile(file: string, copy: BackupCopy): Promise<CopiedBackup> {
+  const { createRealDisk } = await import('@kvorum/server/internal/env/real-disk.js');
   const { progress } = copy;
   const part = `${file}.part`;
   const handle = await open(part, 'w', 0o600).catch((error: unknown) => {
@@ -151,7 +152,7 @@ export async function writeBackupFile(file: string, copy: BackupCopy): Promise<C
     await handle.sync();
     await handle.close();
     await rename(part, file);
-    await syncFolder(dirname(file));
+    await createRealDisk().syncDir(dirname(file));
     progress.finish();
     return content;
   } catch (error) {
@@ -178,15 +179,6 @@ async function copyBackup(
   };
   const content = await verify(written());
   return { ...content, bytes };
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
 }
 
 export function unreadable(file: string, cause: unknown): unknown {

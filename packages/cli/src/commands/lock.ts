@@ -50,7 +50,8 @@ A process can run on without the lock:
   - in a terminal, if it has lost its parent, the variable KVORUM_LOCK_MARKS and
     file descriptor 19, or if it started in the last second before kvorum was
     killed;
-  - without /proc, if it has lost its parent; on Windows, unless it is the first.
+  - without /proc, if it has lost its parent; on Windows, also if kvorum is
+    killed.
 
 In a terminal, kvorum takes every SIGINT for Ctrl-C, which the command gets from
 the terminal. To stop it from another program, send SIGTERM.`;

@@ -1,10 +1,10 @@
 /** `kvorum watch … -- COMMAND`: runs a program for each change. */
-import { spawn } from 'node:child_process';
 import type { WatchEvent } from '@kvorum/client';
 import type { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { printLine } from '../output.js';
+import { startProgram } from '../start-program.js';
 import type { Terminal } from '../terminal.js';
 
 /** The words after `--`, which commander mixes with the other arguments. Throws if `--` is there without any. */
@@ -29,24 +29,21 @@ export async function runOnChange(
   { type, key, revision, kv }: WatchEvent,
   cursor: string | undefined,
 ): Promise<void> {
-  const child = spawn(program, args, {
-    stdio: ['pipe', 'inherit', 'inherit'],
-    env: {
-      ...env,
-      KVORUM_WATCH_EVENT_TYPE: type,
-      KVORUM_WATCH_KEY: showOnOneLine(key),
-      KVORUM_WATCH_REVISION: String(revision),
-      KVORUM_WATCH_CURSOR: cursor,
-    },
-  });
-  // The program may ignore its input.
-  child.stdin.on('error', () => undefined);
-  child.stdin.end(kv?.value);
+  const variables = {
+    ...env,
+    KVORUM_WATCH_EVENT_TYPE: type,
+    KVORUM_WATCH_KEY: showOnOneLine(key),
+    KVORUM_WATCH_REVISION: String(revision),
+    KVORUM_WATCH_CURSOR: cursor,
+  };
   const end = await new Promise<string | undefined>((resolve, reject) => {
-    child.once('error', (cause) => {
-      reject(new CommandError('usage', `cannot run ${program}: ${wordsOf(cause)}`, { code: 'INVALID_USAGE', cause }));
-    });
+    const child = startProgram(program, args, { stdio: ['pipe', 'inherit', 'inherit'], env: variables });
+    // The program may ignore its input.
+    child.stdin?.on('error', () => undefined).end(kv?.value);
+    child.once('error', reject);
     child.once('close', (code, signal) => resolve(code === 0 ? undefined : (signal ?? `exit code ${code}`)));
+  }).catch((cause: unknown) => {
+    throw new CommandError('usage', `cannot run ${program}: ${wordsOf(cause)}`, { code: 'INVALID_USAGE', cause });
   });
   if (end !== undefined)
     printLine(stderr, `${program} failed with ${end} at revision ${revision}; the watch continues`);

@@ -5,10 +5,11 @@
  * have no terminal to prompt on, so in a terminal the command shares kvorum's session and process group with the rest
  * of the user's pipeline or script. There its processes are known by their parent, their group or an inherited mark.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { closeSync, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { startProgram } from '../start-program.js';
 import type { Terminal } from '../terminal.js';
 import {
   codeOf,
@@ -27,6 +28,7 @@ const MARKS_VARIABLE = 'KVORUM_LOCK_MARKS';
 
 /** Kills the processes in the last line of its input when the input ends, which it also does if kvorum is killed. */
 const GUARD_SCRIPT = 'while read -r line; do last=$line; done; [ -z "$last" ] || kill -s KILL -- $last';
+const TASKKILL_MS_MAX = 2_000;
 
 export class CommandProcesses {
   readonly first: ChildProcess;
@@ -64,7 +66,7 @@ export class CommandProcesses {
     // First, because the command would be unguarded for as long as it takes to start the guard.
     this.#guard = startGuard();
     try {
-      this.first = spawn(program, args, {
+      this.first = startProgram(program, args, {
         stdio: ['inherit', 'inherit', 'inherit', ...marked],
         detached: this.#hasOwnSession,
         // A `nohup` before kvorum does not make services of the command's processes.
@@ -205,9 +207,16 @@ function usesTerminal(env: Terminal['env']): boolean {
 
 /** False if there is no such process. One of another user cannot be signalled, so it is only waited for. */
 function send(target: number, signal: NodeJS.Signals | 0): boolean {
+  if (process.platform === 'win32' && ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(String(signal))) killTree(target);
   try {
     return process.kill(target, signal);
   } catch (error) {
     return codeOf(error) !== 'ESRCH';
   }
+}
+
+/** On Windows, a signal kills only one process. For a batch file, that is `cmd.exe`, while its children do the work. */
+function killTree(pid: number): void {
+  const taskkill = `${process.env['SystemRoot']}\\System32\\taskkill.exe`;
+  spawnSync(taskkill, ['/f', '/t', '/pid', String(pid)], { stdio: 'ignore', timeout: TASKKILL_MS_MAX });
 }
