@@ -56,7 +56,8 @@ test('a lock excludes other processes, and ends with its process, even by kill -
   assert.equal(await answer, 'held');
   assert.equal(await disk.lock(`${path}/LOCK`), undefined);
   const [left = ''] = await readdir(path);
-  assert.equal((await stat(`${path}/${left}`)).mode & 0o222, 0o222, 'another user can ask whether the holder lives');
+  // On Linux it is a socket, so that another user can ask whether the holder lives. Elsewhere it is a locked file.
+  assert.equal((await stat(`${path}/${left}`)).mode & 0o222, process.platform === 'linux' ? 0o222 : 0o200);
   child.kill('SIGKILL');
   await once(child, 'exit');
   const lock = await disk.lock(`${path}/LOCK`);
