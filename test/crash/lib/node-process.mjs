@@ -17,7 +17,8 @@ export class NodeProcess {
 
   /**
    * `args`: flags of `serve`. `onEnded(text)`: the process ended unexpectedly. `script`: the command's file, for
-   * another build; `prefix`: a program with arguments that runs this command, for example in a network namespace.
+   * another build; `prefix`: a program with arguments that runs this command, for example in a network namespace;
+   * `node`: another Node.js.
    */
   constructor(options) {
     this.#options = options;
@@ -53,10 +54,10 @@ export class NodeProcess {
 
   /** Starts the process; resolves with true when it listens, or with false when it has ended. */
   start() {
-    const { args, env, logPath, script = SCRIPT, prefix = [] } = this.#options;
+    const { args, env, logPath, node = process.execPath, script = SCRIPT, prefix = [] } = this.#options;
     const log = openSync(logPath, 'a');
     // The channel ends the node when this process ends, for whatever reason.
-    const [program, ...rest] = [...prefix, process.execPath, script, 'serve', ...args, '--supervised'];
+    const [program, ...rest] = [...prefix, node, script, 'serve', ...args, '--supervised'];
     const child = spawn(program, rest, { env, stdio: ['ignore', log, log, 'ipc'] });
     closeSync(log);
     this.#child = child;
