@@ -7,7 +7,8 @@ import { npmCommand, run, tool } from './run.mjs';
 
 const NODE_MIN = [20, 19];
 
-function fail(message, output) {
+/** Prints `output` and the message, and ends the process. */
+export function fail(message, output) {
   if (output) process.stderr.write(output.endsWith('\n') ? output : `${output}\n`);
   process.stderr.write(`kvorum: ${message}\n`);
   process.exit(1);

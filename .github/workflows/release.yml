@@ -1,0 +1,45 @@
+# Publishes a tag. CONTRIBUTING.md lists the variables and secrets.
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: read
+env:
+  RELEASE_TAG: ${{ github.ref_name }}
+  SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}
+  NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
+  IMAGE_REPOSITORY: ${{ vars.OCI_REGISTRY }}/${{ vars.IMAGE_PATH }}
+  CHART_REPOSITORY: ${{ vars.OCI_REGISTRY }}/${{ vars.CHART_PATH }}
+jobs:
+  test:
+    uses: ./.github/workflows/linux.yml
+  publish:
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    environment: release
+    permissions:
+      contents: read
+      # For the package's provenance.
+      id-token: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          registry-url: ${{ vars.NPM_REGISTRY }}
+      - uses: azure/setup-helm@v4
+      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-buildx-action@v3
+      # Helm uses Docker's login.
+      - uses: docker/login-action@v3
+        with:
+          registry: ${{ vars.OCI_REGISTRY }}
+          username: ${{ vars.OCI_USER }}
+          password: ${{ secrets.OCI_TOKEN }}
+      - run: npm run release -- --publish
+        env:
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
