@@ -36,19 +36,19 @@ async function open(t: TestContext, options: PlacedClusterOptions = {}) {
     propose: (bytes: Uint8Array, shard = PARENT) =>
       new Promise<CommandResult>((resolve) => cluster.loop(leader).requests(shard).propose(bytes, 2_000, resolve)),
     /** Resolves when the leader wants to seal, with a function that lets it. */
-    async copy(): Promise<() => void> {
+    copy: async (): Promise<() => void> => {
       const { mock } = t.mock.method(Replica.prototype, 'split', () => undefined);
       await alter({ shards: 2 });
       await cluster.until(() => mock.callCount() > 0, 'the copies');
       return () => mock.restore();
     },
-    async expectCancelled(): Promise<void> {
+    expectCancelled: async (): Promise<void> => {
       const isOver = () => row()?.split === undefined && replica().state.split === undefined;
       await cluster.until(isOver, 'the end of the copy');
       await cluster.pass(50);
       for (const child of CHILDREN) assert.ok(!(await cluster.storing(child)).includes(leader));
     },
-    async expectSplit(keys = KEYS, replicas = nodes): Promise<void> {
+    expectSplit: async (keys = KEYS, replicas = nodes): Promise<void> => {
       assert.deepEqual(await awaitShards(cluster, 's', 2, leader), CHILDREN);
       for (const child of CHILDREN) await cluster.settle(child, replicas);
       await cluster.settle(PARENT, 0);
@@ -215,7 +215,7 @@ for (const hasSnapshot of [false, true])
     allowSeal();
     replica().split(CHILDREN);
     await cluster.until(() => CHILDREN.every((id) => row(id)?.voters.length === 3), 'the children');
-    const { step } = Replica.prototype;
+    const step = Reflect.get(Replica.prototype, 'step');
     const hasChild = (): boolean => cluster.replica(follower, CHILDREN[0]) !== undefined;
     t.mock.method(Replica.prototype, 'step', function (this: Replica, message: Parameters<typeof step>[0]) {
       const isHeldBack = hasSnapshot && this.shard === PARENT && message.to === follower && !hasChild();
