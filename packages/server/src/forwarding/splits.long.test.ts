@@ -48,7 +48,7 @@ async function setUp(t: TestContext, shards = 1) {
   };
   /** Splits the only shard, but keeps its children out of the registry until the returned function is called. */
   const seal = async (): Promise<() => void> => {
-    const { changePlacement } = RegistryStore.prototype;
+    const changePlacement = Reflect.get(RegistryStore.prototype, 'changePlacement');
     let isSealed = false;
     let release = (): void => undefined;
     const released = new Promise<void>((resolve) => (release = resolve));
