@@ -118,10 +118,10 @@ export function placementStep(built: BuiltRegistry, wanted: WantedPlacementChang
   requireReadablePlacement(built);
   const change = wanted(registry);
   if (change === undefined) return { kind: 'done', value: registry };
-  for (const { id, holders, recovery } of change.shards ?? []) {
-    // A node that is leaving may have the best copy of a stopped shard.
+  for (const { id, holders, recovery, parent } of change.shards ?? []) {
+    // A node that is leaving may have the best copy of a stopped shard, or may have sealed a parent.
     const { shards } = registry.placement;
-    const before = (shards.get(id) ?? shards.get(recovery?.of ?? 0))?.holders ?? [];
+    const before = (shards.get(id) ?? shards.get(recovery?.of ?? parent ?? 0))?.holders ?? [];
     const inactive = holders.find((node) => !before.includes(node) && registry.nodes.get(node)?.state !== 'active');
     if (inactive !== undefined)
       throw new RegistryError('INVALID', `node ${inactive} is leaving, and cannot get a replica; use another node`);

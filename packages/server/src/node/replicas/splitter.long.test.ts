@@ -313,3 +313,14 @@ test('a founder whose halves do not add up to the parent gets both children from
   await expectSplit();
   assert.match(guard.corruption?.detail ?? '', /both halves/);
 });
+
+for (const state of ['leaving', 'lost'] as const) {
+  test(`the children take their parent's place although a founder is ${state} by then`, async (t) => {
+    const { cluster, leader, follower, copy, replica, row } = await open(t);
+    (await copy())();
+    const updated = cluster.registry(leader).update(follower, { state });
+    replica().split(CHILDREN);
+    await cluster.drive(updated);
+    await cluster.until(() => CHILDREN.every((child) => row(child) !== undefined), 'the rows of the children');
+  });
+}
