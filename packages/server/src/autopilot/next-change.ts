@@ -19,6 +19,8 @@ export interface LeaderView extends PlanInput {
   readonly stateOf: (nodeId: number) => MemberState;
   /** No node has come or gone for a while. Nodes often join together, and each would get data that moves on. */
   readonly isSettled: boolean;
+  /** From `planExchange`, once the nodes have been uneven for a while. */
+  readonly exchange?: readonly ShardRow[];
 }
 
 /** Undefined if everything is done, or has to wait. */
@@ -32,7 +34,8 @@ export function nextPlacementChange(view: LeaderView): PlacementChange | undefin
     openRestored(view) ??
     openRecovered(view) ??
     rows(startMoves(view)) ??
-    nextSplitChange(view, (id) => view.stateOf(id) === 'heard')
+    nextSplitChange(view, (id) => view.stateOf(id) === 'heard') ??
+    rows(startExchange(view))
   );
 }
 
@@ -121,16 +124,29 @@ function startMoves(view: LeaderView): ShardRow[] {
     if (placement.isPaused && reason !== 'repair' && reason !== 'restore') break;
     if (reason === 'balance' && !view.isSettled) break;
     for (const row of waiting.filter((one) => reasonOf(one, view) === reason)) {
-      const { planned, wanted, holders } = row;
+      const { planned, wanted } = row;
       const keepsDeadVoter = (id: number): boolean => row.voters.includes(id) && placement.deadNodes.includes(id);
       const newcomers = planned.filter((id) => !wanted.includes(id) && !keepsDeadVoter(id));
       if (reason === 'balance' && (!haveSameNodes(wanted, row.voters) || row.split !== undefined)) continue;
       if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
       count(newcomers);
-      started.push({ ...row, wanted: planned, holders: [...new Set([...holders, ...planned])] });
+      started.push(startMove(row));
     }
   }
   return started;
+}
+
+function startMove(row: ShardRow): ShardRow {
+  return { ...row, wanted: row.planned, holders: [...new Set([...row.holders, ...row.planned])] };
+}
+
+/** Only when nothing else moves or splits. Both moves start at once, or a new plan could keep just one of them. */
+function startExchange({ placement, stateOf, isSettled, exchange = [] }: LeaderView): ShardRow[] {
+  const isAtRest = ({ planned, voters, holders, split }: ShardRow): boolean =>
+    split === undefined && haveSameNodes(planned, voters) && haveSameNodes(planned, holders);
+  if (placement.isPaused || !isSettled || ![...placement.shards.values()].every(isAtRest)) return [];
+  const started = exchange.map(startMove);
+  return started.every(({ holders }) => holders.every((id) => stateOf(id) === 'heard')) ? started : [];
 }
 
 function reasonOf(

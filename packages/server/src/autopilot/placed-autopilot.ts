@@ -1,6 +1,6 @@
 /**
- * Manages one placed shard while this node leads it: moves its members towards the row's `wanted`, reports them in the
- * row, gives the shard its part of the keyspace's quota, and seals it for a drop or a split.
+ * Manages one placed shard while this node leads it: moves its members towards the row's `wanted`, reports them and its
+ * size in the row, gives the shard its part of the keyspace's quota, and seals it for a drop or a split.
  *
  * The local registry only shows when there may be something to do. Each action is planned from a linearizable read, by
  * a leader whose term began before that read. So no other leader can have taken a node out of `holders` that this one
@@ -9,7 +9,8 @@
 import { SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Children, Quota } from '@kvorum/core/kv/meta.js';
 import { slotCount } from '@kvorum/protocol';
-import type { Clock, Log } from '../env/env.js';
+import type { Clock, Log, Timer } from '../env/env.js';
+import { isSizeOutdated } from '../placement/exchange.js';
 import { isSameQuota, shardQuota } from '../placement/quotas.js';
 import { oversizeOf } from '../placement/splits.js';
 import type { Replica } from '../shard/replica.js';
@@ -47,6 +48,11 @@ type Action =
   | { readonly kind: 'quota'; readonly quota: Quota | undefined }
   | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
 
+/** Election timeouts between two reports of a shard's size, because every node applies each of them. */
+const SIZE_TIMEOUTS = 10;
+/** How often in an election timeout a leader looks whether a new member has caught up. */
+const NEWCOMER_LOOKS = 40;
+
 /** One per placed replica. */
 export class PlacedAutopilot {
   readonly #deps: PlacedAutopilotDeps;
@@ -58,6 +64,10 @@ export class PlacedAutopilot {
   readonly #unsubscribe: () => void;
   /** The term and voters at the last plan, and when they were first seen. */
   #seen = { voters: '', sinceMs: 0 };
+  #reportedMs = Number.NEGATIVE_INFINITY;
+  /** When this leader was elected, or last changed the shard. */
+  #steppedMs = 0;
+  #nextLook: Timer | undefined;
 
   constructor(deps: PlacedAutopilotDeps, options: PlacedAutopilotOptions, replica: Replica) {
     this.#deps = deps;
@@ -68,7 +78,10 @@ export class PlacedAutopilot {
     const onCompared = (): void => this.#task.ask();
     this.#steps = new StepProposer({ ...deps, replica, requests, onCompared }, options.timeoutMs);
     this.#leaderReturn = new LeaderReturn(deps, options, replica);
-    this.#unsubscribe = onProgress(replica, () => this.#task.ask());
+    this.#unsubscribe = onProgress(replica, () => {
+      this.#steppedMs = deps.clock.nowMs();
+      this.#task.ask();
+    });
   }
 
   /** Call it twice per election timeout, and when the local registry has changed. */
@@ -80,26 +93,40 @@ export class PlacedAutopilot {
   async close(): Promise<void> {
     this.#unsubscribe();
     await Promise.all([this.#task.close(), this.#leaderReturn.close()]);
+    this.#nextLook?.cancel();
   }
 
   async #act(): Promise<void> {
     const { loop, registry } = this.#deps;
     const replica = this.#replica;
     const { term } = replica.raw;
-    if (this.#plan(registry.local().placement) === undefined) return;
+    if (this.#plan(registry.local().placement) === undefined) return this.#awaitNewcomer();
     const { placement } = await registry.read(true);
     const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
     const action = planInTerm();
-    if (action?.kind === 'seal') replica.seal();
-    else if (action?.kind === 'split') replica.split(action.children);
-    else if (action?.kind === 'quota') replica.setQuota(action.quota);
-    else if (action?.kind === 'step') await this.#steps.propose(action.step);
-    else if (action?.kind === 'report') {
+    if (action === undefined) this.#awaitNewcomer();
+    else if (action.kind === 'seal') replica.seal();
+    else if (action.kind === 'split') replica.split(action.children);
+    else if (action.kind === 'quota') replica.setQuota(action.quota);
+    else if (action.kind === 'step') await this.#steps.propose(action.step);
+    else if (action.kind === 'report') {
       // The barrier shows that no newer leader had added a member when the row was read.
       if (!(await passBarrier(loop.requests(replica.shard), this.#options.timeoutMs))) return;
       const report = planInTerm();
-      if (report?.kind === 'report') await registry.replaceShard(report.before, report.after);
+      if (report?.kind === 'report' && (await registry.replaceShard(report.before, report.after)))
+        this.#reportedMs = this.#deps.clock.nowMs();
     }
+  }
+
+  /** No event says that a learner has caught up, and the regular look would double the time of a small move. */
+  #awaitNewcomer(): void {
+    const { clock, registry } = this.#deps;
+    const { isLeader, raw, shard } = this.#replica;
+    const { wanted = [] } = registry.local().placement.shards.get(shard) ?? {};
+    const isEarly = clock.nowMs() < this.#steppedMs + 2 * this.#options.electionTimeoutMs;
+    if (!isEarly || !isLeader || !raw.confState().learners.some((id) => wanted.includes(id))) return;
+    this.#nextLook?.cancel();
+    this.#nextLook = clock.setTimer(this.#options.electionTimeoutMs / NEWCOMER_LOOKS, () => this.#task.ask());
   }
 
   /** Undefined also if this node cannot act now. */
@@ -117,7 +144,8 @@ export class PlacedAutopilot {
     const isDropped = keyspace?.state === 'dropping';
     const quota = shardQuota(keyspace?.quota, slotCount / (row.slots[1] - row.slots[0]));
     if (keyspace !== undefined && !isDropped && !isSameQuota(quota, machine.quota)) return { kind: 'quota', quota };
-    if (!isDropped && isSettled(row, raw.confState())) return this.#planSplit(row, keyspace);
+    if (!isDropped && isSettled(row, raw.confState()))
+      return this.#planSplit(row, keyspace) ?? this.#planSize(row, machine.sizes.liveBytes);
     const { confState, sinceIndex, progress, isJoint, isChangePending, transferringTo } = replica.membershipStatus();
     const { hasCommittedInTerm, lastIndex } = raw.basicStatus();
     if (!raw.isLeader || !hasCommittedInTerm || isChangePending || transferringTo !== undefined) return undefined;
@@ -129,7 +157,7 @@ export class PlacedAutopilot {
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);
     const firstRevision = row.firstRevision ?? (row.origin === 'copy' ? machine.currentRevision : undefined);
-    return after && { kind: 'report', before: row, after: { ...after, firstRevision } };
+    return after && { kind: 'report', before: row, after: { ...after, firstRevision, bytes: machine.sizes.liveBytes } };
   }
 
   /** Only for a shard whose members are all voters, and as wanted. */
@@ -144,6 +172,11 @@ export class PlacedAutopilot {
     const status = this.#replica.membershipStatus();
     const members = memberViews({ ...status, leader: raw.id, lastIndex: raw.basicStatus().lastIndex });
     return [...members.values()].every(({ isCaughtUp }) => isCaughtUp) ? { kind: 'split', children } : undefined;
+  }
+
+  #planSize(row: ShardRow, bytes: number): Action | undefined {
+    const isDue = this.#deps.clock.nowMs() >= this.#reportedMs + SIZE_TIMEOUTS * this.#options.electionTimeoutMs;
+    return isDue && isSizeOutdated(row, bytes) ? { kind: 'report', before: row, after: { ...row, bytes } } : undefined;
   }
 
   #isDrained(voters: string): boolean {

@@ -1,5 +1,6 @@
 /** A placement while it is planned: which node has which shard, and the counts that the planner compares. */
 import { REPLICAS_PER_NODE_MAX } from '../registry/placement.js';
+import { countInZone } from './node-choice.js';
 
 export interface DraftShard {
   readonly id: number;
@@ -32,6 +33,15 @@ export class DraftNode {
   /** Its shards of one keyspace. */
   countOf(keyspace: string): number {
     return this.#byKeyspace.get(keyspace) ?? 0;
+  }
+
+  /** Its shards that another node could take, while their zones stay as even. */
+  movableTo(to: DraftNode): readonly DraftShard[] {
+    const keepsZones = ({ on }: DraftShard): boolean =>
+      this.zone === to.zone || countInZone(on, to.zone) < countInZone(on, this.zone);
+    return [...this.shards].filter(
+      (one) => to.hasRoom && !one.on.includes(to) && keepsZones(one) && one.allowed.includes(to),
+    );
   }
 
   add(shard: DraftShard): void {

@@ -119,13 +119,8 @@ function evenOut(nodes: readonly DraftNode[], ring: Ring): void {
   for (;;) {
     const from = least(nodes, [({ shards }) => -shards.size]);
     const to = least(nodes, [({ shards }) => shards.size]);
-    if (from === undefined || to === undefined || from.shards.size - to.shards.size <= 1 || !to.hasRoom) return;
-    const keepsZones = (shard: DraftShard) =>
-      from.zone === to.zone || countInZone(shard.on, to.zone) < countInZone(shard.on, from.zone);
-    const movable = [...from.shards].filter(
-      (one) => !one.on.includes(to) && keepsZones(one) && one.allowed.includes(to),
-    );
-    const shard = least(movable, [
+    if (from === undefined || to === undefined || from.shards.size - to.shards.size <= 1) return;
+    const shard = least(from.movableTo(to), [
       ({ keyspace }) => to.countOf(keyspace) - from.countOf(keyspace),
       (one) => copies(one, to) - copies(one, from),
       ({ id }) => ring.distance(id, to.nodeId),

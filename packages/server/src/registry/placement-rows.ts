@@ -74,6 +74,7 @@ const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
       acceptsCorrupt: optional(oneOf([true])),
     }),
   ),
+  bytes: optional(count(0)),
   firstRevision: optional(count(0)),
   parent: optional(shardId),
   originalSlots: optional(range),

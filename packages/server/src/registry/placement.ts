@@ -88,6 +88,8 @@ export interface ShardRow {
   readonly splitObstacle?: { readonly nodeId: number; readonly reason: SplitObstacle } | undefined;
   /** Its leader has found more live bytes than `splitAtBytes`. */
   readonly isOversized?: true | undefined;
+  /** Its live bytes, roughly; missing until its leader has reported them. */
+  readonly bytes?: number | undefined;
   /** When the row was last written, for compare-and-set. Not stored; 0 in a new row. */
   readonly revision: number;
 }

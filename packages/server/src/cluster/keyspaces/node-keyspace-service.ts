@@ -12,6 +12,7 @@ import type {
   KeyspaceWaitOptions,
   Rebalance,
 } from '../../membership/keyspace-service.js';
+import { planExchange } from '../../placement/exchange.js';
 import {
   alterKeyspace,
   createKeyspace,
@@ -201,7 +202,9 @@ export class NodeKeyspaceService implements KeyspaceService {
       const { placement } = registry;
       const shards = new Map(placement.shards);
       for (const row of replan(registry)) shards.set(row.id, row);
-      this.#plan = { registry, placement: { ...placement, shards } };
+      const planned = { ...placement, shards };
+      for (const row of planExchange({ ...registry, placement: planned })) shards.set(row.id, row);
+      this.#plan = { registry, placement: planned };
     }
     return this.#plan.placement;
   }
