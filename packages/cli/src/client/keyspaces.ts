@@ -60,6 +60,7 @@ const recovery = z.object({
           isCorrupt: z.boolean(),
         }),
       ),
+      parent: z.number().optional(),
       damaged: nodeIds,
       successor: z.object({ replicas: nodeIds, planned: nodeIds }).nullable(),
     }),

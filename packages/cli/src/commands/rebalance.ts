@@ -94,7 +94,10 @@ function table(columns: readonly string[], rows: readonly string[][]): readonly 
 }
 
 function summary({ isPaused, movesLeft, bytesLeft, msLeft, moves, splits }: SeenRebalance, copiedBytes = 0): string {
-  const done = copiedBytes === 0 || bytesLeft === 0 ? '' : ` (${Math.floor((100 * copiedBytes) / (copiedBytes + bytesLeft))} % done)`;
+  const done =
+    copiedBytes === 0 || bytesLeft === 0
+      ? ''
+      : ` (${Math.floor((100 * copiedBytes) / (copiedBytes + bytesLeft))} % done)`;
   const time = msLeft === null ? '' : `, about ${showTime(msLeft)}`;
   const blocked = [...moves, ...splits].filter(({ state }) => state === 'blocked').length;
   const left = `${movesText(movesLeft, splits)} left: ${showBytes(bytesLeft)} to copy${done}${time}.`;

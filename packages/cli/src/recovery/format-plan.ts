@@ -1,7 +1,7 @@
 /** What `kvorum recover` prints. Its commands can be typed as they are. */
 import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
-import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '@kvorum/server/internal/storage/slot-ranges.js';
+import { ALL_SLOTS, areSameSlots, type Slots, slotsText } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine } from '../backup/backup-report.js';
 import { describeSetting, settingNames } from '../config/setting-rows.js';
@@ -135,7 +135,7 @@ function copyTable(keyspaces: RecoveryPlan['keyspaces']): readonly string[] {
       : [
           [
             shardName({ name, slots }),
-            copy.path,
+            areSameSlots(copy.slots ?? slots, slots) ? copy.path : `${copy.path}, before the split`,
             ...[copy.lastIndex, copy.lastTerm, copy.revision, copy.keys].map(String),
             listOf(otherNodes),
           ],

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bestCopy } from '@kvorum/server/internal/recovery/recovery-plan.js';
 import { counted, listed } from '@kvorum/server/internal/cluster/health/words.js';
-import { type Slots, slotsText, areSameSlots } from '@kvorum/server/internal/storage/slot-ranges.js';
+import { type Slots, slotsText, containsSlots } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { checkBackup, type FoundKeyspace, findKeyspace, sendKeyspace } from '../backup/backup-parts.js';
 import { askRecovery, type SeenRecovery } from '../client/keyspaces.js';
 import { CommandError, usageError } from '../command-error.js';
@@ -104,7 +104,7 @@ function sourceOf(
 }
 
 function onlySlots(keyspace: FoundKeyspace, wanted: Slots): FoundKeyspace {
-  const isWanted = ({ slots }: { readonly slots: Slots }): boolean => areSameSlots(slots, wanted);
+  const isWanted = ({ slots }: { readonly slots: Slots }): boolean => containsSlots(slots, wanted);
   const others = keyspace.shards
     .filter((shard) => !isWanted(shard))
     .map(({ slots }) => ({ slots, problem: 'not sent' }));
@@ -122,7 +122,7 @@ function formatRecovery(
   const rows = steps.map(({ shard, source }) => {
     const sources = {
       begun: 'a recovery that has begun',
-      copy: `node ${shard.copies[0]?.nodeId}`,
+      copy: `node ${shard.copies[0]?.nodeId}${shard.parent === undefined ? '' : ', before the split'}`,
       backup: flags.from ?? '',
       empty: 'no keys',
       none: '-',

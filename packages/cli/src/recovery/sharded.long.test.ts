@@ -83,6 +83,35 @@ test('recover --keyspace asks first, and takes a backup for shards without a cop
   assert.equal(await countOf(one), keys.length);
 });
 
+test('a backup from before a split fills the slots of lost children, and unequal shards are restored', async (t) => {
+  const { nodes, clientAddress, pathOf } = await threeNodes(t);
+  const [one, , three] = nodes;
+  const { keyspaces } = one.cluster;
+  const kvorum = (line: string) => type(`${line} -e ${clientAddress}`);
+  await kvorum(`backup ${pathOf('before')}`);
+  const { shards } = await keyspaces.describe('a');
+  const { firstSlot } = shards.find(({ replicas }) => replicas.includes(3)) ?? assert.fail();
+  // Only this shard exceeds the limit, and neither of its halves.
+  for (const first of [firstSlot, firstSlot + 2_048]) {
+    const key = keys.find((each) => slotOf(each) >> 11 === first >> 11) ?? assert.fail();
+    await one.keyspace('a').put(key, new Uint8Array(7_000));
+  }
+  await kvorum('keyspace alter a --split-at 12KiB');
+  await kvorum('rebalance --wait');
+  await three.close();
+  await one.ready(30_000);
+  await kvorum(`backup ${pathOf('after')} --timeout 5s --skip-unavailable`);
+  const state = async () => {
+    const { keys: count, shards: now, splitAtBytes } = await keyspaces.describe('a');
+    return [count, now.length, splitAtBytes];
+  };
+  await kvorum(`recover --keyspace a --yes --from ${pathOf('before')}`);
+  assert.deepEqual(await state(), [keys.length, 5, 12_288]);
+  await keyspaces.drop('a');
+  await kvorum(`keyspace restore ${pathOf('after')} a --with ${pathOf('before')}`);
+  assert.deepEqual(await state(), [keys.length, 5, 12_288]);
+});
+
 test('the offline recover joins the shards of all survivors, and names the slots that none has', async (t) => {
   const { nodes, peers, clientAddress, pathOf, kept } = await threeNodes(t);
   await Promise.all(nodes.map((node) => node.close()));

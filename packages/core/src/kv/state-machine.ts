@@ -144,6 +144,12 @@ export class StateMachine {
     return this.#state.children;
   }
 
+  /** Only for a recovery, which makes another shard from this state. */
+  unseal(): void {
+    this.#state.isSealed = false;
+    this.#state.children = undefined;
+  }
+
   /** See `quota.ts`. */
   get quota(): Quota | undefined {
     return this.#state.quota;

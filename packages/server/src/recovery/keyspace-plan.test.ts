@@ -98,3 +98,19 @@ test('keyspaces in a recovery: the quota is that of the row, or without one that
     [quota, undefined, { ...quota, maxBytes: 8_000 }],
   );
 });
+
+test('keyspaces in a recovery: each slot comes from the youngest shard with a copy', () => {
+  const [parent, child] = [copy(5, 9, 90), copy(7, 2, 2, { slots: [8192, 16_384] })];
+  const grandchild = copy(8, 1, 1, { slots: [8192, 12_288] });
+  const ended = { ...active, shards: [], ended: [[5, 6] as const] };
+  for (const [stores, placement, expected] of [
+    [[parent, child, grandchild], active, '0:5 8192:8 12288:7'],
+    [[parent, { ...child, isUnrecorded: true }], active, '0:5 8192:5'],
+    [[parent, child], ended, '0:5 8192:7'],
+    [[grandchild], undefined, '0:undefined 8192:8 12288:undefined'],
+    [[parent, { ...child, isSealed: true }], active, ''],
+  ] as const) {
+    const plans = planKeyspaces([directory(stores, 0)], placement, false);
+    assert.equal(plans.map((plan) => `${plan.slots[0]}:${plan.copy?.shard}`).join(' '), expected);
+  }
+});

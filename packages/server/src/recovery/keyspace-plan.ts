@@ -2,23 +2,21 @@
  * Decides which copy of each shard other than 0 and 1 a recovery takes. Pure.
  *
  * The registry may be older than the stores, so a store counts also without a row. Shard ids only rise: of two keyspaces
- * with the same name, the later one has the higher ids, and of two shards with the same slots, the successor has.
+ * with the same name, the later one has the higher ids, and of two shards with the same slot, the successor or child
+ * has.
  */
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { slotCount } from '@kvorum/protocol';
-import { ALL_SLOTS, type Slots, areSameSlots } from '../storage/slot-ranges.js';
+import { ALL_SLOTS, areSameSlots, containsSlots, narrowestRanges, type Slots } from '../storage/slot-ranges.js';
 import { isEnded, isPlaced, REPLICAS_MAX } from '../registry/placement.js';
+import { type KeyspaceSettings, settingsOf } from '../storage/snapshots/backup-format.js';
 import { furthestOf } from './advice.js';
 import type { DirectorySurvey, PlacementSurvey, ShardSurvey } from './survey.js';
 
 /** One shard of a keyspace after the recovery. */
-export interface KeyspacePlan {
-  readonly name: string;
-  readonly replicas: number;
-  readonly isSharded?: true | undefined;
-  readonly quota?: Quota;
+export interface KeyspacePlan extends KeyspaceSettings {
   readonly slots: Slots;
-  /** The best copy; undefined if none can be used. */
+  /** The best copy, which has more slots if it is from before a split; undefined if none can be used. */
   readonly copy: (ShardSurvey & { readonly path: string }) | undefined;
   /** Why there is no copy, in words; else empty. */
   readonly problem: string;
@@ -37,10 +35,11 @@ export function planKeyspaces(
   acceptCorrupt: boolean,
 ): readonly KeyspacePlan[] {
   const { keyspaces: rows = [], shards: shardRows = [], ended = [] } = placement ?? {};
-  const copies = directories
+  const stored = directories
     .flatMap(({ shards }) => shards)
-    .filter(({ shard, keyspace }) => isPlaced(shard) && keyspace !== '' && !isEnded({ ended }, shard))
+    .filter(({ shard, keyspace }) => isPlaced(shard) && keyspace !== '')
     .sort((a, b) => Number(a.isUnrecorded === true) - Number(b.isUnrecorded === true) || b.shard - a.shard);
+  const copies = stored.filter(({ shard }) => !isEnded({ ended }, shard));
   const names = [...new Set([...rows.map(({ name }) => name), ...copies.map(({ keyspace }) => keyspace)])].sort();
   return names.flatMap((name) => {
     const latest = copies.find(({ keyspace }) => keyspace === name);
@@ -51,32 +50,27 @@ export function planKeyspaces(
       isSame || listed?.shards.length === 0 || listed?.shards.some((id) => id >= latest.shard) ? listed : undefined;
     if (row?.state === 'dropping' || own.some(({ isSealed }) => isSealed === true)) return [];
     const ownRows = isSame ? shardRows.filter(({ keyspace }) => keyspace === name) : [];
-    const ranges = coverSlots([...own, ...ownRows].map(({ slots = ALL_SLOTS }) => slots));
+    const ranges = narrowestRanges([...own, ...ownRows].map(({ slots = ALL_SLOTS }) => slots));
+    const id = latest?.keyspaceId ?? row?.id;
+    const related = stored.filter(({ keyspace, keyspaceId }) => keyspace === name && keyspaceId === id);
     const shards = ranges.map((range) => {
-      const has = ({ slots = ALL_SLOTS }: { readonly slots?: Slots }): boolean => areSameSlots(slots, range);
+      const has = ({ slots = ALL_SLOTS }: { readonly slots?: Slots }): boolean => containsSlots(slots, range);
+      const isAncestor = ({ slots = ALL_SLOTS }: ShardSurvey): boolean => !areSameSlots(slots, range);
       const holders = ownRows.filter(has).flatMap((one) => one.holders);
-      return { slots: range, ...chooseCopy(directories, own.find(has)?.shard, holders, acceptCorrupt) };
+      // Even an ancestor that has ended is better than nothing.
+      const youngest = own.find(has) ?? related.filter(has).find(isAncestor);
+      return { slots: range, ...chooseCopy(directories, youngest?.shard, holders, acceptCorrupt) };
     });
     const replicas = row?.replicas ?? Math.min(Math.max(1, ...own.map(({ voters }) => voters.length)), REPLICAS_MAX);
     const isSharded = ranges.length > 1 || (isSame ? row : latest)?.isSharded;
-    const ofShards = latest?.quota && { ...latest.quota, maxBytes: latest.quota.maxBytes * ranges.length };
-    const quota = isSame && row !== undefined ? row.quota : ofShards;
-    return shards.map((shard) => ({
-      name,
-      replicas,
-      isSharded,
-      ...(quota && { quota }),
-      ...shard,
-      isUnlisted: row === undefined,
-    }));
+    const limits = isSame && row !== undefined ? row : { quota: latest && wholeQuota(latest) };
+    const settings = settingsOf({ ...limits, name, replicas, isSharded });
+    return shards.map((shard) => ({ ...settings, ...shard, isUnlisted: row === undefined }));
   });
 }
 
-/** The known ranges, and between them others of the same width, since the shards of a keyspace are equally wide. */
-function coverSlots(known: readonly Slots[]): readonly Slots[] {
-  const [first, end] = known[0] ?? ALL_SLOTS;
-  const width = end - first;
-  return Array.from({ length: slotCount / width }, (_, at) => [at * width, (at + 1) * width]);
+function wholeQuota({ quota, slots: [first, end] = ALL_SLOTS }: ShardSurvey): Quota | undefined {
+  return quota && { ...quota, maxBytes: (quota.maxBytes * slotCount) / (end - first) };
 }
 
 function chooseCopy(

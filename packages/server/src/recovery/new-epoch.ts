@@ -13,9 +13,11 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock } from '../env/env.js';
 import { rebuildMachine } from '../shard/open/rebuild-machine.js';
 import type { RevisionStore } from '../storage/revision-store.js';
+import type { Slots } from '../storage/slot-ranges.js';
 import { installSnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { encodeSnapshot } from '../storage/snapshots/snapshot-encoder.js';
 import { damagedKeysOf } from './damaged-values.js';
+import { keepSlots } from './keep-slots.js';
 import { applyCommands, replayShard } from './stopped-shard.js';
 import type { LoadedShard } from '../storage/wal/wal.js';
 import type { ShardRecovery, ShardRow } from '../registry/placement.js';
@@ -33,9 +35,16 @@ export interface NewEpochOptions {
   readonly raiseBy: number;
   /** A revision that the shard has had, even if the data is older: the raise begins there. */
   readonly usedRevision?: number | undefined;
+  /** Set if the data is that of an ancestor, which has other slots, too. */
+  readonly onlySlots?: Slots | undefined;
   /** Further commands to write, given the state. */
   readonly commands: (machine: StateMachine) => readonly Uint8Array[];
 }
+
+type SuccessorOptions = Pick<
+  ShardRecovery & ShardRow & NewEpochOptions,
+  'of' | 'raiseBy' | 'firstRevision' | 'onlySlots'
+>;
 
 /** Fills `target`, an empty store. Durable when it resolves; drop the target if it rejects. */
 export async function beginEpoch(
@@ -56,7 +65,7 @@ export async function beginEpoch(
 export async function beginSuccessor(
   clock: Clock,
   target: RevisionStore,
-  { of: shard, raiseBy, firstRevision }: Pick<ShardRecovery, 'of' | 'raiseBy'> & Pick<ShardRow, 'firstRevision'>,
+  { of: shard, raiseBy, firstRevision, onlySlots }: SuccessorOptions,
   left?: Pick<StoppedShard, 'store' | 'log'>,
   onDropped?: (keys: readonly Uint8Array[]) => void,
 ): Promise<StateMachine> {
@@ -70,7 +79,7 @@ export async function beginSuccessor(
     // Each delete takes one revision.
     return [...keys.map((key) => encodeDelete(key)), encodeCompact(machine.currentRevision + keys.length)];
   };
-  const options = { confState: NO_LOG.confState, raiseBy, usedRevision: firstRevision, commands };
+  const options = { confState: NO_LOG.confState, raiseBy, usedRevision: firstRevision, onlySlots, commands };
   return raise(clock, target, left?.log ?? NO_LOG, options);
 }
 
@@ -82,11 +91,12 @@ async function raise(
 ): Promise<StateMachine> {
   const flush = (machine: StateMachine): Promise<void> => flushInto(target, machine);
   const { machine: last } = await replayShard(clock, target, log, { onDamagedValue: keepDamage }, flush);
+  last.unseal();
   await flush(last);
-  const { confState, usedRevision = 0 } = options;
+  const { confState, onlySlots, usedRevision = 0 } = options;
   const raiseBy = options.raiseBy + Math.max(0, usedRevision - last.currentRevision);
   const meta = {
-    ...last.meta,
+    ...(onlySlots === undefined ? last.meta : await keepSlots(target, last.meta, onlySlots)),
     appliedIndex: last.appliedIndex + raiseBy,
     // Clients trust the servers with the highest term that they know, which may be one that only the lost nodes had.
     appliedTerm: Math.max(last.appliedTerm, log.hardState.term) + raiseBy,

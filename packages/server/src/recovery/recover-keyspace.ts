@@ -118,7 +118,8 @@ export async function recoverKeyspace(
     const successors = stopped.flatMap((shard, at): readonly NewSuccessor[] => {
       const copy = bestCopy(shard, acceptCorrupt);
       const consent = copy?.isCorrupt === true && { acceptsCorrupt: true as const };
-      if (copy !== undefined) return [{ of: shard.id, source: 'replica', raiseBy, ...consent, founder: copy.nodeId }];
+      const source = shard.parent === undefined ? 'replica' : 'parent';
+      if (copy !== undefined) return [{ of: shard.id, source, raiseBy, ...consent, founder: copy.nodeId }];
       const founder = emptyFounder(deps, now, at);
       return withoutCopy === 'empty' ? [{ of: shard.id, source: 'nothing', raiseBy, founder }] : [];
     });
@@ -147,7 +148,8 @@ export function beginSuccessors(
   if (due.length === 0) return undefined;
   return {
     shards: due.map(({ old, founder, recovery }, at) => {
-      return { ...newShardRow(placement.nextShardId + at, old.keyspace, 'copy', [founder], old.slots), recovery };
+      const row = newShardRow(placement.nextShardId + at, old.keyspace, 'copy', [founder], old.slots);
+      return { ...row, originalSlots: old.originalSlots, recovery };
     }),
     endShards: due.flatMap(({ earlier }) => earlier ?? []),
   };
@@ -162,8 +164,10 @@ function checkOptions({ lostNodes, withoutCopy, bumpRevision = raiseByDefault }:
     throw refused('bumpRevision', 'invalid bumpRevision', `a whole number from 1 to ${RAISE_BY_MAX}`);
 }
 
+/** With their parents, whose copies may be all that is left. */
 function stopShards({ shards }: Placement, ids: readonly number[]): PlacementChange | undefined {
-  const running = ids.flatMap((id) => shards.get(id) ?? []).filter(({ isStopped }) => isStopped !== true);
+  const all = new Set([...ids, ...ids.flatMap((id) => shards.get(id)?.parent ?? [])]);
+  const running = [...all].flatMap((id) => shards.get(id) ?? []).filter(({ isStopped }) => isStopped !== true);
   return running.length === 0 ? undefined : { shards: running.map((row) => ({ ...row, isStopped: true })) };
 }
 

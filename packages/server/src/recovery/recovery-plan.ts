@@ -1,6 +1,6 @@
 /** Which shards of a running cluster have lost their majority, and what is left of them. Pure. */
 import type { CopiesAnswer, CopyReport } from '../membership/calls/call-table.js';
-import { type KeyspaceRow, knownVoters, type ShardRow, successorOf } from '../registry/placement.js';
+import { isReplaced, type KeyspaceRow, knownVoters, type ShardRow, successorOf } from '../registry/placement.js';
 import type { Registry } from '../registry/registry.js';
 import { isMajority } from '../shard/configuration/membership.js';
 import { compareCopies } from './best-copy.js';
@@ -21,6 +21,8 @@ export interface BrokenShard {
   readonly lostNodes: readonly number[];
   /** The best one first: intact before corrupt, then by term and index. */
   readonly copies: readonly SurvivingCopy[];
+  /** Set if `copies` are those of this parent, because no survivor had finished its split. */
+  readonly parent?: number;
   /** Nodes with a copy that cannot be read. */
   readonly damaged: readonly number[];
   /** Nodes that are heard, but cannot say yet what they have. */
@@ -58,8 +60,11 @@ export function planKeyspaceRecovery(
   const shards = keyspace.shards.flatMap((id): readonly BrokenShard[] => {
     const row = placement.shards.get(id);
     if (row === undefined) return [];
-    const { hasMajority, ...seen } = see(row);
+    const { hasMajority, ...own } = see(row);
     if (hasMajority && row.isStopped !== true) return [];
+    const parent = own.copies.length === 0 ? placement.shards.get(row.parent ?? 0) : undefined;
+    const { copies = [], busy = [] } = parent === undefined ? {} : see(parent);
+    const seen = parent === undefined ? own : { ...own, parent: parent.id, copies, busy: [...own.busy, ...busy] };
     const next = successorOf(placement, id);
     const isUnderWay = next !== undefined && canFinish(next, see(next), seen);
     const successor = isUnderWay ? { id: next.id, replicas: next.voters, planned: next.planned } : null;
@@ -104,7 +109,9 @@ function seeShard(row: ShardRow, answers: ReadonlyMap<number, CopiesAnswer>, hea
     if (answer === undefined) return heard.has(nodeId);
     // A replica that still runs may get further.
     const isRunning = reports.some((copy) => copy.nodeId === nodeId && copy.isStopped !== true);
-    return answer.busy.includes(row.id) || (row.isStopped === true && isRunning);
+    // Its children have newer data, and the node is about to put them in its place.
+    const hasSplit = !isReplaced(row) && answer.copies.some(({ shard }) => row.children?.includes(shard));
+    return answer.busy.includes(row.id) || ((row.isStopped === true || hasSplit) && isRunning);
   };
   const canVote = (nodeId: number): boolean =>
     isBusy(nodeId) || reports.some((copy) => copy.nodeId === nodeId && copy.votes);
@@ -130,5 +137,5 @@ function canFinish(successor: ShardRow, seen: SeenShard, old: Omit<SeenShard, 'h
   const hasCopy =
     old.busy.includes(founder) ||
     old.copies.some(({ nodeId, isCorrupt }) => nodeId === founder && (acceptsCorrupt || !isCorrupt));
-  return source === 'nothing' || (source === 'replica' && hasCopy);
+  return source === 'nothing' || (source !== 'backup' && hasCopy);
 }

@@ -22,6 +22,7 @@ import {
   shardsHeldBy,
   successorOf,
 } from '../registry/placement.js';
+import { keepSlots } from './keep-slots.js';
 import { beginHistory, loadShard } from './load-shard.js';
 import { beginSuccessor } from './new-epoch.js';
 import type { Registry } from '../registry/registry.js';
@@ -40,7 +41,7 @@ import {
   readParts,
   settingsOf,
 } from '../storage/snapshots/backup-format.js';
-import { type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
+import { areSameSlots, containsSlots, type Slots, slotsText } from '../storage/slot-ranges.js';
 import { checkBump, clockReadingOf, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
 import { bestCopy } from './recovery-plan.js';
@@ -141,7 +142,7 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
       shard = placement.keyspaces.get(name)?.shards.at(-1) ?? 0;
       end = slots[1];
       await deps.replicas.foundCopy(shard, async (store) => {
-        const content = 'chunks' in part ? await install(deps, part, store, requireWanted) : undefined;
+        const content = 'chunks' in part ? await install(deps, part, slots, store, requireWanted) : undefined;
         if (slots[1] === slotCount) await skipTo(() => false);
         // The other shards are the only hint at how far a missing one had come.
         const meta = content?.meta ?? { ...INITIAL_META, currentRevision: Math.max(1, revision) };
@@ -176,7 +177,7 @@ async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: numbe
     throw invalid('shard', `shard ${of} of the keyspace ${name} does not wait for a backup; ${advice}`);
   }
   const { isSharded } = before.keyspaces.get(name) ?? {};
-  const part = await skipTo((one) => one.name === name && areSameSlots(one.slots, old.slots));
+  const part = await skipTo((one) => one.name === name && containsSlots(one.slots, old.slots));
   if (part === undefined || 'problem' in part || part.isSharded !== isSharded)
     throw invalid('body', `the backup has no shard with the ${slotsText([old.slots])} of the keyspace ${name}`);
   const successors = [{ of, source: 'backup', raiseBy, founder }] as const;
@@ -189,7 +190,7 @@ async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: numbe
   requireWanted();
   const loaded = { name, shard: row?.id ?? 0, revision: 0, bumpedRevision: 0 };
   await deps.replicas.foundCopy(loaded.shard, async (store) => {
-    const content = await install(deps, part, store, requireWanted);
+    const content = await install(deps, part, old.slots, store, requireWanted);
     await skipTo(() => false);
     const raised = await beginSuccessor(env.clock, store, { of, raiseBy, firstRevision: old.firstRevision });
     loaded.revision = content.meta.currentRevision;
@@ -207,12 +208,20 @@ function usable(name: string, part: Part | undefined, allowMissing: boolean): Pa
   throw invalid('allowMissing', message);
 }
 
-function install({ dataDir, isFull }: RestoreDeps, part: BackupPart, store: RevisionStore, requireWanted: () => void) {
+async function install(
+  { dataDir, isFull }: RestoreDeps,
+  part: BackupPart,
+  slots: Slots,
+  store: RevisionStore,
+  requireWanted: () => void,
+) {
   const hasRoom = (): boolean => {
     requireWanted();
     return !isFull();
   };
-  return loadShard(part, { store, dataDir, hasRoom });
+  const content = await loadShard(part, { store, dataDir, hasRoom });
+  const isExact = part.isWider !== true && areSameSlots(part.slots, slots);
+  return isExact ? content : { ...content, meta: await keepSlots(store, content.meta, slots) };
 }
 
 function unplaced({ shards }: Placement, name: string): number {

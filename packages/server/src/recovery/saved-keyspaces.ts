@@ -2,6 +2,7 @@
 import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import { keyTimeOf } from '@kvorum/core/kv/meta.js';
 import { revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
+import { areSameSlots } from '../storage/slot-ranges.js';
 import { manifestRecord, missingRecord, shardRecord } from '../storage/snapshots/backup-format.js';
 import { type BackupContent, verifyBackup } from '../storage/snapshots/verify-backup.js';
 import type { Disk } from '../env/disk.js';
@@ -60,22 +61,23 @@ async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]):
       yield missingRecord(keyspace, keyspace.slots);
       continue;
     }
-    const { path, shard } = keyspace.copy;
+    const { path, shard, slots = keyspace.slots } = keyspace.copy;
     const node = nodes.get(path) ?? (await StoppedNode.open(deps, path));
     nodes.set(path, node);
     const left = await node.openShard(shard);
     if (left === undefined) throw new StoreError('STORE_DAMAGED', `${path} has no data of shard ${shard}`);
     try {
       const replayed = await replayInMemory(clock, left, shard);
-      dropDamagedValues(clock, replayed);
       const { machine } = replayed;
+      machine.unseal();
+      dropDamagedValues(clock, replayed);
       // Without a reading of the clock, the time since the stop is unknown, and does not count.
       const { wallMs, keyTimeMs } = left.clockReading ?? { wallMs: clock.wallMs(), keyTimeMs: keyTimeOf(machine.meta) };
       const details = {
         wallClockMs: Math.max(0, Math.floor(wallMs + keyTimeOf(machine.meta) - keyTimeMs)),
         settings: {},
       };
-      yield shardRecord(keyspace.name, shard, keyspace.slots);
+      yield shardRecord(keyspace.name, shard, keyspace.slots, !areSameSlots(slots, keyspace.slots));
       const snapshot = withBatch(machine.takeFlushBatch(), left.store.openSnapshot());
       yield* encodeSnapshot(clock, snapshot, shard, { details, sendMsMax: Number.POSITIVE_INFINITY });
     } finally {

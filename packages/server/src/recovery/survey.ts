@@ -89,8 +89,7 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
     try {
       const left = await node.openShard(shard);
       if (left === undefined) lostShards.push({ shard, keyspace, problem: 'no copy' });
-      // A placed replica begins with state, so this one has not begun.
-      else if (isPlaced(shard) && left.store.readMeta() === undefined) await left.close();
+      else if (isPlaced(shard) && !hasBegun(left)) await left.close();
       else shards.push({ shard, ...identity, ...(await surveyShard(clock, left, shard, keyspace === 'system')) });
     } catch (error) {
       if (error instanceof FeatureLevelError || resourceErrorOf(error) !== undefined) throw error;
@@ -104,6 +103,12 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
     await add(shard, identity ?? (row === undefined ? { keyspace: '' } : { keyspace: row.keyspace, slots: row.slots }));
   }
   return { path: node.path, ...node.identity, shards, lostShards, logProblem: node.log.damage?.message };
+}
+
+/** A placed replica begins with state. The store of an unfinished split or snapshot has a meta row of one byte. */
+function hasBegun({ store, log }: StoppedShard): boolean {
+  const meta = store.readMeta();
+  return meta !== undefined && (meta.length > 1 || log !== NO_LOG);
 }
 
 type ShardFacts = Omit<ShardSurvey, 'shard' | 'keyspace'>;
@@ -120,7 +125,8 @@ async function surveyShard(clock: Clock, left: StoppedShard, shard: number, hasR
     // Only committed entries get into a store.
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);
     const registry = hasRegistry ? registryFacts(registryIn(replayed.machine).registry) : {};
-    const sealed = replayed.machine.isSealed ? { isSealed: true as const } : {};
+    const sealed =
+      replayed.machine.isSealed && replayed.machine.children === undefined ? { isSealed: true as const } : {};
     const placed = isPlaced(shard)
       ? { keyspaceId: replayed.machine.meta.historyId, isUnrecorded: log === NO_LOG || log.isRemoved }
       : {};

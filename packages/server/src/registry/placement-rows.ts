@@ -69,7 +69,7 @@ const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
   recovery: optional(
     object({
       of: shardId,
-      source: oneOf(['replica', 'backup', 'nothing']),
+      source: oneOf(['replica', 'parent', 'backup', 'nothing']),
       raiseBy: count(1),
       acceptsCorrupt: optional(oneOf([true])),
     }),

@@ -107,8 +107,8 @@ export type SplitObstacle = (typeof SPLIT_OBSTACLES)[number];
 export interface ShardRecovery {
   /** The stopped shard. */
   readonly of: number;
-  /** What the founder begins with: its replica of that shard, a backup that it is sent, or no keys. */
-  readonly source: 'replica' | 'backup' | 'nothing';
+  /** What the founder begins with: its replica of that shard or of its parent, a backup that it is sent, or no keys. */
+  readonly source: 'replica' | 'parent' | 'backup' | 'nothing';
   /** Added to revision, index and term. */
   readonly raiseBy: number;
   /** The operator has accepted that the replica is corrupt, so keys with damaged values may be left out. */

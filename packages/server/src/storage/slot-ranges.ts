@@ -11,6 +11,18 @@ export function areSameSlots(a: Slots, b: Slots): boolean {
   return a[0] === b[0] && a[1] === b[1];
 }
 
+export function containsSlots(outer: Slots, inner: Slots): boolean {
+  return outer[0] <= inner[0] && inner[1] <= outer[1];
+}
+
+/** Halves the slots, as splits do, until none of the `known` ranges is only a part of one. In ascending order. */
+export function narrowestRanges(known: readonly Slots[], range = ALL_SLOTS): readonly Slots[] {
+  const inside = known.filter((one) => containsSlots(range, one) && !areSameSlots(range, one));
+  if (inside.length === 0) return [range];
+  const middle = (range[0] + range[1]) / 2;
+  return [...narrowestRanges(inside, [range[0], middle]), ...narrowestRanges(inside, [middle, range[1]])];
+}
+
 /** The range in parsed JSON; undefined if it is invalid. */
 export function slotsOf(value: unknown): Slots | undefined {
   if (!Array.isArray(value) || value.length !== 2 || !value.every(Number.isInteger)) return undefined;

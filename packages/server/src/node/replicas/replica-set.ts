@@ -405,9 +405,11 @@ export class ReplicaSet implements PlacedInbox {
 
   async #foundSuccessor(placement: Placement, row: ShardRow, recovery: ShardRecovery): Promise<boolean> {
     const { env, storage } = this.#deps;
-    const held = recovery.source === 'replica' ? this.#held.get(recovery.of) : undefined;
-    const old = held?.kind === 'stopped' && !this.#steps.has(recovery.of) ? held : undefined;
-    if (this.#isClosed || storage.nodeLog.isNoSpace || (recovery.source === 'replica' && old === undefined))
+    const { firstRevision, parent = 0 } = placement.shards.get(recovery.of) ?? {};
+    const [source, onlySlots] = recovery.source === 'parent' ? [parent, row.slots] : [recovery.of];
+    const held = recovery.source !== 'nothing' ? this.#held.get(source) : undefined;
+    const old = held?.kind === 'stopped' && !this.#steps.has(source) ? held : undefined;
+    if (this.#isClosed || storage.nodeLog.isNoSpace || (recovery.source !== 'nothing' && old === undefined))
       return false;
     if (old?.report.hasDamagedValues === true && recovery.acceptsCorrupt !== true) return false;
     const onDropped = (keys: readonly Uint8Array[]): void =>
@@ -415,8 +417,7 @@ export class ReplicaSet implements PlacedInbox {
         keyspace: row.keyspace,
         keys: keyNames(keys),
       });
-    const { firstRevision } = placement.shards.get(recovery.of) ?? {};
-    this.#sources.add(recovery.of);
+    this.#sources.add(source);
     try {
       return await this.#found(placement, row, async (target) => {
         const { store, clockReading } = old?.store ?? {};
@@ -424,7 +425,7 @@ export class ReplicaSet implements PlacedInbox {
         await beginSuccessor(
           env.clock,
           target.store,
-          { ...recovery, firstRevision },
+          { ...recovery, firstRevision, onlySlots },
           left,
           recovery.acceptsCorrupt && onDropped,
         );
@@ -433,9 +434,9 @@ export class ReplicaSet implements PlacedInbox {
     } catch (error) {
       const { kind, message: reason } = failureOf(error);
       if (old !== undefined && error instanceof Error && error.cause instanceof DamagedValueError)
-        this.#held.set(recovery.of, { ...old, report: { ...old.report, hasDamagedValues: true } });
+        this.#held.set(source, { ...old, report: { ...old.report, hasDamagedValues: true } });
       else if (kind === 'damaged' && old !== undefined)
-        this.#held.set(recovery.of, { kind, end: endOf(old), reason, store: old.store });
+        this.#held.set(source, { kind, end: endOf(old), reason, store: old.store });
       else if (kind !== 'disk' || isFailedDisk(error)) throw error;
       env.log.error('cannot recover a shard on this node; to see how to go on: kvorum recover --keyspace NAME --plan', {
         keyspace: row.keyspace,
@@ -444,8 +445,8 @@ export class ReplicaSet implements PlacedInbox {
       });
       return false;
     } finally {
-      this.#sources.delete(recovery.of);
-      this.#look(recovery.of);
+      this.#sources.delete(source);
+      this.#look(source);
     }
   }
 

@@ -6,6 +6,7 @@
  * ```
  * record {keyspaces: [{name, replicas, isSharded, …}]}   the manifest
  * record {keyspace, shard, slots}, snapshot stream  the data of a shard
+ * the same with isWider: true, in format 3          that of its ancestor; only the keys of these slots count
  * record {keyspace, slots, problem}                 these slots were not available; without `slots`: all
  * record {keyspace, isDropped: true}                it was dropped during the backup; its earlier parts do not count
  * ```
@@ -71,8 +72,11 @@ export interface MissingPart extends MissingKeyspace {
 export interface BackupPart extends KeyspaceSettings {
   readonly slots: Slots;
   readonly shard: number;
-  /** Where the part begins in the file. */
+  /** Its stream has other slots, too, because it is from before a split. */
+  readonly isWider?: boolean;
+  /** Where the part begins in the file, and where its stream does. */
   readonly start: number;
+  readonly streamStart: number;
   /** The snapshot stream. Read it to its end before asking for the next part. */
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Where it ends, once `chunks` is read. */
@@ -99,7 +103,8 @@ export function manifestRecord(keyspaces: readonly KeyspaceSettings[]): Uint8Arr
 }
 
 /** Precedes the snapshot stream of a shard. */
-export function shardRecord(keyspace: string, shard: number, slots = ALL_SLOTS): Uint8Array {
+export function shardRecord(keyspace: string, shard: number, slots = ALL_SLOTS, isWider = false): Uint8Array {
+  if (isWider) return encodeRecord({ keyspace, shard, slots, isWider }, QUOTAS_FORMAT);
   return encodeRecord({ keyspace, shard, slots });
 }
 
@@ -121,7 +126,7 @@ export async function* readParts(chunks: AsyncIterable<Uint8Array>): AsyncGenera
   const end = (): number => input.position;
   try {
     if (!isRecord(await input.peek(JSON_AT))) {
-      yield { ...DEFAULT_PART, slots: ALL_SLOTS, start: 0, end, chunks: readOnlyStream(input) };
+      yield { ...DEFAULT_PART, slots: ALL_SLOTS, start: 0, streamStart: 0, end, chunks: readOnlyStream(input) };
       return;
     }
     const keyspaces = keyspaceSettingsOf((await readRecord(input))['keyspaces']);
@@ -136,7 +141,7 @@ export async function* readParts(chunks: AsyncIterable<Uint8Array>): AsyncGenera
 async function* readKeyspace(input: ByteReader, keyspace: KeyspaceSettings): AsyncGenerator<BackupPart | MissingPart> {
   for (let next = 0, parts = 1; next < slotCount; parts += 1) {
     const start = input.position;
-    const { keyspace: name, shard, slots: given, problem, isDropped } = await readRecord(input);
+    const { keyspace: name, shard, slots: given, problem, isDropped, isWider } = await readRecord(input);
     if (name !== keyspace.name)
       throw damaged(
         `the keyspace "${keyspace.name}" ${next === 0 ? 'is not in its place' : `ends before slot ${next}`}`,
@@ -155,7 +160,10 @@ async function* readKeyspace(input: ByteReader, keyspace: KeyspaceSettings): Asy
     next = slots[1];
     if (typeof problem === 'string') yield { ...keyspace, slots, problem };
     else if (!isCount(shard, 1)) throw damaged(`invalid header of the keyspace "${name}"`);
-    else yield { ...keyspace, shard, slots, start, end: () => input.position, chunks: readStream(input) };
+    else {
+      const place = { start, streamStart: input.position, end: () => input.position };
+      yield { ...keyspace, shard, slots, isWider: isWider === true, ...place, chunks: readStream(input) };
+    }
   }
 }
 

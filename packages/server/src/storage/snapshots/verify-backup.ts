@@ -40,6 +40,8 @@ export interface BackedUpShard extends KeyspaceContent {
   /** Its place in the file. */
   readonly offset: number;
   /** Its size in the file. */
+  /** Where its data begins, after the header that names its slots. */
+  readonly dataOffset: number;
   readonly bytes: number;
 }
 
@@ -109,6 +111,7 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
         lastTerm,
         lastIndex,
         offset,
+        dataOffset: part.streamStart,
         bytes: part.end() - offset,
       });
     }
