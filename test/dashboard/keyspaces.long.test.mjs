@@ -42,4 +42,9 @@ test('a key is located, edited and watched, and a new node gets its share', { sk
   await overview.getByRole('row', { name: '4 0 0 0 B 6 arriving' }).waitFor();
   await fetch(url('/cluster/rebalance/resume'), { method: 'POST' });
   await overview.getByRole('row', { name: /^4 6 \d [\d.]+ KiB ok$/ }).waitFor();
+
+  await fetch(url('/cluster/rebalance/pause'), { method: 'POST' });
+  await fetch(url('/keyspaces/users?shards=16'), { method: 'POST' });
+  await overview.getByRole('heading', { name: '8 splits left' }).waitFor();
+  assert.equal(await overview.locator('.ring .split').count(), 8);
 });

@@ -32,8 +32,8 @@ export function rebalanceOf(keyspaces: readonly KeyspaceInfo[], placement: Place
       split === undefined ? [] : { keyspace, shard, ...split, bytes: bytes + historyBytes },
     ),
   );
-  // Each halving copies all data once.
-  const splitBytes = splits.map(({ bytes, count }) => bytes * Math.ceil(Math.log2(count + 1)));
+  // Each halving copies all data once, and `count` has one bit for each.
+  const splitBytes = splits.map(({ bytes, count }) => bytes * (32 - Math.clz32(count)));
   const movesLeft = splits.reduce((sum, { count }) => sum + count, moves.length);
   const speeds = [...bytesBySender.keys()].flatMap((nodeId) => measuredSpeed(nodeId, reports) ?? []);
   // Nodes work side by side, so the busiest one decides.
