@@ -1,12 +1,16 @@
 /**
  * What a sharded keyspace gains and costs. Scale-out: the same data and the same rate of writes on 3, 6 and 9 nodes,
  * where the busiest node counts, less what it used without the keyspace. Then the CPU of a write with 16 shards and with
- * one, and how much the first page of a merged list reads.
- * `node bench/shards.mjs [section…]`; sections: scale, batch, list. Build first.
+ * one, and how much the first page of a merged list reads. Last, the longest write during a split, and how evenly nodes
+ * fill if shards differ in size.
+ * `npm run bench -- shards [--only SECTION,…] [--keys N]`; sections: scale, batch, list, split, balance. `--keys` is the
+ * size of the shard that splits.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { slotOf } from '../packages/protocol/dist/index.js';
 import {
   closedLoop,
   coresDuring,
@@ -29,13 +33,25 @@ const SCALE = { keys: 100_000, rate: 500, warmWrites: 10_000, warmSeconds: 2, se
 const SHARES_MAX = { 6: 0.6, 9: 0.45 };
 const BATCH = { turns: 3, writes: 40_000 };
 const LIST = { pageRows: 1_000, fewKeys: 5_000, keys: 50_000, repeats: 10 };
+const SPLIT = { writers: 8, pauseMs: 10, calmMs: 3_000 };
+/** `quietMs` is longer than a report of sizes and the wait for an exchange together. */
+const BALANCE = { nodes: 6, valueBytes: 64 * 1024, smallKeys: 32, largeKeys: 192, quietMs: 35_000 };
+const MOVES_MS_MAX = 20 * 60_000;
 
+const { values: flags } = parseArgs({
+  options: { only: { type: 'string' }, keys: { type: 'string', default: '500000' } },
+});
 const sections = {
   scale: measureScaleOut,
   batch: () => withCluster(3, measureBatching),
   list: () => withCluster(4, measureList),
+  split: () => withCluster(3, measureSplit),
+  balance: () => withCluster(BALANCE.nodes, measureBalance),
 };
-for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(sections)) await sections[name]();
+const names = flags.only?.split(',') ?? Object.keys(sections);
+if (!names.every((name) => name in sections) || !/^[1-9]\d*$/.test(flags.keys))
+  throw new Error(`--only takes some of ${Object.keys(sections)}, and --keys a number`);
+for (const name of names) await sections[name]();
 
 async function measureScaleOut() {
   const three = await withCluster(3, busiestNode);
@@ -104,8 +120,85 @@ async function measureList({ cluster, client }) {
   figure(`${name}: with ${keys / fewKeys} times the keys`, many / few, '×', { most: 1.1 });
 }
 
+async function measureSplit({ cluster, client }) {
+  const { writers, pauseMs, calmMs } = SPLIT;
+  const keys = Number(flags.keys);
+  const kv = await create(cluster, client, 'a', 1);
+  await closedLoop(keys, IN_FLIGHT, (n) => kv.set(keyOf(n), VALUE));
+  let written = 0;
+  const longestWriteDuring = async (work) => {
+    let [longestMs, isDone] = [0, false];
+    const write = async () => {
+      while (!isDone) {
+        const startMs = performance.now();
+        await kv.set(keyOf(keys + written++), VALUE);
+        longestMs = Math.max(longestMs, performance.now() - startMs);
+        await sleep(pauseMs);
+      }
+    };
+    await Promise.all([work().finally(() => (isDone = true)), closedLoop(writers, writers, write)]);
+    return longestMs;
+  };
+  figure('longest write before the split', await longestWriteDuring(() => sleep(calmMs)), 'ms');
+  const longestMs = await longestWriteDuring(async () => {
+    const startMs = performance.now();
+    await request(cluster.nodes[0], 'POST', '/keyspaces/a?shards=2');
+    await quietFor(cluster, 0);
+    figure(`split of ${keys} keys`, (performance.now() - startMs) / 1000, 's');
+    // The parent is deleted in this time.
+    await sleep(calmMs);
+  });
+  figure(`longest write while ${keys} keys split`, longestMs, 'ms', { most: 1_000 });
+  const found = await kv.count();
+  if (found !== keys + written) throw new Error(`${found} of ${keys + written} keys are left`);
+}
+
+/** The shards of node 1 are six times as large as the others. */
+async function measureBalance({ cluster, client }) {
+  const { valueBytes, smallKeys, largeKeys, quietMs } = BALANCE;
+  const [node] = cluster.nodes;
+  const kv = await create(cluster, client, 'a', SHARDS);
+  await request(node, 'POST', '/cluster/rebalance/pause');
+  for (const { firstSlot, endSlot, replicas } of (await describe(cluster)).shards) {
+    const isOwn = (slot) => slot >= firstSlot && slot < endSlot;
+    let tag = 0;
+    while (!isOwn(slotOf(Buffer.from(`${tag}`)))) tag += 1;
+    const count = replicas.includes(node.id) ? largeKeys : smallKeys;
+    await closedLoop(count, 8, (n) => kv.set(`{${tag}}${n}`, new Uint8Array(valueBytes)));
+  }
+  const fullest = ({ shards }) => {
+    const bytesOn = ({ id }) => shards.reduce((sum, one) => sum + (one.replicas.includes(id) ? one.bytes : 0), 0);
+    const loads = cluster.nodes.map(bytesOn);
+    return (Math.max(...loads) * loads.length) / loads.reduce((sum, bytes) => sum + bytes);
+  };
+  figure('bytes of the fullest node / mean, by counts alone', fullest(await describe(cluster)), '×');
+  await request(node, 'POST', '/cluster/rebalance/resume');
+  // Until every shard has reported its size.
+  const even = await quietFor(cluster, quietMs / 3);
+  figure('bytes of the fullest node / mean, after the moves', fullest(even), '×', { most: 1.2 });
+  await sleep(quietMs);
+  const { shards, movesLeft } = await describe(cluster);
+  const moved = shards.filter(({ replicas }, at) => String(replicas) !== String(even.shards[at].replicas));
+  figure(`moves in the next ${quietMs / 1000} s`, moved.length + movesLeft, '', { most: 0 });
+}
+
+async function describe({ nodes }) {
+  return JSON.parse(await request(nodes[0], 'GET', '/keyspaces/a'));
+}
+
+/** Describes the keyspace once it has had no moves and splits left for this time. */
+async function quietFor(cluster, ms) {
+  const startMs = performance.now();
+  for (let busyMs = startMs; ; await sleep(250)) {
+    const keyspace = await describe(cluster);
+    if (keyspace.movesLeft > 0) busyMs = performance.now();
+    else if (performance.now() - busyMs >= ms) return keyspace;
+    if (busyMs - startMs > MOVES_MS_MAX) throw new Error(`the moves do not end: ${JSON.stringify(keyspace)}`);
+  }
+}
+
 async function create(cluster, client, name, shards) {
-  await request(cluster.nodes[0], 'PUT', `/keyspaces/${name}?shards=${shards}`);
+  await request(cluster.nodes[0], 'PUT', `/keyspaces/${name}?shards=${shards}&splitAt=off`);
   await settled(cluster, name);
   return client.keyspace(name);
 }
