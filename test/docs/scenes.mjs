@@ -194,10 +194,11 @@ export const keyspaceScenes = {
     await run('npx kvorum keyspace create');
     await run('npx kvorum put');
     assert.match(await run('curl'), /two books$/);
+    await run('npx kvorum keyspace alter');
     assert.match(await run('npx kvorum keyspace locate'), /^slot \d+, in shard \d+ /);
     await run('npx kvorum demo add');
     assert.match(await run('npx kvorum rebalance'), /No moves left\.$/);
-    assert.match(await run('npx kvorum keyspace describe'), /^4 +12 /m);
+    assert.match(await run('npx kvorum keyspace describe'), / 4 shards[^]*^4 +3 /m);
     await demo.stop();
   },
 };
