@@ -12,8 +12,8 @@ async function checkersOf(mutation: Mutation | undefined, seed: number): Promise
 }
 
 for (const [mutation, seed] of [
-  ['deadVoterCounted', 1],
-  ['readyBeforeRepair', 2],
+  ['deadVoterCounted', 5],
+  ['readyBeforeRepair', 5],
 ] as const) {
   test(`the operator loses a majority with ${mutation}, and nothing without it`, async () => {
     assert.deepEqual(await checkersOf(mutation, seed), ['majorities']);
