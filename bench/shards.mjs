@@ -50,7 +50,7 @@ const sections = {
 };
 const names = flags.only?.split(',') ?? Object.keys(sections);
 if (!names.every((name) => name in sections) || !/^[1-9]\d*$/.test(flags.keys))
-  throw new Error(`--only takes some of ${Object.keys(sections)}, and --keys a number`);
+  throw new Error(`--only takes some of ${Object.keys(sections).join(', ')}, and --keys a number`);
 for (const name of names) await sections[name]();
 
 async function measureScaleOut() {

@@ -61,7 +61,9 @@ export function Ring({ keyspace, nodeIds, chosen, slot, onChoose }: Props): JSX.
           <g key={shard.id} class={`shard ${level}`} onClick={() => onChoose(shard.id)}>
             <title>{`Shard ${shard.id}${isSharded ? `, slots ${slotRange(shard)}` : ''}: ${text}`}</title>
             <path class="state" d={arcOf(shard, OUTER - SHARD_WIDTH, OUTER)} />
-            {shard.split && <path class="split" d={`M${point(middle, inner).join()}L${point(middle, OUTER - SHARD_WIDTH).join()}`} />}
+            {shard.split && (
+              <path class="split" d={`M${point(middle, inner).join()}L${point(middle, OUTER - SHARD_WIDTH).join()}`} />
+            )}
             {(shard.endSlot - shard.firstSlot) * LABELS_MAX >= slots && (
               <text x={x} y={y}>
                 {shard.id}

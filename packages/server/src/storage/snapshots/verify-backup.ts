@@ -39,9 +39,9 @@ export interface BackedUpShard extends KeyspaceContent {
   readonly lastIndex: number;
   /** Its place in the file. */
   readonly offset: number;
-  /** Its size in the file. */
   /** Where its data begins, after the header that names its slots. */
   readonly dataOffset: number;
+  /** Its size in the file. */
   readonly bytes: number;
 }
 

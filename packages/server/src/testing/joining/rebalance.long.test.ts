@@ -32,7 +32,7 @@ test('the children of splits spread, and nodes exchange replicas until their byt
     await rebalanced(world, node, 5_000);
     const keysOnFirst = async (): Promise<number[]> => {
       const { shards } = await world.drive(keyspaces.describe('a'));
-      return shards.flatMap(({ replicas, keys }) => (replicas.includes(1) ? keys : [])).sort();
+      return shards.flatMap(({ replicas, keys }) => (replicas.includes(1) ? keys : [])).sort((a, b) => a - b);
     };
     // One tag for each shard.
     for (const tag of ['{a}', '{b}', '{c}', '{d}']) {
