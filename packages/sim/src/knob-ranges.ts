@@ -80,6 +80,7 @@ const choices: ReadonlyMap<string, readonly (string | number)[]> = new Map<strin
   ['gossipPreset', gossipPresets],
   ['wantedVoters', wantedVotersDrawn],
   ['shards', [0, 1, 2, 4, 8]],
+  ['targetShards', [0, 2, 4, 8, 16]],
 ]);
 
 /** The allowed values of a knob; lists are handled elsewhere. */

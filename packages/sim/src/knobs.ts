@@ -145,6 +145,8 @@ export interface Knobs extends FoundingKnobs {
   readonly operatorActions: number;
   /** If above 0, the run is of another kind: this many workers share a queue. Never drawn. */
   readonly queueWorkers: number;
+  /** If above 0, a keyspace splits into this many shards: under the operator, or else in a run of its own. Never drawn. */
+  readonly targetShards: 0 | 2 | 4 | 8 | 16;
   /** How many of the programs with recipes let the server choose their jobs. Never drawn. */
   readonly claimingPrograms: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */
@@ -240,7 +242,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
       replacements: 0,
       keyspaces: 0,
       ...{ operatorActions: 0, queueWorkers: 0, claimingPrograms: 0 },
-      shards: 0,
+      ...({ shards: 0, targetShards: 0 } as const),
       recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
       ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
     };

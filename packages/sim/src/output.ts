@@ -68,6 +68,7 @@ export class Totals {
   #keyspaceRuns = 0;
   #operatorRuns = 0;
   #queueRuns = 0;
+  #splitRuns = 0;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -102,6 +103,11 @@ export class Totals {
     }
     if (report.knobs.operatorActions > 0) {
       this.#operatorRuns += 1;
+      this.#last ??= report;
+      return;
+    }
+    if (report.knobs.targetShards > 0) {
+      this.#splitRuns += 1;
       this.#last ??= report;
       return;
     }
@@ -168,7 +174,8 @@ export class Totals {
 
   print(): void {
     const seconds = (performance.now() - this.#startedMs) / 1000;
-    const seeds = Math.max(this.#runs, this.#restoreRuns, this.#keyspaceRuns, this.#operatorRuns, this.#queueRuns);
+    const others = [this.#restoreRuns, this.#keyspaceRuns, this.#operatorRuns, this.#queueRuns, this.#splitRuns];
+    const seeds = Math.max(this.#runs, ...others);
     console.log(`\nfaults: ${list(this.#faults)}`);
     const failpoints = this.#failpointCuts
       .entries()
@@ -187,6 +194,7 @@ export class Totals {
     if (this.#keyspaceRuns > 0) console.log(`${this.#keyspaceRuns} runs with keyspaces`);
     if (this.#operatorRuns > 0) console.log(`${this.#operatorRuns} runs with an operator`);
     if (this.#queueRuns > 0) console.log(`${this.#queueRuns} runs with a queue`);
+    if (this.#splitRuns > 0) console.log(`${this.#splitRuns} runs with splits`);
     if (this.failed > 0) console.log(`failed: ${this.#failedSeeds.join('; ')}`);
     console.log(`${seeds} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
   }

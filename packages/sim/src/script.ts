@@ -31,6 +31,17 @@ export class Script {
     }
   }
 
+  /** For steps that only wait, while time passes beside them. Never rejects. */
+  runBeside(steps: () => Promise<void>, withinMs: number, ifLate: string): Promise<void> {
+    return this.run(async () => {
+      let isDone = false;
+      const passTime = async (): Promise<void> => {
+        if (!(await this.until(() => isDone, withinMs))) this.end('enough happens', ifLate);
+      };
+      await Promise.all([steps().finally(() => (isDone = true)), passTime()]);
+    });
+  }
+
   async sleep(ms: number): Promise<void> {
     await this.until(() => false, ms);
   }

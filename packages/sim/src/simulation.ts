@@ -42,6 +42,7 @@ import { RestoreRun } from './restores/restore-run.js';
 import { AllRights } from './rights/all-rights.js';
 import type { RunOptions, RunReport } from './run-report.js';
 import { type ClusterEvents, SimCluster } from './sim-cluster.js';
+import { SplitRun } from './splits/split-run.js';
 import { cutNames, textOf } from './words.js';
 import type { Client } from './workload/client.js';
 import type { Workload } from './workload/requests.js';
@@ -76,6 +77,7 @@ const VIOLATIONS_MAX = 5;
 /** Runs one seed. Rejects only if the simulator itself has a bug. */
 export function runSeed(seed: number, options: RunOptions = {}): Promise<RunReport> {
   if ((options.fixed?.operatorActions ?? 0) > 0) return new OperatorRun(seed, options).run();
+  if ((options.fixed?.targetShards ?? 0) > 0) return new SplitRun(seed, options).run();
   if ((options.fixed?.queueWorkers ?? 0) > 0) return new QueueRun(seed, options).run();
   if ((options.fixed?.keyspaces ?? 0) > 0) return new KeyspaceRun(seed, options).run();
   const isReplaced = (options.fixed?.replacements ?? 0) > 0;

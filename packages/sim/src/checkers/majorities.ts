@@ -11,9 +11,10 @@ export class Majorities {
     if (index > (this.#newest.get(shard)?.index ?? 0)) this.#newest.set(shard, { index, voters, votersOutgoing });
   }
 
-  /** Undefined if these nodes are a majority of every shard. */
-  lost(running: readonly number[]): string | undefined {
+  /** Undefined if these nodes are a majority of every shard that is not sealed. */
+  lost(running: readonly number[], isSealed?: (shard: number) => boolean): string | undefined {
     for (const [shard, { voters, votersOutgoing }] of this.#newest) {
+      if (isSealed?.(shard) === true) continue;
       for (const half of [voters, votersOutgoing]) {
         const left = half.filter((node) => running.includes(node));
         if (half.length > 0 && 2 * left.length <= half.length)

@@ -35,6 +35,12 @@ export class LateMessages {
     this.#deafenAtRandom();
   }
 
+  /** Nodes hear all shards again, before the time of the faults is over. */
+  heal(): void {
+    this.#faultsUntilMs = 0;
+    this.#deafUntilMs.clear();
+  }
+
   stop(): void {
     this.#isStopped = true;
   }
@@ -80,8 +86,8 @@ export class LateMessages {
       const added = machinesOf(holders).filter((machine) => !old.includes(machine));
       const isDropped = before.keyspaces.get(keyspace)?.state !== after.keyspaces.get(keyspace)?.state;
       if (old.length === 0 || (added.length === 0 && !isDropped) || !chance(random, AMBUSH_SHARE)) continue;
-      this.#deafen(pick(random, isDropped ? old : added), SYSTEM_SHARD);
-      if (!isDropped) this.#deafen(pick(random, old), id);
+      this.deafen(pick(random, isDropped ? old : added), SYSTEM_SHARD);
+      if (!isDropped) this.deafen(pick(random, old), id);
     }
   }
 
@@ -91,12 +97,12 @@ export class LateMessages {
       if (queue.nowMs >= this.#faultsUntilMs) return;
       const machine = pick(random, machines);
       const placed = [...(machine.shards?.all ?? [])].map(({ shard }) => shard).filter(isPlaced);
-      this.#deafen(machine, placed.length > 0 && chance(random, 0.5) ? pick(random, placed) : SYSTEM_SHARD);
+      this.deafen(machine, placed.length > 0 && chance(random, 0.5) ? pick(random, placed) : SYSTEM_SHARD);
       this.#deafenAtRandom();
     });
   }
 
-  #deafen({ name }: Machine, shard: number): void {
+  deafen({ name }: Machine, shard: number): void {
     const cluster = this.#cluster;
     const { nowMs } = cluster.queue;
     if (nowMs >= this.#faultsUntilMs) return;

@@ -3,7 +3,13 @@
  * learns here what is true, whatever single nodes believe.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { isEnded, isPlaced, type Placement, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
+import {
+  isEnded,
+  isPlaced,
+  isReplaced,
+  type Placement,
+  SYSTEM_SHARD,
+} from '@kvorum/server/internal/registry/placement.js';
 import { EMPTY_REGISTRY, type Registry } from '@kvorum/server/internal/registry/registry.js';
 import { registryIn } from '@kvorum/server/internal/registry/registry-shard.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
@@ -15,8 +21,9 @@ import type { Tally } from '../world/tally.js';
 export interface ShardObserverDeps {
   readonly counts: Tally;
   readonly violate: Violate;
-  /** These two are called in the turn of a node, which they must not disturb. */
+  /** These are called in the turn of a node, which they must not disturb. */
   readonly onRegistry: (before: Placement, after: Placement) => void;
+  readonly onApplied?: (shard: number, state: StateMachine) => void;
   readonly onSealed: (shard: number, state: StateMachine) => void;
 }
 
@@ -51,7 +58,8 @@ export class ShardObserver {
   }
 
   removed({ nodeId }: Machine, { shard }: Replica): void {
-    if (isEnded(this.registry.placement, shard)) return;
+    const { placement } = this.registry;
+    if (isEnded(placement, shard) || placement.shards.get(shard)?.isStopped === true) return;
     this.#look(shard);
     this.shards.deleted(shard, nodeId);
     this.#deleted.add(`${shard} ${nodeId}`);
@@ -59,9 +67,10 @@ export class ShardObserver {
   }
 
   look(): void {
-    for (const shard of this.registry.placement.shards.keys()) {
+    for (const [shard, row] of this.registry.placement.shards) {
       this.#look(shard);
-      this.shards.retired(shard, this.registry.removed);
+      // A parent keeps the members of its seal.
+      if (!isReplaced(row)) this.shards.retired(shard, this.registry.removed);
     }
   }
 
@@ -85,7 +94,16 @@ export class ShardObserver {
     const members = before === undefined || confHistory.lastIndex > before.index ? raw.confState() : before.members;
     if (members !== before?.members) this.#look(shard);
     this.shards.applied(shard, { index, revision, members, isSealed });
-    if (isSealed && before?.isSealed !== true) this.#deps.onSealed(shard, state);
+    this.#deps.onApplied?.(shard, state);
+    if (!isSealed || before?.isSealed === true) return;
+    if (state.children !== undefined) this.#countSplit(shard);
+    this.#deps.onSealed(shard, state);
+  }
+
+  #countSplit(shard: number): void {
+    const { isOversized, split } = this.registry.placement.shards.get(shard) ?? {};
+    this.#deps.counts.add(isOversized === true ? 'splits by size' : 'splits by command');
+    if (split === undefined) this.#deps.counts.add('splits sealed after their cancellation');
   }
 }
 

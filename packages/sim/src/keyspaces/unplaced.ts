@@ -1,5 +1,6 @@
 /** What is still to do until every keyspace is where the registry wants it, and nothing else is left on any node. */
 import { hashText } from '@kvorum/core/kv/state-hash.js';
+import { splitsToTarget } from '@kvorum/server/internal/placement/splits.js';
 import { haveSameNodes, isPlaced, type ShardRow } from '@kvorum/server/internal/registry/placement.js';
 import type { Registry } from '@kvorum/server/internal/registry/registry.js';
 import type { Machine } from '../machine/machine.js';
@@ -14,7 +15,10 @@ export function unplaced({ placement, nodes }: Registry, machines: readonly Mach
   if (placement.isPaused || [...nodes.values()].some(({ pin }) => pin !== undefined)) return 'a pause or pin is left';
   const active = machines.filter(isActive).map(({ nodeId }) => nodeId);
   for (const row of placement.shards.values()) {
-    const { state, replicas = 0 } = placement.keyspaces.get(row.keyspace) ?? {};
+    const keyspace = placement.keyspaces.get(row.keyspace);
+    const { state, replicas = 0 } = keyspace ?? {};
+    if (row.split !== undefined || (keyspace !== undefined && splitsToTarget(row, keyspace) > 0))
+      return `shard ${row.id} has a split left: ${JSON.stringify(row)}`;
     const onActive = row.planned.filter((nodeId) => active.includes(nodeId)).length;
     const isEnough = onActive === Math.min(replicas, active.length) && row.planned.length <= replicas;
     const why =
@@ -46,7 +50,7 @@ function unmoved(
 }
 
 /** Placed shards with a running replica or with files. */
-function shardsOn({ shards, disk }: Machine): number[] {
+export function shardsOn({ shards, disk }: Machine): number[] {
   const stored = disk.files().map(({ path }) => Number(STORE_PATH.exec(path)?.[1] ?? 0));
   return [...stored, ...[...(shards?.all ?? [])].map(({ shard }) => shard)].filter(isPlaced);
 }

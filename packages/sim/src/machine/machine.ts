@@ -246,6 +246,11 @@ export class Machine {
     this.disk.capacityBytes = bytes ?? new MemoryDisk().capacityBytes;
   }
 
+  /** Makes the disk so small that only these bytes are free. */
+  leaveFree(bytes: number): void {
+    this.setCapacity(this.disk.files().reduce((sum, { inode }) => sum + inode.live.size, bytes));
+  }
+
   /** Ends all faults of the machine, except that destroyed data stays destroyed. */
   heal(): void {
     this.diskLatency.clear();
@@ -279,15 +284,20 @@ export class Machine {
     this.nodeId = hasPeers(this.#deps.knobs) ? this.id : 0;
   }
 
-  /** Runs `kvorum restore` with the node's options. Then the power fails: the result must be durable. */
+  /** Runs `kvorum restore` with the node's options. */
   async restore(backup: readonly Uint8Array[]): Promise<void> {
-    const { processor, random } = this.#startProcess();
-    const deps = { env: this.#env(processor, random), storeKind: this.#storeKind(processor) };
     async function* read(): AsyncGenerator<Uint8Array> {
       yield* backup;
     }
-    await restoreBackup(read, this.#options(), deps);
+    await this.runTool((deps) => restoreBackup(read, this.#options(), deps));
+  }
+
+  /** Runs a command while the node is stopped. Then the power fails: the result must be durable. */
+  async runTool<Result>(run: (deps: { env: Env; storeKind: StoreKind }) => Promise<Result>): Promise<Result> {
+    const { processor, random } = this.#startProcess();
+    const result = await run({ env: this.#env(processor, random), storeKind: this.#storeKind(processor) });
     this.cutPower();
+    return result;
   }
 
   #startProcess(): { readonly processor: Processor; readonly random: Random } {

@@ -4,9 +4,11 @@ import { fewFeatures } from '../few-features.js';
 import { operatorKnobs } from '../operator/operator-knobs.js';
 import { queueKnobs } from '../queues/queue-knobs.js';
 import { restoreKnobs } from '../restores/restore-seeds.js';
+import { splitKnobs } from '../splits/split-knobs.js';
 import { claimBugs } from './claim-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
 import type { Mutation } from './plant.js';
+import { splitBugs } from './split-bugs.js';
 
 const three: FixedKnobs = { nodes: 3, founding: 'static', firstVoters: 3, membershipEveryMs: 0, failpoints: [] };
 
@@ -56,6 +58,9 @@ const guarded: FixedKnobs = {
 /** Nodes lose their disks, and join again. */
 const joining: FixedKnobs = { ...guarded, faults: ['wipe'], faultLastsMs: 300, deadNodeGraceMs: 1000 };
 
+/** One split with many calls, while nodes often hear nothing of the registry. */
+const outdated: FixedKnobs = { targetShards: 2, nodes: 4, faults: ['clientReset'], faultEveryMs: 150, thinkMs: 200 };
+
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
   stalenessWithoutQuorum: {
@@ -102,6 +107,11 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   shardResumedAtNow: sharded,
   leaseInWrongShard: { ...sharded, thinkMs: 400, lifeEveryMs: 200 },
   backupSkipsShard: sharded,
+  splitRecoveredAsDrop: { targetShards: 2, faults: [] },
+  sealedParentAnswersRead: outdated,
+  newerCursorRefused: outdated,
+  sealedDuringMove: { nodes: 4 },
+  retryRenumbered: { targetShards: 2, faults: ['clientAnswersLost'], faultEveryMs: 100, thinkMs: 100 },
   oldRightsTrusted: guarded,
   revocationAcknowledgedEarly: guarded,
   watchOutlivesRight: guarded,
@@ -137,5 +147,6 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 
 /** Empty for most bugs: the seed chooses everything. */
 export function knobsFor(mutation: Mutation): FixedKnobs {
+  if (mutation in splitBugs) return { ...splitKnobs, recipePrograms: 0, ...workloads[mutation] };
   return workloads[mutation] ?? (mutation in operatorBugs ? operatorKnobs : mutation in claimBugs ? queueKnobs : {});
 }

@@ -14,7 +14,7 @@ import type { RunOptions, RunReport, Violate } from '../run-report.js';
 import { Script } from '../script.js';
 import { type ClusterEvents, SimCluster } from '../sim-cluster.js';
 import { codeOf, textOf } from '../words.js';
-import { stream } from '../world/chance.js';
+import { spread, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import { Operator } from './operator.js';
 import { drawLayout, drawOperatorKnobs, type Layout, RESERVE_BYTES, WAIT_MS_MAX } from './operator-knobs.js';
@@ -66,15 +66,8 @@ export class OperatorRun {
 
   async run(): Promise<RunReport> {
     const script = this.#script;
-    await script.run(async () => {
-      let isDone = false;
-      const steps = this.#steps().finally(() => (isDone = true));
-      const passTime = async (): Promise<void> => {
-        if (!(await script.until(() => isDone, (this.#knobs.operatorActions + 4) * WAIT_MS_MAX)))
-          script.end('enough happens', 'the signals allow too few actions');
-      };
-      await Promise.all([steps, passTime()]);
-    });
+    const limitMs = (this.#knobs.operatorActions + 4) * WAIT_MS_MAX;
+    await script.runBeside(() => this.#steps(), limitMs, 'the signals allow too few actions');
     this.#calls.isStopped = true;
     this.#cluster.abandon();
     return {
@@ -88,7 +81,7 @@ export class OperatorRun {
     const writes = this.#writes;
     await this.#begin();
     void writes.keepWriting(stream(this.#seed, 'writes'), this.#knobs.thinkMs);
-    await this.#operator.run();
+    await Promise.all([this.#operator.run(), this.#split()]);
     await this.#signals.reach('the cluster settles', () => this.#unsettled());
     const onLost = (message: string): void => this.#violate('acknowledged writes', message);
     for (const place of writes.places) await this.#signals.reach('shards serve', () => writes.check(place, onLost));
@@ -113,6 +106,15 @@ export class OperatorRun {
     }
     const enabling = { passwordHash: 'none', trustNetwork: true };
     if (this.#layout.hasRights) await this.#repeat('liveness', 'enable', ({ rights }) => rights.enable(enabling));
+  }
+
+  /** Doubles the shards now and then, whatever the operator does. */
+  async #split(): Promise<void> {
+    const random = stream(this.#seed, 'splits');
+    for (let shards = 2 * this.#knobs.shards; shards > 0 && shards <= this.#knobs.targetShards; shards *= 2) {
+      await new Promise<void>((resolve) => this.#cluster.queue.after(spread(random, 100, 10_000), resolve));
+      await this.#repeat('liveness', 'split', ({ node }) => node.cluster.keyspaces.alter('orders', { shards }));
+    }
   }
 
   async #checkServing(): Promise<void> {
@@ -151,7 +153,8 @@ export class OperatorRun {
         this.#majorities.applied(shard, state?.appliedIndex ?? 0, raw.confState());
     }
     this.#observer.look();
-    const lost = this.#majorities.lost(machines.filter(({ shards }) => shards).map(({ nodeId }) => nodeId));
+    const running = machines.filter(({ shards }) => shards).map(({ nodeId }) => nodeId);
+    const lost = this.#majorities.lost(running, (shard) => this.#observer.shards.newest(shard)?.isSealed === true);
     if (lost !== undefined) this.#violate('majorities', lost);
     queue.after(LOOK_EVERY_MS, () => this.#lookEvery());
   }

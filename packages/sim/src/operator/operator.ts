@@ -130,8 +130,7 @@ export class Operator {
     this.#log('fills the disk of', [machine]);
     this.#full = machine;
     this.#trustsReady = false;
-    const usedBytes = machine.disk.files().reduce((sum, { inode }) => sum + inode.live.size, 0);
-    machine.setCapacity(usedBytes + Math.round(RESERVE_BYTES * spread(random, 0.05, 0.9)));
+    machine.leaveFree(Math.round(RESERVE_BYTES * spread(random, 0.05, 0.9)));
     await signals.reach('a full disk is reported', async () => {
       const { warnings = [] } = (await signals.health())?.nodes.find(({ nodeId }) => nodeId === machine.nodeId) ?? {};
       return warnings.some((text) => text.includes('full')) ? undefined : `health says nothing of ${machine.name}`;

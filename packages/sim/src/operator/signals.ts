@@ -60,8 +60,8 @@ export class Signals {
   }
 
   /** Ends the run if it takes too long. */
-  async reach(checker: string, missing: Missing): Promise<void> {
-    const why = await this.waitFor(missing, WAIT_MS_MAX);
+  async reach(checker: string, missing: Missing, withinMs = WAIT_MS_MAX): Promise<void> {
+    const why = await this.waitFor(missing, withinMs);
     if (why !== undefined) this.#script.end(checker, why);
   }
 }

@@ -1,10 +1,11 @@
 /**
  * Tests the decisions about membership alone, with random input: the steps by which a shard's leader changes its
- * members, and the promises by which nodes create a cluster. Takes a few milliseconds.
+ * members, the promises by which nodes create a cluster, and exchanges of replicas. Takes a few milliseconds.
  */
 import { type BrokenPlan, planEvents, PlanWorld } from '@kvorum/server/internal/autopilot/testing/plan-world.js';
 import { PromiseWorld } from '@kvorum/server/internal/membership/testing/promise-world.js';
 import { integerIn, pick, stream } from '../world/chance.js';
+import { runExchanges } from './random-exchanges.js';
 
 /** Memberships per seed: a single one misses a planted bug four times in ten. */
 const WORLDS = 5;
@@ -15,7 +16,7 @@ const FOUNDING_EVENTS = 300;
 
 /** The first broken guarantee, if any. */
 export function runPlan(seed: number): BrokenPlan | undefined {
-  return runSteps(seed) ?? runFoundings(seed);
+  return runSteps(seed) ?? runFoundings(seed) ?? runExchanges(seed);
 }
 
 function runSteps(seed: number): BrokenPlan | undefined {
