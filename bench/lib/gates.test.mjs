@@ -16,6 +16,7 @@ const ON_THE_CLOCK = [
   [', renewed', 'users compare the rate of keep-alives; the CPU time of the leader has its own target'],
   ['jobs, concurrency', 'a ratio to plain writes and to BullMQ in the same run; users compare the rate'],
   ['first paint with content', 'how long a person waits for the dashboard'],
+  ['longest write while', 'how long a writer waits for the new shards; most of it is messages and syncs'],
 ];
 
 /** The names of figures with a target for elapsed time, or for something per elapsed time. */
