@@ -1,5 +1,5 @@
 // Events to 1,000 watchers through etcd's API: one node of kvorum beside one of etcd, if Go can build that. Both get
-// the same writes of 256 bytes, and a run ends when every watcher has every event.
+// the same writes of 256 bytes, and a run ends when every watcher has every event. Then both open 5,000 watches.
 // etcd does not sync its writes here. To give kvorum the same, set KVORUM_BENCH_DIR=/dev/shm.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRealClock, createRuntime, GrpcClient, socketConnector } from '../packages/grpc/dist/index.js';
@@ -22,6 +22,24 @@ const CASES = [
   { name: '100 connections, 16 writers', connections: 100, streams: WATCHERS, writers: 16, puts: 1_600 },
 ];
 
+const OPENED = 5_000;
+/** Each watch has its own key. With `missed`, all resume before that many writes, which concern one watch each. */
+const OPENINGS = [
+  { name: 'open on one stream', connections: 1, streams: 1, missed: 0 },
+  { name: 'resume on one stream', connections: 1, streams: 1, missed: 1_000 },
+  { name: 'open on 5,000 streams', connections: 100, streams: OPENED, missed: 0 },
+  { name: 'resume on 5,000 streams', connections: 100, streams: OPENED, missed: 1_000 },
+];
+const LATER_ROUNDS = 3;
+
+const runtime = createRuntime(createRealClock());
+const method = { ...watchMethods.watch, response: { decode: countEvents } };
+
+function connect(port, count) {
+  const connector = socketConnector({ host: '127.0.0.1', port });
+  return Array.from({ length: count }, () => new GrpcClient({ runtime, connector }));
+}
+
 /** Only counts the events of a response, so that the load costs less than the servers. */
 function countEvents(bytes) {
   let [at, count] = [0, 0];
@@ -41,12 +59,9 @@ function countEvents(bytes) {
 }
 
 async function measure({ port, pid }, { connections, streams, writers, puts, isInStep }) {
-  const runtime = createRuntime(createRealClock());
-  const connect = () => new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port }) });
-  const [writer, ...clients] = Array.from({ length: 1 + connections }, connect);
+  const [writer, ...clients] = connect(port, 1 + connections);
   const each = WATCHERS / streams;
   const creates = Array(each).fill({ createRequest: { key: Buffer.from('w/'), rangeEnd: Buffer.from('w0') } });
-  const method = { ...watchMethods.watch, response: { decode: countEvents } };
   const all = Array.from({ length: streams }, (_, at) => clients[at % connections].bidi(method, creates));
   for (const responses of all) for (let created = 0; created < each; created += 1) await responses.next();
   // Until now, etcd may serve new watchers by a slower path.
@@ -75,6 +90,41 @@ async function measure({ port, pid }, { connections, streams, writers, puts, isI
   return result;
 }
 
+/** The server's CPU for one watch, until all are confirmed and have the events that they missed. */
+async function measureOpening({ port, pid }, { connections, streams, missed }) {
+  const clients = connect(port, connections);
+  const keyOf = (number) => Buffer.from(`/registry/configmaps/default/${number}`);
+  const put = (client, key) => client.unary(kvMethods.put, { key, value: Buffer.alloc(256) });
+  const first = await Promise.all(clients.map((client) => put(client, keyOf('other'))));
+  const startRevision = missed === 0 ? 0 : first[0].header.revision;
+  await Promise.all(Array.from({ length: missed }, (_, number) => put(clients[0], keyOf(number))));
+  // The server may still be storing these writes, or closing the watches of the last round.
+  await sleep(300);
+  const each = OPENED / streams;
+  const open = async (_, stream) => {
+    const numbers = Array.from({ length: each }, (_, at) => stream * each + at);
+    const creates = numbers.map((number) => ({ createRequest: { key: keyOf(number), startRevision } }));
+    const responses = clients[stream % connections].bidi(method, creates);
+    const expected = each + numbers.filter((number) => number < missed).length;
+    for (let count = 0; count < expected; count += 1) await responses.next();
+  };
+  const startMicros = cpuMicrosOf(pid);
+  await Promise.all(Array.from({ length: streams }, open));
+  // etcd reads the history for new watchers every 100 ms.
+  await sleep(150);
+  const cpu = (cpuMicrosOf(pid) - startMicros) / OPENED;
+  await Promise.all(clients.map((client) => client.destroy()));
+  return cpu;
+}
+
+/** The first round includes the work of V8's compiler. */
+async function measureOpenings(server, load) {
+  const first = await measureOpening(server, load);
+  let sum = 0;
+  for (let round = 0; round < LATER_ROUNDS; round += 1) sum += await measureOpening(server, load);
+  return { first, later: sum / LATER_ROUNDS };
+}
+
 await inScratch(async (folder) => {
   const { program, problem } = await prepareEtcd();
   if (problem !== undefined) console.log(`without etcd: ${problem}`);
@@ -92,6 +142,15 @@ await inScratch(async (folder) => {
       const theirs = await measure(etcd, load);
       figure(`${load.name}: events, compared with etcd`, ours.rate / theirs.rate, 'times', { least: 1.5 });
       figure(`${load.name}: etcd's CPU per event`, theirs.cpu, 'µs');
+    }
+    for (const load of OPENINGS) {
+      const ours = await measureOpenings(kvorum, load);
+      const theirs = etcd && (await measureOpenings(etcd, load));
+      for (const [round, cpu] of Object.entries(ours)) {
+        figure(`${load.name}, ${round}: CPU of the node per watch`, cpu, 'µs');
+        if (theirs === undefined) continue;
+        figure(`${load.name}, ${round}: CPU, compared with etcd`, cpu / theirs[round], 'times', { most: 1.5 });
+      }
     }
   } finally {
     await Promise.all([cluster.close(), etcd?.close()]);
