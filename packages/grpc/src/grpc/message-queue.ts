@@ -42,6 +42,10 @@ export class MessageQueue<T> implements WaitingMessages<T> {
     return this.#head === this.#values.length;
   }
 
+  get waitingCount(): number {
+    return this.#values.length - this.#head;
+  }
+
   /** Adds a message that uses up `heldBytes` of window until it is taken. */
   push(value: T, heldBytes: number): void {
     if (this.#isEnded) {

@@ -333,9 +333,10 @@ function copyOf<Value>(value: Value, size: { bytes: number }): Value {
     return new Uint8Array(value) as Value;
   }
   if (Array.isArray(value)) return value.map((item: unknown) => copyOf(item, size)) as Value;
-  const fields = Object.entries(value).map(([name, field]) => [
-    name,
-    name === 'budget' || name === 'connection' ? field : copyOf(field, size),
-  ]);
-  return Object.fromEntries(fields) as Value;
+  const copy = { ...value } as Record<string, unknown>;
+  for (const name in copy) {
+    const field = copy[name];
+    if (typeof field === 'object' && name !== 'budget' && name !== 'connection') copy[name] = copyOf(field, size);
+  }
+  return copy as Value;
 }

@@ -48,19 +48,23 @@ const getNames = [...readNames, 'budget'];
 const writeNames = ['ifModRevision', 'ifAbsent', 'session', 'timeoutMs'];
 const putNames = [...writeNames, 'ttlMs', 'lease'];
 const operationNames = ['kind', 'key', 'value', 'ifModRevision', 'ifAbsent', 'session'];
+const watchFlags = [
+  'prevKv',
+  'progress',
+  'fragment',
+  'waitsForLeader',
+  'resumesAtLastEvent',
+  'skipsBarrier',
+  'isLarge',
+] as const;
 const watchNames = [
   'key',
   'prefix',
   'range',
   'fromRevision',
   'cursor',
-  'prevKv',
   'only',
-  'progress',
-  'fragment',
-  'waitsForLeader',
-  'resumesAtLastEvent',
-  'isLarge',
+  ...watchFlags,
   'connection',
   'timeoutMs',
 ];
@@ -324,12 +328,7 @@ export function checkWatchOptions(options: WatchOptions): void {
     throw refused('only', `the option "only" is ${show(only)}`, 'put, delete');
   }
   checkCursor(options.cursor);
-  checkBoolean(options.prevKv, 'prevKv');
-  checkBoolean(options.progress, 'progress');
-  checkBoolean(options.fragment, 'fragment');
-  checkBoolean(options.waitsForLeader, 'waitsForLeader');
-  checkBoolean(options.resumesAtLastEvent, 'resumesAtLastEvent');
-  checkBoolean(options.isLarge, 'isLarge');
+  for (const name of watchFlags) checkBoolean(options[name], name);
 }
 
 export function checkRevision(revision: unknown, field: string): void {

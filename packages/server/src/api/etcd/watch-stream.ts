@@ -38,11 +38,11 @@ export type WatchStreamRequest =
   | { readonly kind: 'cancel'; readonly id: bigint }
   | { readonly kind: 'progress' };
 
-export type WatchAnswer = { readonly id: bigint; readonly revision: number } & (
+export type WatchAnswer = { readonly id: bigint; revision: number } & (
   | { readonly kind: 'created' | 'progress' }
   | { readonly kind: 'refused'; readonly reason: string | KvorumError }
   | { readonly kind: 'canceled'; readonly reason?: KvorumError }
-  | { readonly kind: 'events'; readonly events: readonly WatchEvent[]; readonly mayFragment: boolean }
+  | { readonly kind: 'events'; readonly events: WatchEvent[]; readonly mayFragment: boolean }
 );
 
 interface Watcher {
@@ -56,6 +56,8 @@ interface Watcher {
   reported: number;
   /** Its next batch answers a progress request. */
   isAsked: boolean;
+  /** The number of its last answer. Later events may join that, so that a slow client gets fewer and larger answers. */
+  lastAnswer: number;
 }
 
 /** A progress request that waits until all watches have reached `revision`. */
@@ -70,16 +72,27 @@ interface ProgressRound {
 class Output {
   readonly answers: WatchAnswer[] = [];
   bytes = 0;
-  /** The answers that later events may join, so that a slow client gets fewer and larger ones. */
-  readonly growing = new Map<Watcher, { revision: number; readonly events: WatchEvent[] }>();
-  /** Watches share the objects of their events. */
-  readonly counted = new Set<WatchEvent>();
-  onTaken: () => void = () => undefined;
+  #counted: Set<WatchEvent> | undefined;
+  onTaken: (() => void) | undefined;
+  #taken: Promise<void> | undefined;
+
   /** Never resolves if the stream ends before. */
-  readonly taken = new Promise<void>((resolve) => (this.onTaken = resolve));
+  get taken(): Promise<void> {
+    this.#taken ??= new Promise((resolve) => (this.onTaken = resolve));
+    return this.#taken;
+  }
+
+  /** What an event adds among several watches, which share its object. */
+  sharedBytes(event: WatchEvent): number {
+    this.#counted ??= new Set();
+    if (this.#counted.has(event)) return REFERENCE_BYTES;
+    this.#counted.add(event);
+    return eventBytes(event);
+  }
 }
 
-export class WatchStream {
+/** Not a generator, which would cost each answer several promises. */
+export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
   readonly #deps: WatchStreamDeps;
   readonly #watchers = new Map<bigint, Watcher>();
   /** Each watcher is in one of these. A progress request finds the idle ones, and they report when that ends. */
@@ -89,6 +102,12 @@ export class WatchStream {
   #idleReported = 0;
   #nextId = 0n;
   #output = new Output();
+  /** The rest of the previous output, in reverse order. */
+  #sending: WatchAnswer[] = [];
+  /** Answers are numbered from 1. */
+  #lastAnswer = 0;
+  /** No event joins an answer up to this one: it was taken, or progress for all watches follows it. */
+  #lastClosedAnswer = 0;
   #wakeReader: (() => void) | undefined;
   #round: ProgressRound | undefined;
   /** A progress request came during the round. */
@@ -100,20 +119,33 @@ export class WatchStream {
   }
 
   /** Call it once. The answers go on after the last request, until `close` or a failure that concerns all watches. */
-  async *answers(requests: AsyncIterable<WatchStreamRequest>): AsyncGenerator<WatchAnswer> {
+  answers(requests: AsyncIterable<WatchStreamRequest>): this {
     this.#serve(requests).catch((error: unknown) => this.close(error));
-    try {
-      while (this.#end === undefined) {
-        if (this.#output.answers.length === 0) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
-        const { answers, onTaken } = this.#output;
-        this.#output = new Output();
-        onTaken();
-        for (const answer of answers) if (this.#end === undefined) yield answer;
-      }
-      if (this.#end.failure !== undefined) throw this.#end.failure;
-    } finally {
-      this.close();
+    return this;
+  }
+
+  /** One call at a time. */
+  async next(): Promise<IteratorResult<WatchAnswer>> {
+    while (this.#end === undefined) {
+      const value = this.#sending.pop();
+      if (value !== undefined) return { done: false, value };
+      if (this.#output.answers.length === 0) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
+      this.#sending = this.#output.answers.reverse();
+      this.#lastClosedAnswer = this.#lastAnswer;
+      this.#output.onTaken?.();
+      this.#output = new Output();
     }
+    if (this.#end.failure !== undefined) throw this.#end.failure;
+    return { done: true, value: undefined };
+  }
+
+  return(): Promise<IteratorResult<WatchAnswer>> {
+    this.close();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
   }
 
   /** Ends all watches. Idempotent. */
@@ -155,7 +187,16 @@ export class WatchStream {
     if (this.#end !== undefined) return watch.close();
     const id = this.#idFor(wantedId);
     const before = watch.fromRevision - 1;
-    const watcher = { id, options, watch, isOpen: true, complete: before, reported: before, isAsked: false };
+    const watcher = {
+      id,
+      options,
+      watch,
+      isOpen: true,
+      complete: before,
+      reported: before,
+      isAsked: false,
+      lastAnswer: 0,
+    };
     this.#watchers.set(id, watcher);
     this.#active.add(watcher);
     this.#enqueue({
@@ -258,7 +299,7 @@ export class WatchStream {
       this.#enqueueEvents(watcher, revision, events);
     } else if (isProgressDue && revision <= this.#deps.revision()) {
       watcher.reported = revision;
-      this.#output.growing.delete(watcher);
+      watcher.lastAnswer = 0;
       this.#output.bytes += REFERENCE_BYTES;
       this.#enqueue({ kind: 'progress', id: watcher.id, revision });
     }
@@ -314,7 +355,7 @@ export class WatchStream {
   #endRound({ revision, held = [] }: ProgressRound): void {
     const isOutdated = this.#hasReportedAbove(revision);
     if (!isOutdated) {
-      this.#output.growing.clear();
+      this.#lastClosedAnswer = this.#lastAnswer;
       this.#enqueue({ kind: 'progress', id: NO_WATCH_ID, revision });
     }
     const isAskedAgain = this.#isAskedAgain;
@@ -331,24 +372,22 @@ export class WatchStream {
 
   #enqueueEvents(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
     const output = this.#output;
-    let growing = output.growing.get(watcher);
-    if (growing === undefined) {
-      const mayFragment = watcher.options.fragment === true;
-      const answer = { kind: 'events' as const, id: watcher.id, revision, events: [], mayFragment };
-      output.growing.set(watcher, answer);
-      this.#enqueue(answer);
-      growing = answer;
+    const isShared = this.#watchers.size > 1;
+    for (const event of events) output.bytes += isShared ? output.sharedBytes(event) : eventBytes(event);
+    const mayJoin = watcher.lastAnswer > this.#lastClosedAnswer;
+    const last = mayJoin ? output.answers.at(watcher.lastAnswer - this.#lastAnswer - 1) : undefined;
+    if (last?.kind === 'events') {
+      last.revision = revision;
+      for (const event of events) last.events.push(event);
+      return;
     }
-    growing.revision = revision;
-    for (const event of events) {
-      growing.events.push(event);
-      const isCounted = output.counted.has(event);
-      if (!isCounted) output.counted.add(event);
-      output.bytes += isCounted ? REFERENCE_BYTES : eventBytes(event);
-    }
+    const mayFragment = watcher.options.fragment === true;
+    this.#enqueue({ kind: 'events', id: watcher.id, revision, events: events.slice(), mayFragment });
+    watcher.lastAnswer = this.#lastAnswer;
   }
 
   #enqueue(answer: WatchAnswer): void {
+    this.#lastAnswer += 1;
     this.#output.answers.push(answer);
     this.#wakeReader?.();
     this.#wakeReader = undefined;

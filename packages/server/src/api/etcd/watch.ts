@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { GrpcError, Status } from '@kvorum/grpc';
 import { type Init, keyAfter, keyBytesMax, KvorumError, prefixEnd } from '@kvorum/protocol';
+import type { ResponseHeader } from '@kvorum/protocol/etcd/header.js';
 import { EventType } from '@kvorum/protocol/etcd/mvcc.js';
 import {
   encodeWatchResponse,
@@ -19,6 +20,7 @@ import type { MethodCall } from '../grpc/method-row.js';
 import { endOf, etcdService, header, wantsLeader } from './etcd-call.js';
 import { etcdError, etcdStatus } from './etcd-errors.js';
 import { etcdKeyValue, LongCall, unavailable } from './long-call.js';
+import { SharedBarrier } from './shared-barrier.js';
 import { type WatchAnswer, WatchStream, type WatchStreamRequest } from './watch-stream.js';
 
 /** With `fragment`, a revision is split at this size. */
@@ -34,16 +36,15 @@ async function* watch(
   call: MethodCall,
 ): AsyncGenerator<Init<WatchResponse> | Uint8Array> {
   const long = new LongCall(call);
-  const waitsForLeader = !wantsLeader(call);
+  const barrier = new SharedBarrier(requests);
   const stream = new WatchStream({
     open: (options) =>
-      long.retryWithoutLeader(() => call.execute(operations.watch, '', { ...options, waitsForLeader })),
+      barrier.note(options, () => long.retryWithoutLeader(() => call.execute(operations.watch, '', options))),
     revision: () => call.info.position().revision,
   });
   call.onClose(() => stream.close());
-  const heads = new Heads(call);
   try {
-    for await (const answer of stream.answers(translated(requests))) {
+    for await (const answer of stream.answers(translated(requests, !wantsLeader(call), barrier))) {
       if (answer.kind !== 'events') {
         yield { header: header(call, answer.revision), watchId: answer.id, ...fieldsOf(answer, call) };
         continue;
@@ -69,7 +70,9 @@ async function* watch(
         bytes += part.length;
         before = event.kv.modRevision;
       }
-      yield Buffer.concat([heads.at(revision), encodeWatchResponse({ watchId: id }), ...parts]);
+      if (id !== 0n) parts.unshift(encodeWatchResponse({ watchId: id }));
+      parts.unshift(encodedHeader(header(call, revision)));
+      yield Buffer.concat(parts);
     }
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
@@ -79,21 +82,18 @@ async function* watch(
   }
 }
 
-/** The encoded header, which is the same for all watches that get one change. */
-class Heads {
-  readonly #call: MethodCall;
-  #revision = -1;
-  #bytes: Uint8Array = new Uint8Array();
+let lastHeader: { readonly fields: Init<ResponseHeader>; readonly bytes: Uint8Array } = {
+  fields: {},
+  bytes: EMPTY_BYTES,
+};
 
-  constructor(call: MethodCall) {
-    this.#call = call;
-  }
-
-  at(revision: number): Uint8Array {
-    if (revision !== this.#revision) this.#bytes = encodeWatchResponse({ header: header(this.#call, revision) });
-    this.#revision = revision;
-    return this.#bytes;
-  }
+/** It is the same for all watches that get one change. */
+function encodedHeader(fields: Init<ResponseHeader>): Uint8Array {
+  const { revision, raftTerm, memberId, clusterId } = lastHeader.fields;
+  const isSameNode = memberId === fields.memberId && clusterId === fields.clusterId;
+  if (!isSameNode || revision !== fields.revision || raftTerm !== fields.raftTerm)
+    lastHeader = { fields, bytes: encodeWatchResponse({ header: fields }) };
+  return lastHeader.bytes;
 }
 
 /** All watches of a node share the object of an event, so it is encoded once. */
@@ -128,26 +128,47 @@ function textOf(reason: string | KvorumError, { server }: MethodCall): string {
   return names[code] === undefined ? reason.message : `rpc error: code = ${names[code]} desc = ${message}`;
 }
 
-async function* translated(requests: AsyncIterable<WatchRequest>): AsyncGenerator<WatchStreamRequest> {
+async function* translated(
+  requests: AsyncIterable<WatchRequest>,
+  waitsForLeader: boolean,
+  barrier: SharedBarrier,
+): AsyncGenerator<WatchStreamRequest> {
   for await (const { createRequest, cancelRequest, progressRequest } of requests) {
-    if (createRequest !== undefined) yield creation(createRequest);
+    const skipsBarrier = barrier.coversNext();
+    if (createRequest !== undefined) yield creation(createRequest, waitsForLeader, skipsBarrier);
     else if (cancelRequest !== undefined) yield { kind: 'cancel', id: cancelRequest.watchId };
     else if (progressRequest !== undefined) yield { kind: 'progress' };
   }
 }
 
-function creation(request: WatchCreateRequest): WatchStreamRequest {
+function creation(request: WatchCreateRequest, waitsForLeader: boolean, skipsBarrier: boolean): WatchStreamRequest {
   const { startRevision: fromRevision, filters, prevKv, progressNotify: progress, fragment } = request;
   if (fromRevision < 0) return { kind: 'refuse', reason: etcdError('compacted').message };
-  const start = request.key.length === 0 ? Uint8Array.of(0) : request.key;
+  // A copy, so that the watch does not keep the whole request.
+  const start = request.key.length === 0 ? Uint8Array.of(0) : new Uint8Array(request.key);
   const end = endOf(start, request.rangeEnd);
   if (end !== undefined && compareBytes(start, end) >= 0)
     return { kind: 'refuse', reason: 'mvcc: watcher range is empty' };
   const hasNoPuts = filters.includes(FilterType.NOPUT);
   const hasNoDeletes = filters.includes(FilterType.NODELETE);
   const only = hasNoPuts ? 'delete' : hasNoDeletes ? 'put' : undefined;
-  const keys = keysOf(start, hasNoPuts && hasNoDeletes ? start : end);
-  return { kind: 'create', id: request.watchId, options: { ...keys, only, fromRevision, prevKv, progress, fragment } };
+  const { key, prefix, range } = keysOf(start, hasNoPuts && hasNoDeletes ? start : end);
+  // With the fields that the stream sets: a spread that adds a field is slow, and gives each object its own shape.
+  const options: WatchOptions = {
+    key,
+    prefix,
+    range,
+    only,
+    fromRevision,
+    prevKv,
+    progress,
+    fragment,
+    waitsForLeader,
+    skipsBarrier,
+    resumesAtLastEvent: true,
+    isLarge: false,
+  };
+  return { kind: 'create', id: request.watchId, options };
 }
 
 /** Watches of a key or prefix cost nothing while other keys change; those of other ranges do. */

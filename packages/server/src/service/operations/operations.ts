@@ -76,7 +76,7 @@ export const operations = {
     merge: mergedWatch,
     async run({ reader, hub }, options, timeoutMs, owner) {
       if (options.cursor !== undefined) throw cursorNotNeeded();
-      if ((options.fromRevision ?? 0) === 0) await reader.barrier(timeoutMs);
+      if ((options.fromRevision ?? 0) === 0 && options.skipsBarrier !== true) await reader.barrier(timeoutMs);
       reader.requireServing();
       return openWatch(hub, options, owner);
     },

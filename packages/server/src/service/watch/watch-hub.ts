@@ -284,11 +284,10 @@ export class WatchHub {
   /** Collects newly applied events for synced watchers. Returns whether the slice was full of events. */
   #gatherNew(machine: StateMachine): boolean {
     if (this.#position.main < machine.firstHistoryRevision) this.#skipCompacted(machine.compactRevision);
-    const { touched, next, isFull } = this.#gather(machine, { from: this.#position }, this.#synced, () => true);
+    const { next, isFull } = this.#gather(machine, { from: this.#position }, this.#synced, () => true);
     this.#position = next;
     this.#isUpToDate = next.main > machine.currentRevision;
     if (next.main > machine.compactRevision) this.#movePin(machine);
-    for (const watcher of touched) this.#toNotify.add(watcher);
     return isFull;
   }
 
@@ -310,8 +309,7 @@ export class WatchHub {
       this.#toNotify.delete(watcher);
       // A waiting reader gets the rest of its revision in the next slices.
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
-      if (isOwedMore || watcher.isProgressAsked || watcher.reportAt < Number.POSITIVE_INFINITY)
-        this.#toNotify.add(watcher);
+      if (isOwedMore || watcher.isProgressDue) this.#toNotify.add(watcher);
       if (
         !isOwedMore &&
         (watcher.isOverfull || (this.#totals.keptBytes > this.#totals.keptBytesMax && watcher.bytes > 0))
@@ -329,39 +327,34 @@ export class WatchHub {
       watcher.compactRevision = compactRevision;
       if (watcher.position.main < compactRevision) this.#endWatch(watcher, compacted(compactRevision));
     }
-    const isNear = ({ position }: Watcher): boolean => position.main >= oldestRevisionInMemory;
-    this.#catchUpSlice(machine, [...this.#catchingUpNow].filter(isNear));
-    this.#catchUpSlice(
-      machine,
-      [...this.#catchingUpNow].filter((watcher) => !isNear(watcher)),
-    );
+    this.#catchUpSlice(machine, leastPosition(this.#catchingUpNow, oldestRevisionInMemory, Number.POSITIVE_INFINITY));
+    this.#catchUpSlice(machine, leastPosition(this.#catchingUpNow, 0, oldestRevisionInMemory));
   }
 
-  #catchUpSlice(machine: StateMachine, group: readonly Watcher[]): void {
-    const from = leastPosition(group);
+  #catchUpSlice(machine: StateMachine, from: Revision | undefined): void {
     if (from === undefined) return;
     const joins = (watcher: Watcher, record: Revision): boolean =>
       !isBefore(watcher.position, from) && !isBefore(record, watcher.position);
     const isBehind = isBefore(from, this.#position);
     const next = isBehind ? this.#gather(machine, { from, until: this.#position }, this.#catchingUp, joins).next : from;
-    for (const watcher of [...this.#catchingUpNow]) {
+    for (const watcher of this.#catchingUpNow) {
       if (isBefore(watcher.position, from)) continue;
       if (isBefore(watcher.position, next)) watcher.position = next;
       if (!isBefore(watcher.position, this.#position)) this.#sync(watcher);
-      this.#toNotify.add(watcher);
+      if (watcher.bytes > 0 || watcher.isProgressDue) this.#toNotify.add(watcher);
     }
   }
 
   /**
    * Reads one slice of the history and collects its events for the watchers of `index` that want them and that `joins`
-   * accepts. Returns the watchers with new events, and the end of the slice.
+   * accepts. Returns the end of the slice.
    */
   #gather(
     machine: StateMachine,
     range: HistoryOptions,
     index: WatcherIndex<Watcher>,
     joins: (watcher: Watcher, record: HistoryRecord) => boolean,
-  ): { readonly touched: ReadonlySet<Watcher>; readonly next: Revision; readonly isFull: boolean } {
+  ): { readonly next: Revision; readonly isFull: boolean } {
     const found: { readonly change: Change; readonly wanted: readonly Watcher[] }[] = [];
     let events = 0;
     const next = machine.history({ ...range, recordsMax: SLICE_RECORDS_MAX }, (record) => {
@@ -370,16 +363,15 @@ export class WatchHub {
       events += wanted.length;
       return events < SLICE_EVENTS_MAX;
     });
-    const touched = new Set<Watcher>();
     const previousRow = (previous: Revision) => machine.previousRow(previous);
     for (const { change, wanted } of found) {
       for (const watcher of wanted) {
         const hasPrevious = watcher.options.wantsPrevious && change.revision > watcher.compactRevision;
         this.#totals.keptBytes += watcher.gather(change.eventFor(hasPrevious, previousRow), change.sub);
-        touched.add(watcher);
+        this.#toNotify.add(watcher);
       }
     }
-    return { touched, next, isFull: events >= SLICE_EVENTS_MAX };
+    return { next, isFull: events >= SLICE_EVENTS_MAX };
   }
 
   /** Gives a waiting reader its batch, if there is one. */
@@ -523,9 +515,12 @@ function isBefore(a: Revision, b: Revision): boolean {
   return a.main < b.main || (a.main === b.main && a.sub < b.sub);
 }
 
-function leastPosition(watchers: readonly Watcher[]): Revision | undefined {
+/** Among the positions in the revisions [start, end). */
+function leastPosition(watchers: ReadonlySet<Watcher>, start: number, end: number): Revision | undefined {
   let least: Revision | undefined;
-  for (const { position } of watchers) if (least === undefined || isBefore(position, least)) least = position;
+  for (const { position } of watchers)
+    if (position.main >= start && position.main < end && (least === undefined || isBefore(position, least)))
+      least = position;
   return least;
 }
 

@@ -5,6 +5,9 @@
  */
 import { Buffer } from 'node:buffer';
 
+/** V8 keeps a Uint8Array up to this size in its heap. */
+const HEAP_BYTES_MAX = 64;
+
 /** The keys a watcher wants, from {@link nameOf}. */
 export type WatchedKeys =
   | { readonly kind: 'key'; readonly key: string }
@@ -61,15 +64,16 @@ export class WatcherIndex<W extends { readonly keys: WatchedKeys }> {
 
   #count(keys: Exclude<WatchedKeys, { kind: 'range' }>, change: number): void {
     const name = keys.kind === 'key' ? keys.key : keys.prefix;
-    countIn(this.#fingerprints, fingerprintOf(Buffer.from(name, 'latin1'), name.length), change);
+    countIn(this.#fingerprints, fingerprintOf(name, name.length), change);
     if (keys.kind === 'prefix') countIn(this.#prefixLengths, name.length, change);
   }
 }
 
 /** Of the first `length` bytes: their number, and the last three. It fits into V8's small integers. */
-function fingerprintOf(key: Uint8Array, length: number): number {
+function fingerprintOf(key: Uint8Array | string, length: number): number {
   let fingerprint = length & 0x3f;
-  for (let at = Math.max(0, length - 3); at < length; at += 1) fingerprint = (fingerprint << 8) | (key[at] ?? 0);
+  for (let at = Math.max(0, length - 3); at < length; at += 1)
+    fingerprint = (fingerprint << 8) | (typeof key === 'string' ? key.charCodeAt(at) : (key[at] ?? 0));
   return fingerprint;
 }
 
@@ -85,6 +89,8 @@ function isInRange(keys: WatchedKeys, name: string): boolean {
 
 /** One character per byte, so names have the order of their keys. A short one takes far less memory than bytes. */
 export function nameOf(key: Uint8Array): string {
+  // `buffer` would move the bytes of a short key out of the heap, which is slow and takes more memory.
+  if (key.length <= HEAP_BYTES_MAX) return Reflect.apply(String.fromCharCode, undefined, key) as string;
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }
 

@@ -86,6 +86,11 @@ export class Watcher {
     return this.isWaiting && !this.isLagging && this.#bytesNow === 0;
   }
 
+  /** Its reader is to get a batch even without events. */
+  get isProgressDue(): boolean {
+    return this.isProgressAsked || this.reportAt < Number.POSITIVE_INFINITY;
+  }
+
   /** No more events are collected for it. */
   get hasEnded(): boolean {
     return this.#ending !== undefined;
