@@ -5,6 +5,8 @@
  * An answer without events promises that everything up to its revision was sent, and clients resume after that
  * revision. So it must not be ahead of the store or of a missing event, nor behind an event that was sent.
  * Progress for all watches looks only at those that are not known to be idle.
+ *
+ * Longer than 400 lines because progress depends on the state of all watches and of the output.
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
