@@ -1,7 +1,8 @@
 /**
  * When a leader tells its followers a new commit index. A notice and its answer cost as many messages as the write
  * itself, and the next entries carry the index for free. So while writes follow each other closely, notices wait for a
- * moment. Otherwise they leave at once, as do those for which a follower's own write or linearizable read waits.
+ * moment. Otherwise they can wait for a frame of another shard (`transport/shared-frames.ts`). Those for which a
+ * follower's own write or linearizable read waits leave at once.
  */
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { Clock, Timer } from '../env/env.js';
@@ -44,15 +45,16 @@ export class CommitNotifier {
     this.#sinceMs = undefined;
   }
 
-  /** Call it in each turn, after the proposals. */
-  turn(): void {
+  /** Call it in each turn, after the proposals. True if it has sent notices that have not waited. */
+  turn(): boolean {
     const { raw } = this.#replica;
-    if (!raw.hasCommitNotices) return;
+    if (!raw.hasCommitNotices) return false;
     const nowMs = this.#clock.nowMs();
     this.#sinceMs ??= nowMs;
     const leftMs = this.#sinceMs + NOTICE_DELAY_MS - nowMs;
     if (this.#closeWrites < CLOSE_WRITES_MIN || leftMs <= 0) raw.sendCommitNotices();
     else this.#timer ??= this.#clock.setTimer(Math.ceil(leftMs), this.#onTimer);
+    return this.#closeWrites < CLOSE_WRITES_MIN;
   }
 
   stop(): void {

@@ -13,6 +13,11 @@ import type { ForwardAnswer, Transport } from '../transport/transport.js';
 export class Outbox {
   readonly #transport: () => Transport | undefined;
   readonly #shard: number;
+  /** What this replica has last acknowledged. An answer to a notice only repeats it. */
+  #acknowledgedTerm = 0;
+  #acknowledgedIndex = 0;
+  /** True while the replica sends only notices of commits that nobody waits for. */
+  isNotifying = false;
 
   /** @param transport undefined while the node has none */
   constructor(transport: () => Transport | undefined, shard: number) {
@@ -22,7 +27,14 @@ export class Outbox {
 
   /** Sends a message of the core. False if the queue was full. */
   send(to: number, message: Message): boolean {
-    return this.#transport()?.send(to, this.#shard, message) ?? false;
+    const { type, term, index, reject, entries } = message;
+    let mayWait = this.isNotifying && type === 'MsgApp' && entries.length === 0;
+    if (type === 'MsgAppResp' && !reject) {
+      mayWait = term === this.#acknowledgedTerm && index === this.#acknowledgedIndex;
+      this.#acknowledgedTerm = term;
+      this.#acknowledgedIndex = index;
+    }
+    return this.#transport()?.send(to, this.#shard, message, mayWait) ?? false;
   }
 
   /** Sends commands to the leader. False if the queue was full; then nothing was sent. */

@@ -239,8 +239,10 @@ export class Replica {
     if (!this.isLeader || !this.appender.isSyncing) this.proposer.flush();
     if (this.leader !== undefined) this.#rounds.begin();
     if (this.#isComparisonDue) this.comparison.proposeDue();
-    this.#notifier.turn();
     while (this.raw.hasReady) this.#handle(this.raw.ready());
+    this.outbox.isNotifying = this.#notifier.turn();
+    while (this.raw.hasReady) this.#handle(this.raw.ready());
+    this.outbox.isNotifying = false;
     if (this.log.takeSnapshotWanted() && !this.guard.refusesSnapshot()) this.snapshots.want();
     if (this.log.isReadWanted) this.#fetcher.start();
     this.log.trim(this.raw.neededIndex);

@@ -5,6 +5,7 @@ import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { PROTOCOL_MAX } from './handshake-codec.js';
+import { CLOSE_SHARDS_MIN, FRAME_WAIT_MS } from './shared-frames.js';
 import { at, Cluster, turn } from './testing/cluster.js';
 import { identityOf, incarnationOf, makeNode, type TestNode } from './testing/rig.js';
 
@@ -239,3 +240,33 @@ test('a node that comes back is connected at once, however long its peer meant t
   assert.deepEqual([one.transport.isConnected(2), one.transport.countersOf(2)?.connections], [true, 2]);
   assert.deepEqual([one.handler.refusals, again.handler.refusals], [[], []]);
 });
+
+for (const { name, shards, gapMs, waits } of [
+  { name: 'close writes to several shards', shards: 2, gapMs: 1, waits: true },
+  { name: 'close writes to one shard', shards: 1, gapMs: 1, waits: false },
+  { name: 'rare writes to several shards', shards: 2, gapMs: FRAME_WAIT_MS, waits: false },
+]) {
+  test(`after ${name}, a notice ${waits ? 'waits for the next frame, but not for long' : 'leaves at once'}`, async () => {
+    const cluster = new Cluster(2);
+    const [{ transport }, two] = (await cluster.startAll()) as [TestNode, TestNode];
+    const sent: Message[] = [];
+    /** Returns the number of frames that have left. */
+    const send = (isNotice: boolean): number => {
+      const before = transport.countersOf(2)?.sentFrames ?? 0;
+      const message = append(1, 2, sent.length, 1);
+      transport.send(2, sent.push(message) % shards, message, isNotice);
+      transport.flush();
+      return (transport.countersOf(2)?.sentFrames ?? 0) - before;
+    };
+    for (let write = 0; write <= CLOSE_SHARDS_MIN; write += 1) {
+      await cluster.pass(gapMs);
+      assert.equal(send(false), 1);
+    }
+    assert.deepEqual([true, false, true].map(send), waits ? [0, 1, 0] : [1, 1, 1]);
+    await cluster.pass(2 * FRAME_WAIT_MS);
+    assert.deepEqual(
+      two.handler.messages.map(({ message }) => message),
+      sent,
+    );
+  });
+}

@@ -178,11 +178,11 @@ export class PeerTransport implements Transport {
     return this.#isFormed;
   }
 
-  send(to: number, shard: number, message: Message): boolean {
+  send(to: number, shard: number, message: Message, mayWait = false): boolean {
     const peer = this.#peers.get(to);
     if (peer === undefined || !this.isFormed) return false;
     if (peer.connection?.send(shard, message) === true) {
-      this.#mark(peer);
+      if (!peer.frames.waits(shard, message, mayWait)) this.#mark(peer);
       return true;
     }
     peer.counters.droppedMessages += 1;
@@ -230,7 +230,7 @@ export class PeerTransport implements Transport {
 
   flush(): void {
     this.#isFlushing = false;
-    for (const peer of this.#dirty) peer.connection?.flush();
+    for (const peer of this.#dirty) peer.flush();
     // Not `clear()`: V8 would put the new table into the old generation, where it stays until a full collection.
     if (this.#dirty.size > 0) this.#dirty = new Set();
   }

@@ -6,6 +6,7 @@ import { FRAME_BYTES_MAX } from './frame.js';
 import type { ByteCounters, FrameLink } from './frame-link.js';
 import { type Hello, protocolOf } from './handshake-codec.js';
 import { PeerConnection, type PeerLink } from './peer-connection.js';
+import { SharedFrames } from './shared-frames.js';
 import type { Identity, Introduction, TransportHandler } from './transport.js';
 import type { TransportOptions } from './transport-options.js';
 
@@ -47,6 +48,7 @@ export class Peer {
   readonly loggedRefusals = new Set<string>();
   /** Why it is not connected, from the last attempt. */
   obstacle: string | undefined;
+  readonly frames: SharedFrames;
   readonly #deps: PeerDeps;
   readonly #identity: Identity;
   readonly #options: PeerOptions;
@@ -60,6 +62,7 @@ export class Peer {
     this.#deps = deps;
     this.#identity = identity;
     this.#options = options;
+    this.frames = new SharedFrames(deps.clock, () => this.flush());
     const dialerDeps = {
       clock: deps.clock,
       random: deps.random,
@@ -167,15 +170,21 @@ export class Peer {
     this.#introduction = { clientAddress, zone, version, protocolMax };
   }
 
-  /** Stops connecting; the caller ends the open connection. */
+  flush(): void {
+    this.frames.flushed();
+    this.#connection?.flush();
+  }
+
+  /** Sends what is queued, and stops connecting; the caller ends the open connection. */
   close(): void {
     this.#dialer.close();
+    this.frames.stop();
+    this.flush();
   }
 
   /** The node is no longer a peer: queued data is still sent, then the connection ends. */
   leave(): void {
-    this.#dialer.close();
-    this.#connection?.flush();
+    this.close();
     this.#drop('the other node is no longer a member', (link) => link.end('the other node is no longer a member'));
   }
 

@@ -16,8 +16,9 @@ export interface Transport {
    * Queues a Raft message, which is encoded before this returns. Returns false if it was dropped: not connected, queue
    * full, or this node is not formed yet. The host reports a dropped MsgApp as unreachable. Use {@link
    * Transport.sendSnapshot} for MsgSnap.
+   * @param mayWait nobody waits for it, so it may leave with the next frame of another shard
    */
-  send(to: number, shard: number, message: Message): boolean;
+  send(to: number, shard: number, message: Message, mayWait?: boolean): boolean;
   /**
    * Queues a request for the peer's leader replica of `shard`. `onAnswer` gets its answer; `onDisconnected` reports a
    * lost connection. False: it was not queued, and nothing was proposed.

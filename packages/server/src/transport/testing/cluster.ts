@@ -49,7 +49,7 @@ export class Cluster {
   /** Lets time pass, with everything that happens meanwhile. */
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 10) {
-      this.clock.advance(10);
+      this.clock.advance(Math.min(10, ms - passed));
       await turn();
     }
   }
