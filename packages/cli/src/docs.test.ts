@@ -144,15 +144,37 @@ test('the commands in the docs start nodes that others can reach', async () => {
   }
 });
 
-/** All lines in code blocks that run `kvorum`, by page. */
-async function commandsInDocs(): Promise<readonly string[]> {
+async function readPages(): Promise<readonly string[]> {
   const root = new URL('../../../', import.meta.url);
   const pages = ['README.md', ...(await readdir(new URL('docs/', root))).map((name) => `docs/${name}`)];
   for (const name of await readdir(new URL('examples/', root), { recursive: true })) pages.push(`examples/${name}`);
   const texts = pages
     .filter((name) => name.endsWith('.md') && !name.includes('node_modules'))
     .map((name) => readFile(new URL(name, root), 'utf8'));
-  return (await Promise.all(texts))
+  return Promise.all(texts);
+}
+
+test('the commands and flags in the sentences of the docs exist', async () => {
+  const root = await program();
+  const lines = (await readPages()).flatMap((text) => text.match(/(?<=`kvorum )[^`|\n]+/g) ?? []);
+  const isKnown = (command: Command, [first = '', ...rest]: readonly string[]): boolean => {
+    const inner = command.commands.find((one) => [one.name(), ...one.aliases()].includes(first));
+    if (inner !== undefined) return isKnown(inner, rest);
+    if (command.registeredArguments.length === 0 && /^[a-z]/.test(first)) return false;
+    const flags = ['--help', ...command.options.map(({ long }) => long)];
+    return [first, ...rest].every((word) => !/^--\w/.test(word) || flags.includes(word));
+  };
+  const wrong = ['queue purge', 'keyspace alter a --merge'];
+  assert.ok(lines.length > 200, String(lines.length));
+  assert.deepEqual(
+    [...lines, ...wrong].filter((line) => !isKnown(root, line.split(' '))),
+    wrong,
+  );
+});
+
+/** All lines in code blocks that run `kvorum`, by page. */
+async function commandsInDocs(): Promise<readonly string[]> {
+  return (await readPages())
     .flatMap((text) => [...text.matchAll(/^ *```[a-z]*\n(.*?)^ *```/gms)].map(([, block = '']) => block))
     .flatMap((block) => [...block.matchAll(/^ *(?:\$ )?((?:npx )?kvorum .*)$/gm)].map(([, line = '']) => line));
 }
