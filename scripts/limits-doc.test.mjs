@@ -62,7 +62,7 @@ const ROWS = {
     'server/src/api/http/backup-route.ts',
     'UPLOAD_IDLE_MS',
   ],
-  'backups of a node at a time': ['server/src/service/shard-kv-service.ts', 'BACKUPS_MAX'],
+  'backups that read a replica at a time': ['server/src/service/shard-kv-service.ts', 'BACKUPS_MAX'],
   'time to send a backup or snapshot': ['server/src/storage/snapshots/snapshot-encoder.ts', 'SEND_MS_MAX'],
   nodes: ['server/src/registry/admission.ts', 'NODES_MAX'],
   'nodes in `peers`': ['server/src/options/option-table.ts', 'votersMax'],

@@ -134,7 +134,7 @@ export class Queue<T = unknown> {
   }
 
   /**
-   * Takes the oldest available job, waiting for one if necessary. This program holds the job until it calls `done()`,
+   * Takes the next available job, waiting for one if necessary. This program holds the job until it calls `done()`,
    * `retry()` or `bury()`, or until it dies.
    */
   take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
