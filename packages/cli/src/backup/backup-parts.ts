@@ -70,9 +70,11 @@ export function sendKeyspace(
     const { manifestRecord, missingRecord, shardRecord } = await import(
       '@kvorum/server/internal/storage/snapshots/backup-format.js'
     );
-    yield manifestRecord([keyspace]);
+    const parts = [...shards, ...missingSlots].sort((a, b) => a.slots[0] - b.slots[0]);
+    // The parts around one shard are only gaps of any width, which nodes without splits take, too.
+    yield manifestRecord(flags.shard === undefined ? parts.map(({ slots }) => ({ ...keyspace, slots })) : [keyspace]);
     let sent = 0;
-    for (const part of [...shards, ...missingSlots].sort((a, b) => a.slots[0] - b.slots[0])) {
+    for (const part of parts) {
       if ('problem' in part) yield missingRecord({ ...keyspace, problem: part.problem }, part.slots);
       else {
         const ofPart = { ...progress, update: (done: number) => progress.update(sent + done), finish: () => undefined };

@@ -16,6 +16,7 @@ import { ShardHasSplit } from '../service/merged/shards.js';
 import { operations } from '../service/operations/operations.js';
 import { ignore } from '../service/streams.js';
 import {
+  childRecord,
   DEFAULT_PART,
   droppedRecord,
   type KeyspaceSettings,
@@ -62,6 +63,8 @@ interface Source extends KeyspaceSettings {
   readonly historyId: string | undefined;
   /** As at the start of the backup. Undefined while it waits for its restore. */
   readonly shard: number | undefined;
+  /** Of a split since the start. */
+  readonly isChild?: true;
 }
 
 const defaultSource: Source = { ...DEFAULT_PART, slots: ALL_SLOTS, historyId: undefined };
@@ -140,14 +143,14 @@ class RunningBackup {
   async *#chunks(sources: readonly Source[]): AsyncGenerator<Uint8Array> {
     this.#deps.running.add(this);
     try {
-      yield manifestRecord(sources.filter(({ slots }) => slots[0] === 0));
+      yield manifestRecord(sources);
       let ended: string | undefined;
       const left = sources.toReversed();
       for (let source = left.pop(); source !== undefined; source = left.pop()) {
         if (source.name === ended) continue;
         const isRead = !this.#dropped.has(source.name) && !this.#leftOut.has(source) && source !== defaultSource;
         if (isRead && (await this.#fillSpool(source).catch(this.#leaveOut(source))) === 'split') {
-          for (const slots of halvesOf(source.slots).toReversed()) left.push({ ...source, slots });
+          for (const slots of halvesOf(source.slots).toReversed()) left.push({ ...source, slots, isChild: true });
           continue;
         }
         this.#requireOpen();
@@ -156,8 +159,9 @@ class RunningBackup {
           yield droppedRecord(source.name);
           continue;
         }
+        const recordOf = source.isChild === true ? childRecord : shardRecord;
         yield this.#leftOut.get(source) ??
-          shardRecord(source.name, this.#stream?.shard ?? source.shard ?? 0, source.slots);
+          recordOf(source.name, this.#stream?.shard ?? source.shard ?? 0, source.slots);
         for await (const chunk of (this.#spool ?? this.#stream)?.chunks ?? []) {
           this.#requireOpen();
           yield chunk;

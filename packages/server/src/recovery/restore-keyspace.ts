@@ -41,7 +41,7 @@ import {
   readParts,
   settingsOf,
 } from '../storage/snapshots/backup-format.js';
-import { areSameSlots, containsSlots, type Slots, slotsText } from '../storage/slot-ranges.js';
+import { areSameSlots, containsSlots, haveSameWidth, type Slots, slotsText } from '../storage/slot-ranges.js';
 import { checkBump, clockReadingOf, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
 import { bestCopy } from './recovery-plan.js';
@@ -129,12 +129,14 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
   };
   let shard = 0;
   let revision = 0;
+  let firstSlots: Slots | undefined;
   try {
     for (let end = 0; end < slotCount; ) {
       const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
       const { quota, targetShards, splitAtBytes, slots } = part;
       if (quota !== undefined) await deps.requireQuotas();
-      if ((targetShards ?? splitAtBytes) !== undefined) await deps.requireSplits();
+      firstSlots ??= slots;
+      if ((targetShards ?? splitAtBytes) !== undefined || !haveSameWidth(slots, firstSlots)) await deps.requireSplits();
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;
       if (end > 0) await waitUntil(env.clock, env.clock.nowMs() + PLACING_MS_MAX, hasRoom);
       const keyspace = { ...settingsOf(part), id };

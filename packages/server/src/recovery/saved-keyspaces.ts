@@ -55,7 +55,7 @@ export async function readSaved(disk: Disk, file: string): Promise<BackupContent
 async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]): AsyncGenerator<Uint8Array> {
   const { clock } = deps.env;
   const nodes = new Map<string, StoppedNode>();
-  yield manifestRecord(keyspaces.filter(({ slots }) => slots[0] === 0));
+  yield manifestRecord(keyspaces);
   for (const keyspace of keyspaces) {
     if (keyspace.copy === undefined) {
       yield missingRecord(keyspace, keyspace.slots);

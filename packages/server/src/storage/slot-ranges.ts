@@ -11,6 +11,10 @@ export function areSameSlots(a: Slots, b: Slots): boolean {
   return a[0] === b[0] && a[1] === b[1];
 }
 
+export function haveSameWidth(a: Slots, b: Slots): boolean {
+  return a[1] - a[0] === b[1] - b[0];
+}
+
 export function containsSlots(outer: Slots, inner: Slots): boolean {
   return outer[0] <= inner[0] && inner[1] <= outer[1];
 }

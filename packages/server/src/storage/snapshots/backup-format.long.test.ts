@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { droppedRecord, manifestRecord, missingRecord, shardRecord } from './backup-format.js';
+import { childRecord, droppedRecord, manifestRecord, missingRecord, shardRecord } from './backup-format.js';
 import { asFormat1 } from './format-1-backup.js';
+import { SECTION_HEADER_BYTES, SNAPSHOT_MAGIC } from './snapshot-format.js';
 import { verifyBackup } from './verify-backup.js';
 
 const file = await readFile(new URL('../../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
@@ -91,4 +92,17 @@ test('a backup with a manifest is never converted to format 1', async () => {
   const chunks: Uint8Array[] = [];
   for await (const chunk of asFormat1(inPieces(Uint8Array.from(file), 200))) chunks.push(chunk);
   assert.ok(Buffer.concat(chunks).equals(file));
+});
+
+test('shards of unequal width need format 3, also without settings of splits', () => {
+  const formatOf = (record: Uint8Array) => record[SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES];
+  const shardsOf = (name: string, ...ends: number[]) =>
+    ends.map((end, at) => ({ name, replicas: 3, isSharded: true, slots: [ends[at - 1] ?? 0, end] }) as const);
+  const records = [
+    manifestRecord([...shardsOf('a', 16_384), ...shardsOf('b', 8_192, 16_384)]),
+    manifestRecord(shardsOf('a', 4_096, 8_192, 16_384)),
+    manifestRecord(shardsOf('a', 8_192, 12_288, 16_384)),
+    childRecord('a', 5, [0, 4_096]),
+  ];
+  assert.deepEqual(records.map(formatOf), [2, 3, 3, 3]);
 });

@@ -12,7 +12,8 @@
  * ```
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
- * A manifest with a quota or settings of splits has format 3, so that versions without these refuse the file.
+ * A manifest with a quota, settings of splits or shards of unequal width has format 3, so that versions without these
+ * refuse the file. So has the record of a shard whose parent has split after the manifest was written.
  * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
@@ -20,7 +21,7 @@ import { QUOTA_BYTES_MAX, type Quota, WHEN_FULL } from '@kvorum/core/kv/meta.js'
 import { isKeyspaceName, slotCount } from '@kvorum/protocol';
 import { isCount, isObject, type JsonObject } from '../checksummed-file.js';
 import { ETCD_ENDING_BYTES_MAX, EtcdEnding } from './etcd-ending.js';
-import { ALL_SLOTS, type Slots, slotsOf, slotsText } from '../slot-ranges.js';
+import { ALL_SLOTS, haveSameWidth, type Slots, slotsOf, slotsText } from '../slot-ranges.js';
 import {
   BACKUP_FORMAT,
   QUOTAS_FORMAT,
@@ -96,9 +97,14 @@ export function isQuota(value: unknown): value is Quota {
   return isCount(maxBytes, 1) && maxBytes <= QUOTA_BYTES_MAX && WHEN_FULL.some((one) => one === whenFull);
 }
 
-export function manifestRecord(keyspaces: readonly KeyspaceSettings[]): Uint8Array {
+/** @param parts keyspaces, or all their shards in the order of the file */
+export function manifestRecord(parts: readonly (KeyspaceSettings & { readonly slots?: Slots })[]): Uint8Array {
+  const keyspaces = parts.filter(({ slots = ALL_SLOTS }) => slots[0] === 0);
+  const isUneven = parts.some(
+    ({ slots = ALL_SLOTS }, at) => slots[0] > 0 && !haveSameWidth(slots, parts[at - 1]?.slots ?? slots),
+  );
   const isNew = keyspaces.some((one) => (one.quota ?? one.targetShards ?? one.splitAtBytes) !== undefined);
-  const format = isNew ? QUOTAS_FORMAT : BACKUP_FORMAT;
+  const format = isNew || isUneven ? QUOTAS_FORMAT : BACKUP_FORMAT;
   return encodeRecord({ keyspaces: keyspaces.map(settingsOf) }, format);
 }
 
@@ -106,6 +112,11 @@ export function manifestRecord(keyspaces: readonly KeyspaceSettings[]): Uint8Arr
 export function shardRecord(keyspace: string, shard: number, slots = ALL_SLOTS, isWider = false): Uint8Array {
   if (isWider) return encodeRecord({ keyspace, shard, slots, isWider }, QUOTAS_FORMAT);
   return encodeRecord({ keyspace, shard, slots });
+}
+
+/** The same for a shard that the manifest did not count on. */
+export function childRecord(keyspace: string, shard: number, slots: Slots): Uint8Array {
+  return encodeRecord({ keyspace, shard, slots }, QUOTAS_FORMAT);
 }
 
 export function missingRecord({ name, problem }: MissingKeyspace, slots = ALL_SLOTS): Uint8Array {
