@@ -61,11 +61,12 @@ export class BackupSource {
     const opened = isFlushed && !this.#isClosed ? state.openSnapshot() : undefined;
     if (opened === undefined) return undefined;
     const { source, storeBytes } = opened;
-    if (source.meta === undefined) {
+    const meta = source.meta && metaOf(source, source.meta);
+    // The seal may have come during the flush. A shard that is restored with it would never serve.
+    if (meta === undefined || meta.isSealed) {
       source.close();
       return undefined;
     }
-    const meta = metaOf(source, source.meta);
     // In an idle shard the last entry is older than the backup, and its time is the one that a restore finds.
     const ageMs = this.#replica.time.now().keyMs - keyTimeOf(meta);
     const details = { wallClockMs: Math.max(0, Math.floor(clock.wallMs() - ageMs)), settings };
