@@ -131,8 +131,7 @@ export class Leases {
   async list(verbs: VerbDeps, options: CallOptions): Promise<readonly LeaseInfo[]> {
     checkCallOptions(options);
     const { path, request, response } = kvMethods.listLeases;
-    // By id, because pages can overlap after a split.
-    const all = new Map<bigint, LeaseInfo>();
+    const all: LeaseInfo[] = [];
     let cursor = 0;
     do {
       const page = { cursor, limit: LIST_PAGE_LEASES, owners: true };
@@ -141,10 +140,10 @@ export class Leases {
         await singleCall(verbs, { path, lane: Lane.lease, encode, target: undefined }, options),
       );
       for (const { lease, ttlMs, remainingMs, owner } of answer.leases)
-        all.set(lease, leaseInfo(lease, ttlMs, remainingMs, owner));
+        all.push(leaseInfo(lease, ttlMs, remainingMs, owner));
       cursor = answer.cursor;
     } while (cursor !== 0);
-    return [...all.values()];
+    return all;
   }
 
   /**

@@ -93,12 +93,15 @@ export class Leases {
   /** At most `leasesMax` leases, starting at a place. With `owner`, only theirs. */
   slice(from: number, leasesMax: number, owner?: number): LeaseSlice {
     const leases: Lease[] = [];
+    const places: number[] = [];
     const end = this.#taken.length * 32;
     for (let place = from; place < end; place += 1) {
-      if (leases.length === leasesMax) return { leases, next: place };
-      if (this.#isTaken(place) && (owner === undefined || this.#owners[place] === owner)) leases.push(this.at(place));
+      if (leases.length === leasesMax) return { leases, places, next: place };
+      if (!this.#isTaken(place) || (owner !== undefined && this.#owners[place] !== owner)) continue;
+      leases.push(this.at(place));
+      places.push(place);
     }
-    return { leases, next: undefined };
+    return { leases, places, next: undefined };
   }
 
   /** Creates a lease that ends `ttlMs` after `nowMs`. Its id must be free. */

@@ -47,6 +47,8 @@ export interface KeyRange {
 /** A part of all leases, in any order. */
 export interface LeaseSlice {
   readonly leases: readonly Lease[];
+  /** Of each lease in the table. */
+  readonly places: readonly number[];
   /** Where the next slice starts; undefined at the end. */
   readonly next: number | undefined;
 }

@@ -186,7 +186,7 @@ export const leasesStreaming: Streaming<Kv.LeaseListOptions, AsyncIterable<Kv.Le
   split: (pages) => sourceOf(undefined, pages),
   async *join(source, request) {
     let { cursor, limit = 0 } = request;
-    for await (const page of source.items(() => ({ cursor, limit }))) {
+    for await (const page of source.items(() => ({ ...request, cursor, limit }))) {
       yield page;
       if (page.cursor === undefined || (limit > 0 && limit === page.leases.length)) return;
       if (limit > 0) limit -= page.leases.length;

@@ -10,16 +10,9 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, keyBytesMax, slotCount, slotOf } from '@kvorum/protocol';
 import type { Random } from '../../env/env.js';
 import { randomLeaseId } from '../../env/random-ids.js';
-import type {
-  DeleteResult,
-  LeaseInfo,
-  LeaseKeyListing,
-  LeaseListOptions,
-  LeasePage,
-  SlotOptions,
-} from '../kv-service.js';
+import type { DeleteResult, LeaseInfo, LeaseKeyListing, LeasePage, SlotOptions } from '../kv-service.js';
 import { endLease, mayLackKeys, requireKeys } from '../lease-rights.js';
-import { mergedLeases } from '../merged/merged-totals.js';
+import { type LeasesRequest, mergedLeases, type PlacedPage } from '../merged/merged-leases.js';
 import { defineOperation, type Untimed } from '../operation.js';
 import type { Owner } from '../owner.js';
 import { deniedError, leaseNotFound, outcomeError } from '../public-errors.js';
@@ -83,7 +76,7 @@ export const leaseOperations = {
     },
   }),
 
-  listLeases: defineOperation<LeaseListOptions, AsyncIterable<LeasePage>>({
+  listLeases: defineOperation<LeasesRequest, AsyncIterable<LeasePage>>({
     name: 'listLeases',
     access: 'read',
     needs: 'user',
@@ -94,8 +87,10 @@ export const leaseOperations = {
       checkLimit(cursor, 'cursor');
       checkLimit(limit, 'limit');
     },
-    run: ({ reader }, { cursor = 0, limit = 0 }, timeoutMs, owner) =>
-      reader.read({}, timeoutMs, () => leasePages(reader, cursor, limit || Number.POSITIVE_INFINITY, owner)),
+    run: ({ reader }, { cursor = 0, limit = 0, withPlaces = false }, timeoutMs, owner) =>
+      reader.read({}, timeoutMs, () =>
+        leasePages(reader, cursor, limit || Number.POSITIVE_INFINITY, withPlaces, owner),
+      ),
   }),
 
   listLeaseKeys: defineOperation<{ readonly id: bigint; readonly start?: Uint8Array | undefined }, LeaseKeyListing>({
@@ -138,17 +133,17 @@ async function* leasePages(
   reader: ShardReader,
   first: number,
   limit: number,
+  withPlaces: boolean,
   owner: Owner | undefined,
-): AsyncGenerator<LeasePage> {
+): AsyncGenerator<PlacedPage> {
   const onlyOf = owner?.isRoot === false ? owner.id : undefined;
   for (let from = first, left = limit; ; await reader.nextTurn()) {
     const slice = reader.machine().leases(from, Math.min(left, PAGE_ITEMS_MAX), onlyOf);
     const nowMs = reader.time().shardMs;
-    const leases = slice.leases
-      .filter(({ deadlineMs }) => deadlineMs > nowMs)
-      .map((lease) => shownLease(lease, lease.deadlineMs - nowMs, owner));
+    const isAlive = (_: unknown, at: number): boolean => (slice.leases[at]?.deadlineMs ?? 0) > nowMs;
+    const leases = slice.leases.filter(isAlive).map((lease) => shownLease(lease, lease.deadlineMs - nowMs, owner));
     left -= leases.length;
-    yield { leases, cursor: slice.next };
+    yield { leases, cursor: slice.next, ...(withPlaces && { places: slice.places.filter(isAlive) }) };
     if (slice.next === undefined || left === 0) return;
     from = slice.next;
   }
