@@ -25,7 +25,7 @@ import { type Slots, slotsFor, widthOf } from '../service/merged/cursor.js';
 import { fromAllShards, ShardHasSplit, type Shards } from '../service/merged/shards.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
 import type { Owner } from '../service/owner.js';
-import { answerFull, failureError } from '../service/public-errors.js';
+import { answerFull, failureError, isAgeUnknown } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
 import { defaultLimits, type RequestLimits } from '../service/request-limits.js';
@@ -302,14 +302,13 @@ export class Router {
         if (routed.slots !== undefined && widthOf(row.slots) < widthOf(routed.slots)) throw new ShardHasSplit();
         const route = this.#holders.routeOf(row);
         routed.nodeId = this.#holders.choose(row, route, routed.nodeId);
-        const isHeld = row.id !== account && routed.write !== undefined && routed.order?.mustWait(routed.write, row);
-        if (isHeld !== true) noteSending(routed, row);
+        const isHeld = !takeTurn(routed, row);
         try {
-          if (isHeld === true) throw new ReplicaFailure('busy', 'an earlier write of the batch still waits', false);
+          if (isHeld) throw new ReplicaFailure('busy', 'an earlier write of the batch still waits', false);
           return await this.#attempt(routed, row.id, route, request);
         } catch (error) {
           request = undefined;
-          const failure = failureOf(error);
+          const failure = this.#failureOf(error, routed, row);
           if (!(failure instanceof ReplicaFailure)) throw error;
           // Only the first hint counts, so that an outdated one cannot keep a request from the other holders.
           if (routed.nodeId !== undefined && failure.kind !== 'busy')
@@ -335,6 +334,12 @@ export class Router {
       this.#count(account, -bytesOf(routed));
       if (routed.write !== undefined && routed.write.at !== 'unknown') routed.write.at = 'none';
     }
+  }
+
+  /** A new child learns the age of its data only from the first rounds of its leader, so a read waits a moment for that. */
+  #failureOf(error: unknown, { sinceMs }: Routed, { parent }: ShardRow): unknown {
+    const waits = parent !== undefined && isAgeUnknown(error) && this.#deps.clock.nowMs() - sinceMs < READ_ATTEMPT_MS;
+    return waits ? new ReplicaFailure('unavailable', 'it does not know the age of its data', false) : failureOf(error);
   }
 
   #attempt(routed: Routed, shard: number, route: Route, original: unknown): Promise<unknown> {
@@ -420,8 +425,17 @@ function bytesOf({ encoded }: Routed): number {
   return encoded.length + REQUEST_OVERHEAD_BYTES;
 }
 
-function noteSending({ order, write, nodeId, slot = 0 }: Routed, shard: ShardRow): void {
-  if (order === undefined || write === undefined || nodeId === undefined) return;
+/** Notes that a write of a batch is sent now. False if it has to wait for another. */
+function takeTurn(routed: Routed, shard: ShardRow): boolean {
+  const { order, write, slot = 0 } = routed;
+  if (order === undefined || write === undefined) return true;
+  // The replicas of a child start one by one, so the choice of a node can change from one write to the next.
+  if (order.hasFailure && shard.parent !== undefined) {
+    if (order.mustWait(write, shard)) return false;
+    routed.nodeId = order.nodeBefore(write, shard) ?? routed.nodeId;
+  }
+  const { nodeId } = routed;
+  if (nodeId === undefined) return true;
   if (!order.maySend(write, shard, nodeId)) {
     const message = 'the replica changed during the batch, and this write would not keep its order; try again';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
@@ -429,10 +443,12 @@ function noteSending({ order, write, nodeId, slot = 0 }: Routed, shard: ShardRow
   write.slot = slot;
   write.shard = shard.id;
   write.at = nodeId;
+  return true;
 }
 
-function noteFailure({ write }: Routed, { mayHaveHappened }: ReplicaFailure): void {
-  if (write === undefined) return;
+function noteFailure({ order, write }: Routed, { mayHaveHappened }: ReplicaFailure): void {
+  if (order === undefined || write === undefined) return;
+  order.hasFailure = true;
   if (mayHaveHappened) write.at = 'unknown';
   else write.shard = undefined;
 }

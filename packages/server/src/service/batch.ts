@@ -78,6 +78,8 @@ type Target = Pick<ShardRow, 'id' | 'slots'>;
 /** Keeps the writes of a batch in order, although each of them can be sent again, and to another node. */
 export class WriteOrder {
   readonly #writes: OrderedWrite[] = [];
+  /** Whether an attempt of any write has failed. */
+  hasFailure = false;
 
   add(): OrderedWrite {
     const write: OrderedWrite = { position: this.#writes.length, slot: 0, shard: undefined, at: 'none' };
@@ -92,10 +94,14 @@ export class WriteOrder {
       const later = writes[at];
       if (later?.shard !== undefined && isIn(slots, later)) return false;
     }
-    let before = position - 1;
-    while (before >= 0 && writes[before]?.shard !== shard) before -= 1;
-    const at = writes[before]?.at ?? 'none';
+    const at = this.#placeBefore(position, shard);
     return at === 'none' || at === nodeId;
+  }
+
+  /** The node that is working on the write before this one. */
+  nodeBefore({ position }: OrderedWrite, { id }: Target): number | undefined {
+    const at = this.#placeBefore(position, id);
+    return typeof at === 'number' ? at : undefined;
   }
 
   /** After a split: whether a write for this child is still at the parent, or an earlier one has yet to be sent again. */
@@ -106,6 +112,12 @@ export class WriteOrder {
         (other.shard === undefined ? other.position < position : other.shard !== id) &&
         isIn(slots, other),
     );
+  }
+
+  #placeBefore(position: number, shard: number): OrderedWrite['at'] {
+    let before = position - 1;
+    while (before >= 0 && this.#writes[before]?.shard !== shard) before -= 1;
+    return this.#writes[before]?.at ?? 'none';
   }
 }
 

@@ -114,9 +114,16 @@ export function failureError(failure: Failure, isWrite: boolean, fullDisks?: str
 export function staleError(stalenessMs: number | undefined, maxStalenessMs: number): KvorumError {
   const message =
     stalenessMs === undefined
-      ? `this node cannot confirm that its data is at most ${maxStalenessMs} ms old: ask another node, or use a serializable read, which accepts any age`
+      ? `${AGE_UNKNOWN} ${maxStalenessMs} ms old: ask another node, or use a serializable read, which accepts any age`
       : `the data on this node is up to ${Math.ceil(stalenessMs)} ms old, but the maximum staleness of the request is ${maxStalenessMs} ms: ask another node, or raise the maximum`;
   return new KvorumError('UNAVAILABLE', message, { field: 'maxStalenessMs' });
+}
+
+const AGE_UNKNOWN = 'this node cannot confirm that its data is at most';
+
+/** Also for the error of another node. */
+export function isAgeUnknown(error: unknown): boolean {
+  return error instanceof KvorumError && error.message.startsWith(AGE_UNKNOWN);
 }
 
 /** A write that has certainly not happened. */
