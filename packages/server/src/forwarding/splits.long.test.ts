@@ -1,71 +1,27 @@
 /** Requests, streams, sessions and clients across splits, with rights on. One of four nodes has no replica. */
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { Client } from '@kvorum/client/internal/client.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { ADDRESS, ownClientDeps, ownClientOptions } from '../embedded/own-client.js';
 import { silentLog } from '../env/silent-log.js';
 import { waitUntil } from '../env/wait-until.js';
-import { executeOf } from '../node/kvorum-node.js';
-import { awaitShards } from '../node/replicas/testing/split-keyspace.js';
-import type { WantedPlacementChange } from '../registry/changes.js';
-import { isReplaced } from '../registry/placement.js';
-import { RegistryStore } from '../registry/registry-store.js';
-import { addUser, enable } from '../rights/testing/closed-node.js';
 import { WriteOrder } from '../service/batch.js';
 import type { Execute } from '../service/execute.js';
 import { createKv } from '../service/kv-facade.js';
 import type { KvService, Watch } from '../service/kv-service.js';
 import { cursorAt } from '../service/merged/cursor.js';
 import { operations } from '../service/operations/operations.js';
-import type { Replica } from '../shard/replica.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
-import { bytes, keyIn, rowsOf, ShardedRig, text } from './testing/sharded-rig.js';
+import { bytes, keyIn, rowsOf, text } from './testing/sharded-rig.js';
+import { setUp } from './testing/splitting-rig.js';
 
 const value = bytes('1');
 const call = { keyspace: 's', caller: 'local', timeoutMs: undefined } as const;
 /** One key of each quarter of the slots. */
 const quarters = [0, 1, 2, 3].map((at) => keyIn(at, 4));
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
-const isParent = ({ machine }: Replica): boolean => machine?.children !== undefined;
-
-async function setUp(t: TestContext, shards = 1) {
-  const rig = await ShardedRig.open(t, 4, 3, shards);
-  const rights = rig.machine(1).life?.rights ?? assert.fail('the node is not up');
-  const ann = await rig.drive(addUser(rights, 'ann', ['readwrite', '', 's'], 'operate'));
-  const bob = await rig.drive(addUser(rights, 'bob', ['readwrite', '', 's']));
-  await rig.drive(enable(rights));
-  const executeAt =
-    (id: number, caller = ann): Execute =>
-    (operation, request, given) =>
-      executeOf(rig.node(id))(operation, request, { ...given, keyspace: given.keyspace || 's', caller });
-  const { keyspaces } = rig.node(1).cluster;
-  const split = async (wanted: number): Promise<void> => {
-    await rig.drive(keyspaces.alter('s', { shards: wanted }));
-    await awaitShards(rig, 's', wanted);
-    await rig.until(() => !rig.ids.some((id) => [...rig.loop(id).all].some(isParent)), 'the end of the parents');
-  };
-  /** Splits the only shard, but keeps its children out of the registry until the returned function is called. */
-  const seal = async (): Promise<() => void> => {
-    const changePlacement = Reflect.get(RegistryStore.prototype, 'changePlacement');
-    let isSealed = false;
-    let release = (): void => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
-    async function held(this: RegistryStore, wanted: WantedPlacementChange) {
-      if (wanted(this.local())?.shards?.some(isReplaced)) {
-        isSealed = true;
-        await released;
-      }
-      return changePlacement.call(this, wanted);
-    }
-    t.mock.method(RegistryStore.prototype, 'changePlacement', held);
-    await rig.drive(keyspaces.alter('s', { shards: 2 }));
-    await rig.until(() => isSealed, 'the seal');
-    return release;
-  };
-  return { rig, bob, executeAt, kvAt: (id: number) => createKv(executeAt(id)), split, seal };
-}
 
 /** Reads until it has this many events. */
 function readerOf({ batches, cursor }: Watch) {
