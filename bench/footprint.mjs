@@ -1,21 +1,23 @@
 /**
  * Disk, memory and CPU of an idle `kvorum serve`: empty, after a restart, and after 250,000 puts of 256 bytes to one
- * key; and the CPU of three idle nodes. `node bench/footprint.mjs [CHECKOUT…]`; build first. Other built checkouts are
- * measured at the same time, for comparison.
+ * key; and the CPU of three idle nodes. Before that, the time of one `kvorum get`; `--command` measures only this.
+ * `node bench/footprint.mjs [--command] [CHECKOUT…]`; build first. Other built checkouts are measured at the same time,
+ * for comparison.
  *
  * Memory is the resident set, as in `ps` and `top`. It includes the program's own file, about 45 MB that all its
  * processes share, and the cached part of the store's file.
  */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { lstatSync, readdirSync, readFileSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { connect } from '../packages/client/dist/index.js';
 import { freePorts } from '../packages/server/dist/testing/free-ports.js';
 import { cpuMicrosOf } from './lib/node-processes.mjs';
-import { figure } from './lib/report.mjs';
+import { figure, median } from './lib/report.mjs';
 import { root } from '../scripts/lib/root.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
@@ -27,11 +29,15 @@ const callers = 1_000;
 const value = new Uint8Array(256).fill(0x76);
 const megabyte = 1e6;
 const diskBlockBytes = 512;
+const commandRuns = 21;
 
-const checkouts = [root, ...process.argv.slice(2).map((path) => resolve(path))];
+const { values, positionals } = parseArgs({ options: { command: { type: 'boolean' } }, allowPositionals: true });
+const checkouts = [root, ...positionals.map((path) => resolve(path))];
 
 await inScratch(async (folder) => {
   const places = checkouts.map((checkout, at) => ({ checkout, folder: join(folder, String(at)) }));
+  await measureCommand(places, folder);
+  if (values.command) return;
   const clusters = await Promise.all(places.map(startCluster));
   await measureIdle(places, 'empty node', { disk: { most: 64 }, memory: { most: 90 }, cpu: { most: 0.5 } });
   // Lets the clusters finish starting up.
@@ -44,6 +50,38 @@ await inScratch(async (folder) => {
   await Promise.all(clusters.flat().map(stop));
   for (const place of places) await measureLoaded(place);
 });
+
+/** Runs an empty script and the command of each package in turns. */
+async function measureCommand(places, folder) {
+  const node = await startNode(root, join(folder, 'command'));
+  const time = (args, env = {}) => {
+    const began = performance.now();
+    execFileSync(process.execPath, args, { env: { ...env, KVORUM_ENDPOINTS: node.address } });
+    return performance.now() - began;
+  };
+  try {
+    const empty = join(folder, 'empty.cjs');
+    writeFileSync(empty, '');
+    time([join(root, 'lib/bin.js'), 'put', 'key', 'value']);
+    const rows = places.flatMap((place) => {
+      const args = [join(place.checkout, 'lib/bin.js'), 'get', 'key'];
+      const name = `${title(place)}kvorum get, beyond that`;
+      return [
+        { name, args, env: { XDG_CACHE_HOME: place.folder } },
+        { name: `${name}, without a cache folder`, args },
+      ];
+    });
+    const runs = Array.from({ length: commandRuns }, () => ({
+      emptyMs: time([empty]),
+      rowMs: rows.map(({ args, env }) => time(args, env)),
+    }));
+    figure('Node.js with an empty script', median(runs.map(({ emptyMs }) => emptyMs)), 'ms');
+    for (const [at, { name }] of rows.entries())
+      figure(name, median(runs.map(({ emptyMs, rowMs }) => rowMs[at] - emptyMs)), 'ms');
+  } finally {
+    await stop(node);
+  }
+}
 
 async function measureIdle(places, name, targets) {
   const nodes = await Promise.all(places.map((place) => startNode(place.checkout, join(place.folder, 'alone'))));

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { basename, dirname, extname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
+import { commandFiles } from './lib/command-files.mjs';
 import { root } from './lib/root.mjs';
 
 const lib = join(root, 'lib');
@@ -28,7 +29,6 @@ const ENTRIES = {
   unstorage: 'client/dist/adapters/unstorage.js',
   grpc: 'grpc/dist/index.js',
   protocol: 'protocol/dist/index.js',
-  bin: 'cli/dist/bin.js',
   main: 'cli/dist/main.js',
   'bcrypt-worker': 'server/dist/env/bcrypt-worker.js',
   'log-writer-worker': 'server/dist/env/log-writer-worker.js',
@@ -91,7 +91,9 @@ async function code() {
   );
   if (unused.length > 0)
     throw new Error(`nothing imports these dependencies of the root's package.json: ${unused.join(', ')}`);
-  return [...outputFiles.map(({ path, text }) => [path, text]), [join(lib, 'licenses.txt'), licensesOf(BUNDLED)]];
+  // key-commands.cjs has a copy of commander.
+  const licenses = licensesOf([...BUNDLED, 'commander']);
+  return [...outputFiles.map(({ path, text }) => [path, text]), [join(lib, 'licenses.txt'), licenses]];
 }
 
 function licensesOf(names) {
@@ -193,7 +195,7 @@ function specifier(folder, path) {
 }
 
 // Write only files that differ: a test may use `lib` while another command builds.
-const built = await Promise.all([code(), commonJs(), dashboard()]);
+const built = await Promise.all([code(), commandFiles(lib), commonJs(), dashboard()]);
 const files = new Map([...built.flat(), ...declarations()]);
 for (const [path, text] of files) {
   if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;

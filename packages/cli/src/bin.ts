@@ -24,4 +24,4 @@ if (limit < OPEN_FILES_MIN) {
 }
 // Before the other modules are loaded, because scripts call it often.
 if (['--version', '-v', 'version'].includes(process.argv[2] ?? '')) console.log(version);
-else await import('./main.js');
+else await (await import('./launch.js')).launch(process.argv.slice(2));
