@@ -99,7 +99,7 @@ test('pages of leases have each lease once, although shards split and get new le
   while (lists.some(({ cursor }) => cursor !== undefined)) await rig.drive(nextPages());
   for (const { ids } of lists) {
     assert.equal(new Set(ids).size, ids.length);
-    assert.deepEqual(ids.filter((id) => granted.includes(id)).sort(), granted.toSorted());
+    assert.deepEqual(new Set(ids.filter((id) => granted.includes(id))), new Set(granted));
   }
 });
 

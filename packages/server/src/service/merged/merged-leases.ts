@@ -71,7 +71,7 @@ async function pageAt(shards: LeaseShards, cursor: number, limit: number): Promi
 }
 
 function cursorOf(range: Slots, { place, skipped }: Point): number {
-  return (skipped * PLACES + place) * slotCount + range[0] + Math.log2(slotCount / widthOf(range)) + 1;
+  return (skipped * PLACES + place) * slotCount + range[0] + 32 - Math.clz32(slotCount / widthOf(range));
 }
 
 function rangeOf(cursor: number, known: readonly Slots[]): Slots {
