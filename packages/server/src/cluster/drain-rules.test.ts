@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { newShardRow } from '../placement/keyspace-changes.js';
-import { EMPTY_PLACEMENT, type KeyspaceRow } from '../registry/placement.js';
+import { EMPTY_PLACEMENT, type KeyspaceRow, type ShardSplit } from '../registry/placement.js';
 import type { NodeRow } from '../registry/registry.js';
 import { whyNotDrained } from './drain-rules.js';
 
@@ -14,9 +14,10 @@ interface Given {
   readonly lost?: readonly number[];
   readonly isPaused?: true;
   readonly state?: KeyspaceRow['state'];
+  readonly split?: ShardSplit;
 }
 
-function why({ nodes: count, on, down = [], lost = [], isPaused, state = 'active' }: Given): string | undefined {
+function why({ nodes: count, on, down = [], lost = [], isPaused, state = 'active', split }: Given): string | undefined {
   const nodes = new Map<number, NodeRow>();
   for (let nodeId = 1; nodeId <= count; nodeId += 1) {
     const row = { nodeId, incarnation: '', peerAddress: '', clientAddress: '', zone: '', version: '' };
@@ -30,7 +31,7 @@ function why({ nodes: count, on, down = [], lost = [], isPaused, state = 'active
   const placement = {
     ...EMPTY_PLACEMENT,
     keyspaces: new Map(keyspaces),
-    shards: new Map(rows.map((row) => [row.id, row])),
+    shards: new Map(rows.map((row) => [row.id, { ...row, split }])),
     isPaused: isPaused === true,
   };
   return whyNotDrained({ nodes, placement }, { nodeId: 3, isLost: lost.includes(3), isUp: (id) => !down.includes(id) });
@@ -40,6 +41,16 @@ const a = [1, 2, 3];
 const cases: readonly (readonly [string, Given, string | undefined])[] = [
   ['it holds nothing', { nodes: 3, on: { a: [1, 2] }, isPaused: true }, undefined],
   ['another node can take its replica', { nodes: 4, on: { a } }, undefined],
+  [
+    'the parent of a split needs no taker',
+    { nodes: 4, on: { a }, split: { phase: 'replaced', waitsFor: [2] } },
+    undefined,
+  ],
+  [
+    'the parent of a split waits for a node that is down',
+    { nodes: 4, on: { a }, down: [2], split: { phase: 'replaced', waitsFor: [2] } },
+    'node 2, which needs it to finish a split, does not answer. Start that node, or if it is gone for good: kvorum remove 2',
+  ],
   ['it has the only replica', { nodes: 3, on: { a: [3] } }, undefined],
   [
     'all other nodes have the keyspace',

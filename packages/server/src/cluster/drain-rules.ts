@@ -1,5 +1,5 @@
 /** Decides whether the placed replicas of a node can move to other nodes, and says what would help if not. Pure. */
-import { knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../registry/placement.js';
+import { isReplaced, knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../registry/placement.js';
 import { isDraining, type PlanInput, replan } from '../placement/replan.js';
 import { isMajority } from '../shard/configuration/membership.js';
 
@@ -27,7 +27,8 @@ export function whyNotDrained(
   const nodes = new Map(present).set(nodeId, { ...own, state: isLost && !isUp(nodeId) ? 'lost' : 'leaving' });
   const replanned = new Map(replan({ nodes, placement }).map((row) => [row.id, row]));
   const isDropping = ({ keyspace }: ShardRow): boolean => placement.keyspaces.get(keyspace)?.state === 'dropping';
-  const rows = held.map((row) => replanned.get(row.id) ?? row);
+  // The parent of a split never moves. It ends when its children have left the founders that it waits for.
+  const rows = held.filter((row) => !isReplaced(row)).map((row) => replanned.get(row.id) ?? row);
   const moving = rows.filter((row) => !isDropping(row));
   // A drop ends without a majority as soon as none can return.
   const mayReturn = (id: number): boolean => isUp(id) || nodes.get(id)?.state !== 'lost';
@@ -41,8 +42,10 @@ export function whyNotDrained(
     planned.filter((id) => !isDraining(nodes.get(id), placement)).length;
   if (kept.length > 0) return withoutTaker(kept, Math.min(...kept.map(staying)));
   const [taker] = moving.flatMap((row) => row.planned.filter((id) => isDown(id) && !knownVoters(row).includes(id)));
-  if (taker !== undefined)
-    return `node ${taker}, which should take a replica from it, does not answer. Start that node, or if it is gone for good: kvorum remove ${taker}`;
+  if (taker !== undefined) return withoutAnswer(taker, 'should take a replica from it');
+  const founders = held.filter(isReplaced).flatMap(({ split }) => split?.waitsFor ?? []);
+  const founder = founders.find((id) => isDown(id) && !isDraining(nodes.get(id), placement));
+  if (founder !== undefined) return withoutAnswer(founder, 'needs it to finish a split');
   const isRepair = isLost || placement.deadNodes.includes(nodeId);
   if (placement.isPaused && !isRepair && moving.some(({ wanted }) => wanted.includes(nodeId)))
     return 'its replicas must move to other nodes, but rebalancing is paused. To continue: kvorum rebalance --resume';
@@ -54,6 +57,10 @@ export function keyspacesOf(rows: readonly ShardRow[]): string {
   const names = [...new Set(rows.map(({ keyspace }) => keyspace))].sort();
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
   return `${names.length === 1 ? 'keyspace' : 'keyspaces'} ${names.slice(0, NAMES_MAX).join(', ')}${more}`;
+}
+
+function withoutAnswer(nodeId: number, which: string): string {
+  return `node ${nodeId}, which ${which}, does not answer. Start that node, or if it is gone for good: kvorum remove ${nodeId}`;
 }
 
 function withoutMajority(rows: readonly ShardRow[], down: readonly number[], { keyspaces }: Placement): string {
