@@ -1,9 +1,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { DiskError } from '../../env/disk.js';
+import { encodeSnapshotSize } from '../../shard/snapshots/snapshot-size.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import { FreeSpace } from './free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
+
+function copiesAt(nowMs: () => number): IncomingCopies {
+  const placement = { shards: new Map([[2, { keyspace: 'a', wanted: [] }]]), keyspaces: new Map([['a', {}]]) };
+  const deps = {
+    data: { directory: { paths: {} } },
+    env: { clock: { nowMs }, disk: { space: async () => ({ freeBytes: 100 }) }, log: { warn: () => undefined } },
+    budget: { roomBelow: () => Number.POSITIVE_INFINITY },
+    loop: { shard: () => undefined },
+    options: { electionTimeoutMs: 1_000, storage: 'disk', diskReserveBytes: 1 },
+    storage: { nodeLog: { isNoSpace: false } },
+    registry: { local: () => ({ placement }) },
+  } as unknown as IncomingCopiesDeps;
+  return new IncomingCopies(deps, new FreeSpace(deps));
+}
 
 const cases = [
   { error: new Error('connection lost'), waitsMs: [250, 500, 1_000], tooLarge: [] },
@@ -13,16 +29,7 @@ const cases = [
 for (const { error, waitsMs, tooLarge } of cases) {
   test(`a copy that fails with ${error.name} waits twice as long each time, until one succeeds`, async () => {
     let nowMs = 0;
-    const placement = { shards: new Map([[2, { keyspace: 'a' }]]), keyspaces: new Map([['a', {}]]) };
-    const deps = {
-      env: { clock: { nowMs: () => nowMs } },
-      budget: { roomBelow: () => Number.POSITIVE_INFINITY },
-      loop: { shard: () => undefined },
-      options: { electionTimeoutMs: 1_000, diskReserveBytes: 0 },
-      storage: { nodeLog: { isNoSpace: false } },
-      registry: { local: () => ({ placement }) },
-    } as unknown as IncomingCopiesDeps;
-    const copies = new IncomingCopies(deps, new FreeSpace(deps));
+    const copies = copiesAt(() => nowMs);
     const offer = { shard: 2, message: { snapshot: null } } as IncomingSnapshot;
     for (let round = 0; round < 2; round += 1) {
       for (const [at, waitMs] of waitsMs.entries()) {
@@ -41,3 +48,21 @@ for (const { error, waitsMs, tooLarge } of cases) {
     }
   });
 }
+
+test('the wait for a shard that is too large doubles, although smaller ones arrive in between', async () => {
+  let nowMs = 0;
+  const copies = copiesAt(() => nowMs);
+  const offer = (bytes: number) => {
+    const message = { snapshot: { data: encodeSnapshotSize(bytes) } };
+    return copies.admit({ shard: 2, message } as IncomingSnapshot, async () => true);
+  };
+  for (const waitMs of [60_000, 120_000, 240_000]) {
+    const large = offer(200);
+    await setImmediate();
+    nowMs += waitMs - 1;
+    copies.tick(nowMs);
+    assert.deepEqual([await large, copies.tooLarge()], [false, ['a']]);
+    nowMs += 1;
+    assert.equal(await offer(10), true);
+  }
+});

@@ -58,7 +58,7 @@ export class IncomingCopies {
   readonly #deps: IncomingCopiesDeps;
   readonly #space: FreeSpace;
   readonly #running = new Set<Copy>();
-  /** By keyspace, until a copy succeeds or the keyspace is dropped. */
+  /** By keyspace, until that is dropped or a copy succeeds; one that was too large stays until it fits. */
   readonly #failed = new Map<string, FailedCopy>();
   /** The oldest first. */
   readonly #refusals: { readonly atMs: number; readonly send: () => void }[] = [];
@@ -92,7 +92,8 @@ export class IncomingCopies {
     this.#running.add(copy);
     try {
       const isInstalled = await receive({ ...incoming, chunks: this.#whileRoom(copy, chunks) });
-      if (isInstalled) this.#failed.delete(keyspace);
+      // After a smaller shard, the planner would offer the large one in exchange again and again.
+      if (isInstalled && this.#failed.get(keyspace)?.cause !== 'tooLarge') this.#failed.delete(keyspace);
       return isInstalled;
     } catch (error) {
       const isFull = isDiskFull(error) || (error instanceof StoreError && error.code === 'STORE_FULL');
