@@ -171,7 +171,8 @@ export class PlacedAutopilot {
     if (children === undefined || split?.waitsFor.length !== 0 || state.split?.isNear !== true) return undefined;
     const status = this.#replica.membershipStatus();
     const members = memberViews({ ...status, leader: raw.id, lastIndex: raw.basicStatus().lastIndex });
-    return [...members.values()].every(({ isCaughtUp }) => isCaughtUp) ? { kind: 'split', children } : undefined;
+    // Under steady writes, a distant voter never catches up. It only founds the children later.
+    return [...members.values()].every(({ isLive }) => isLive) ? { kind: 'split', children } : undefined;
   }
 
   #planSize(row: ShardRow, bytes: number): Action | undefined {

@@ -41,6 +41,7 @@ function inputOf({ keyspace, first, second, placement, node, silent }: Case) {
 }
 
 const copying = { split: { phase: 'copying', waitsFor: [] } } as const;
+const replaced = { holders: [1, 2, 4], split: { phase: 'replaced', waitsFor: [4] } } as const;
 const bySize = { targetShards: 2, splitAtBytes: 1 };
 const elsewhere = { voters: [4], planned: [4], wanted: [4], holders: [4] };
 
@@ -49,6 +50,8 @@ const cases: readonly (readonly [string, Case, string])[] = [
   ['other nodes split at the same time', { second: elsewhere }, 'due 3, due 3'],
   ['a pause only starts no more', { second: copying, placement: { isPaused: true } }, 'paused 3, copying 3'],
   ['a silent voter cancels', { first: copying, silent: 2 }, 'silent 3, silent 3'],
+  ['a slow founder goes first', { first: replaced }, 'ending 1, busy 3'],
+  ['a silent founder holds up no other shard', { first: replaced, silent: 4 }, 'ending 1, due 3'],
   ['a move cancels', { first: { ...copying, wanted: [1, 2, 4] } }, 'moving 3, busy 3'],
   ['repairs go first', { second: { voters: [1, 2] } }, 'repair 3, moving 3'],
   ['a node at its limit of replicas', { node: { replicasMax: 2 } }, 'replicas 3, replicas 3'],

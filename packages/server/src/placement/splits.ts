@@ -27,6 +27,8 @@ const waitTexts = {
   disk: (node) => `${node} has no disk space for a second copy of the shard; free some space`,
   memory: (node) => `${node} has no memory for a second copy of the shard's keys; give it more (memoryBytes)`,
   quota: () => "one half needs more than half of the shard's quota; raise the quota, or spread the keys over more tags",
+  uneven: () =>
+    'one half would get most of the bytes, but only half of the quota; spread the keys over more tags, raise --split-at, or split anyway with --shards',
 } satisfies Record<string, (node: string) => string>;
 
 interface Wait {
@@ -46,7 +48,7 @@ export interface Split extends Partial<Wait> {
 export function splitsOf(registry: PlanInput, isHeard: (nodeId: number) => boolean): Split[] {
   const { nodes, placement } = registry;
   const rows = [...placement.shards.values()].sort((a, b) => widthOf(b) - widthOf(a));
-  const busy = new Set(rows.flatMap(({ split, holders }) => (split === undefined ? [] : holders)));
+  const busy = new Set(rows.flatMap((row) => (isUnderWay(row, isHeard) ? row.holders : [])));
   const repairs = rows.filter((row) => isInRepair(row, registry) && isMajority(row.voters, isHeard));
   const isAtLimit = (id: number): boolean =>
     shardsHeldBy(placement, id).length >= (nodes.get(id)?.replicasMax ?? REPLICAS_PER_NODE_MAX);
@@ -122,14 +124,14 @@ export function waitText({ reason, nodeId }: Partial<Wait>): string | undefined 
   return reason && waitTexts[reason](`node ${nodeId}`);
 }
 
-/** Whether it is above `splitAtBytes`, and has too few slots to split. */
-export function staysTooLarge(row: ShardRow): boolean {
-  return row.isOversized === true && widthOf(row) < 2 * SLOTS_MIN;
-}
-
 /** How many splits the keyspace's target needs in the slots of this shard. */
 export function splitsToTarget(row: ShardRow, { targetShards = 1 }: KeyspaceRow): number {
   return Math.ceil((widthOf(row) * targetShards) / slotCount) - 1;
+}
+
+/** A parent that only waits for silent founders must not hold up other splits, since that can take any time. */
+function isUnderWay({ split }: ShardRow, isHeard: (nodeId: number) => boolean): boolean {
+  return split !== undefined && (split.phase === 'copying' || split.waitsFor.some(isHeard));
 }
 
 /** The recovery of a child may find no other copy than its parent. */

@@ -101,7 +101,7 @@ export interface ShardSplit {
   readonly waitsFor: readonly number[];
 }
 
-export const SPLIT_OBSTACLES = ['disk', 'memory', 'quota', 'silent'] as const;
+export const SPLIT_OBSTACLES = ['disk', 'memory', 'quota', 'uneven', 'silent'] as const;
 export type SplitObstacle = (typeof SPLIT_OBSTACLES)[number];
 
 export interface ShardRecovery {

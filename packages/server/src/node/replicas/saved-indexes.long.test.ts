@@ -77,3 +77,20 @@ test('a drop and a stop end a running save, and leave no files', async (t) => {
   await cluster.drive(cluster.node(1).close());
   assert.deepEqual([unfinished(), await cluster.machine(1).disk.exists(PATH), warnings()], [[], false, []]);
 });
+
+test('a shard that began from its saved index splits, and its children save and use their own', async (t) => {
+  const { cluster, headOf, warnings } = await startCluster(t);
+  const keysAfterRestart = async (shards: readonly number[]) => {
+    await cluster.until(() => shards.every((shard) => headOf(1, shard)), 'the saved indexes');
+    cluster.machine(1).cut();
+    await cluster.restart(1);
+    await cluster.until(() => shards.every((shard) => cluster.replica(1, shard)), 'the replicas');
+    return shards.flatMap((shard) => [headOf(1, shard)?.keys, ...cluster.keyCounts(shard)]);
+  };
+  const parent = await cluster.create('a', 1, { shards: 1 });
+  await cluster.fill(parent, 400);
+  assert.deepEqual(await keysAfterRestart([parent]), [400, 400]);
+  assert.deepEqual(await keysAfterRestart(await cluster.split('a', 2)), [202, 202, 198, 198]);
+  await cluster.pass(500);
+  assert.deepEqual([await cluster.storing(parent), warnings()], [[], []]);
+});

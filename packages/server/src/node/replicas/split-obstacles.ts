@@ -63,13 +63,13 @@ export class SplitObstacles {
     return !machine.isSealed && this.#deps.budget.roomBelow('recovered') < 0 ? 'memory' : undefined;
   }
 
-  /** Whether half of the quota is too little for the larger half. */
-  lacksQuota(row: ShardRow, { quota, sizes }: StateMachine, halfBytes: number): boolean {
+  /** Half of the quota may be too little for the larger half. */
+  ofQuota(row: ShardRow, { quota, sizes }: StateMachine, halfBytes: number): SplitObstacle | undefined {
     const keyspace = this.#deps.registry.local().placement.keyspaces.get(row.keyspace);
-    if (quota === undefined || keyspace === undefined) return false;
+    if (quota === undefined || keyspace === undefined) return undefined;
     const isAutomatic = splitsToTarget(row, keyspace) === 0;
-    if (isAutomatic && halfBytes > UNEVEN_SHARE * sizes.liveBytes) return true;
-    return halfBytes > (quota.whenFull === 'evict' ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes;
+    if (isAutomatic && halfBytes > UNEVEN_SHARE * sizes.liveBytes) return 'uneven';
+    return halfBytes > (quota.whenFull === 'evict' ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes ? 'quota' : undefined;
   }
 
   #lasts({ reason, atMs, settings, liveBytes }: Found, row: ShardRow, parent: Replica): boolean {
@@ -78,7 +78,7 @@ export class SplitObstacles {
     if (machine === undefined || !parent.isServing || (machine.isSealed && reason !== 'disk')) return false;
     if (reason === 'silent') return parent.leader === undefined;
     const timeouts = (env.clock.nowMs() - atMs) / options.electionTimeoutMs;
-    if (reason !== 'quota')
+    if (reason !== 'quota' && reason !== 'uneven')
       return timeouts < (machine.isSealed ? 1 : WAIT_TIMEOUTS_MIN) || this.beforeCopy(parent, machine) === reason;
     // Only another copy can tell the size of the halves.
     const hasSameSize = Math.abs(machine.sizes.liveBytes - liveBytes) <= (GROWTH - 1) * liveBytes;

@@ -11,6 +11,7 @@ import { halvesOf, type ShardRow } from '../../registry/placement.js';
 import { rebuildMachine } from '../../shard/open/rebuild-machine.js';
 import type { CommandResult } from '../../shard/outcome.js';
 import { Replica } from '../../shard/replica.js';
+import { ReplicaStorage } from './replica-storage.js';
 import { PlacedCluster, type PlacedClusterOptions } from './testing/placed-cluster.js';
 import { awaitShards } from './testing/split-keyspace.js';
 
@@ -300,6 +301,15 @@ for (const whenFull of ['refuse', 'evict'] as const)
     for (const child of CHILDREN) assert.deepEqual(replica(1, child).machine?.quota, { maxBytes: 10_000, whenFull });
   });
 
+test('under any quota, uneven halves stop a split by size, but not one by command', async (t) => {
+  const { cluster, alter, propose, row, expectSplit } = await open(t, { nodes: 1 });
+  await cluster.drive(propose(command.encodePut(bytes('large'), new Uint8Array(5_000))));
+  await alter({ maxBytes: '1GiB', splitAt: 5_500 });
+  await cluster.until(() => row()?.splitObstacle?.reason === 'uneven', 'the obstacle');
+  await alter({ shards: 2 });
+  await expectSplit(KEYS + 1);
+});
+
 test('a founder whose halves do not add up to the parent gets both children from the others', async (t) => {
   const { cluster, follower, alter, replica, expectSplit } = await open(t);
   await cluster.settle(PARENT, 3);
@@ -324,3 +334,44 @@ for (const state of ['leaving', 'lost'] as const) {
     await cluster.until(() => CHILDREN.every((child) => row(child) !== undefined), 'the rows of the children');
   });
 }
+
+test('a founder that is lost at the seal can be removed', async (t) => {
+  const { cluster, leader, follower, copy, replica, row } = await open(t, { nodes: 4 });
+  await cluster.drive(cluster.registry(leader).setCluster({ wantedVoters: 3, hasAutoVoters: undefined }));
+  (await copy())();
+  cluster.machine(follower).cut();
+  replica().split(CHILDREN);
+  await cluster.until(() => row()?.isSealed === true, 'the replacement');
+  await cluster.pass(500);
+  await cluster.drive(cluster.node(leader).cluster.remove(follower));
+  await cluster.settle(PARENT, 0);
+});
+
+test('a shard splits under steady writes, although a distant voter is always behind', async (t) => {
+  const { cluster, leader, follower, copy, replica } = await open(t);
+  const allowSeal = await copy();
+  const distant = replica(follower);
+  const step = distant.step.bind(distant);
+  distant.step = (message) => void cluster.clock.setTimer(150, () => distant.isServing && step(message));
+  const load = cluster.clock.setInterval(3, () => void cluster.propose(leader, PARENT));
+  await cluster.pass(300);
+  allowSeal();
+  await cluster.until(() => replica().machine?.isSealed === true, 'the seal');
+  load.cancel();
+});
+
+test('a keyspace never looks down or smaller while its children start', async (t) => {
+  const { cluster, keyspaces, alter } = await open(t);
+  const begin = Reflect.get(ReplicaStorage.prototype, 'beginStaged');
+  async function slowly(this: ReplicaStorage, ...args: Parameters<typeof begin>) {
+    await new Promise<void>((resolve) => cluster.clock.setTimer(80, resolve));
+    return begin.apply(this, args);
+  }
+  t.mock.method(ReplicaStorage.prototype, 'beginStaged', slowly);
+  const seen = new Set<string>();
+  for (let info = await alter({ shards: 4 }); ; info = await cluster.drive(keyspaces.describe('s'))) {
+    seen.add(`${info.keys} ${info.shards.every(({ hasMajority, leader }) => hasMajority && leader !== null)}`);
+    if (info.movesLeft === 0) break;
+  }
+  assert.deepEqual([...seen], [`${KEYS} true`]);
+});

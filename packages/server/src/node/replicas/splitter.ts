@@ -58,6 +58,8 @@ export class Splitter {
   readonly #reports: CoalescedTask;
   /** By parent. The planner starts one at a time, but the seal of a cancelled one may still come. */
   readonly #jobs = new Map<number, Job>();
+  /** When a copy last found its parent without the seal. */
+  readonly #unsealedAtMs = new WeakMap<Replica, number>();
   /** The shards of this node that have ids for children. */
   #parents: readonly number[] = [];
 
@@ -135,13 +137,13 @@ export class Splitter {
     const row = registry.local().placement.shards.get(parent.shard);
     const nowMs = env.clock.nowMs();
     if (parent.leader !== undefined || machine.isSealed) job.ledAtMs = nowMs;
+    if (!machine.isSealed) this.#unsealedAtMs.set(parent, nowMs);
     if (copy.isCancelled || row === undefined || !isDue(row, machine)) copy.cancel();
     else if (nowMs - job.ledAtMs > SILENT_TIMEOUTS * options.electionTimeoutMs) this.#giveUp(job, 'silent');
     else if (job.stores.size > 0) this.#giveUp(job, this.#obstacles.duringCopy(machine));
     // Once this node has reported that it is nearly done, the seal may be on its way.
     const mayObject = !copy.isCancelled && copy.isNear && row?.split?.waitsFor.includes(parent.raw.id) === true;
-    if (mayObject && !machine.isSealed && this.#obstacles.lacksQuota(row, machine, copy.largerHalfBytes))
-      this.#giveUp(job, 'quota');
+    if (mayObject && !machine.isSealed) this.#giveUp(job, this.#obstacles.ofQuota(row, machine, copy.largerHalfBytes));
   }
 
   /** Does nothing without a reason. */
@@ -228,6 +230,7 @@ export class Splitter {
     for (const row of this.#rows()) {
       const parent = loop.shard(row.id);
       if (parent?.machine?.children !== undefined && !isReplaced(row)) {
+        if (this.#areChildrenStarting(row, parent)) continue;
         const { voters } = parent.raw.confState();
         const { currentRevision } = parent.machine;
         await registry.changePlacement(({ placement }) =>
@@ -238,6 +241,14 @@ export class Splitter {
         if (after !== undefined) await registry.replaceShard(row, after);
       }
     }
+  }
+
+  /** With their rows, `health` would call the children down and empty. That is right only if they take long. */
+  #areChildrenStarting({ children }: ShardRow, parent: Replica): boolean {
+    const { env, loop, options } = this.#deps;
+    const sinceMs = this.#unsealedAtMs.get(parent) ?? Number.NEGATIVE_INFINITY;
+    const isEarly = env.clock.nowMs() < sinceMs + options.electionTimeoutMs;
+    return isEarly && children?.some((id) => loop.shard(id)?.leader === undefined) === true;
   }
 
   /** Undefined if the row says it already. */
