@@ -4,9 +4,8 @@ import { scenarios } from './scenarios/all.mjs';
 
 const SEED_MAX = 2 ** 32 - 1;
 const MEGABYTES = 200;
-const MINUTES = 30;
-/** The first third of a soak must be enough to fill the history, the log and the caches. */
-const MINUTES_MIN = 20;
+const MINUTES = 60;
+const MINUTES_MIN = 1;
 const MINUTES_MAX = 7 * 24 * 60;
 
 export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [--minutes N] [--jobs N] [NAME…]
@@ -15,7 +14,7 @@ export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] 
 ${scenarios.map(({ name, about }) => `                   ${name.padEnd(16)} ${about}`).join('\n')}
   --seed N       victims and pauses (default: random, and printed)
   --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})
-  --minutes N    the length of the soak (default: ${MINUTES})
+  --minutes N    the length of the soak after its upgrade (default: ${MINUTES})
   --jobs N       shared-queue also does this many jobs while leaders and workers are killed (default: 0)`;
 
 /** Invalid arguments; the message is for users. */

@@ -9,9 +9,11 @@ import { run } from '../../scripts/lib/run.mjs';
 import { idleVerdict } from './lib/idle-verdict.mjs';
 import { networkProblem } from './lib/network.mjs';
 import { makeScratch, removeLeftovers } from './lib/scratch.mjs';
+import { follow } from './lib/witness.mjs';
 import { OptionsError, readOptions } from './options.mjs';
 import { scenarios } from './scenarios/all.mjs';
 import { growthOf } from './soak/growth.mjs';
+import { judgeUsage, RESOURCES } from './soak/usage.mjs';
 
 const names = (args) => readOptions(args).scenarios.map(({ name }) => name);
 
@@ -23,8 +25,8 @@ test('names select scenarios, in their usual order; an unknown one is refused', 
   assert.deepEqual(names(['overwrite']), ['overwrite']);
   assert.equal(readOptions(['--seed', '7']).seed, 7);
   assert.deepEqual([readOptions([]).megabytes, readOptions(['--megabytes', '5']).megabytes], [200, 5]);
-  assert.deepEqual([readOptions([]).minutes, readOptions(['--minutes', '20']).minutes], [30, 20]);
-  assert.throws(() => readOptions(['--minutes', '19']), OptionsError);
+  assert.deepEqual([readOptions([]).minutes, readOptions(['--minutes', '20']).minutes], [60, 20]);
+  assert.throws(() => readOptions(['--minutes', '0']), OptionsError);
   for (const wrong of [['nothing'], ['--seed', 'x'], ['--seed', '-1'], ['--megabytes', '0'], ['--what']])
     assert.throws(() => readOptions(wrong), OptionsError);
 });
@@ -56,6 +58,29 @@ test('a soak sees a slow leak, also below a sawtooth, and ignores the warm-up an
   const growth = (at) => growthOf(Array.from({ length: 30 }, (_, n) => at(n))).growth;
   const shapes = [(n) => 50 + n, (n) => n + 20 * (n % 2), (n) => 9 * Math.min(n, 10), (n) => (n === 28 ? 900 : 50)];
   assert.deepEqual(shapes.map(growth), [10, 10, 0, 0]);
+});
+
+test('a soak judges memory and files on the lasting nodes, and the disk on all together', () => {
+  const failures = (resource, slopes) => {
+    const steady = Object.fromEntries(Object.keys(RESOURCES).map((key) => [key, 100]));
+    const samples = Array.from({ length: 30 }, (_, n) =>
+      slopes.map((slope, at) => ({ ...steady, id: at + 1, [resource]: 100 + slope * n })),
+    );
+    return judgeUsage(samples, [1]).failures.map((text) => text.split(':')[0]);
+  };
+  assert.deepEqual(failures('live', [1, 1]), ['MiB of live objects and buffers, node 1']);
+  assert.deepEqual(failures('files', [3, 0]), ['file descriptors, node 1']);
+  assert.deepEqual(failures('disk', [1, -1]), []);
+  assert.deepEqual(failures('disk', [0, 1]), ['MiB on disk, mean']);
+});
+
+test('a witness notices a missing or repeated event', () => {
+  const see = (versions) => {
+    const seen = new Map();
+    for (const version of versions) follow(seen, 'key', version);
+  };
+  see([1, 2, undefined, 1]);
+  for (const wrong of [[2], [1, 1], [1, 3], [1, undefined, undefined]]) assert.throws(() => see(wrong));
 });
 
 const problem = await networkProblem();

@@ -3,6 +3,8 @@
  * node still runs it, and available soon afterwards.
  */
 import assert from 'node:assert/strict';
+import { FEATURE_LEVEL_MAX } from '../../../packages/core/dist/kv/feature-level.js';
+import { until } from '../../crash/lib/cluster.mjs';
 import { kvorum } from './commands.mjs';
 
 /** How long a call waits for the upgrade before it is refused. */
@@ -98,4 +100,15 @@ export async function requireKeyspace(lab, client) {
   await kvorum(['keyspace', 'create', KEYSPACE], { endpoint: lab.anyAddress() });
   await client.keyspace(KEYSPACE).set(KEY, 'placed');
   assert.equal((await client.keyspace(KEYSPACE).get(KEY))?.text(), 'placed');
+}
+
+/** Every replica reaches the feature level of this version. */
+export async function requireNewestLevel(lab) {
+  let levels;
+  const isSo = await until(30_000, async () => {
+    const statuses = [...(await lab.cluster.statuses()).values()];
+    levels = statuses.flatMap(({ shards }) => shards.map(({ featureLevel }) => featureLevel));
+    return levels.every((level) => level === FEATURE_LEVEL_MAX) || undefined;
+  });
+  assert.ok(isSo, `feature levels after the upgrade: ${levels}`);
 }

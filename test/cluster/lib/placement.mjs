@@ -72,3 +72,14 @@ export function sentSnapshots(lab, shards) {
   }
   return sent;
 }
+
+/** What a node has logged about splits. */
+export function splitEvents(lab, { id }) {
+  const kinds = [logEvents.splitStarted, logEvents.splitCancelled, logEvents.splitDone];
+  const lines = readFileSync(join(lab.root, `node-${id}.log`), 'utf8')
+    .split('\n')
+    .slice(0, -1);
+  return lines
+    .filter((line) => kinds.some((kind) => line.includes(`"event":"${kind}"`)))
+    .map((line) => JSON.parse(line));
+}

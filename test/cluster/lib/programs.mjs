@@ -1,5 +1,5 @@
 /**
- * Programs that use every call of their client without a pause, each with a client of any version. No call may fail,
+ * Programs that use every call of their client again and again, each with a client of any version. No call may fail,
  * no lease or watch may end, and every result is checked.
  */
 import assert from 'node:assert/strict';
@@ -60,9 +60,9 @@ const RECIPES = {
       assert.equal((await client.increment(`${name}/counter`)).value, round);
     };
   },
-  async leases({ client, name }) {
+  async leases({ client, name, ttl }) {
     // Clients with keyspaces can name a key, which a lease needs in a sharded one.
-    const leaseFor = (key) => client.lease({ ttl: '10s', ...(client.keyspace && { key }) });
+    const leaseFor = (key) => client.lease({ ttl, ...(client.keyspace && { key }) });
     const lasting = await leaseFor(`${name}/registered`);
     await client.set(`${name}/registered`, 'x', { lease: lasting });
     const key = `${name}/leases`;
@@ -75,16 +75,16 @@ const RECIPES = {
       assert.equal(await client.get(key), undefined);
     };
   },
-  async locks({ client, name, shared }) {
-    return () =>
-      client.withLock('{shared}', async (lock) => {
-        assert.equal(shared.holder, undefined, 'another holder');
-        assert.ok(lock.token > (shared.token ?? 0), 'tokens grow');
-        Object.assign(shared, { holder: name, token: lock.token });
-        await lock.guard(client.txn()).set('{shared}/guarded', name).commit();
-        lock.signal.throwIfAborted();
-        shared.holder = undefined;
-      });
+  async locks({ client, name, shared, ttl }) {
+    const hold = async (lock) => {
+      assert.equal(shared.holder, undefined, 'another holder');
+      assert.ok(lock.token > (shared.token ?? 0), 'tokens grow');
+      Object.assign(shared, { holder: name, token: lock.token });
+      await lock.guard(client.txn()).set('{shared}/guarded', name).commit();
+      lock.signal.throwIfAborted();
+      shared.holder = undefined;
+    };
+    return () => client.withLock('{shared}', hold, { ttl });
   },
   async settings({ client, name }) {
     const config = await client.config(`{${name}}/settings/`, { round: 0 });
@@ -110,19 +110,21 @@ export class Programs {
   #loops = [];
   #isOver = false;
   #problems;
+  #pauseMs;
 
-  constructor(problems) {
+  constructor(problems, pauseMs) {
+    this.#pauseMs = pauseMs;
     this.#problems = problems;
   }
 
-  /** `clients`: by the name of the program. */
-  static async start(clients, problems) {
-    const programs = new Programs(problems);
+  /** `clients`: by the name of the program. `pauseMs` is between two rounds, and `ttl` that of leases and locks. */
+  static async start(clients, problems, { pauseMs = PAUSE_MS, ttl = '10s' } = {}) {
+    const programs = new Programs(problems, pauseMs);
     const shared = {};
     for (const [name, client] of Object.entries(clients)) {
       const activities = client.txn === undefined ? BASIC : { ...BASIC, ...RECIPES };
       for (const [activity, setUp] of Object.entries(activities))
-        programs.#loops.push(programs.#repeat(`${activity} of ${name}`, await setUp({ client, name, shared })));
+        programs.#loops.push(programs.#repeat(`${activity} of ${name}`, await setUp({ client, name, shared, ttl })));
     }
     return programs;
   }
@@ -148,7 +150,7 @@ export class Programs {
       for (let round = 1; !this.#isOver; round += 1) {
         this.#rounds.set(what, round - 1);
         await run(round);
-        await sleep(PAUSE_MS);
+        await sleep(this.#pauseMs);
       }
     } catch (error) {
       this.#problems.report('call', `${what}: ${error.code} ${error.message}`);

@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { kvorum } from './commands.mjs';
 import { placedShards } from './placement.mjs';
+import { closeCluster } from './rights.mjs';
 
 const WORKERS = 8;
 const OLD_WORKERS = 2;
@@ -21,7 +21,10 @@ const PREFIX = 'queues/{jobs}/';
 export async function requireQueueUnderKills(lab, old, jobs) {
   const places = await lab.startManaged();
   const addresses = places.map(({ host, ports }) => `${host}:${ports.client}`).join();
-  const token = await closeCluster(lab);
+  const { token } = await closeCluster(lab, {
+    keyspace: 'work --shards 4',
+    grants: [`readwrite --keyspace work --prefix ${PREFIX}`],
+  });
   const kv = (await lab.client(undefined, { token, timeoutMs: 60_000 })).keyspace('work');
   const queue = kv.queue('jobs');
   const all = [];
@@ -63,21 +66,6 @@ export async function requireQueueUnderKills(lab, old, jobs) {
   } finally {
     for (const { child } of all) child.kill('SIGKILL');
   }
-}
-
-/** Resolves with a token that has only the keys of the queue. */
-async function closeCluster(lab) {
-  const type = (line, ...more) => kvorum([...line.split(' '), ...more], { endpoint: lab.anyAddress() });
-  const passwordFile = join(lab.root, 'password');
-  writeFileSync(passwordFile, 'the password of this test', { mode: 0o600 });
-  await type('keyspace create work --shards 4');
-  await type('role add workers');
-  await type(`role grant workers readwrite --keyspace work --prefix ${PREFIX}`);
-  await type('role grant anonymous observe');
-  await type('user add worker --role workers --no-password');
-  const [token] = /kvt_\S+/.exec(await type('token create test --for worker'));
-  await type('auth enable --new-password-file', passwordFile);
-  return token;
 }
 
 /** Only the queue's shard has data. */

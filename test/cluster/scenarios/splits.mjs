@@ -1,15 +1,17 @@
 /** A keyspace grows from one shard by splits, while nodes join, one is killed, and old and new programs use it. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { kvorum } from '../lib/commands.mjs';
 import { KEYSPACES_COMMIT } from '../lib/old-version.mjs';
-import { placedShards } from '../lib/placement.mjs';
+import { placedShards, splitEvents } from '../lib/placement.mjs';
 import { Programs } from '../lib/programs.mjs';
+import { closeCluster } from '../lib/rights.mjs';
+import { hasSeenAll, startWitness, textOf } from '../lib/witness.mjs';
 import { seconds } from '../lib/words.mjs';
 
 const NAME = 'carts';
@@ -28,11 +30,14 @@ export const splits = {
     const keys = (megabytes * 2 ** 20) / VALUE_BYTES;
     const splitAt = (megabytes * 2 ** 20) / 8;
     await lab.startManaged();
-    const { token, open } = await closeCluster(lab, splitAt);
+    const { token, asRoot } = await closeCluster(lab, {
+      keyspace: `${NAME} --shards 1 --split-at ${splitAt / 1_024}KiB`,
+      grants: [`readwrite --keyspace ${NAME} --all`, 'backup'],
+    });
     const connect = async (version) => (await lab.client(version, { token, timeoutMs: 30_000 })).keyspace(NAME);
     const clients = { old: await connect(versions[KEYSPACES_COMMIT]), new: await connect() };
     const witnesses = await Promise.all(Object.entries(clients).map(([name, kv]) => startWitness(lab, name, kv)));
-    for (const witness of witnesses) await witness.lock();
+    for (const witness of witnesses) await witness.lock('30s');
     const programs = await Programs.start(clients, lab.problems);
     const writer = new Writer(lab, Object.values(clients), witnesses);
     const backups = [];
@@ -64,33 +69,21 @@ export const splits = {
       await programs.finish();
     }
     assert.equal(new Set(shards.flatMap(({ replicas }) => replicas)).size, 5, 'nodes with replicas');
-    for (const witness of witnesses) await witness.finish();
+    for (const witness of witnesses) {
+      await witness.requireLock();
+      await waitFor(lab, 400, () => hasSeenAll(witness));
+      await witness.close();
+    }
     await backUp('after');
     const whole = await requireData(clients.old, keys);
     // With rights on, the status does not show its hashes to everybody.
-    await open();
+    await asRoot('auth disable');
     await lab.requireEqualReplicas();
     const restored = await requireBackups(lab, backups);
     assert.deepEqual(restored.at(-1), { hash: whole, shards: shards.length }, 'the last backup');
     return `${megabytes} MB in ${shards.length} shards; killed ${killed}; longest write ${seconds(writer.longestMs)}; backups of ${restored.map((one) => one.shards).join(', ')} shards were whole`;
   },
 };
-
-/** Resolves with the token of the programs, and a function that turns rights off. */
-async function closeCluster(lab, splitAt) {
-  const type = (line, ...more) => kvorum([...line.split(' '), ...more], { endpoint: lab.anyAddress() });
-  const passwordFile = join(lab.root, 'password');
-  writeFileSync(passwordFile, 'the password of this test', { mode: 0o600 });
-  await type(`keyspace create ${NAME} --shards 1 --split-at ${splitAt / 1_024}KiB`);
-  await type('role add shop');
-  await type(`role grant shop readwrite --keyspace ${NAME} --all`);
-  await type('role grant shop backup');
-  await type('role grant anonymous observe');
-  await type('user add shop --role shop --no-password');
-  const [token] = /kvt_\S+/.exec(await type('token create test --for shop'));
-  await type('auth enable --new-password-file', passwordFile);
-  return { token, open: () => type('auth disable --user root --password-file', passwordFile) };
-}
 
 /** Resolves with the first truthy result. Ends with the scenario's time, or at its first problem. */
 async function waitFor(lab, pauseMs, look) {
@@ -102,7 +95,6 @@ async function waitFor(lab, pauseMs, look) {
   }
 }
 
-const textOf = (key) => Buffer.from(key).toString();
 const keyAt = (at) => `data/${String(at).padStart(9, '0')}`;
 const valueFor = (key) => Buffer.alloc(VALUE_BYTES, key);
 
@@ -135,55 +127,6 @@ class Writer {
       this.longestMs = Math.max(this.longestMs, performance.now() - sinceMs);
     }
   }
-}
-
-/** Holds a lock, and watches all keys: each event must follow the last one of its key. */
-async function startWitness(lab, name, kv) {
-  const watch = kv.watch({ prefix: '' });
-  await watch.started();
-  /** The version of each key. */
-  const seen = new Map();
-  let isOver = false;
-  const read = async () => {
-    for await (const { events } of watch) {
-      for (const event of events) {
-        const key = textOf(event.key);
-        if (event.type !== 'put') assert.ok(seen.delete(key), `a second delete of ${key}`);
-        else {
-          assert.equal(event.kv.version, (seen.get(key) ?? 0) + 1, `the version of ${key}`);
-          seen.set(key, event.kv.version);
-        }
-      }
-    }
-  };
-  read().catch((error) => isOver || lab.problems.report('watch', `${name}: ${error.code} ${error.message}`));
-  let lock;
-  return {
-    seen,
-    async lock() {
-      lock = await kv.lock(`{held-by-${name}}`, { ttl: '30s' });
-    },
-    async finish() {
-      lock.signal.throwIfAborted();
-      assert.ok((await lock.guard(kv.txn()).set(`{held-by-${name}}/end`, 'x').commit()).succeeded);
-      await waitFor(lab, 400, async () => {
-        const rows = await kv.list({ keysOnly: true }).toArray();
-        return rows.length === seen.size && rows.every(({ key, version }) => seen.get(textOf(key)) === version);
-      });
-      isOver = true;
-    },
-  };
-}
-
-/** What a node has logged about splits. */
-function splitEvents(lab, { id }) {
-  const kinds = [logEvents.splitStarted, logEvents.splitCancelled, logEvents.splitDone];
-  const lines = readFileSync(join(lab.root, `node-${id}.log`), 'utf8')
-    .split('\n')
-    .slice(0, -1);
-  return lines
-    .filter((line) => kinds.some((kind) => line.includes(`"event":"${kind}"`)))
-    .map((line) => JSON.parse(line));
 }
 
 /** Resolves with a node that has begun another split, and not ended it. */

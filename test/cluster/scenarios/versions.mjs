@@ -3,11 +3,9 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { FEATURE_LEVEL_MAX } from '../../../packages/core/dist/kv/feature-level.js';
-import { until } from '../../crash/lib/cluster.mjs';
 import { SCRIPT } from '../../crash/lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
-import { requireKeyspace, requireKeyspaceRefusal } from '../lib/newer-operations.mjs';
+import { requireKeyspace, requireKeyspaceRefusal, requireNewestLevel } from '../lib/newer-operations.mjs';
 import { KEYSPACES_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 
@@ -157,16 +155,6 @@ async function requireSharedValues({ current, [RECIPES_COMMIT]: older, [KEYSPACE
     assert.ok(job.value === largest, 'the largest job is whole');
     await job.done();
   }
-}
-
-async function requireNewestLevel(lab) {
-  let levels;
-  const isSo = await until(30_000, async () => {
-    const statuses = [...(await lab.cluster.statuses()).values()];
-    levels = statuses.flatMap(({ shards }) => shards.map(({ featureLevel }) => featureLevel));
-    return levels.every((level) => level === FEATURE_LEVEL_MAX) || undefined;
-  });
-  assert.ok(isSo, `feature levels after the upgrade: ${levels}`);
 }
 
 /**

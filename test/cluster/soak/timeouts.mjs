@@ -1,7 +1,10 @@
 /** How a soak copes with a machine that stalls for a while, as an application would. */
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** The timeout of calls, and the ttl of the locks and jobs of clients that stay. */
 export const PATIENCE_MS = 120_000;
+/** A longer wait is printed with its reason. */
+const NOTE_MS = 20_000;
 
 /** Clients that come and go have short leases, which a stall can outlast. Any other error is a failure. */
 export function isTimeout(error) {
@@ -9,3 +12,44 @@ export function isTimeout(error) {
 }
 
 export const PATIENT = { timeoutMs: PATIENCE_MS, connectTimeoutMs: PATIENCE_MS };
+
+/** Repeats `check` until it does not throw, and resolves with its result. In the end, it throws the last error. */
+export async function eventually(check, pauseMs = 500) {
+  const startMs = performance.now();
+  let noteMs = NOTE_MS;
+  for (;;) {
+    try {
+      return await check();
+    } catch (error) {
+      const waitedMs = performance.now() - startMs;
+      if (waitedMs > 2 * PATIENCE_MS) throw error;
+      if (waitedMs > noteMs) {
+        console.log(`  soak, still waiting: ${error.message}`);
+        noteMs = 2 * waitedMs;
+      }
+    }
+    await sleep(pauseMs);
+  }
+}
+
+/** Resolves with the result of `step`. If that fails or hangs, it reports a problem, so that the soak can go on. */
+export async function attempt(lab, name, step) {
+  const ended = new AbortController();
+  const overdue = async () => {
+    await sleep(5 * PATIENCE_MS, undefined, { signal: ended.signal });
+    throw new Error('it does not end');
+  };
+  try {
+    return await Promise.race([step(), overdue()]);
+  } catch (error) {
+    lab.problems.report(name, error.stack);
+    return undefined;
+  } finally {
+    ended.abort();
+  }
+}
+
+/** Resolves early if the signal aborts. */
+export function pause(ms, signal) {
+  return sleep(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
+}

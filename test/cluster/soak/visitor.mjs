@@ -1,13 +1,13 @@
 /**
- * A program that is about to be killed: `visitor.mjs ADDRESS NAME`. Its clients hold a lease, watches, a lock and a job,
- * and wait for the lock. It sends the id of its job when it has all that, or null after a timeout.
+ * A program that is about to be killed: `visitor.mjs ADDRESS NAME OPTIONS`. Its clients hold a lease, watches, a lock
+ * and a job, and wait for the lock. It sends the id of its job when it has all that, or null after a timeout.
  */
 import { connect } from '@kvorum/client';
-import { isTimeout, PATIENT } from './timeouts.mjs';
+import { isTimeout } from './timeouts.mjs';
 
 const CLIENTS = 5;
 const TTL = '3s';
-const [address, name] = process.argv.slice(2);
+const [address, name, options] = process.argv.slice(2);
 
 process.on('disconnect', () => process.exit(1));
 process.on('uncaughtException', (error) => {
@@ -17,7 +17,7 @@ process.on('uncaughtException', (error) => {
 
 // A killed client leaves its session for an hour, so only one has a session.
 const clients = await Promise.all(
-  Array.from({ length: CLIENTS }, (_, n) => connect(address, { ...PATIENT, session: n === 0 })),
+  Array.from({ length: CLIENTS }, (_, n) => connect(address, { ...JSON.parse(options), session: n === 0 })),
 );
 const [holder, waiter] = clients;
 const job = await holder.queue('abandoned', { timeout: TTL }).take();

@@ -1,15 +1,14 @@
 /**
- * The kinds of work in a soak. Each gets `{ lab, newClient, signal }`, works at a fixed rate until the signal aborts,
- * checks every result, and resolves with what it has done, in words. All names are new, so that whatever is kept by name
- * grows.
+ * The kinds of work in a soak. Each gets what `setUp` returns, with `ledgers` and a `signal`. It works at a fixed rate
+ * until the signal aborts, checks every result, and resolves with a summary. Most names are new, so that
+ * whatever is kept by name grows.
  */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kvorum/client';
-import { until } from '../../crash/lib/cluster.mjs';
-import { isTimeout, PATIENCE_MS, PATIENT } from './timeouts.mjs';
+import { SHARDED } from './set-up.mjs';
+import { eventually, isTimeout, PATIENCE_MS, pause } from './timeouts.mjs';
 
 const TTL_MS = 5_000;
 const KEYS_AT_ONCE = 84;
@@ -20,10 +19,17 @@ const STEPS_MIN = 0.8;
 /** The result of a step that does not count. */
 const TIMED_OUT = 'timed out';
 
-export const kindsOfWork = [expiringKeys, firstPages, lockTurns, jobs, closingClients, killedClients];
+export const kindsOfWork = [ledgerWrites, expiringKeys, firstPages, lockTurns, jobs, closingClients, killedClients];
+
+async function ledgerWrites({ lab, ledgers, signal }) {
+  const steps = await repeat('ledgers', 1_500, { lab, signal }, (step) =>
+    Promise.all(ledgers.map((ledger) => ledger.step(step))),
+  );
+  return `${steps * ledgers.length} writes and as many increments`;
+}
 
 /** A watch must see each key come once, and expire once, but not early. */
-async function expiringKeys({ newClient, signal }) {
+async function expiringKeys({ lab, newClient, signal }) {
   const client = await newClient();
   const open = new Map();
   const watch = client.watch({ prefix: 'ttl/' });
@@ -44,10 +50,10 @@ async function expiringKeys({ newClient, signal }) {
     return client.set(key, VALUE, { ttl: TTL_MS });
   };
   const write = async () => {
-    const steps = await repeat('keys', 1_000, signal, (step) =>
+    const steps = await repeat('keys', 3_000, { lab, signal }, (step) =>
       Promise.all(Array.from({ length: KEYS_AT_ONCE }, (_, n) => put(`ttl/${step}/${n}`))),
     );
-    await eventually('all keys expire', () => open.size === 0);
+    await eventually(() => assert.equal(open.size, 0, 'keys that have not expired'));
     await client.set('ttl/end', '', { ttl: 1 });
     return steps;
   };
@@ -60,15 +66,17 @@ async function expiringKeys({ newClient, signal }) {
  * A list with more rows than its limit delays compaction for five minutes, since its reader may ask for the next page.
  * A queue with a backlog makes such lists by chance. With one all the time, the history has a steady size.
  */
-async function firstPages({ newClient, signal }) {
+async function firstPages({ lab, newClient, signal }) {
   const client = await newClient();
-  const steps = await repeat('lists', 5_000, signal, () => client.list({ prefix: 'ttl/', limit: 1 }).toArray());
+  const steps = await repeat('lists', 10_000, { lab, signal }, () =>
+    client.list({ prefix: 'ttl/', limit: 1 }).toArray(),
+  );
   await client.close();
   return `${steps} lists`;
 }
 
 /** Two clients read and write a counter under a lock: with two holders, it would miss a turn. */
-async function lockTurns({ newClient, signal }) {
+async function lockTurns({ lab, newClient, signal }) {
   const clients = [await newClient(), await newClient()];
   const turn = async (client, name) => {
     const lock = await client.lock(name, { ttl: PATIENCE_MS });
@@ -77,7 +85,7 @@ async function lockTurns({ newClient, signal }) {
     await txn.json.set('turns', turns + 1).commit();
     await lock.release();
   };
-  const steps = await repeat('locks', 3_000, signal, (step) =>
+  const steps = await repeat('locks', 10_000, { lab, signal }, (step) =>
     Promise.all(clients.map((client) => turn(client, `turn-${step}`))),
   );
   assert.equal((await clients[0].json.get('turns')).value, steps * clients.length, 'the turns under locks');
@@ -86,41 +94,45 @@ async function lockTurns({ newClient, signal }) {
   return `${steps * clients.length} lock turns`;
 }
 
-/** Some jobs are delayed and some fail once. Each must succeed once. */
-async function jobs({ lab, newClient, signal }) {
-  const [producer, worker] = [await newClient(), await newClient()];
+/** Old and new producers and workers share a queue. Some jobs are delayed and some fail once. Each succeeds once. */
+async function jobs({ lab, old, newClient, signal }) {
+  const clients = [await newClient(old), await newClient()];
+  const queues = clients.map((client) => client.keyspace(SHARDED).queue('jobs', { timeout: PATIENCE_MS }));
   const open = new Set();
-  const run = ({ value, attempt }) => {
-    if (value % 10 === 0 && attempt === 1) throw new Error('a planned failure');
-    if (!open.delete(value)) lab.problems.report('queue', `job ${value} ran again`);
-  };
+  const done = [0, 0];
+  const planned = new Error('a planned failure');
   const end = new AbortController();
-  const queue = producer.queue('jobs');
-  const add = (n) => {
+  const work = (queue, at) => {
+    const run = ({ value, attempt }) => {
+      if (value % 10 === 0 && attempt === 1) throw planned;
+      if (!open.delete(value)) lab.problems.report('jobs', `job ${value} ran again`);
+      done[at] += 1;
+    };
+    const onError = (error) => error === planned || lab.problems.report('jobs', error.stack);
+    // With room for all jobs, the new worker would leave none to the old one.
+    return queue.work(run, { concurrency: 2, signal: end.signal, onError });
+  };
+  const add = (queue, n) => {
     open.add(n);
     return queue.add(n, n % 10 === 5 ? { delay: '2s' } : {});
   };
   const produce = async () => {
-    const steps = await repeat('jobs', 3_000, signal, (step) =>
-      Promise.all(Array.from({ length: JOBS_AT_ONCE }, (_, n) => add(step * JOBS_AT_ONCE + n))),
+    await repeat('jobs', 10_000, { lab, signal }, (step) =>
+      Promise.all(Array.from({ length: JOBS_AT_ONCE }, (_, n) => add(queues[step % 2], step * JOBS_AT_ONCE + n))),
     );
-    await eventually('all jobs are done', () => open.size === 0);
-    end.abort();
-    return steps;
+    await eventually(() => assert.deepEqual([...open], []));
   };
-  const working = worker
-    .queue('jobs', { timeout: PATIENCE_MS })
-    .work(run, { concurrency: JOBS_AT_ONCE, signal: end.signal, onError: () => undefined });
-  const [steps] = await Promise.all([produce(), working]);
-  assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });
-  await Promise.all([producer.close(), worker.close()]);
-  return `${steps * JOBS_AT_ONCE} jobs`;
+  await Promise.all([produce().finally(() => end.abort()), ...queues.map(work)]);
+  assert.deepEqual(await queues[1].counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });
+  assert.ok(!done.includes(0), `jobs of the old and the new worker: ${done.join()}`);
+  await Promise.all(clients.map((client) => client.close()));
+  return `${done[0] + done[1]} jobs (${done[0]} by the old worker)`;
 }
 
 /** Each closes with an open watch, and leaves its lease to expire. */
-async function closingClients({ lab, signal }) {
-  const steps = await repeat('closing clients', 2_000, signal, async (step) => {
-    const client = await connect(lab.anyAddress(), PATIENT);
+async function closingClients({ lab, clientOptions, signal }) {
+  const steps = await repeat('closing clients', 10_000, { lab, signal }, async (step) => {
+    const client = await connect(lab.anyAddress(), clientOptions);
     try {
       const key = `guests/${step}`;
       const watch = client.watch({ key });
@@ -140,13 +152,14 @@ async function closingClients({ lab, signal }) {
 }
 
 /** The lock, the job and the keys of a killed program must become free. */
-async function killedClients({ lab, newClient, signal }) {
+async function killedClients({ lab, clientOptions, newClient, signal }) {
   const heir = await newClient();
   const queue = heir.queue('abandoned', { timeout: PATIENCE_MS });
-  const steps = await repeat('killed clients', 10_000, signal, async (step) => {
+  const steps = await repeat('killed clients', 30_000, { lab, signal }, async (step) => {
     const name = `visitor-${step}`;
     await queue.add(step, { id: name });
-    const child = fork(new URL('visitor.mjs', import.meta.url), [lab.anyAddress(), name]);
+    const args = [lab.anyAddress(), name, JSON.stringify(clientOptions)];
+    const child = fork(new URL('visitor.mjs', import.meta.url), args);
     const exited = once(child, 'exit');
     const [held] = await Promise.race([once(child, 'message'), exited.then((end) => [end])]);
     child.kill('SIGKILL');
@@ -165,19 +178,20 @@ async function killedClients({ lab, newClient, signal }) {
 }
 
 /** Runs one step after the other, on average one each `everyMs`. Resolves with the number of those that count. */
-async function repeat(name, everyMs, signal, step) {
+async function repeat(name, everyMs, { lab, signal }, step) {
   const startMs = performance.now();
   let steps = 0;
   for (let n = 0; !signal.aborted; n += 1) {
-    if ((await step(n)) === TIMED_OUT) console.log(`  soak, ${name}: step ${n} timed out`);
-    else steps += 1;
-    await sleep(Math.max(0, startMs + steps * everyMs - performance.now()));
+    try {
+      if ((await step(n)) === TIMED_OUT) console.log(`  soak, ${name}: step ${n} timed out`);
+      else steps += 1;
+    } catch (error) {
+      lab.problems.report(name, `step ${n}: ${error.stack}`);
+      await pause(everyMs, signal);
+    }
+    await pause(startMs + steps * everyMs - performance.now(), signal);
   }
   const planned = Math.floor((performance.now() - startMs) / everyMs);
-  assert.ok(steps >= planned * STEPS_MIN, `${name}: only ${steps} of ${planned} steps were done`);
+  if (steps < planned * STEPS_MIN) lab.problems.report(name, `only ${steps} of ${planned} steps were done`);
   return steps;
-}
-
-async function eventually(what, isSo) {
-  assert.ok(await until(PATIENCE_MS, () => isSo() || undefined), `${what} within ${PATIENCE_MS} ms`);
 }

@@ -1,11 +1,21 @@
 /** HTTP over persistent connections, for a caller that must know whether a request without an answer was sent. */
 import * as http from 'node:http';
+import * as https from 'node:https';
 
 /** Longer than a node's own timeout, so that its answer about the outcome arrives. */
 const TIMEOUT_MS = 6000;
+const AGENT = { keepAlive: true, maxFreeSockets: 256 };
 
 export class HttpClient {
-  #agent = new http.Agent({ keepAlive: true, maxFreeSockets: 256 });
+  /** Sent with every request. */
+  headers = {};
+  #agent = new http.Agent(AGENT);
+
+  /** Later requests use TLS, and trust this authority. */
+  useTls(ca) {
+    this.#agent.destroy();
+    this.#agent = new https.Agent({ ...AGENT, ca });
+  }
 
   /**
    * `where`: a loopback port, or `host:port`. Never rejects. `answer`: status, headers and the whole body. `notSent`:
@@ -16,8 +26,9 @@ export class HttpClient {
     return new Promise((resolve) => {
       const length = body === undefined ? {} : { 'Content-Length': body.length };
       const [host, port] = typeof where === 'number' ? ['127.0.0.1', where] : where.split(':');
-      const options = { host, port, method, path, headers: { ...headers, ...length }, agent: this.#agent };
-      const request = http.request(options, (response) => {
+      const agent = this.#agent;
+      const options = { host, port, method, path, headers: { ...this.headers, ...headers, ...length }, agent };
+      const request = (agent instanceof https.Agent ? https : http).request(options, (response) => {
         const chunks = [];
         response.on('data', (chunk) => chunks.push(chunk));
         response.on('error', () => finish({ kind: 'noAnswer' }));

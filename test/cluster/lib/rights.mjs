@@ -1,0 +1,29 @@
+/** Turns rights on, as an operator does. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { kvorum } from './commands.mjs';
+
+/**
+ * Creates a `keyspace` and a user with `grants`, both given as words of their commands. Each command runs `script` with
+ * `flags`. Resolves with the user's `token`, and with `asRoot(line, ...words)`, which types a command of this version.
+ */
+export async function closeCluster(lab, { keyspace, grants, script, flags = [] }) {
+  const type = (line, ...more) =>
+    kvorum([...line.split(' '), ...more, ...flags], { script, endpoint: lab.anyAddress() });
+  const passwordFile = join(lab.root, 'password');
+  writeFileSync(passwordFile, 'the password of this test', { mode: 0o600 });
+  await type(`keyspace create ${keyspace}`);
+  await type('role add shop');
+  for (const grant of grants) await type(`role grant shop ${grant}`);
+  await type('role grant anonymous observe');
+  await type('user add shop --role shop --no-password');
+  const token = tokenIn(await type('token create test --for shop'));
+  await type('auth enable --new-password-file', passwordFile);
+  const root = [...flags, '--user', 'root', '--password-file', passwordFile];
+  const asRoot = (line, ...more) => kvorum([...line.split(' '), ...more, ...root], { endpoint: lab.anyAddress() });
+  return { token, asRoot };
+}
+
+export function tokenIn(output) {
+  return /kvt_\S+/.exec(output)[0];
+}
