@@ -168,6 +168,23 @@ test('a TLS handshake has a time limit, even if the client keeps sending', async
   assert.deepEqual(errors, Array(2).fill('127.0.0.1: the TLS handshake took too long'));
 });
 
+test('a client that leaves before or in its TLS handshake is closed without a warning', async (context) => {
+  const { port, errors } = await startOwnServer(context, {}, { tls: pair });
+  for (const sent of [[], [0x16, 3, 1, 0x40, 0]]) {
+    await readAll(connect({ port, host: '127.0.0.1' }).end(Buffer.from(sent)));
+    assert.deepEqual(errors, []);
+  }
+});
+
+test('after the TLS handshake, a client may end its side', async (context) => {
+  const { port, http } = await startOwnServer(context, {}, { tls: pair });
+  const accepted = once(http, 'connection');
+  const socket = connectTls({ port, ca, servername: 'localhost', ALPNProtocols: ['http/1.1'] });
+  socket.end('GET /half HTTP/1.1\r\nHost: a\r\n\r\n');
+  assert.match(await readAll(socket), /200 OK[^]*GET \/half/);
+  assert.equal((await accepted)[0].allowHalfOpen, true);
+});
+
 test('closing ends TLS handshakes', async (context) => {
   const { port, listener, errors } = await startOwnServer(context, {}, { tls: pair });
   const silent = connect({ port, host: '127.0.0.1' });

@@ -138,6 +138,7 @@ export class GrpcListener {
     return new TlsGate(
       {
         onSecure: (socket) => {
+          socket.allowHalfOpen = socketOptions.allowHalfOpen;
           if (socket.alpnProtocol === 'h2') this.#giveToGrpc(socket);
           else if (socket.alpnProtocol === 'http/1.1') this.#giveToHttp(socket);
           else this.#sniff(socket);

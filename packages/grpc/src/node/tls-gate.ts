@@ -15,7 +15,7 @@ import {
 import { describeTlsFailure } from './tls-failure.js';
 
 export interface TlsGateDeps {
-  /** The handshake is complete. The receiver must add an error handler in the same turn. */
+  /** The handshake is complete, and `allowHalfOpen` is off. The receiver must add an error handler in the same turn. */
   onSecure(socket: TLSSocket): void;
   /** `reason` is a text that refers to the peer as "it". Not called for peers that only disconnect, as probes do. */
   onFailed(reason: string, remoteHost: string): void;
@@ -81,6 +81,8 @@ export class TlsGate {
         this.#closingHost = '';
       });
     });
+    // The TLS socket inherits this. Half-open, that of a peer that has gone would stay until the time limit.
+    socket.allowHalfOpen = false;
     this.#server.emit('connection', socket);
   }
 
