@@ -69,6 +69,16 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     ...{ boundedReaders: 1, thinkMs: 40, keys: 5, clients: 12, heartbeatMs: 50, electionTimeoutMs: 300 },
     ...{ faults: ['isolateLeader', 'pause'], faultsMs: 8000, faultLastsMs: 2000 },
   },
+  // A delete, its compaction and a restart must all come between two saves of the index.
+  savedKeyOutlivesRecord: {
+    ...{ ...fewFeatures, nodes: 1, failpoints: [], clients: 12, thinkMs: 30, keys: 40, valueBytesMax: 10 },
+    ...{ storeCheckMs: 8000, flushAgeMs: 20, faults: ['processKill'], faultEveryMs: 1500, faultLastsMs: 100 },
+  },
+  // The watch must resume behind an event of its keys.
+  progressOvertakesEvent: {
+    ...{ ...fewFeatures, ...three, clients: 4, thinkMs: 50, keys: 2, progressShare: 0.5 },
+    ...{ faults: ['processKill'], faultsMs: 5000 },
+  },
   leaderCountsTimeTwice: expiring,
   // The leader deletes expired keys once per heartbeat: until then a read and a write can disagree.
   expiredKeyComesBack: { ...expiring, lifeEveryMs: 20, heartbeatMs: 200, electionTimeoutMs: 1000, latencyMs: 1 },
