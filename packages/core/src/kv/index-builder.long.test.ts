@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
+import { compareBytes } from '../base/bytes.js';
 import { IndexBuilder } from './index-builder.js';
+import { IndexItems } from './index-items.js';
 import { KeyIndex, type Scan } from './key-index.js';
 import { KeyValueReader } from './key-value.js';
 import { Lifetimes } from './lifetimes.js';
@@ -92,16 +94,40 @@ class Indexed {
   }
 }
 
-function check(records: readonly Written[], builtCount: number, bytesMax: number, costMax: number): void {
+/** The saved index of these records, in parts of 1, 3, 9… keys. */
+function* savedParts(records: readonly Written[]): Generator<Uint8Array> {
+  const keyOf = ({ fields }: Written) => fields.keyBytes.subarray(fields.keyStart, fields.keyEnd);
+  const newest = new Map(records.map((record) => [keyOf(record).join(), record]));
+  const live = [...newest.values()].filter(({ fields }) => fields.version > 0);
+  live.sort((a, b) => compareBytes(keyOf(a), keyOf(b)));
+  for (let count = 1; live.length > 0; count *= 3) {
+    const items = new IndexItems(0);
+    for (const one of live.splice(0, count)) items.add(one.fields, one.sub, one.deadlineMs, one.recordBytes);
+    yield items.bytes.subarray(0, items.usedBytes);
+  }
+}
+
+function check(
+  records: readonly Written[],
+  builtCount: number,
+  bytesMax: number,
+  costMax: number,
+  savedCount = 0,
+): void {
   const [built, incremental] = [new Indexed(), new Indexed()];
   const builder = new IndexBuilder(built.index, built.lifetimes, 0, bytesMax);
   const drain = (): void => {
     while (builder.slice(costMax)) assert.ok(builder.isFull);
   };
-  for (const record of records.slice(0, builtCount)) {
+  for (const [at, record] of records.slice(0, builtCount).entries()) {
     if (builder.isFull) drain();
-    builder.add(record.fields, record.sub, record.deadlineMs, record.recordBytes);
+    if (at >= savedCount || record.fields.version === 0)
+      builder.add(record.fields, record.sub, record.deadlineMs, record.recordBytes);
     incremental.put(record);
+  }
+  for (const part of savedParts(records.slice(0, savedCount))) {
+    builder.addSaved(part);
+    drain();
   }
   drain();
   const changedAfter = records[Math.floor(builtCount * 0.98)]?.fields.modRevision ?? 0;
@@ -129,6 +155,23 @@ test('an index that was built in bulk answers like one that got each record by i
     ),
     { numRuns: 12 },
   );
+});
+
+test('the same holds if a saved index replaces the first records', () => {
+  fc.assert(
+    fc.property(
+      fc.integer(),
+      fc.noBias(fc.nat(600)),
+      fc.constantFrom(0, 1, 100, 600),
+      fc.uniqueArray(fc.nat(keyShapes.length - 1), { minLength: 1 }),
+      fc.constantFrom(5000, 1 << 28, 1 << 28),
+      (seed, saved, newer, shapes, bytesMax) =>
+        check(recordsOf(seed, saved + newer + 100, shapes), saved + newer, bytesMax, 1, saved),
+    ),
+    { seed: 1, numRuns: 30 },
+  );
+  // More than one step of the merge lies between two saved keys.
+  check(recordsOf(1, 12_000, [6]), 12_000, 1 << 28, 1, 4);
 });
 
 test('the same holds for no records, and for more than one step of the sort takes', () => {

@@ -3,9 +3,11 @@
  * a random place, which misses the CPU's caches. So the builder collects what the index needs of each record in one
  * buffer, sorts that by key, and appends the newest record of each key to the tree.
  *
- * The buffer has a limit. What comes after the first full one is sorted, too, and merged into the tree. So are the
- * records that come after a saved index.
+ * A saved index is in order already. It is merged with the sorted records, so its keys are appended, too.
+ *
+ * The buffer has a limit. What comes after the first full one is also sorted, but has to be inserted.
  */
+import { assert } from '../base/assert.js';
 import { IndexItems, KEY_AT } from './index-items.js';
 import type { KeyIndex } from './key-index.js';
 import { KeySort } from './key-sort.js';
@@ -17,8 +19,10 @@ import type { RevisionSet } from './revision-set.js';
 export const BUILDER_BYTES_MAX = 256 << 20;
 
 const FIRST_BYTES = 1024;
-/** Items in one step of handing them to the sort. */
+/** Items in one step. */
 const STEP_ITEMS = 4096;
+/** Of storing an item, in the units of `key-sort.ts`. */
+const STORE_COST = 12;
 
 /** Call `add` for each record. Whenever it `isFull`, and at the end, call `slice` until that returns false. */
 export class IndexBuilder {
@@ -27,9 +31,14 @@ export class IndexBuilder {
   readonly #bytesMax: number;
   readonly #items: IndexItems;
   #count = 0;
-  /** The sort that is under way; it yields how much it has done. */
-  #sorting: Iterator<number> | undefined;
-  /** The index was empty when that sort or the saved index began, so each key is above all that it has. */
+  /** Once they are sorted: the newest item of each key, and how many of these are done. */
+  #sorted: Int32Array | undefined;
+  #doneCount = 0;
+  /** The present part of a saved index. */
+  readonly #saved = new IndexItems(0);
+  /** What `slice` continues; it yields the cost of each step. */
+  #work: Iterator<number> | undefined;
+  /** The index was empty when the sort began, so each key is above all that it has. */
   #isAppending = false;
   readonly #key = new KeyValueReader();
 
@@ -44,7 +53,7 @@ export class IndexBuilder {
 
   /** No record may be added before `slice` has returned false. */
   get isFull(): boolean {
-    return this.#items.usedBytes >= this.#bytesMax || this.#sorting !== undefined;
+    return this.#items.usedBytes >= this.#bytesMax || this.#work !== undefined;
   }
 
   /** Adds a record that is newer than all others. `fields` are those of its KeyValue. */
@@ -53,15 +62,13 @@ export class IndexBuilder {
     this.#count += 1;
   }
 
-  /** Moves collected records into the index, for about `costMax` (`key-sort.ts`). False when all are there. */
+  /** Moves the part, or else the records, into the index, for about `costMax` (`key-sort.ts`). False when done. */
   slice(costMax: number): boolean {
-    this.#sorting ??= this.#sort();
+    this.#work ??= this.#storeRecords();
     for (let cost = 0; cost < costMax; ) {
-      const step = this.#sorting.next();
+      const step = this.#work.next();
       if (step.done === true) {
-        this.#sorting = undefined;
-        this.#items.usedBytes = 0;
-        this.#count = 0;
+        this.#work = undefined;
         return false;
       }
       cost += step.value;
@@ -70,28 +77,75 @@ export class IndexBuilder {
   }
 
   /**
-   * Puts a part of a saved index into the tree. Not during a sort; `endAppending` follows the last part.
+   * Adds the next part of a saved index, after all records. Then call `slice` until it returns false.
    *
    * @param stored only keys with these records; default: all
    */
   addSaved(part: Uint8Array, stored?: RevisionSet): void {
-    this.#isAppending ||= this.#index.keys === 0;
-    const items = IndexItems.of(part);
-    for (let item = 0; item < items.usedBytes; item = items.after(item))
-      if (stored === undefined || stored.has(items.mainOf(item), items.subOf(item))) this.#store(items, item);
+    assert(this.#work === undefined, 'the index builder has slices left');
+    this.#saved.load(part);
+    this.#work = this.#storeSaved(stored);
   }
 
-  endAppending(): void {
+  *#storeRecords(): Generator<number> {
+    const sorted = this.#sorted ?? (yield* this.#sort());
+    for (let at = this.#doneCount; at < sorted.length; at += STEP_ITEMS)
+      yield this.#storeAll(sorted.subarray(at, at + STEP_ITEMS));
     if (this.#isAppending) this.#index.endAppending();
-    this.#isAppending = false;
+    this.#sorted = undefined;
+    this.#items.usedBytes = 0;
+    this.#count = 0;
   }
 
-  *#sort(): Generator<number> {
-    this.#isAppending = this.#index.keys === 0;
-    const sort = new KeySort(this.#items.bytes.buffer, this.#count, (key) => this.#store(this.#items, key - KEY_AT));
+  #storeAll(items: Int32Array): number {
+    for (const item of items) this.#store(this.#items, item);
+    return items.length * STORE_COST;
+  }
+
+  *#storeSaved(stored: RevisionSet | undefined): Generator<number> {
+    const sorted = this.#sorted ?? (yield* this.#sort());
+    let item = this.#merge(0, sorted, stored);
+    for (; item < this.#saved.usedBytes; item = this.#merge(item, sorted, stored)) yield STEP_ITEMS * STORE_COST;
+  }
+
+  /** Stores saved items from `first` on, and the sorted ones between them, for one step. Returns the next saved item. */
+  #merge(first: number, sorted: Int32Array, stored: RevisionSet | undefined): number {
+    const saved = this.#saved;
+    const items = this.#items;
+    let item = first;
+    for (let count = 0; count < STEP_ITEMS && item < saved.usedBytes; count += 1) {
+      const other = this.#doneCount < sorted.length ? (sorted[this.#doneCount] ?? 0) : -1;
+      const order = other < 0 ? -1 : saved.compareKeys(item, items, other);
+      if (order > 0) {
+        this.#store(items, other);
+        this.#doneCount += 1;
+        continue;
+      }
+      const main = saved.mainOf(item);
+      const sub = saved.subOf(item);
+      // A sorted item can be the older one: a tombstone from before the save.
+      const isNewest = order < 0 || (main - items.mainOf(other) || sub - items.subOf(other)) > 0;
+      if (isNewest && (stored === undefined || stored.has(main, sub))) {
+        this.#store(saved, item);
+        if (order === 0) this.#doneCount += 1;
+      }
+      item = saved.after(item);
+    }
+    return item;
+  }
+
+  *#sort(): Generator<number, Int32Array> {
+    const sorted = new Int32Array(this.#count);
+    let keys = 0;
+    const sort = new KeySort(this.#items.bytes.buffer, this.#count, (key) => {
+      sorted[keys++] = key - KEY_AT;
+    });
     for (let item = 0; item < this.#items.usedBytes; item = this.#addToSort(sort, item)) yield STEP_ITEMS;
     yield* sort.run();
-    this.endAppending();
+    this.#isAppending = this.#index.keys === 0;
+    this.#doneCount = 0;
+    this.#sorted = sorted.subarray(0, keys);
+    return this.#sorted;
   }
 
   /** One step from the item `first` on; returns the next item. */
@@ -129,7 +183,7 @@ export class IndexBuilder {
     state.recordBytes = words[word + 11] ?? 0;
     this.#lifetimes.change(state, key, state.sub, numbers[number + 3] ?? 0);
     if (isKnown) index.update();
-    else if (this.#isAppending) index.append(key.keyBytes, key.keyStart, key.keyEnd);
+    else if (this.#isAppending) index.append(bytes, words, key.keyStart, key.keyEnd);
     else index.insert(key.keyBytes, key.keyStart, key.keyEnd);
   }
 }

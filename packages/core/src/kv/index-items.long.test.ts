@@ -61,8 +61,10 @@ function rebuilt(
     rebuild.add(main, sub, record);
     return true;
   });
-  for (const part of parts) rebuild.addSaved(part);
-  rebuild.endSaved();
+  for (const part of parts) {
+    rebuild.addSaved(part);
+    while (rebuild.indexSlice(1));
+  }
   return rebuild.finish();
 }
 

@@ -27,12 +27,11 @@ export class IndexItems {
     this.#resize(roomBytes);
   }
 
-  /** A copy of the used bytes of other items. */
-  static of(bytes: Uint8Array): IndexItems {
-    const items = new IndexItems(bytes.length);
-    items.bytes.set(bytes);
-    items.usedBytes = bytes.length;
-    return items;
+  /** Replaces all items by a copy of the used bytes of others. */
+  load(bytes: Uint8Array): void {
+    if (bytes.length > this.bytes.length) this.#resize(bytes.length);
+    this.bytes.set(bytes);
+    this.usedBytes = bytes.length;
   }
 
   /** `fields` are those of the record's KeyValue. */
@@ -67,6 +66,23 @@ export class IndexItems {
 
   after(item: number): number {
     return item + itemBytes(this.words[(item >>> 2) + 12] ?? 0);
+  }
+
+  /** Negative if the key of `item` is below that of `other`, which is one of `others`. */
+  compareKeys(item: number, others: IndexItems, other: number): number {
+    const word = (item + KEY_AT) >>> 2;
+    const otherWord = (other + KEY_AT) >>> 2;
+    const length = this.words[word - 1] ?? 0;
+    const otherLength = others.words[otherWord - 1] ?? 0;
+    const shared = Math.min(length, otherLength);
+    let equalWords = 0;
+    while (equalWords < shared >>> 2 && this.words[word + equalWords] === others.words[otherWord + equalWords])
+      equalWords += 1;
+    for (let at = KEY_AT + 4 * equalWords; at < KEY_AT + shared; at += 1) {
+      const difference = (this.bytes[item + at] ?? 0) - (others.bytes[other + at] ?? 0);
+      if (difference !== 0) return difference;
+    }
+    return length - otherLength;
   }
 
   #resize(bytes: number): void {

@@ -220,13 +220,14 @@ export class KeyIndex {
   /**
    * Fills a new index: adds `key[start, end)` with `state`, without a search. The key must be above all others. Nothing
    * else may be called before `endAppending`.
+   *
+   * @param keyWords the memory of `key`, in which `start` begins a word
    */
-  append(key: Uint8Array, start: number, end: number): void {
-    // The path is that to the last leaf. The figures above it are updated only when it is full.
+  append(key: Uint8Array, keyWords: Uint32Array, start: number, end: number): void {
+    // The path is that to the last leaf. Its figures are outdated; a split sets those of the page that leaves it.
     const page = this.#page(0);
-    const slot = this.#pages.append(page, key, start, end);
+    const slot = this.#pages.append(page, key, keyWords, start, end);
     if (slot < 0) {
-      this.endAppending();
       this.#descend(key, start, end);
       this.insert(key, start, end);
       return;

@@ -27,7 +27,7 @@
  * Longer than 400 lines because every method depends on this layout.
  */
 import { assert } from '../base/assert.js';
-import { byteAt, cloneBytes, copyBytes, EMPTY_BYTES, readU32 } from '../base/bytes.js';
+import { byteAt, cloneBytes, copyBytes, EMPTY_BYTES } from '../base/bytes.js';
 import { KeyHeap } from './key-heap.js';
 import { PAGE_BYTES, PageSlabs } from './page-slabs.js';
 
@@ -65,7 +65,7 @@ export class KeyPages {
   touched = 0;
   readonly #slabs = new PageSlabs();
   /** Copy of a page while it is rewritten without gaps. */
-  readonly #scratch = new Uint8Array(PAGE_BYTES);
+  readonly #scratch = new Uint32Array(PAGE_BYTES / 4);
   /** Location of the key that `#findKey` found. */
   #keyBytes: Uint8Array = EMPTY_BYTES;
   #keyStart = 0;
@@ -295,7 +295,7 @@ export class KeyPages {
   }
 
   /** Adds an entry at the end of a leaf that has no prefix. Returns its slot, or -1 if it does not fit. */
-  append(page: number, key: Uint8Array, start: number, end: number): number {
+  append(page: number, key: Uint8Array, keyWords: Uint32Array, start: number, end: number): number {
     const words = this.#slabs.words(page);
     const base = this.#slabs.base(page);
     const header = base >>> 2;
@@ -309,7 +309,7 @@ export class KeyPages {
     const keyAt = base + at + LEAF_HEAD_BYTES;
     words[(keyAt >>> 2) - 1] = length;
     if (length > INLINE_KEY_BYTES_MAX) words[keyAt >>> 2] = this.heap.store(key, start, end);
-    else copyBytes(this.#slabs.bytes(page), keyAt, key, start, end);
+    else copyWords(words, keyAt, keyWords, start, storedBytes(length));
     return slot;
   }
 
@@ -334,13 +334,13 @@ export class KeyPages {
    */
   move(page: number, from: number, target: number): void {
     const count = this.count(page);
-    const source = this.#slabs.bytes(page);
+    const source = this.#slabs.words(page);
     const sourceBase = this.#slabs.base(page);
     for (let slot = from; slot < count; slot += 1) {
       const at = sourceBase + this.entry(page, slot);
       const length = this.entryBytes(page, slot);
       const to = this.#makeEntry(target, this.count(target), length);
-      copyBytes(this.#slabs.bytes(target), this.#slabs.base(target) + to, source, at, at + length);
+      copyWords(this.#slabs.words(target), this.#slabs.base(target) + to, source, at, length);
     }
     this.#dropSlots(page, from, count - from);
   }
@@ -388,20 +388,19 @@ export class KeyPages {
 
   /** Rewrites the page without gaps. */
   #squeeze(page: number): void {
-    const bytes = this.#slabs.bytes(page);
     const base = this.#slabs.base(page);
     const words = this.#slabs.words(page);
     const slots = (base + HEADER_BYTES) >>> 2;
-    this.#scratch.set(bytes.subarray(base, base + PAGE_BYTES));
+    this.#scratch.set(words.subarray(base >>> 2, (base + PAGE_BYTES) >>> 2));
     const head = this.#headBytes(page);
     let top = PAGE_BYTES;
     const count = this.count(page);
     for (let slot = 0; slot < count; slot += 1) {
       const from = this.entry(page, slot);
       // A rewritten entry may already cover the length of a later one, so read lengths from the copy.
-      const length = head + storedBytes(readU32(this.#scratch, from + head - 4));
+      const length = head + storedBytes(this.#scratch[(from + head - 4) >>> 2] ?? 0);
       top -= length;
-      copyBytes(bytes, base + top, this.#scratch, from, from + length);
+      copyWords(words, base + top, this.#scratch, from, length);
       words[slots + slot] = (words[slots + slot] ?? 0) - from + top;
     }
     this.setWord(page, 8, top);
@@ -449,6 +448,12 @@ export class KeyPages {
     }
     this.#keyEnd = this.#keyStart + length;
   }
+}
+
+/** Needs no view, unlike `copyBytes`. Offsets and length are in bytes, and multiples of 4. */
+function copyWords(target: Uint32Array, at: number, source: Uint32Array, start: number, length: number): void {
+  const end = (start + length) >>> 2;
+  for (let from = start >>> 2, to = at >>> 2; from < end; from += 1, to += 1) target[to] = source[from] ?? 0;
 }
 
 function align(key: Uint8Array, start: number, end: number): void {

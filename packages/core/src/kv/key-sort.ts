@@ -19,7 +19,7 @@ const FEW_WORDS = 24 * ROW_WORDS;
 /** Rows in one step of a pass. */
 const STEP_WORDS = 4096 * ROW_WORDS;
 /** Cost of visiting a key; looking at it in a pass costs 1. */
-const VISIT_COST = 16;
+const VISIT_COST = 4;
 
 /** The rows in the words [from, to). Their keys have the same first `depth` bytes. */
 interface Part {

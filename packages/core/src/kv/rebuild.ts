@@ -91,13 +91,9 @@ export class Rebuild {
     this.#builder.add(fields, sub, recordDeadline(record), record.length);
   }
 
-  /** Adds the next part of the saved index: after all records, and not while `isIndexDue`. */
+  /** Adds the next part of the saved index, after all records. Then call `indexSlice` until it returns false. */
   addSaved(part: Uint8Array): void {
     this.#builder.addSaved(part, this.#stored);
-  }
-
-  endSaved(): void {
-    this.#builder.endAppending();
   }
 
   /** The next `add` would take long, unless `indexSlice` is called until it returns false. */

@@ -20,8 +20,8 @@ export const indexBugs = {
     changes: [
       {
         file: `${KV}index-builder.ts`,
-        find: 'if (stored === undefined ||',
-        replace: 'if (planted || stored === undefined ||',
+        find: '(stored === undefined ||',
+        replace: '(planted || stored === undefined ||',
       },
     ],
   },

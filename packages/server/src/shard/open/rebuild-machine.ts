@@ -39,8 +39,12 @@ export async function rebuildMachine(
   const build = async (savedRevision?: number, parts?: AsyncIterable<Uint8Array>): Promise<StateMachine> => {
     const rebuild = new Rebuild({ store }, meta, { ...options, storeBytes: store.sizeBytes(), savedRevision });
     await addRecords(rebuild, store, sliceRecords, pause);
-    if (parts !== undefined) for await (const part of parts) rebuild.addSaved(part);
-    rebuild.endSaved();
+    if (parts !== undefined) {
+      for await (const part of parts) {
+        rebuild.addSaved(part);
+        while (rebuild.indexSlice()) await pause();
+      }
+    }
     while (rebuild.indexSlice()) await pause();
     return rebuild.finish();
   };

@@ -158,17 +158,26 @@ async function writeParts(file: DiskFile, shard: number, source: IndexSource): P
   return step.value;
 }
 
+/** The next part is read while the caller works on one. */
 async function* readParts(file: DiskFile, fileBytes: number, lastCrc: number): AsyncGenerator<Uint8Array> {
   let crc = 0;
-  for (let at = HEAD_BYTES; at < fileBytes; ) {
+  let items: Uint8Array | undefined;
+  for (let at = HEAD_BYTES; at < fileBytes; at += PART_HEAD_BYTES + items.length) {
     const [length = 0, partCrc] = new Uint32Array((await readAt(file, at, PART_HEAD_BYTES)).buffer);
     if (length === 0 || length > PART_BYTES_MAX) throw new SavedIndexError(`wrong length at byte ${at}`);
-    const items = await readAt(file, at + PART_HEAD_BYTES, length);
+    const reading = readAt(file, at + PART_HEAD_BYTES, length);
+    const settled = Promise.allSettled([reading]);
+    try {
+      if (items !== undefined) yield items;
+    } finally {
+      // If the caller fails, the file is closed next.
+      await settled;
+    }
+    items = await reading;
     crc = crc32(items, crc);
     if (crc !== partCrc) throw new SavedIndexError(`wrong checksum at byte ${at}`);
-    yield items;
-    at += PART_HEAD_BYTES + length;
   }
+  if (items !== undefined) yield items;
   if (crc !== lastCrc) throw new SavedIndexError('its head belongs to other parts');
 }
 
