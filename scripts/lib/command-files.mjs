@@ -14,8 +14,10 @@ const POLYFILL = "process.getBuiltinModule ??= (await import('node:module')).cre
 /** Path → content. `node:vm` runs only scripts, so the second file is a function that launch.ts calls. */
 export async function commandFiles(lib) {
   const main = await singleFile('main', KEY_MODULES, { define: { 'import.meta.url': 'binUrl' } });
+  const bin = await singleFile('bin', ['./launch.js'], { banner: { js: POLYFILL } });
   return [
-    [join(lib, 'bin.js'), await singleFile('bin', ['./launch.js'], { banner: { js: POLYFILL } })],
+    // Tools such as publint take a file without an `import` or `export` statement for CommonJS.
+    [join(lib, 'bin.js'), `${bin}export {};\n`],
     [join(lib, 'key-commands.cjs'), `(async function (binUrl) {\n'use strict';\n${main}});\n`],
   ];
 }
