@@ -6,6 +6,7 @@ import { createRealClock, createRuntime, GrpcClient, socketConnector } from '../
 import { kvMethods } from '../packages/protocol/dist/etcd/kv.js';
 import { watchMethods } from '../packages/protocol/dist/etcd/watch.js';
 import { prepareEtcd, startEtcd } from '../test/oracles/etcd/server.mjs';
+import { medians, quotient, table } from './lib/comparison.mjs';
 import { cpuMicrosOf, startCluster } from './lib/node-processes.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
@@ -30,7 +31,7 @@ const OPENINGS = [
   { name: 'open on 5,000 streams', connections: 100, streams: OPENED, missed: 0 },
   { name: 'resume on 5,000 streams', connections: 100, streams: OPENED, missed: 1_000 },
 ];
-const LATER_ROUNDS = 3;
+const ROUNDS = 3;
 
 const runtime = createRuntime(createRealClock());
 const method = { ...watchMethods.watch, response: { decode: countEvents } };
@@ -117,42 +118,52 @@ async function measureOpening({ port, pid }, { connections, streams, missed }) {
   return cpu;
 }
 
-/** The first round includes the work of V8's compiler. */
-async function measureOpenings(server, load) {
-  const first = await measureOpening(server, load);
-  let sum = 0;
-  for (let round = 0; round < LATER_ROUNDS; round += 1) sum += await measureOpening(server, load);
-  return { first, later: sum / LATER_ROUNDS };
+/** For each server, its results of `rounds` rounds. They take turns, so that a slow minute of the machine hits both. */
+async function inTurns(servers, rounds, measureOne) {
+  const results = servers.map(() => []);
+  for (let round = 0; round < rounds; round += 1)
+    for (const [at, server] of servers.entries()) results[at].push(await measureOne(server));
+  return results;
 }
 
-await inScratch(async (folder) => {
-  const { program, problem } = await prepareEtcd();
-  if (problem !== undefined) console.log(`without etcd: ${problem}`);
+async function compareEvents(servers) {
+  const rows = [];
+  await inTurns(servers, 1, (server) => measure(server, { ...CASES[0], puts: 100 }));
+  for (const load of CASES) {
+    const [ours, theirs] = (await inTurns(servers, ROUNDS, (server) => measure(server, load))).map(medians);
+    figure(`${load.name}: events, compared with etcd`, ours.rate / theirs.rate, 'times', { least: 1.5 });
+    rows.push([load.name, quotient(ours.rate, theirs.rate), quotient(ours.cpu, theirs.cpu)]);
+  }
+  return table(['1,000 watchers of one prefix', 'events per second', 'CPU per event, µs'], rows);
+}
+
+/** The first round includes the work of V8's compiler. */
+async function compareOpenings(servers) {
+  const rows = [];
+  for (const load of OPENINGS) {
+    const results = await inTurns(servers, 1 + ROUNDS, (server) => measureOpening(server, load));
+    const [ours, theirs] = results.map(([first, ...later]) => ({ first, later: medians(later) }));
+    for (const [round, cpu] of Object.entries(ours))
+      figure(`${load.name}, ${round}: CPU, compared with etcd`, cpu / theirs[round], 'times', { most: 1.5 });
+    rows.push([load.name, quotient(ours.first, theirs.first), quotient(ours.later, theirs.later)]);
+  }
+  return table(['5,000 watches of one key each', 'first round, µs', 'later rounds, µs'], rows);
+}
+
+async function compare(program, folder) {
   const cluster = await startCluster(folder, 1);
-  const etcd = program && (await startEtcd(program, `${folder}/etcd`));
+  let etcd;
   try {
+    etcd = await startEtcd(program, `${folder}/etcd`);
     const { port, child } = await cluster.leader();
-    const kvorum = { port, pid: child.pid };
-    await measure(kvorum, { ...CASES[0], puts: 100 });
-    for (const load of CASES) {
-      const ours = await measure(kvorum, load);
-      figure(`${load.name}: events`, ours.rate, '/s');
-      figure(`${load.name}: CPU of the node per event`, ours.cpu, 'µs');
-      if (etcd === undefined) continue;
-      const theirs = await measure(etcd, load);
-      figure(`${load.name}: events, compared with etcd`, ours.rate / theirs.rate, 'times', { least: 1.5 });
-      figure(`${load.name}: etcd's CPU per event`, theirs.cpu, 'µs');
-    }
-    for (const load of OPENINGS) {
-      const ours = await measureOpenings(kvorum, load);
-      const theirs = etcd && (await measureOpenings(etcd, load));
-      for (const [round, cpu] of Object.entries(ours)) {
-        figure(`${load.name}, ${round}: CPU of the node per watch`, cpu, 'µs');
-        if (theirs === undefined) continue;
-        figure(`${load.name}, ${round}: CPU, compared with etcd`, cpu / theirs[round], 'times', { most: 1.5 });
-      }
-    }
+    const servers = [{ port, pid: child.pid }, etcd];
+    const tables = [await compareEvents(servers), await compareOpenings(servers)];
+    console.log(`\nkvorum / etcd, medians of ${ROUNDS} rounds:\n\n${tables.join('\n\n')}\n`);
   } finally {
     await Promise.all([cluster.close(), etcd?.close()]);
   }
-});
+}
+
+const { program, problem } = await prepareEtcd();
+if (problem === undefined) await inScratch((folder) => compare(program, folder));
+else console.log(`       skipped: ${problem}`);
