@@ -72,6 +72,22 @@ test('a member has caught up when it reports so, and is dead when the grace time
   );
 });
 
+test('a member that has what the leader had recently has caught up, but never without the entry that added it', () => {
+  for (const [recentIndex, matchMin] of [
+    [undefined, 984],
+    [499, 984],
+    [500, 500],
+    [900, 900],
+    [1000, 984],
+  ] as const) {
+    const isCaughtUp = (match: number) => {
+      const progress = [{ nodeId: 2, match, state: 'replicate', isRecentlyActive: true }] as const;
+      return memberViews({ leader: 1, sinceIndex: 500, lastIndex: 1000, recentIndex, progress }).get(2)?.isCaughtUp;
+    };
+    assert.deepEqual([matchMin - 1, matchMin].map(isCaughtUp), [false, true], `recent index ${recentIndex}`);
+  }
+});
+
 function registry(...rows: readonly (Partial<NodeRow> & { readonly nodeId: number })[]): Registry {
   const rest = { incarnation: '', peerAddress: '', clientAddress: '', zone: '', version: '', state: 'active' } as const;
   return { ...EMPTY_REGISTRY, nodes: new Map(rows.map((row) => [row.nodeId, { ...rest, ...row }])) };

@@ -15,6 +15,7 @@ import type { FirstRegistry } from '../registry/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { PlacedAutopilot } from './placed-autopilot.js';
+import { RecentIndex } from './recent-index.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
 import { raiseVoters } from '../placement/voter-count.js';
@@ -55,6 +56,7 @@ export class Autopilot {
   readonly #all: AllShards;
   readonly #keepers = new Map<number, ShardAutopilot>();
   readonly #placed = new Map<Replica, PlacedAutopilot>();
+  readonly #recentIndex = new RecentIndex();
   readonly #registryTask: CoalescedTask;
   readonly #ownRow: CoalescedTask;
   readonly #rebalancer: Rebalancer;
@@ -104,15 +106,19 @@ export class Autopilot {
   #keeperOf(shard: Replica, lookMs: number): ShardAutopilot {
     const { clock, log, loop, registry, gossipStateOf, fail } = this.#deps;
     const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
+    const recentIndex = this.#recentIndex;
     return new ShardAutopilot(
-      { clock, log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, fail },
+      { clock, log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, recentIndex, fail },
       { ...this.#options, lookMs },
     );
   }
 
   #look(): void {
     const { nodes } = this.#deps.registry.local();
-    for (const replica of this.#deps.loop.all) handOverIfUnfit(replica, nodes);
+    for (const replica of this.#deps.loop.all) {
+      this.#recentIndex.look(replica.raw);
+      handOverIfUnfit(replica, nodes, this.#recentIndex.of(replica.raw));
+    }
     for (const keeper of this.#keepers.values()) keeper.look();
     this.#lookAtPlaced();
     this.#registryTask.ask();
@@ -140,8 +146,9 @@ export class Autopilot {
   /** Placed replicas come and go, and their keepers with them. */
   #keepPlaced(): void {
     const { loop, fail } = this.#deps;
+    const deps = { ...this.#deps, recentIndex: this.#recentIndex };
     const add = (replica: Replica): void => {
-      if (isPlaced(replica.shard)) this.#placed.set(replica, new PlacedAutopilot(this.#deps, this.#options, replica));
+      if (isPlaced(replica.shard)) this.#placed.set(replica, new PlacedAutopilot(deps, this.#options, replica));
     };
     const remove = (replica: Replica): void => {
       this.#placed.get(replica)?.close().catch(fail);

@@ -15,9 +15,9 @@ export interface MemberView {
   /** It helps to commit. A member that waits for a snapshot is heard, so it keeps its vote, but it is not live. */
   readonly isLive: boolean;
   /**
-   * It is live, its log ends within a few entries of the leader's, and it has the entry that added it. Without that
-   * entry, a node that was a member earlier may still get proof of that removal, delete its replica, and forget what it
-   * has acknowledged.
+   * It is live, its log ends within a few entries of the leader's or reaches `recentIndex`, and it has the entry that
+   * added it. Without that entry, a node that was a member earlier may still get proof of that removal, delete its
+   * replica, and forget what it has acknowledged.
    */
   readonly isCaughtUp: boolean;
 }
@@ -30,6 +30,8 @@ type Progress = Pick<MemberProgress, 'nodeId' | 'state' | 'match' | 'isRecentlyA
 export interface LeaderStatus {
   readonly leader: number;
   readonly lastIndex: number;
+  /** The last index a short time ago, if that is known. */
+  readonly recentIndex?: number | undefined;
   /** Index of the last configuration entry. */
   readonly sinceIndex: number;
   readonly progress: readonly Progress[];
@@ -37,7 +39,10 @@ export interface LeaderStatus {
 
 /** @param stateOf by default, members are heard or silent, as Raft has last seen them */
 export function memberViews(status: LeaderStatus, stateOf?: (nodeId: number) => MemberState): MemberViews {
-  const matchMin = Math.max(status.sinceIndex, status.lastIndex - CAUGHT_UP_ENTRIES_MAX);
+  const { sinceIndex, lastIndex, recentIndex = lastIndex } = status;
+  const nearIndex = Math.max(sinceIndex, lastIndex - CAUGHT_UP_ENTRIES_MAX);
+  // Only a whole round in this configuration shows that a new member keeps up.
+  const matchMin = recentIndex < sinceIndex ? nearIndex : Math.min(nearIndex, recentIndex);
   const viewOf = (member: Progress): MemberView => {
     if (member.nodeId === status.leader) return { state: 'heard', isLive: true, isCaughtUp: true };
     const state = stateOf?.(member.nodeId) ?? (member.isRecentlyActive ? 'heard' : 'silent');

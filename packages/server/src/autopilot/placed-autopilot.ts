@@ -23,6 +23,7 @@ import { LeaderReturn } from './leader-return.js';
 import { memberViews } from './member-views.js';
 import { isSettled, planMove, reportMembers } from './plan-move.js';
 import type { MembershipStep } from './plan-step.js';
+import type { RecentIndex } from './recent-index.js';
 import { StepProposer } from './step-proposer.js';
 
 export interface PlacedAutopilotDeps {
@@ -30,6 +31,7 @@ export interface PlacedAutopilotDeps {
   readonly log: Log;
   readonly loop: Shards;
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'replaceShard'>;
+  readonly recentIndex: Pick<RecentIndex, 'of'>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -152,7 +154,8 @@ export class PlacedAutopilot {
     // A sealed shard could never leave a joint configuration.
     if (isDropped && !isJoint) return { kind: 'seal' };
     const isDrained = this.#isDrained(`${raw.term}: ${confState.voters} ${confState.votersOutgoing}`);
-    const members = memberViews({ leader: raw.id, sinceIndex, lastIndex, progress });
+    const recentIndex = this.#deps.recentIndex.of(raw);
+    const members = memberViews({ leader: raw.id, sinceIndex, lastIndex, recentIndex, progress });
     const step = planMove({ row, leader: raw.id, confState, members, isDrained });
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);
@@ -171,7 +174,7 @@ export class PlacedAutopilot {
     if (children === undefined || split?.waitsFor.length !== 0 || state.split?.isNear !== true) return undefined;
     const status = this.#replica.membershipStatus();
     const members = memberViews({ ...status, leader: raw.id, lastIndex: raw.basicStatus().lastIndex });
-    // Under steady writes, a distant voter never catches up. It only founds the children later.
+    // A voter that is behind only founds the children later.
     return [...members.values()].every(({ isLive }) => isLive) ? { kind: 'split', children } : undefined;
   }
 

@@ -14,6 +14,7 @@ import type { AllShards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { type MemberState, memberState, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
+import type { RecentIndex } from './recent-index.js';
 import { successorsOf } from './registry-cleanup.js';
 import { StepProposer } from './step-proposer.js';
 
@@ -26,6 +27,7 @@ export interface ShardAutopilotDeps {
   /** Whether gossip says that a node is alive. */
   readonly isAlive: (nodeId: number) => boolean;
   readonly all: AllShards;
+  readonly recentIndex: Pick<RecentIndex, 'of'>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -111,7 +113,8 @@ export class ShardAutopilot {
     // A corrupt node counts as silent at once, because it is about to stop.
     const stateOf = (id: number) => (this.stateOf(id) === 'heard' && all.isAccused(id) ? 'silent' : this.stateOf(id));
     const preferred = all.preferredBy(shard.shard);
-    const members = memberViews({ ...status, leader: nodeId, lastIndex }, stateOf);
+    const recentIndex = this.#deps.recentIndex.of(replica.raw);
+    const members = memberViews({ ...status, leader: nodeId, lastIndex, recentIndex }, stateOf);
     const { nodes, placement } = registry;
     const isHeld = (id: number): boolean => otherMembers.includes(id) || shardsHeldBy(placement, id).length > 0;
     const held = status.confState.learners.filter((id) => nodes.get(id)?.state !== 'active' && isHeld(id));

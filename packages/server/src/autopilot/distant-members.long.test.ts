@@ -1,0 +1,74 @@
+/** Members that are always many entries behind under steady writes, with the default timeouts, in virtual time. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { encodePut } from '@kvorum/core/kv/command.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
+import { Replica } from '../shard/replica.js';
+import { JoiningWorld } from '../testing/joining/joining-world.js';
+
+const options = { zone: 'a', heartbeatMs: 100, electionTimeoutMs: 700 };
+const shards = { system: SYSTEM_SHARD, default: DEFAULT_SHARD, placed: 2 };
+
+/** Three nodes, and 200 writes a second to the shard. */
+async function open(t: TestContext, shard: number) {
+  const world = new JoiningWorld();
+  t.after(() => world.end());
+  const [first = assert.fail()] = await world.cluster(3, options);
+  await world.drive(first.cluster.keyspaces.create('placed'));
+  await world.pass(1_000);
+  const loop = () => world.machines.map(({ life }) => life?.shards).find((one) => one?.shard(shard)?.isLeader);
+  const put = encodePut(Buffer.from('key'), new Uint8Array(1));
+  world.clock.setInterval(5, () =>
+    loop()
+      ?.requests(shard)
+      .propose(put, 2_000, () => undefined),
+  );
+  return {
+    world,
+    leader: () => loop()?.shard(shard),
+    /** Node 4 should get a vote, because its zone is new. */
+    join: () => world.start(4, { ...options, zone: 'b', join: '10.0.0.1' }),
+    /** The shard's messages reach these nodes late. */
+    delay(ids: readonly number[], delayMs: () => number): void {
+      const step = Reflect.get(Replica.prototype, 'step');
+      // A mock would record a stack for each message.
+      t.after(() => Reflect.set(Replica.prototype, 'step', step));
+      Reflect.set(Replica.prototype, 'step', function (this: Replica, ...args: Parameters<typeof step>) {
+        if (this.shard !== shard || !ids.includes(this.raw.id)) step.apply(this, args);
+        else world.clock.setTimer(delayMs(), () => this.isServing && this.notifyCore(() => step.apply(this, args)));
+      });
+    },
+  };
+}
+
+for (const [kind, shard] of Object.entries(shards)) {
+  test(`${kind}: a distant learner gets its vote`, async (t) => {
+    const { world, leader, join, delay } = await open(t, shard);
+    delay([4], () => 150);
+    await join();
+    await world.pass(4_000);
+    assert.equal(leader()?.raw.isVoter(4), true);
+  });
+
+  test(`${kind}: a learner that falls ever further behind gets no vote`, async (t) => {
+    const { world, leader, join, delay } = await open(t, shard);
+    const startMs = world.clock.nowMs();
+    delay([4], () => 400 + (world.clock.nowMs() - startMs) / 10);
+    await join();
+    await world.pass(6_000);
+    const { progress, sinceIndex } = leader()?.membershipStatus() ?? assert.fail();
+    const { isLearner, state, match } = progress.find(({ nodeId }) => nodeId === 4) ?? assert.fail();
+    assert.deepEqual([isLearner, state, match > sinceIndex], [true, 'replicate', true]);
+  });
+
+  test(`${kind}: an unfit leader hands over to a distant voter`, async (t) => {
+    const { world, leader, delay } = await open(t, shard);
+    const unfit = leader() ?? assert.fail();
+    const others = [1, 2, 3].filter((id) => id !== unfit.raw.id);
+    delay(others, () => 150);
+    await world.pass(500);
+    t.mock.getter(unfit.guard, 'blocksSnapshot', () => true);
+    await world.pass(2_000);
+    assert.ok(others.includes(leader()?.raw.id ?? 0));
+  });
+}
