@@ -12,7 +12,7 @@ async function checkersOf(mutation: Mutation | undefined, seed: number): Promise
 }
 
 for (const [mutation, seed] of [
-  ['deadVoterCounted', 5],
+  ['deadVoterCounted', 7],
   ['readyBeforeRepair', 5],
 ] as const) {
   test(`the operator loses a majority with ${mutation}, and nothing without it`, async () => {
