@@ -2,6 +2,7 @@
  * Mutual TLS 1.3 between nodes over `node:tls`. A connection without a valid node certificate is refused, in both
  * directions.
  */
+import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { describeTlsFailure, TlsGate } from '@kvorum/grpc';
@@ -136,7 +137,8 @@ class RealPeerNetwork implements PeerNetwork {
   }
 
   #isPeer(socket: TLSSocket, host: string): boolean {
-    const certificate = socket.getPeerX509Certificate();
+    const bytes: Uint8Array | undefined = socket.getPeerCertificate()?.raw;
+    const certificate = bytes && new X509Certificate(bytes);
     const objection = certificate && objectionTo(certificate, this.#rules);
     if (socket.authorized && certificate !== undefined && objection === undefined) return true;
     this.#onRejected(
