@@ -29,7 +29,7 @@ async function open(t: TestContext, shard: number) {
     /** Node 4 should get a vote, because its zone is new. */
     join: () => world.start(4, { ...options, zone: 'b', join: '10.0.0.1' }),
     /** The shard's messages reach these nodes late. */
-    delay(ids: readonly number[], delayMs: () => number): void {
+    delay: (ids: readonly number[], delayMs: () => number): void => {
       const step = Reflect.get(Replica.prototype, 'step');
       // A mock would record a stack for each message.
       t.after(() => Reflect.set(Replica.prototype, 'step', step));
