@@ -1,6 +1,6 @@
 // The index lists all pages of the docs, and their links work.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { deadLinks, linksOf } from './lib/links.mjs';
@@ -26,6 +26,14 @@ test('every source file that a page names exists', () => {
       .filter(([, name]) => !files.some((file) => file.endsWith(`/${name}`)))
       .map(([, name]) => `${path}: ${name}`),
   );
+  assert.deepEqual(missing, []);
+});
+
+test('every benchmark that a page names exists', () => {
+  const table = read('docs/performance.md').split('## Other benchmarks')[1];
+  const inCommands = pages.flatMap((path) => [...read(path).matchAll(/npm run bench -- ([a-z][a-z-]*)/g)]);
+  const names = [...table.matchAll(/`([a-z-]+)`/g), ...inCommands].map(([, name]) => name);
+  const missing = names.filter((name) => !existsSync(join(root, 'bench', `${name}.mjs`)));
   assert.deepEqual(missing, []);
 });
 
