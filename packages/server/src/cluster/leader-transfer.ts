@@ -99,9 +99,10 @@ export class LeaderTransfer {
   /** Whether a shard has fewer voters than it is going to have, as just after a start, and `to` could be one of them. */
   #mayBecomeVoter(to: number): boolean {
     const { members, wantedVoters } = this.#view();
-    const able = members.filter(
-      ({ state, pin, isConnected }) => state === 'active' && pin !== 'learner' && isConnected,
-    );
+    // Nodes that have just joined may not be connected to each other yet.
+    const able = members
+      .filter(({ isConnected, gossip }) => isConnected || gossip === 'alive' || gossip === 'unknown')
+      .filter(({ state, pin }) => state === 'active' && pin !== 'learner');
     const count = oddUpTo(Math.min(wantedVoters, able.length));
     return (
       able.some(({ nodeId }) => nodeId === to) &&

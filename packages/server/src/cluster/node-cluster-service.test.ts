@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { FakeCluster } from './testing/fake-cluster.js';
 import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { HEALTHS_MAX, MEMBER_CHANGES_MAX } from './limits.js';
+import { NodeClusterService } from './node-cluster-service.js';
 
 test('members combine registry, membership, leader, connections and gossip', async () => {
   const cluster = new FakeCluster([1, 2, 3], [4]);
@@ -113,6 +114,26 @@ test('leadership is transferred by the leader, whichever node gets the request',
   });
   cluster.dead.add(2);
   await assert.rejects(cluster.service(3).transferLeader(2, 5_000), { code: 'TIMEOUT' });
+});
+
+test('a transfer to a future voter waits, also if the nodes that have joined are not connected to each other', async () => {
+  const cases = [
+    [true, 'alive', 'UNAVAILABLE'],
+    [true, undefined, 'UNAVAILABLE'],
+    [false, 'alive', 'UNAVAILABLE'],
+    [false, 'unknown', 'UNAVAILABLE'],
+    [false, 'dead', 'MEMBERSHIP_REFUSED'],
+    [false, undefined, 'MEMBERSHIP_REFUSED'],
+  ] as const;
+  for (const [isConnected, gossip, code] of cases) {
+    const cluster = new FakeCluster([1], [2, 3]);
+    cluster.wantVoters({ wantedVoters: 3, minimumVoters: 1 });
+    const parts = cluster.partsOf(3);
+    const peers = { ...parts.peers, isConnected: (id: number) => id === 1 || isConnected, gossipOf: () => gossip };
+    const service = new NodeClusterService({ ...parts, peers });
+    for (const to of [2, 3])
+      await assert.rejects(service.transferLeader(to, 500), { code }, `to ${to}: ${isConnected}, ${gossip}`);
+  }
 });
 
 test('if a leader does not answer, the next one is asked', async () => {
