@@ -33,7 +33,8 @@ export async function runCampaign({ plan, chance, testSwitch, keepsData, onRound
       if (!ledger.isClean) break;
       onRound(await runRound(campaign, { number: at + 1, kind }));
     }
-    campaign.wear = cluster.wear();
+    // A node that repairs itself may have no log.
+    if (ledger.isClean) campaign.wear = cluster.wear();
   } finally {
     await cluster.close({ keepData: keepsData && !ledger.isClean });
     http.close();

@@ -22,7 +22,7 @@ export function summaryLines({ ledger, kills, hash, wear }, seconds) {
     ['linearizable reads checked', ledger.reads],
     ['kills (SIGKILL)', `${killed}: ${byKind.join(', ')}`],
     ['state hash of all replicas', hash ?? 'not equal'],
-    ['snapshots installed, segments freed', `${wear.snapshotsInstalled}, ${wear.segmentsFreed}`],
+    ['snapshots installed, segments freed', wear ? `${wear.snapshotsInstalled}, ${wear.segmentsFreed}` : 'not counted'],
     ['seconds', seconds.toFixed(0)],
   ];
   return rows.map(([name, value]) => `  ${name.padEnd(38)} ${value}`);

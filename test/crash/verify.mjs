@@ -15,6 +15,7 @@ const READS_AT_ONCE = 16;
  */
 export async function verify({ cluster, client, ledger, models, chance }) {
   const hash = await requireEqualReplicas(cluster, ledger);
+  await requireSameNodes(cluster, ledger);
   const rows = await requireEqualKeys(cluster, client, ledger);
   if (rows !== undefined) for (const model of models) model.check(rows.get(model.key));
   await checkHistory({ cluster, client, ledger, chance });
@@ -39,16 +40,22 @@ export async function requireEqualReplicas(cluster, ledger) {
   return hash === false ? undefined : hash;
 }
 
+/** A node that finds its data damaged copies it again, under a new id. That would hide the damage from other checks. */
+export async function requireSameNodes(cluster, ledger) {
+  for (const [id, { nodeId }] of await cluster.statuses())
+    if (nodeId !== id) ledger.report('repaired', `node ${id} gave up its data, and is now node ${nodeId}`);
+}
+
 /** Each replica, with the first replica of its shard. Not every node has every shard. */
 function pairsOf(statuses) {
   const replicas = statuses.flatMap(({ shards }) => shards);
   return replicas.map((replica) => [replica, replicas.find(({ shard }) => shard === replica.shard)]);
 }
 
-/** All replicas of every shard have applied the last index. */
+/** All replicas of every shard have applied the last index. A node that has just joined shows no shards. */
 function haveApplied(statuses) {
   return (
-    statuses.every(({ state }) => state === 'running') &&
+    statuses.every(({ state, shards }) => state === 'running' && shards.length > 0) &&
     pairsOf(statuses).every(
       ([{ appliedIndex, lastIndex }, first]) =>
         appliedIndex === first.appliedIndex && lastIndex === appliedIndex && appliedIndex > 0,

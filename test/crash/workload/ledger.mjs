@@ -49,7 +49,7 @@ export class Ledger {
     this.report('lost', text);
   }
 
-  /** Reports a problem. Kinds: lost, phantom, stale, order, twoWinners, diverged, ended, stuck, answer. */
+  /** Reports a problem. Kinds: lost, phantom, stale, order, twoWinners, diverged, repaired, ended, stuck, answer. */
   report(kind, text) {
     const entry = this.#problems.get(kind) ?? { count: 0, texts: [] };
     entry.count += 1;
