@@ -83,7 +83,10 @@ async function busiestNode({ cluster, client, folder }) {
     if (failed > 0) throw new Error(`${failed} writes failed`);
   };
   await write(rate * warmSeconds);
+  const sentFrames = () => total(cluster.nodes, 'kvorum_transport_sent_frames_total');
+  const before = await sentFrames();
   const loaded = await costsDuring(() => write(rate * seconds));
+  figure(`a single write on ${cluster.nodes.length} nodes`, ((await sentFrames()) - before) / rate / seconds, 'frames');
   const busiest = (what) => Math.max(...loaded[what].map((cost, at) => cost - empty[what][at]));
   return Object.fromEntries(Object.keys(loaded).map((what) => [what, busiest(what)]));
 }
@@ -103,8 +106,7 @@ async function measureList({ cluster, client }) {
   const [node] = cluster.nodes;
   const kv = await create(cluster, client, 'a', SHARDS);
   const remote = (await settled(cluster, 'a')).filter(({ replicas }) => !replicas.includes(node.id)).length;
-  const received = async () =>
-    Number(/^kvorum_transport_received_bytes_total (\d+)$/m.exec(await request(node, 'GET', '/metrics'))[1]);
+  const received = () => total([node], 'kvorum_transport_received_bytes_total');
   const rowsPerShard = async (count) => {
     await closedLoop(count, IN_FLIGHT, (n) => kv.set(keyOf(n), VALUE));
     const list = () => request(node, 'GET', `/ks/a/kv/?limit=${pageRows}`);
@@ -118,6 +120,12 @@ async function measureList({ cluster, client }) {
   const name = `first ${pageRows} rows of a merged list`;
   figure(`${name}: read from each shard`, many, 'rows', { most: pageRows, because: 'one page' });
   figure(`${name}: with ${keys / fewKeys} times the keys`, many / few, '×', { most: 1.1 });
+}
+
+/** The sum of a counter without labels. */
+async function total(nodes, metric) {
+  const pages = await Promise.all(nodes.map((node) => request(node, 'GET', '/metrics')));
+  return pages.reduce((sum, page) => sum + Number(new RegExp(`^${metric} (\\d+)$`, 'm').exec(page)[1]), 0);
 }
 
 async function measureSplit({ cluster, client }) {
