@@ -14,6 +14,8 @@ import { isFull } from '../placement/node-choice.js';
 
 /** Time limit of one attempt, in milliseconds: longer than an election. */
 const ATTEMPT_MS = 2_000;
+/** How long a transfer waits for nodes that have just joined to connect to this one, in milliseconds. */
+const CONNECT_MS = 2_000;
 
 export class LeaderTransfer {
   readonly #parts: ClusterParts;
@@ -24,15 +26,18 @@ export class LeaderTransfer {
 
   /** Resolves when `to` leads all shards, as far as this node knows. */
   async handTo(to: number, timeoutMs: number): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock, registry } = this.#parts;
     const untilMs = clock.nowMs() + timeoutMs;
+    // The local registry may lack the nodes that have just joined.
+    if (!this.#isVoter(to)) await registry.read(true);
+    const connectedByMs = clock.nowMs() + CONNECT_MS;
     const { members } = this.#view();
     if (!members.some(({ nodeId }) => nodeId === to)) throw noSuchNode(to, members);
-    if (!(await waitUntil(clock, untilMs, () => !this.#mayBecomeVoter(to)))) {
+    if (!(await waitUntil(clock, untilMs, () => !this.#mayBecomeVoter(to, connectedByMs)))) {
       const message = `node ${to} cannot lead yet, because the cluster is still adding its voters: try again in a moment. To see what is missing: kvorum health`;
       throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
     }
-    if (this.#view().members.find(({ nodeId }) => nodeId === to)?.membership !== 'voter') throw notVoter(to);
+    if (!this.#isVoter(to)) throw notVoter(to);
     if (
       isFull(members.find(({ nodeId }) => nodeId === to)) &&
       members.some((one) => one.membership === 'voter' && !isFull(one))
@@ -96,14 +101,19 @@ export class LeaderTransfer {
     return viewOf(this.#parts, this.#parts.registry.local());
   }
 
+  #isVoter(id: number): boolean {
+    return this.#view().members.find(({ nodeId }) => nodeId === id)?.membership === 'voter';
+  }
+
   /** Whether a shard has fewer voters than it is going to have, as just after a start, and `to` could be one of them. */
-  #mayBecomeVoter(to: number): boolean {
+  #mayBecomeVoter(to: number, connectedByMs: number): boolean {
+    const { clock, registry } = this.#parts;
     const { members, wantedVoters } = this.#view();
-    // Nodes that have just joined may not be connected to each other yet.
     const able = members
-      .filter(({ isConnected, gossip }) => isConnected || gossip === 'alive' || gossip === 'unknown')
+      .filter(({ isConnected, gossip }) => isConnected || gossip === 'alive' || clock.nowMs() < connectedByMs)
       .filter(({ state, pin }) => state === 'active' && pin !== 'learner');
-    const count = oddUpTo(Math.min(wantedVoters, able.length));
+    const expected = Math.max(able.length, registry.local().cluster?.minimumVoters ?? 1);
+    const count = oddUpTo(Math.min(wantedVoters, expected));
     return (
       able.some(({ nodeId }) => nodeId === to) &&
       this.#all().some((shard) => {

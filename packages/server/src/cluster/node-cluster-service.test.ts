@@ -116,24 +116,43 @@ test('leadership is transferred by the leader, whichever node gets the request',
   await assert.rejects(cluster.service(3).transferLeader(2, 5_000), { code: 'TIMEOUT' });
 });
 
-test('a transfer to a future voter waits, also if the nodes that have joined are not connected to each other', async () => {
+test('a transfer to a future voter waits for the nodes that have just joined, unless one is down', async () => {
+  const never = Number.POSITIVE_INFINITY;
   const cases = [
-    [true, 'alive', 'UNAVAILABLE'],
-    [true, undefined, 'UNAVAILABLE'],
-    [false, 'alive', 'UNAVAILABLE'],
-    [false, 'unknown', 'UNAVAILABLE'],
-    [false, 'dead', 'MEMBERSHIP_REFUSED'],
-    [false, undefined, 'MEMBERSHIP_REFUSED'],
+    [0, 'alive', 'UNAVAILABLE'],
+    [1_000, undefined, 'UNAVAILABLE'],
+    [1_000, 'unknown', 'UNAVAILABLE'],
+    [1_000, 'suspect', 'UNAVAILABLE'],
+    [never, 'alive', 'UNAVAILABLE'],
+    [never, 'dead', 'MEMBERSHIP_REFUSED'],
+    [never, 'unknown', 'MEMBERSHIP_REFUSED'],
+    [never, undefined, 'MEMBERSHIP_REFUSED'],
   ] as const;
-  for (const [isConnected, gossip, code] of cases) {
-    const cluster = new FakeCluster([1], [2, 3]);
-    cluster.wantVoters({ wantedVoters: 3, minimumVoters: 1 });
-    const parts = cluster.partsOf(3);
-    const peers = { ...parts.peers, isConnected: (id: number) => id === 1 || isConnected, gossipOf: () => gossip };
-    const service = new NodeClusterService({ ...parts, peers });
-    for (const to of [2, 3])
-      await assert.rejects(service.transferLeader(to, 500), { code }, `to ${to}: ${isConnected}, ${gossip}`);
+  for (const [connectsAtMs, gossip, code] of cases) {
+    for (const to of [2, 3]) {
+      const cluster = new FakeCluster([1], [2, 3]);
+      cluster.wantVoters({ wantedVoters: 3, minimumVoters: 1 });
+      const parts = cluster.partsOf(3);
+      const isConnected = (id: number) => id === 1 || parts.clock.nowMs() >= connectsAtMs;
+      const peers = { ...parts.peers, isConnected, gossipOf: () => gossip };
+      const transfer = new NodeClusterService({ ...parts, peers }).transferLeader(to, 5_000);
+      await assert.rejects(transfer, { code }, `to ${to}: ${connectsAtMs}, ${gossip}`);
+    }
   }
+});
+
+test('a transfer to a future voter waits for a node that the local registry lacks', async () => {
+  const expecting = new FakeCluster([1], [2]);
+  expecting.wantVoters({ wantedVoters: 3, minimumVoters: 3 });
+  await assert.rejects(expecting.service(2).transferLeader(2, 5_000), { code: 'UNAVAILABLE' });
+
+  const lagging = new FakeCluster([1], [2]);
+  lagging.wantVoters({ wantedVoters: 3, minimumVoters: 1 });
+  lagging.beforeRead = async () => {
+    const { registry, confState } = new FakeCluster([1, 2, 3]);
+    Object.assign(lagging, { registry, confState });
+  };
+  assert.equal(await lagging.service(2).transferLeader(3), 3);
 });
 
 test('if a leader does not answer, the next one is asked', async () => {
