@@ -23,6 +23,16 @@ const WAITING = [
   'test/',
 ];
 /**
+ * Tests that start `kvorum demo`. They run first, with no other test beside them. Linux shares the CPU between sessions,
+ * so the four processes of a demo together get as much as one other test. With a quarter of a core, its calls time out.
+ */
+const ALONE = [
+  'packages/cli/src/demo/demo.long.',
+  ...['dashboard', 'keyspaces', 'pages', 'two-people'].map((name) => `test/dashboard/${name}.long.`),
+  'test/docs/commands.long.',
+  'test/docs/keyspaces.long.',
+];
+/**
  * Files that share a process, so that code is loaded and compiled once; it must stay the same code. The groups start in
  * this order, long ones first, so that all cores are busy to the end. Each other folder of `server`, and each other
  * package, has its own process.
@@ -50,6 +60,12 @@ function cores() {
   return Math.min(availableParallelism(), Math.ceil(quota / period) || Number.POSITIVE_INFINITY);
 }
 
+/** The start and the end of an error, which often quotes a long output that ends with the cause. */
+function shortened(error) {
+  const text = error.replace(/^\s+at .*$/gm, '').replace(/\s+/g, ' ');
+  return text.length <= 1_400 ? text : `${text.slice(0, 500)}\n         … ${text.slice(-900)}`;
+}
+
 function printFile({ path, tests, notes, output, seconds, cpuSeconds }) {
   const isGood = tests.every((test) => test.state !== 'failed');
   const count = `${tests.length}`.padStart(4);
@@ -58,7 +74,7 @@ function printFile({ path, tests, notes, output, seconds, cpuSeconds }) {
   for (const note of notes) console.log(`         ${note}`);
   // The details follow at the end, which a run that is cut short never reaches.
   for (const { state, name, error } of tests) {
-    if (state === 'failed') console.log(`         ${name}: ${`${error}`.replace(/\s+/g, ' ').slice(0, 500)}`);
+    if (state === 'failed') console.log(`         ${name}: ${shortened(`${error}`)}`);
   }
   if (!isGood && output.trim() !== '') console.log(output.trimEnd());
 }
@@ -104,8 +120,10 @@ function folderInMemory() {
 }
 
 async function runAll(paths) {
-  const waiting = byProcess(paths.filter((path) => startsWithAny(path, WAITING)));
-  const busy = byProcess(paths.filter((path) => !startsWithAny(path, WAITING)));
+  const alone = byProcess(paths.filter((path) => startsWithAny(path, ALONE)));
+  const others = paths.filter((path) => !startsWithAny(path, ALONE));
+  const waiting = byProcess(others.filter((path) => startsWithAny(path, WAITING)));
+  const busy = byProcess(others.filter((path) => !startsWithAny(path, WAITING)));
   const results = [];
   const onFile = (result) => {
     printFile(result);
@@ -119,6 +137,7 @@ async function runAll(paths) {
     }
   };
   const workers = (count, queue) => Array.from({ length: count }, () => work(queue));
+  await work(alone);
   await Promise.all([...workers(cores(), busy), ...workers(WAITING_MAX, waiting)]);
   return results;
 }

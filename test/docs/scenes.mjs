@@ -81,7 +81,7 @@ export const scenes = {
 
   async 'the demo: rights, and a keyspace that loses its majority'({ machine, line }) {
     const here = await machine();
-    const demo = await here.open('kvorum demo', /Ctrl-C stops all nodes/);
+    const demo = await here.open('kvorum demo', /keyspace users is ready/);
     await closeCluster(here, line);
     for (const action of ['kill', 'start']) await here.run(line(`cli: kvorum demo ${action}`));
     await recoverKeyspace(here, line);

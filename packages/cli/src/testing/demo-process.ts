@@ -37,9 +37,8 @@ export function startDemo(context: TestContext, args: readonly string[]): DemoPr
     out: () => out.text,
     err: () => err.text,
     printed: async (pattern) => {
-      const match = await eventually(`${pattern} in ${JSON.stringify(out.text.slice(seen))} ${err.text}`, () =>
-        pattern.exec(out.text.slice(seen)),
-      );
+      const what = (): string => `${pattern} in ${JSON.stringify(out.text.slice(seen))} ${err.text}`;
+      const match = await eventually(what, () => pattern.exec(out.text.slice(seen)));
       seen += match.index + match[0].length;
       return match;
     },
@@ -67,13 +66,16 @@ export function isAlive(pid: number): boolean {
 }
 
 /** Polls until `find` returns something. */
-export async function eventually<T>(what: string, find: () => Found<T> | Promise<Found<T>>): Promise<T> {
+export async function eventually<T>(
+  what: string | (() => string),
+  find: () => Found<T> | Promise<Found<T>>,
+): Promise<T> {
   for (let waited = 0; waited < WAIT_MS; waited += 20) {
     const found = await find();
     if (found !== undefined && found !== null && found !== false) return found;
     await sleep(20);
   }
-  throw new Error(`waited ${WAIT_MS} ms for ${what}`);
+  throw new Error(`waited ${WAIT_MS} ms for ${typeof what === 'string' ? what : what()}`);
 }
 
 type Found<T> = T | undefined | null | false;
