@@ -38,7 +38,7 @@ export class ClientPort {
     const { metrics, log, certificates } = deps;
     const options = { ...httpDefaults, ...given, isSecure: certificates !== undefined };
     const limiter = new LogLimiter(deps.clock);
-    const { host, port, connectionsMax, headersTimeoutMs } = options;
+    const { host, port, connectionsMax } = options;
     this.#options = options;
     const grpcMethod = (path: string): Method | undefined => this.#grpc.methods.get(path);
     const services = { ...deps, isSecure: options.isSecure };
@@ -68,7 +68,6 @@ export class ClientPort {
         host,
         port,
         connectionsMax: Number.POSITIVE_INFINITY,
-        sniffTimeoutMs: headersTimeoutMs,
         tls: certificates && tlsOf(certificates.material),
       },
     );
