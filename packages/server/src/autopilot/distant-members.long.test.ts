@@ -71,4 +71,16 @@ for (const [kind, shard] of Object.entries(shards)) {
     await world.pass(2_000);
     assert.ok(others.includes(leader()?.raw.id ?? 0));
   });
+
+  // Requests that finish during the stop need a leader, such as the one that deletes the key of a lock's waiter.
+  test(`${kind}: a leader that stops serves until it knows its distant successor`, async (t) => {
+    const { world, leader, delay } = await open(t, shard);
+    const old = leader() ?? assert.fail();
+    const { node } = world.machines.find(({ life }) => life?.shards?.shard(shard) === old)?.life ?? assert.fail();
+    const others = [1, 2, 3].filter((id) => id !== old.raw.id);
+    delay(others, () => 80);
+    await world.pass(500);
+    await world.drive(node?.close() ?? assert.fail());
+    assert.ok(others.includes(old.leader ?? 0), `it knew the leader ${old.leader}`);
+  });
 }

@@ -195,16 +195,17 @@ export class ShardLoop {
     const { clock } = this.#deps;
     this.isStopping = true;
     const untilMs = clock.nowMs() + timeoutMs;
-    const leads = (replicas: readonly Replica[]) =>
-      this.#state === 'active' && replicas.some(({ isLeader }) => isLeader);
-    if (!leads([...this.all])) return;
+    if (this.#state !== 'active' || ![...this.all].some(({ isLeader }) => isLeader)) return;
     // A shard with one voter has no successor to wait for.
     const asked: Replica[] = [];
     this.#forEach((replica) => {
       if (replica.handOver()) asked.push(replica);
       this.schedule(replica);
     });
-    if (asked.length > 0) await waitUntil(clock, untilMs, () => !leads(asked), this.#options.tickMs / 4);
+    // A leader steps down before its successor has won. The successor may need its vote, and open requests need a leader.
+    const isPending = ({ isServing, isLeader, leader }: Replica) => isServing && (isLeader || leader === undefined);
+    const isDone = () => this.#state !== 'active' || !asked.some(isPending);
+    if (asked.length > 0) await waitUntil(clock, untilMs, isDone, this.#options.tickMs / 4);
   }
 
   /** Stops the loop; waiting requests are answered. After that, close the replicas. */
