@@ -16,6 +16,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '../packages/client/dist/index.js';
 import { freePorts } from '../packages/server/dist/testing/free-ports.js';
+import { readOptions } from './lib/comparison.mjs';
 import { cpuMicrosOf } from './lib/node-processes.mjs';
 import { figure, median } from './lib/report.mjs';
 import { root } from '../scripts/lib/root.mjs';
@@ -31,7 +32,10 @@ const megabyte = 1e6;
 const diskBlockBytes = 512;
 const commandRuns = 21;
 
-const { values, positionals } = parseArgs({ options: { command: { type: 'boolean' } }, allowPositionals: true });
+const { values, positionals } = readOptions(
+  ['--command: only the start of the command', 'FOLDER…: other checkouts to compare'],
+  () => parseArgs({ options: { command: { type: 'boolean' } }, allowPositionals: true }),
+);
 const checkouts = [root, ...positionals.map((path) => resolve(path))];
 
 await inScratch(async (folder) => {

@@ -8,6 +8,7 @@
 import { parseArgs } from 'node:util';
 import { connect } from '../packages/client/dist/index.js';
 import { measureCalls } from './lib/calls.mjs';
+import { readOptions } from './lib/comparison.mjs';
 import { startCluster } from './lib/node-processes.mjs';
 import { measureSizes, measureWorkers } from './lib/queues.mjs';
 import { redisVersion, withRedis } from './lib/redis-server.mjs';
@@ -38,7 +39,8 @@ const PARTS = {
   sizes: (_, kv, node) => measureSizes(kv, node),
 };
 const options = Object.fromEntries(Object.keys(PARTS).map((name) => [name, { type: 'boolean' }]));
-const chosen = Object.keys(parseArgs({ options }).values);
+const usage = Object.keys(PARTS).map((name) => `--${name}`);
+const chosen = readOptions(usage, () => Object.keys(parseArgs({ options }).values));
 
 for (const name of chosen.length > 0 ? chosen : Object.keys(PARTS))
   await inScratch((folder) => withNode(folder, (kv, node) => PARTS[name](folder, kv, node)));

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { slotOf } from '../packages/protocol/dist/index.js';
+import { readOptions } from './lib/comparison.mjs';
 import {
   closedLoop,
   coresDuring,
@@ -38,9 +39,6 @@ const SPLIT = { writers: 8, pauseMs: 10, calmMs: 3_000 };
 const BALANCE = { nodes: 6, valueBytes: 64 * 1024, smallKeys: 32, largeKeys: 192, quietMs: 35_000 };
 const MOVES_MS_MAX = 20 * 60_000;
 
-const { values: flags } = parseArgs({
-  options: { only: { type: 'string' }, keys: { type: 'string', default: '500000' } },
-});
 const sections = {
   scale: measureScaleOut,
   batch: () => withCluster(3, measureBatching),
@@ -48,10 +46,20 @@ const sections = {
   split: () => withCluster(3, measureSplit),
   balance: () => withCluster(BALANCE.nodes, measureBalance),
 };
-const names = flags.only?.split(',') ?? Object.keys(sections);
-if (!names.every((name) => name in sections) || !/^[1-9]\d*$/.test(flags.keys))
-  throw new Error(`--only takes some of ${Object.keys(sections).join(', ')}, and --keys a number`);
-for (const name of names) await sections[name]();
+const usage = [
+  `--only SECTION,…: some of ${Object.keys(sections).join(', ')}`,
+  '--keys N: the size of the shard that splits',
+];
+const flags = readOptions(usage, () => {
+  const { only, keys } = parseArgs({
+    options: { only: { type: 'string' }, keys: { type: 'string', default: '500000' } },
+  }).values;
+  const names = only?.split(',') ?? Object.keys(sections);
+  if (!names.every((name) => Object.hasOwn(sections, name))) throw new RangeError(`--only cannot be "${only}"`);
+  if (!/^[1-9]\d*$/.test(keys)) throw new RangeError(`--keys cannot be "${keys}"`);
+  return { names, keys };
+});
+for (const name of flags.names) await sections[name]();
 
 async function measureScaleOut() {
   const three = await withCluster(3, busiestNode);

@@ -5,13 +5,23 @@ import { median } from './report.mjs';
 /** The columns of a table of loads, by field of `measureCalls`. */
 const COLUMNS = { rate: 'per second', p50: 'median, ms', p99: 'p99, ms', cpu: 'CPU of the servers, µs' };
 
+/** Returns what `read` does. If that fails, prints the cause and the lines of `usage`, and ends the process. */
+export function readOptions(usage, read) {
+  try {
+    return read();
+  } catch (error) {
+    console.error([`${error.message}. This bench takes:`, ...usage].join('\n  '));
+    return process.exit(2);
+  }
+}
+
 /** Reads options such as `--keys 1000`. Ends the process if one is unknown, or no integer in its range. */
 export function readCounts(ranges) {
   const usage = Object.entries(ranges).map(
-    ([name, { usual, least, most }]) => `  --${name} N: an integer from ${least} to ${most} (default: ${usual})`,
+    ([name, { usual, least, most }]) => `--${name} N: an integer from ${least} to ${most} (default: ${usual})`,
   );
   const options = Object.fromEntries(Object.keys(ranges).map((name) => [name, { type: 'string' }]));
-  try {
+  return readOptions(usage, () => {
     const { values } = parseArgs({ options });
     const read = ([name, { usual, least, most }]) => {
       const count = Number(values[name] ?? usual);
@@ -19,10 +29,7 @@ export function readCounts(ranges) {
       throw new RangeError(`--${name} cannot be "${String(values[name])}"`);
     };
     return Object.fromEntries(Object.entries(ranges).map(read));
-  } catch (error) {
-    console.error([`${error.message}. This bench takes:`, ...usage].join('\n'));
-    return process.exit(2);
-  }
+  });
 }
 
 /** The median of each number in the results of several rounds, which are numbers or objects of the same shape. */
@@ -41,6 +48,7 @@ export function loadTable(ours, theirs) {
 }
 
 export function quotient(ours, theirs) {
+  if (ours === 0 || theirs === 0) return 'too small to measure';
   return `${rounded(ours, 3)} / ${rounded(theirs, 3)} = **${rounded(ours / theirs, 2)}**`;
 }
 

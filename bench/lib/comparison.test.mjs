@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { measureCalls, shuffledKeys } from './calls.mjs';
-import { loadTable, medians } from './comparison.mjs';
+import { loadTable, medians, quotient } from './comparison.mjs';
 
 test('a table has the median of each figure, and the ratio of the medians', () => {
   const round = (rate, p99) => ({ puts: { rate, p50: 0.5, p99, cpu: 1234 } });
@@ -12,6 +14,19 @@ test('a table has the median of each figure, and the ratio of the medians', () =
     '| puts | 20,500 / 7,600 = **2.7** | 0.500 / 0.500 = **1.0** | 8.00 / 16.0 = **0.50** | 1,230 / 1,230 = **1.0** |',
   ]);
 });
+
+test('a figure of zero gives no ratio', () => {
+  assert.deepEqual([quotient(0, 5), quotient(5, 0)], ['too small to measure', 'too small to measure']);
+});
+
+for (const name of ['etcd', 'footprint', 'many-keys', 'recipes', 'redis', 'shards']) {
+  test(`${name} lists its options after an unknown one`, () => {
+    const path = fileURLToPath(new URL(`../${name}.mjs`, import.meta.url));
+    const { status, stderr } = spawnSync(process.execPath, [path, '--help'], { encoding: 'utf8' });
+    assert.match(stderr, /^Unknown option '--help'.* This bench takes:\n {2}--/);
+    assert.equal(status, 2);
+  });
+}
 
 test('a load makes each call once, with the given number in flight', async () => {
   const [made, open] = [[], new Set()];
