@@ -17,8 +17,15 @@ export async function buildOnce(name, build) {
   console.log(`building ${name} in ${folder}, for this and later runs`);
   // Build under another name, so that an interrupted build is never used.
   const unfinished = mkdtempSync(join(cache, 'unfinished-'));
-  const problem = await build(unfinished);
-  if (problem === undefined) renameSync(unfinished, folder);
-  else rmSync(unfinished, { recursive: true, force: true });
-  return problem === undefined ? { folder } : { problem };
+  try {
+    const problem = await build(unfinished);
+    if (problem !== undefined) return { problem };
+    renameSync(unfinished, folder);
+  } catch (error) {
+    // Another process may have finished the same build first.
+    if (error.syscall !== 'rename' || !existsSync(folder)) throw error;
+  } finally {
+    rmSync(unfinished, { recursive: true, force: true });
+  }
+  return { folder };
 }
