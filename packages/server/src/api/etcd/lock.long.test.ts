@@ -6,7 +6,8 @@ import { leaseMethods } from '@kvorum/protocol/etcd/lease.js';
 import { lockMethods } from '@kvorum/protocol/etcd/lock.js';
 import { watchMethods } from '@kvorum/protocol/etcd/watch.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
-import { startCluster } from '../../testing/cluster.js';
+import { defaultShardOf, startCluster, waitFor } from '../../testing/cluster.js';
+import { LongCall } from './long-call.js';
 import { bytes, startWithClient, StreamClient, text } from './testing/stream-client.js';
 
 const { lock, unlock } = lockMethods;
@@ -120,7 +121,6 @@ test('an election is won in the order of arrival, and observers hear each leader
 });
 
 test('waiters outlast the leader, leave with their node, and `hasleader` tells of a lost majority', async (t) => {
-  // A node that stops waits one election timeout for a new leader. Without one, its waiters' keys would stay.
   const cluster = await startCluster(3, { clientAddress: '127.0.0.1:0', heartbeatMs: 100, electionTimeoutMs: 1_500 });
   t.after(() => cluster.close());
   const [old, [follower, other]] = [await cluster.leader(), await cluster.followers()];
@@ -137,6 +137,7 @@ test('waiters outlast the leader, leave with their node, and `hasleader` tells o
   await reached(follower, 4);
   await Promise.all([cluster.stop(old.status().nodeId), stopped]);
   await cluster.leader();
+  assert.equal((await follower.kv.get(bytes('n/2'))).kv, undefined);
   await client.call(unlock, { key });
   assert.equal(text((await waiting).key), 'n/3');
 
@@ -150,3 +151,30 @@ test('waiters outlast the leader, leave with their node, and `hasleader` tells o
   patient.send({ progressRequest: {} });
   assert.equal((await patient.next()).watchId, -1n);
 });
+
+for (const isBack of [true, false]) {
+  test(`a node that stops without a leader ${isBack ? "deletes its waiter's key after the election" : 'waits for the drain time at most'}`, async (t) => {
+    const cluster = await startCluster(2, {
+      clientAddress: '127.0.0.1:0',
+      heartbeatMs: 50,
+      electionTimeoutMs: 500,
+      drainTimeoutMs: isBack ? 60_000 : 100,
+    });
+    t.after(() => cluster.close());
+    await cluster.leader();
+    const node = cluster.nodes.get(1) ?? assert.fail();
+    const client = new StreamClient(t, node);
+    await grant(client, 1n, 2n);
+    await client.call(lock, { name, lease: 1n });
+    const watches = t.mock.method(LongCall.prototype, 'watch').mock;
+    const stopped = assert.rejects(client.call(lock, { name, lease: 2n }), { code: Status.UNAVAILABLE });
+    // With both watches open, the waiter has no read that would delay the stop.
+    await waitFor(() => watches.calls[1]?.result, 'the second watch');
+    await cluster.stop(2);
+    await waitFor(() => defaultShardOf(node).leader === undefined || undefined, 'the loss of the leader');
+    await Promise.all([cluster.stop(1), stopped, isBack && cluster.start(2)]);
+    if (!isBack) return;
+    await cluster.start(1);
+    assert.equal((await (await cluster.leader()).kv.get(bytes('n/2'))).kv, undefined);
+  });
+}

@@ -129,7 +129,8 @@ async function acquire(
     return { key, rev: createRevision, lease };
   } catch (error) {
     const withdrawn = mayHoldAlready ? undefined : withdraw(call, key, revision);
-    if (call.info.position().leader !== undefined) await withdrawn;
+    // A node that stops cannot delete the key later, so it waits for an election. The drain time limits that.
+    if (long.isStopping || call.info.position().leader !== undefined) await withdrawn;
     throw error;
   }
 }

@@ -26,6 +26,11 @@ export class LongCall {
     });
   }
 
+  /** Whether the node stops while the client still waits. */
+  get isStopping(): boolean {
+    return this.#isClosed && !this.#call.server.signal.aborted;
+  }
+
   /** Fails if nobody waits for the answer, or the node stops. */
   requireOpen(): void {
     if (!this.#isClosed) return;
