@@ -13,7 +13,8 @@ const shards = { system: SYSTEM_SHARD, default: DEFAULT_SHARD, placed: 2 };
 async function open(t: TestContext, shard: number) {
   const world = new JoiningWorld();
   t.after(() => world.end());
-  const [first = assert.fail()] = await world.cluster(3, options);
+  const nodes = await world.cluster(3, options);
+  const [first = assert.fail()] = nodes;
   await world.drive(first.cluster.keyspaces.create('placed'));
   await world.pass(1_000);
   const loop = () => world.machines.map(({ life }) => life?.shards).find((one) => one?.shard(shard)?.isLeader);
@@ -26,6 +27,7 @@ async function open(t: TestContext, shard: number) {
   return {
     world,
     leader: () => loop()?.shard(shard),
+    stop: (id: number) => world.drive(nodes.find((node) => node.status().nodeId === id)?.close() ?? assert.fail()),
     /** Node 4 should get a vote, because its zone is new. */
     join: () => world.start(4, { ...options, zone: 'b', join: '10.0.0.1' }),
     /** The shard's messages reach these nodes late. */
@@ -74,13 +76,29 @@ for (const [kind, shard] of Object.entries(shards)) {
 
   // Requests that finish during the stop need a leader, such as the one that deletes the key of a lock's waiter.
   test(`${kind}: a leader that stops serves until it knows its distant successor`, async (t) => {
-    const { world, leader, delay } = await open(t, shard);
+    const { world, leader, delay, stop } = await open(t, shard);
     const old = leader() ?? assert.fail();
-    const { node } = world.machines.find(({ life }) => life?.shards?.shard(shard) === old)?.life ?? assert.fail();
     const others = [1, 2, 3].filter((id) => id !== old.raw.id);
     delay(others, () => 80);
     await world.pass(500);
-    await world.drive(node?.close() ?? assert.fail());
+    // After each check of its quorum, it counts no follower as active until that has answered again.
+    const hasHeard = () => others.some((id) => old.progress()?.get(id)?.isRecentlyActive);
+    for (let ms = 0; hasHeard(); ms += 1) {
+      assert.ok(ms < 10_000, 'it always had an active follower');
+      await world.pass(1);
+    }
+    await stop(old.raw.id);
     assert.ok(others.includes(old.leader ?? 0), `it knew the leader ${old.leader}`);
   });
 }
+
+test('nodes that all stop at once do not wait for successors', async (t) => {
+  const world = new JoiningWorld();
+  t.after(() => world.end());
+  const nodes = await world.cluster(3, options);
+  await world.pass(1_000);
+  const startMs = world.clock.nowMs();
+  await world.drive(Promise.all(nodes.map((node) => node.close())));
+  const ms = world.clock.nowMs() - startMs;
+  assert.ok(ms < options.electionTimeoutMs / 2, `they took ${ms} ms`);
+});

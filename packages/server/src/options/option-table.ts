@@ -367,7 +367,7 @@ export const optionTable = {
     kind: integer(30, 100_000, 'ms'),
     default: 700,
     description:
-      'how long a follower waits for the leader before it starts an election (randomized, up to twice as long); must be at least 3 × heartbeatMs',
+      'how long a follower waits for the leader before it starts an election (randomized, up to twice as long), and how long a stopping leader waits for its successor; must be at least 3 × heartbeatMs',
   }),
   linearizableReads: option({
     group: 'Timing',

@@ -123,7 +123,7 @@ export class ReplicaRole {
     const { raw } = this.#replica;
     // In a new term, another node is being elected.
     if (raw.term !== restart.term || raw.leaderId !== NO_NODE || !this.isServing) this.#restart = undefined;
-    else if (this.#reachesQuorum()) {
+    else if (this.reachesQuorum()) {
       restart.ticksLeft -= 1;
       if (restart.ticksLeft > 0) return;
       raw.campaign();
@@ -133,7 +133,8 @@ export class ReplicaRole {
     }
   }
 
-  #reachesQuorum(): boolean {
+  /** Whether this node is connected to enough voters for an election. */
+  reachesQuorum(): boolean {
     const { raw, outbox } = this.#replica;
     const { voters: incoming, votersOutgoing: outgoing } = raw.confState();
     const vote = (id: number): boolean => id === raw.id || outbox.isConnected(id);

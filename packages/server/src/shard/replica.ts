@@ -212,7 +212,7 @@ export class Replica {
 
   /** Asks the most advanced follower to take over before this node stops. False if there is none. */
   handOver(): boolean {
-    return this.isServing && this.membership.handOverAtStop();
+    return this.isServing && this.membership.handOverAtStop((id) => this.outbox.isConnected(id));
   }
 
   /** On a leader, proposes the end of the shard. The entry may be refused or lost: `machine.isSealed` tells. */

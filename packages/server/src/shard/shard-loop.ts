@@ -203,7 +203,8 @@ export class ShardLoop {
       this.schedule(replica);
     });
     // A leader steps down before its successor has won. The successor may need its vote, and open requests need a leader.
-    const isPending = ({ isServing, isLeader, leader }: Replica) => isServing && (isLeader || leader === undefined);
+    const isPending = ({ role }: Replica) =>
+      role.isServing && (role.isLeader || role.leader === undefined) && role.reachesQuorum();
     const isDone = () => this.#state !== 'active' || !asked.some(isPending);
     if (asked.length > 0) await waitUntil(clock, untilMs, isDone, this.#options.tickMs / 4);
   }

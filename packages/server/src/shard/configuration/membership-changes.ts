@@ -101,11 +101,11 @@ export class MembershipChanges {
   }
 
   /**
-   * Asks a recently heard voter to take over before this node stops. False if there is none, so that there is nothing
-   * to wait for.
+   * Asks a connected voter to take over before this node stops. False if there is none, so that there is nothing to
+   * wait for. It need not count as active: after each check of the quorum, no follower does for a round trip.
    */
-  handOverAtStop(): boolean {
-    return this.#raw.isLeader && this.#handToBest(({ isActive }) => isActive) !== undefined;
+  handOverAtStop(isConnected: (nodeId: number) => boolean): boolean {
+    return this.#raw.isLeader && this.#handToBest(({ id }) => isConnected(id)) !== undefined;
   }
 
   /** This membership is now in effect on this replica. */
