@@ -3,6 +3,7 @@
  * Each scene starts with the result of the one before. `--short` runs those with `isShort`.
  */
 import assert from 'node:assert/strict';
+import { hasOnlySlowDisks } from '../../packages/cli/dist/testing/slow-disks.js';
 import { imageName } from '../../scripts/lib/version.mjs';
 import { commandLines } from '../docs/command-lines.mjs';
 import { closedScenes, createPeerSecrets } from './closed-scenes.mjs';
@@ -39,10 +40,9 @@ export const scenes = [
       );
       assert.equal(await quiet(story, GET), 'world');
       assert.equal((await story.type('kubectl get pods')).match(/ 1\/1 +Running /g).length, 3);
-      assert.match(
-        await story.type('kubectl exec kvorum-0 -- kvorum health'),
-        /^The cluster is healthy\. It keeps working if one voter fails\.$/m,
-      );
+      const health = await story.shell(`${story.typed.take('kubectl exec kvorum-0 -- kvorum health')}; echo "exit $?"`);
+      assert.match(health, /It keeps working if one (more )?voter fails\.$/m);
+      if (!hasOnlySlowDisks(health)) assert.match(health, /^The cluster is healthy\..*^exit 0$/ms);
       assert.equal((await story.type(MEMBERS)).match(/ (leader|voter) /g).length, 3);
     },
   },

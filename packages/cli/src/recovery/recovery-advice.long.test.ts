@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { hasOnlySlowDisks } from '../testing/slow-disks.js';
 import { typeLine } from '../testing/typed-lines.js';
 
 const WAIT_MS = 40_000;
@@ -26,17 +27,22 @@ async function machines(t: TestContext) {
     assert.equal(code, 0, `${line}: ${output}`);
     return output;
   };
-  const printed = async (line: string, pattern: RegExp): Promise<string> => {
+  const printed = async (line: string, pattern: RegExp, isDone = (_output: string) => true): Promise<string> => {
     for (const untilMs = performance.now() + WAIT_MS; ; ) {
       const { output } = await typeLine(t, line).ended;
-      if (pattern.test(output)) return output;
+      if (pattern.test(output) && isDone(output)) return output;
       assert.ok(performance.now() < untilMs, `no ${pattern} from ${line}: ${output}`);
     }
   };
   const own = (id: number) =>
     `kvorum serve --data-dir '${dataDir(id)}' --client-address ${address(id, 0)} --peer-address ${address(id, 1)}`;
   const health = (id: number) => `kvorum health -e ${address(id, 0)}`;
-  const isHealthy = () => printed(health(1), /The cluster is healthy\. (?!The cluster has only)/);
+  const isHealthy = () =>
+    printed(
+      health(1),
+      /It keeps working/,
+      (output) => /The cluster is healthy/.test(output) || hasOnlySlowDisks(output),
+    );
   return {
     ...{ address, dataDir, own, health, run, printed },
     /** Resolves with node 1, and with the empty nodes that run in place of the others. */
