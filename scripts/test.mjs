@@ -31,6 +31,8 @@ const ALONE = [
   ...['dashboard', 'keyspaces', 'pages', 'two-people'].map((name) => `test/dashboard/${name}.long.`),
   'test/docs/commands.long.',
   'test/docs/keyspaces.long.',
+  // Starts no demo, but measures single tasks of the browser.
+  'test/dashboard/unusual-keys.long.',
 ];
 /**
  * Files that share a process, so that code is loaded and compiled once; it must stay the same code. The groups start in

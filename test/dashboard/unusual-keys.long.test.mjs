@@ -4,7 +4,22 @@ import { test } from 'node:test';
 import { scrollKeys } from '../../bench/lib/scroll-keys.mjs';
 import { node, open, press, skip, useNode } from './browser.mjs';
 
+const TASK_MS_MAX = 100;
+const ROUNDS_MAX = 4;
+
 useNode();
+
+/** A virtual machine can count its own pauses as CPU time. They are random, while a slow page is slow in each round. */
+async function requireSmoothScrolling(t, page) {
+  for (let round = 1; ; round += 1) {
+    const longestMs = await scrollKeys(page, { key: 'many/09999', pixels: 3_000, timeoutMs: 60_000 });
+    t.diagnostic(`longest task while 10,000 keys were scrolled: ${Math.round(longestMs)} ms`);
+    if (longestMs < TASK_MS_MAX) return;
+    assert.ok(round < ROUNDS_MAX, `the page was blocked in all ${round} rounds, in the last for ${longestMs} ms`);
+    await page.reload();
+    await press(page, 'many/00000');
+  }
+}
 
 test('special characters in keys and values are shown as text; many keys scroll smoothly', { skip }, async (t) => {
   const page = await open(t, { path: '#keys' });
@@ -25,9 +40,7 @@ test('special characters in keys and values are shown as text; many keys scroll 
   }
   await page.getByRole('searchbox').fill('many/');
   await press(page, 'many/00000');
-  const longestMs = await scrollKeys(page, { key: 'many/09999', pixels: 3_000, timeoutMs: 60_000 });
-  t.diagnostic(`longest task while 10,000 keys were scrolled: ${Math.round(longestMs)} ms`);
-  assert.ok(longestMs < 100, `the page was blocked for ${longestMs} ms`);
+  await requireSmoothScrolling(t, page);
   // With the keyboard alone: to the last key, then to its value.
   await page.getByRole('region', { name: 'List of keys' }).focus();
   for (const key of ['Home', 'End', 'Enter']) await page.keyboard.press(key);
