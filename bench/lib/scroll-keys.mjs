@@ -18,10 +18,19 @@ export async function scrollKeys(page, { key, pixels, timeoutMs }) {
 function longestTaskMs(trace) {
   const { traceEvents } = JSON.parse(trace);
   const threads = traceEvents.filter(({ name, args }) => name === 'thread_name' && args.name === 'CrRendererMain');
-  const tasks = traceEvents.filter(
-    ({ name, pid, tid }) =>
-      name === 'ThreadControllerImpl::RunTask' && threads.some((thread) => thread.pid === pid && thread.tid === tid),
-  );
+  const tasks = threads.flatMap(({ pid, tid }) => tasksOf(traceEvents.filter((e) => e.pid === pid && e.tid === tid)));
   assert.ok(tasks.length > 0, 'no task was traced');
-  return tasks.reduce((most, { tdur = 0 }) => Math.max(most, tdur / 1_000), 0);
+  return tasks.reduce((most, { cpuMicros }) => Math.max(most, cpuMicros / 1_000), 0);
+}
+
+/** The tasks of one thread. Callbacks of promises can be traced after the end of their task, but block the page, too. */
+function tasksOf(events) {
+  const tasks = [];
+  for (const { name, ts, dur = 0, tdur = 0 } of events.toSorted((a, b) => a.ts - b.ts)) {
+    const last = tasks.at(-1);
+    if (name === 'ThreadControllerImpl::RunTask') tasks.push({ end: ts + dur, cpuMicros: tdur });
+    if (name === 'BlinkScheduler_PerformMicrotaskCheckpoint' && last !== undefined && ts >= last.end)
+      last.cpuMicros += tdur;
+  }
+  return tasks;
 }

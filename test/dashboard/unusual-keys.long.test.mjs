@@ -48,3 +48,30 @@ test('special characters in keys and values are shown as text; many keys scroll 
   await page.keyboard.press('Tab');
   assert.ok(await page.evaluate(() => document.activeElement?.matches('textarea')));
 });
+
+test('the measurement of scrolling includes work after an await', { skip }, async (t) => {
+  const page = await open(t, { path: '#keys?prefix=blocked/' });
+  await page.getByText('0 keys', { exact: true }).waitFor();
+  await page.exposeFunction('addKey', async () => void (await node.set('blocked/last', '')));
+  await page.evaluate(() => {
+    const block = async () => {
+      await (await fetch('/version')).json();
+      // Counts only the steps of the clock in which this thread has run.
+      for (let usedMs = 0, before = performance.now(); usedMs < 300; ) {
+        const now = performance.now();
+        usedMs += Math.min(now - before, 0.2);
+        before = now;
+      }
+      await globalThis.addKey();
+    };
+    let blocked;
+    Object.defineProperty(document.querySelector('.rows'), 'scrollTop', {
+      get: () => 0,
+      set() {
+        blocked ??= block();
+      },
+    });
+  });
+  const longestMs = await scrollKeys(page, { key: 'blocked/last', pixels: 1, timeoutMs: 60_000 });
+  assert.ok(longestMs > TASK_MS_MAX, `${longestMs} ms`);
+});
