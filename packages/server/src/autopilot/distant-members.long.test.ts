@@ -75,21 +75,22 @@ for (const [kind, shard] of Object.entries(shards)) {
   });
 
   // Requests that finish during the stop need a leader, such as the one that deletes the key of a lock's waiter.
-  test(`${kind}: a leader that stops serves until it knows its distant successor`, async (t) => {
-    const { world, leader, delay, stop } = await open(t, shard);
-    const old = leader() ?? assert.fail();
-    const others = [1, 2, 3].filter((id) => id !== old.raw.id);
-    delay(others, () => 80);
-    await world.pass(500);
-    // After each check of its quorum, it counts no follower as active until that has answered again.
-    const hasHeard = () => others.some((id) => old.progress()?.get(id)?.isRecentlyActive);
-    for (let ms = 0; hasHeard(); ms += 1) {
-      assert.ok(ms < 10_000, 'it always had an active follower');
-      await world.pass(1);
-    }
-    await stop(old.raw.id);
-    assert.ok(others.includes(old.leader ?? 0), `it knew the leader ${old.leader}`);
-  });
+  for (const followers of ['active', 'inactive'])
+    test(`${kind}: a leader with ${followers} followers stops only when it knows its distant successor`, async (t) => {
+      const { world, leader, delay, stop } = await open(t, shard);
+      const old = leader() ?? assert.fail();
+      const others = [1, 2, 3].filter((id) => id !== old.raw.id);
+      delay(others, () => 80);
+      await world.pass(500);
+      // After each check of its quorum, it counts no follower as active until that has answered again.
+      const hasHeard = () => others.some((id) => old.progress()?.get(id)?.isRecentlyActive);
+      for (let ms = 0; hasHeard() !== (followers === 'active'); ms += 1) {
+        assert.ok(ms < 10_000, `its followers were never ${followers}`);
+        await world.pass(1);
+      }
+      await stop(old.raw.id);
+      assert.ok(others.includes(old.leader ?? 0), `it knew the leader ${old.leader}`);
+    });
 }
 
 test('nodes that all stop at once do not wait for successors', async (t) => {

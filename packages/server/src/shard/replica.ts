@@ -210,9 +210,9 @@ export class Replica {
     else if (!this.#rounds.answers(message)) this.raw.step(message);
   }
 
-  /** Asks the most advanced follower to take over before this node stops. False if there is none. */
+  /** Asks the most advanced follower to take over, when this node stops or its disk stalls. False if there is none. */
   handOver(): boolean {
-    return this.isServing && this.membership.handOverAtStop((id) => this.outbox.isConnected(id));
+    return this.isServing && this.membership.handToConnected((id) => this.outbox.isConnected(id));
   }
 
   /** On a leader, proposes the end of the shard. The entry may be refused or lost: `machine.isSealed` tells. */

@@ -203,6 +203,7 @@ export class ShardLoop {
       this.schedule(replica);
     });
     // A leader steps down before its successor has won. The successor may need its vote, and open requests need a leader.
+    // Without a quorum, no successor can win.
     const isPending = ({ role }: Replica) =>
       role.isServing && (role.isLeader || role.leader === undefined) && role.reachesQuorum();
     const isDone = () => this.#state !== 'active' || !asked.some(isPending);

@@ -172,7 +172,9 @@ for (const isBack of [true, false]) {
     await waitFor(() => watches.calls[1]?.result, 'the second watch');
     await cluster.stop(2);
     await waitFor(() => defaultShardOf(node).leader === undefined || undefined, 'the loss of the leader');
+    const startMs = performance.now();
     await Promise.all([cluster.stop(1), stopped, isBack && cluster.start(2)]);
+    assert.ok(performance.now() - startMs < 30_000, 'the stop waited until the attempts to delete the key had ended');
     if (!isBack) return;
     await cluster.start(1);
     assert.equal((await (await cluster.leader()).kv.get(bytes('n/2'))).kv, undefined);

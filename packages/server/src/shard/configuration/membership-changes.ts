@@ -101,10 +101,10 @@ export class MembershipChanges {
   }
 
   /**
-   * Asks a connected voter to take over before this node stops. False if there is none, so that there is nothing to
-   * wait for. It need not count as active: after each check of the quorum, no follower does for a round trip.
+   * Asks a connected voter to take over. False if there is none. The voter need not be active, because each check of
+   * the quorum marks all followers as inactive until they answer again.
    */
-  handOverAtStop(isConnected: (nodeId: number) => boolean): boolean {
+  handToConnected(isConnected: (nodeId: number) => boolean): boolean {
     return this.#raw.isLeader && this.#handToBest(({ id }) => isConnected(id)) !== undefined;
   }
 
