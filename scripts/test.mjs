@@ -2,10 +2,10 @@
 // contains one of the filters. `--long` runs the long files instead, `--all` both; `--skip FILTER` leaves files out.
 // Prints a line per file with its notes (`t.diagnostic`), the reason of each skip, the details of each failure, and in
 // the end `N passed, N failed, N skipped`. Exit code 1 if a test failed or none was found.
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { folderInMemory } from './lib/folder-in-memory.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 import { runTestFiles } from './lib/test-file.mjs';
 import { label, testFiles } from './lib/test-files.mjs';
@@ -50,9 +50,6 @@ const SHARED = [
   /^packages\/client\/src\/adapters\/sharded/,
 ];
 const TEST_TIMEOUT_MS = 180_000;
-/** A file system in memory, and the free space that it must have for the files of tests. */
-const MEMORY = '/dev/shm';
-const MEMORY_BYTES_MIN = 2 ** 31;
 /** A container's CPU time, and the period in which it may use it; `max` if there is no limit. */
 const CPU_LIMIT = '/sys/fs/cgroup/cpu.max';
 
@@ -105,20 +102,6 @@ function byProcess(paths) {
     groups.set(group, [...(groups.get(group) ?? []), path]);
   }
   return [...groups.values()].filter((group) => group.length > 0);
-}
-
-/**
- * A folder in memory for the data of nodes in the tests of packages, which sync it thousands of times. The tests in
- * `test` and `examples` use the disk. Undefined if there is no room.
- */
-function folderInMemory() {
-  if (process.env.TMPDIR !== undefined || !existsSync(MEMORY)) return undefined;
-  const { bavail, bsize } = statfsSync(MEMORY);
-  if (bavail * bsize < MEMORY_BYTES_MIN) return undefined;
-  const folder = mkdtempSync(join(MEMORY, 'kvorum-tests-'));
-  chmodSync(folder, 0o1777); // Same mode as /tmp: some tests run as another user.
-  process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
-  return folder;
 }
 
 async function runAll(paths) {
