@@ -1,39 +1,23 @@
 // `npm test [-- FILTER…]`: installs and builds what is missing, then runs the short test files, or all whose path
 // contains one of the filters. `--long` runs the long files instead, `--all` both; `--skip FILTER` leaves files out.
+// `--part NAME` runs the files of a part of `.ci/run`. With `--no-skips`, a test that lacks a program fails.
 // Prints a line per file with its notes (`t.diagnostic`), the reason of each skip, the details of each failure, and in
 // the end `N passed, N failed, N skipped`. Exit code 1 if a test failed or none was found.
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { partOfTest } from './ci/choose.mjs';
 import { folderInMemory } from './lib/folder-in-memory.mjs';
 import { preparePackage } from './lib/prepare.mjs';
+import { isAllowedSkip } from './lib/skips.mjs';
 import { runTestFiles } from './lib/test-file.mjs';
 import { label, testFiles } from './lib/test-files.mjs';
 
-const WAITING_MAX = 2;
 /**
- * Tests that mostly wait for other programs or for time to pass. They run in addition to one busy process per core, in up to
- * `WAITING_MAX` processes.
+ * Long files outside `packages`, and the demo's, start several processes that must meet real timeouts. They run first,
+ * with no other test beside them.
  */
-const WAITING = [
-  'examples/',
-  'packages/cli/src/demo/',
-  'packages/client/src/no-quorum',
-  'packages/server/src/testing/node-faults',
-  'test/',
-];
-/**
- * Tests that start `kvorum demo`. They run first, with no other test beside them. Linux shares the CPU between sessions,
- * so the four processes of a demo together get as much as one other test. With a quarter of a core, its calls time out.
- */
-const ALONE = [
-  'packages/cli/src/demo/demo.long.',
-  ...['dashboard', 'keyspaces', 'pages', 'two-people'].map((name) => `test/dashboard/${name}.long.`),
-  'test/docs/commands.long.',
-  'test/docs/keyspaces.long.',
-  // Starts no demo, but measures single tasks of the browser.
-  'test/dashboard/unusual-keys.long.',
-];
+const ALONE = /^(?!packages\/).*\.long\.test\.|^packages\/cli\/src\/demo\/demo\.long\./;
 /**
  * Files that share a process, so that code is loaded and compiled once; it must stay the same code. The groups start in
  * this order, long ones first, so that all cores are busy to the end. Each other folder of `server`, and each other
@@ -91,7 +75,11 @@ function summarize(results, ending) {
   return failed === 0 && all.length > 0;
 }
 
-const startsWithAny = (path, prefixes) => prefixes.some((prefix) => label(path).startsWith(prefix));
+/** The result of a test under `--no-skips`. */
+function withoutSkip(test) {
+  if (test.state !== 'skipped' || isAllowedSkip(test.reason)) return test;
+  return { name: test.name, state: 'failed', error: `skipped in spite of --no-skips: ${test.reason}` };
+}
 
 function byProcess(paths) {
   const groups = new Map(SHARED.map((pattern) => [pattern, []]));
@@ -104,26 +92,25 @@ function byProcess(paths) {
   return [...groups.values()].filter((group) => group.length > 0);
 }
 
-async function runAll(paths) {
-  const alone = byProcess(paths.filter((path) => startsWithAny(path, ALONE)));
-  const others = paths.filter((path) => !startsWithAny(path, ALONE));
-  const waiting = byProcess(others.filter((path) => startsWithAny(path, WAITING)));
-  const busy = byProcess(others.filter((path) => !startsWithAny(path, WAITING)));
+async function runAll(paths, failsSkips) {
+  const alone = byProcess(paths.filter((path) => ALONE.test(label(path))));
+  const others = byProcess(paths.filter((path) => !ALONE.test(label(path))));
   const results = [];
-  const onFile = (result) => {
+  const onFile = (file) => {
+    const result = failsSkips ? { ...file, tests: file.tests.map(withoutSkip) } : file;
     printFile(result);
     results.push(result);
   };
   const memory = folderInMemory();
   const work = async (queue) => {
     for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
-      const tmpdir = startsWithAny(group[0], ['packages/']) ? memory : undefined;
+      // The tests in `test` and `examples` use the disk.
+      const tmpdir = label(group[0]).startsWith('packages/') ? memory : undefined;
       await runTestFiles(group, { timeoutMs: TEST_TIMEOUT_MS, tmpdir, onFile });
     }
   };
-  const workers = (count, queue) => Array.from({ length: count }, () => work(queue));
   await work(alone);
-  await Promise.all([...workers(cores(), busy), ...workers(WAITING_MAX, waiting)]);
+  await Promise.all(Array.from({ length: cores() }, () => work(others)));
   return results;
 }
 
@@ -132,11 +119,13 @@ await preparePackage();
 // it ends them, too (see test-file.mjs).
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
 
-const options = { skip: { type: 'string', multiple: true } };
+const options = { skip: { type: 'string', multiple: true }, part: { type: 'string' } };
 const { values: flags, positionals: filters } = parseArgs({ options, strict: false });
-const set = ['all', 'long'].find((name) => flags[name]) ?? (filters.length === 0 ? 'short' : 'all');
-const paths = testFiles(set, filters, flags.skip);
+const set = ['all', 'long'].find((name) => flags[name]) ?? (filters.length === 0 && !flags.part ? 'short' : 'all');
+const paths = testFiles(set, filters, flags.skip).filter(
+  (path) => !flags.part || partOfTest(label(path)) === flags.part,
+);
 if (paths.length === 0)
   console.log(`no test file${filters.length === 0 ? '' : ` with ${filters.join(' or ')} in its path`}`);
 const ending = set === 'short' ? `. To include the ${testFiles('long').length} long test files: npm run test:all` : '';
-process.exitCode = summarize(await runAll(paths), ending) ? 0 : 1;
+process.exitCode = summarize(await runAll(paths, flags['no-skips']), ending) ? 0 : 1;

@@ -11,7 +11,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     container:
       # The tests install Debian's packages as root, and make namespaces and overlay mounts.
       image: node:22-bookworm

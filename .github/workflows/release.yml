@@ -14,6 +14,8 @@ env:
 jobs:
   test:
     uses: ./.github/workflows/linux.yml
+    with:
+      parts: all
   publish:
     needs: test
     runs-on: ubuntu-24.04

@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { parse } from 'yaml';
 import { publishCommands, releaseProblems, valuesWithImage } from './release.mjs';
 import { root } from './root.mjs';
-import { run } from './run.mjs';
 
 const env = {
   RELEASE_TAG: 'v1.2.3',
@@ -47,10 +46,4 @@ test('the published chart uses the published image', () => {
 
 test('the workflow sets each variable', () => {
   assert.deepEqual(Object.keys(parse(read('.github/workflows/release.yml')).env), Object.keys(env));
-});
-
-test('the workflows pass actionlint', async (t) => {
-  const { code, output } = await run('actionlint', []);
-  if (code === 127) return t.skip('actionlint is not installed');
-  assert.equal(code, 0, output);
 });

@@ -24,6 +24,10 @@ function fail(error) {
   process.exit(1);
 }
 
+// For properties without a seed of their own.
+if (process.env.FC_SEED !== undefined)
+  (await import('fast-check')).configureGlobal({ seed: Number(process.env.FC_SEED) });
+
 // The first test makes node:test enable its hooks.
 await test(endOfFile);
 prototype.enable = enable;

@@ -51,6 +51,15 @@ describe('a test file', () => {
     assert.deepEqual([tests, notes], [['good passed'], ['took 3 s']]);
   });
 
+  test('FC_SEED is the seed of properties', async (t) => {
+    const { env } = process;
+    t.after(() => Object.assign(process, { env }));
+    process.env = { ...env, FC_SEED: '42' };
+    const { notes } = await outcome(`import fc from ${JSON.stringify(import.meta.resolve('fast-check'))};
+      test('a', (t) => t.diagnostic(String(fc.check(fc.property(fc.nat(), () => true)).seed)));`);
+    assert.deepEqual(notes, ['42']);
+  });
+
   test("a file that can't be loaded or ends its process counts as failed", async () => {
     const broken = await outcome("console.log('seen'); throw new Error('does not load');");
     assert.equal(broken.tests.at(-1)?.includes('failed'), true);

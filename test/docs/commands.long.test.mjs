@@ -1,5 +1,5 @@
-/** The command lines of the docs, except those of keyspaces.long.test.mjs and production.long.test.mjs. */
+/** The command lines of the docs, except those of pages with a test file of their own. */
 import { testPages } from './play.mjs';
-import { KEYSPACE_PAGES, scenes } from './scenes.mjs';
+import { scenes } from './scenes.mjs';
 
-testPages('the docs', scenes, (page) => ![...KEYSPACE_PAGES, 'production'].includes(page));
+testPages('the docs', scenes, (page) => !['README', 'keyspaces', 'production'].includes(page));

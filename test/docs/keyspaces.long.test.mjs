@@ -1,5 +1,5 @@
-/** The command lines of the pages that move replicas. They take as long as all others, so they have their own limit. */
+/** The command lines of the page that moves replicas. They take as long as all others, so they have their own limit. */
 import { testPages } from './play.mjs';
-import { KEYSPACE_PAGES, keyspaceScenes } from './scenes.mjs';
+import { keyspaceScenes } from './scenes.mjs';
 
-testPages('the pages with keyspaces', keyspaceScenes, (page) => KEYSPACE_PAGES.includes(page));
+testPages('the page on keyspaces', keyspaceScenes, (page) => page === 'keyspaces');

@@ -154,9 +154,6 @@ export const scenes = {
   },
 };
 
-/** The pages whose lines `keyspaceScenes` run. */
-export const KEYSPACE_PAGES = ['README', 'keyspaces'];
-
 export const keyspaceScenes = {
   async 'keyspaces: a new node, a dead one, a drop'({ machine, line, shown }) {
     const here = await machine();
@@ -181,7 +178,9 @@ export const keyspaceScenes = {
     assert.match(await here.run(`echo sessions | ${line('keyspaces: kvorum keyspace drop')}`), /sessions was dropped$/);
     await demo.stop();
   },
+};
 
+export const readmeScenes = {
   async 'the import and the sharded keyspace of the README'({ machine, line }) {
     const here = await machine();
     const demo = await here.open('kvorum demo', /keyspace users is ready/);

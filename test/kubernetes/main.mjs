@@ -1,6 +1,7 @@
 /**
  * `npm run kubernetes-test`: tries the manifests, the chart and the commands of docs/kubernetes.md on a real Kubernetes,
  * which it starts on this machine; see README.md. Exit code 0 if no scene fails, or if Kubernetes cannot run here.
+ * With `--no-skips`, a missing program is a failure.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,25 +10,29 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { preparePackage } from '../../scripts/lib/prepare.mjs';
+import { isAllowedSkip } from '../../scripts/lib/skips.mjs';
 import { MANAGED_COMMIT, prepareOldVersion } from '../cluster/lib/old-version.mjs';
 import { makeScratch, removeLeftovers } from '../cluster/lib/scratch.mjs';
 import { kubernetesProblem, PATH } from './lib/requirements.mjs';
 
 const CGROUPS = '/sys/fs/cgroup';
 
-const { values: only } = parseArgs({
+const { values } = parseArgs({
   options: {
     short: { type: 'boolean' },
     closed: { type: 'boolean' },
     store: { type: 'boolean' },
     move: { type: 'boolean' },
+    'no-skips': { type: 'boolean' },
   },
 });
+const { 'no-skips': mustRun, ...only } = values;
 if (only.move && Object.keys(only).length > 1) throw new Error('--move begins on etcd, so it runs alone');
 const problem = await kubernetesProblem();
 if (problem !== undefined) {
-  console.log(`kubernetes test: skipped, ${problem}`);
-  process.exit(0);
+  const isFailure = mustRun && !isAllowedSkip(problem);
+  console.log(`kubernetes test: ${isFailure ? 'FAILED' : 'skipped'}, ${problem}`);
+  process.exit(isFailure ? 1 : 0);
 }
 await preparePackage();
 // These scenes have no upgrade.

@@ -11,29 +11,30 @@ import { endProcess } from '../gossip/end-process.mjs';
 import { grantLease, range, txn } from './messages.mjs';
 
 const MODULE = 'go.etcd.io/etcd/server/v3';
+const VERSION = 'v3.7.5';
 /** Less than the time limit of a test file. */
 const BUILD_TIMEOUT_MS = 150_000;
 const STARTS_MAX = 5;
 
 /** Resolves with the `program`, or with the `problem` that prevents the build. */
-export async function prepareEtcd() {
+export async function prepareEtcd(timeoutMs = BUILD_TIMEOUT_MS) {
   if (spawnSync('go', ['version']).status !== 0) return { problem: 'no Go on this machine' };
-  const { folder, problem } = await buildOnce('etcd', build);
+  const { folder, problem } = await buildOnce(`etcd-${VERSION}`, (unfinished) => build(unfinished, timeoutMs));
   return problem === undefined ? { program: join(folder, 'etcd') } : { problem };
 }
 
-async function build(folder) {
+async function build(folder, timeoutMs) {
   const options = { cwd: folder, env: { ...process.env, CGO_ENABLED: '0' } };
-  const until = performance.now() + BUILD_TIMEOUT_MS;
+  const until = performance.now() + timeoutMs;
   const steps = [
     ['mod', 'init', 'etcd-build'],
-    ['get', `${MODULE}@latest`],
+    ['get', `${MODULE}@${VERSION}`],
     ['build', '-o', 'etcd', MODULE],
   ];
   for (const args of steps) {
     const timeout = Math.max(1, Math.round(until - performance.now()));
     const { code, output } = await run('go', args, { ...options, timeout });
-    if (performance.now() >= until) return `Go did not build etcd within ${BUILD_TIMEOUT_MS / 1000} s`;
+    if (performance.now() >= until) return `Go did not build etcd within ${timeoutMs / 1000} s`;
     if (code !== 0) return `Go can't build etcd here: ${output.trim().split('\n').at(-1)}`;
   }
   return undefined;

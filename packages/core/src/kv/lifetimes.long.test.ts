@@ -315,7 +315,7 @@ test('random transactions, counters, leases and expiring keys equal a simple mod
       bench.run({ kind: 'done' });
       assert.deepEqual(bench.store.open(options).stateHashes, other.stateHashes);
     }),
-    { numRuns: 150, ...(process.env['FC_SEED'] === undefined ? {} : { seed: Number(process.env['FC_SEED']) }) },
+    { numRuns: 150 },
   );
 });
 

@@ -327,7 +327,7 @@ test('random sessions equal a simple model after flushes and restarts, with equa
       bench.flush();
       assert.deepEqual(bench.store.open().stateHashes, other.stateHashes);
     }),
-    { numRuns: 150, ...(process.env['FC_SEED'] === undefined ? {} : { seed: Number(process.env['FC_SEED']) }) },
+    { numRuns: 150 },
   );
 });
 

@@ -246,7 +246,7 @@ test('random histories equal a simple model; a rebuild from any flush plus repla
       assert.equal(bench.store.records.size, bench.model.recordCount());
       assert.deepEqual(bench.store.open(RING).meta, machine.meta);
     }),
-    { numRuns: 150, ...(process.env['FC_SEED'] === undefined ? {} : { seed: Number(process.env['FC_SEED']) }) },
+    { numRuns: 150 },
   );
 });
 

@@ -30,7 +30,9 @@ test('a server on localhost has the same port on both loopback addresses, and fr
   }
 });
 
-test('a port is not used if another process has it on one of the two addresses', { skip: !hasIpv6 }, async () => {
+test('a port is not used if another process has it on one of the two addresses', {
+  skip: !hasIpv6 && 'no IPv6 on this machine',
+}, async () => {
   for (const address of loopbacks) {
     const other = await listenOn(greeter(), { host: address, port: 0 }, {});
     const { port } = other;

@@ -121,7 +121,7 @@ test('the text is valid for Prometheus, by its own rules and by promtool', async
     input: text,
     encoding: 'utf8',
   });
-  if (error !== undefined) t.diagnostic('no promtool on this machine');
+  if (error !== undefined) t.skip('no promtool on this machine');
   else assert.deepEqual([status, `${stdout}${stderr}`], [0, '']);
 });
 

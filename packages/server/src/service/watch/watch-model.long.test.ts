@@ -244,6 +244,6 @@ test('watches with any start, slow readers, compactions and replaced states deli
       await bench.drain();
       bench.check();
     }),
-    { numRuns: 60, ...(process.env['FC_SEED'] === undefined ? {} : { seed: Number(process.env['FC_SEED']) }) },
+    { numRuns: 60 },
   );
 });

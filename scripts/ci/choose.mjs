@@ -1,0 +1,70 @@
+// Which parts `.ci/run` runs, and with which commands.
+import { spawnSync } from 'node:child_process';
+import { root } from '../lib/root.mjs';
+import { OTHERS, parts } from './parts.mjs';
+
+const all = Object.keys(parts);
+const extra = all.filter((name) => parts[name].after !== undefined);
+const usual = all.filter((name) => !extra.includes(name));
+
+/** The names of the parts that these arguments ask for. Throws an error for users. */
+export function chooseParts(words, folder = root) {
+  if (words.length === 0) return usual;
+  if (words[0] === 'changed' && words.length !== 2) throw new Error('"changed" takes one commit');
+  const names = words[0] === 'changed' ? partsAfter(changedPaths(words[1], folder)) : words.flatMap(partsNamed);
+  // The whole Kubernetes test includes the short one.
+  return [...new Set(names)].filter((name) => name !== 'kubernetes-short' || !names.includes('kubernetes'));
+}
+
+function partsNamed(word) {
+  if (word === 'all') return all;
+  if (word === 'extra') return extra;
+  if (!all.includes(word)) throw new Error(`there is no part "${word}"`);
+  return [word];
+}
+
+/** The extra parts that a change of these files calls for. A test file calls only for the part that runs it. */
+export function partsAfter(paths) {
+  const callsFor = (path, name) =>
+    /\.test\.\w+$/.test(path) ? partOfTest(path) === name : parts[name].after.some((start) => path.startsWith(start));
+  return extra.filter((name) => paths.some((path) => callsFor(path, name)));
+}
+
+/** The part that runs a test file, by the path of its source. */
+export function partOfTest(path) {
+  if (!path.includes('.long.test.')) return 'test';
+  const starts = all.flatMap((name) => (parts[name].tests ?? []).map((start) => ({ name, start })));
+  return starts.filter(({ start }) => path.startsWith(start)).sort((a, b) => b.start.length - a.start.length)[0].name;
+}
+
+/** Each command is a program and its arguments. */
+export function commandsOf(name, seed) {
+  const { tests, scenarios, scripts } = parts[name];
+  const lines = [...(tests === undefined ? [] : [`test --no-skips --part ${name}`]), ...(scripts?.(seed) ?? [])];
+  if (scenarios !== undefined) {
+    const named = all.flatMap((other) => (other === name ? [] : (parts[other].scenarios ?? [])));
+    const chosen = scenarios === OTHERS ? named.map((scenario) => `--skip ${scenario}`) : scenarios;
+    const place = usual.includes(name) ? ['--in-memory'] : [];
+    // With less data, the writes during the moves would use up much of the limit for moved bytes.
+    lines.push([`cluster-test --no-skips --seed ${seed} --megabytes 20`, ...place, ...chosen].join(' '));
+  }
+  return lines.map((line) => line.split(' ')).map(([script, ...args]) => ['npm', 'run', script, '--', ...args]);
+}
+
+/** Each change of the code draws another seed, and a change of the docs does not. */
+export function seedOfCode(folder = root) {
+  return Number.parseInt(git(folder, 'rev-parse', 'HEAD:packages').slice(0, 7), 16);
+}
+
+/** With changes that are not committed, new files, and both names of a renamed file. */
+function changedPaths(commit, folder) {
+  const changed = git(folder, 'diff', '--name-only', '--no-renames', '-z', '--end-of-options', commit, '--');
+  const added = git(folder, 'ls-files', '--others', '--exclude-standard', '-z');
+  return `${changed}${added}`.split('\0').slice(0, -1);
+}
+
+function git(cwd, ...args) {
+  const { status, stdout, stderr, error } = spawnSync('git', args, { cwd, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`git ${args[0]} failed: ${error?.message ?? stderr.trim()}`);
+  return stdout;
+}

@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { readOptions } from '../../test/cluster/options.mjs';
+import { scenarios } from '../../test/cluster/scenarios/all.mjs';
+import { root } from '../lib/root.mjs';
+import { run } from '../lib/run.mjs';
+import { listFiles } from '../lib/source.mjs';
+import { chooseParts, commandsOf, partOfTest, partsAfter, seedOfCode } from './choose.mjs';
+import { parts } from './parts.mjs';
+import { programNames } from './programs.mjs';
+
+const read = (path) => readFileSync(join(root, path), 'utf8');
+const callsOf = (words) =>
+  chooseParts(words)
+    .flatMap((name) => commandsOf(name, 1))
+    .map(([, , script, , ...args]) => ({ script, args }));
+const scenariosOf = (words) =>
+  callsOf(words).flatMap(({ script, args }) => (script === 'cluster-test' ? readOptions(args).scenarios : []));
+const namesOf = (list) => list.map(({ name }) => name).sort();
+
+test('all parts together run each scenario once, except soak and overwrite', () => {
+  assert.deepEqual([...namesOf(scenariosOf(['all'])), 'overwrite', 'soak'].sort(), namesOf(scenarios));
+});
+
+test('the usual parts build one old release', () => {
+  const needs = new Set(scenariosOf([]).flatMap((scenario) => scenario.needs));
+  assert.equal([...needs].filter((need) => !['network', 'linux'].includes(need)).length, 1);
+});
+
+test('each npm script for tests has a part', () => {
+  const called = callsOf(['all']).map(({ script }) => script);
+  const scripts = Object.keys(JSON.parse(read('package.json')).scripts);
+  const left = scripts.filter((script) => script.endsWith('test') && !called.includes(script));
+  assert.deepEqual(left, ['failover-test'], 'it runs the scenario "failover"');
+});
+
+test('a test file belongs to the part with the longest matching path, also in a new folder', () => {
+  for (const [path, part] of [
+    ['packages/sim/src/a.test.ts', 'test'],
+    ['packages/sim/src/a.long.test.ts', 'seeds'],
+    ['packages/new/src/a.long.test.ts', 'long'],
+    ['packages/grpc/src/interop/a.long.test.ts', 'oracles'],
+    ['test/deploy/a.long.test.mjs', 'chart'],
+    ['test/deploy/docker.long.test.mjs', 'docker'],
+    ['test/new/a.long.test.mjs', 'docs'],
+  ])
+    assert.equal(partOfTest(path), part, path);
+});
+
+test('each part names only paths and programs that exist, and is in the manual', () => {
+  const files = listFiles(root);
+  for (const [name, { tests = [], after = [], needs = [] }] of Object.entries(parts)) {
+    const paths = [...tests, ...after].filter((start) => !files.some((path) => path.startsWith(start)));
+    assert.deepEqual([...paths, ...needs.filter((need) => !programNames.includes(need))], [], name);
+    assert.match(read('docs/testing.md'), new RegExp(`^\\| [^|]*\`${name}\``, 'm'));
+  }
+});
+
+test('a change calls for the extra parts that can notice it', () => {
+  for (const [path, expected] of [
+    ['LICENSE', ''],
+    ['docs/queues.md', 'docs'],
+    ['packages/dashboard/src/main.tsx', 'dashboard'],
+    ['packages/sim/src/cli.ts', 'seeds bugs'],
+    ['packages/client/src/recipes/lock.ts', 'seeds releases docs'],
+    ['packages/server/src/placement/planner.ts', 'seeds scenarios recovery'],
+    ['packages/server/src/placement/planner.test.ts', ''],
+    ['test/deploy/systemd.long.test.mjs', 'systemd'],
+    ['deploy/helm/kvorum/values.yaml', 'kubernetes chart docker systemd'],
+  ])
+    assert.equal(partsAfter([path]).join(' '), expected, path);
+});
+
+test('each file of the product calls for an extra part', () => {
+  const product = listFiles(root).filter((path) => /^(packages|deploy)\//.test(path) && !path.includes('.test.'));
+  const unnoticed = product.filter((path) => partsAfter([path]).length === 0);
+  assert.deepEqual(unnoticed, []);
+});
+
+test('changes include new, moved and uncommitted files; only committed code changes the seed', async (t) => {
+  if ((await run('git', ['--version'])).code !== 0) return t.skip('needs git');
+  const folder = mkdtempSync(join(tmpdir(), 'kvorum-ci-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const settings = ['user.name=a', 'user.email=a@example.org', 'commit.gpgsign=false'].flatMap((one) => ['-c', one]);
+  const git = (...args) => execFileSync('git', [...settings, ...args], { cwd: folder, stdio: 'pipe' });
+  const write = (path) => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), path);
+  };
+  const commit = () => {
+    git('add', '.');
+    git('commit', '-m', 'a');
+    return seedOfCode(folder);
+  };
+  git('init');
+  write('packages/dashboard/a.ts');
+  const seed = commit();
+  assert.deepEqual(chooseParts(['changed', 'HEAD'], folder), []);
+  write('docs/größe.md');
+  assert.deepEqual(chooseParts(['changed', 'HEAD'], folder), ['docs']);
+  assert.equal(commit(), seed);
+  git('mv', 'packages/dashboard', 'packages/sim');
+  assert.deepEqual(chooseParts(['changed', 'HEAD~'], folder), ['seeds', 'bugs', 'dashboard', 'docs']);
+  assert.notEqual(commit(), seed);
+  assert.throws(() => chooseParts(['changed', 'nothing'], folder), /git diff failed: .*nothing/);
+  assert.throws(() => chooseParts(['changed'], folder), /takes one commit/);
+  assert.throws(() => chooseParts(['toString']), /there is no part "toString"/);
+});

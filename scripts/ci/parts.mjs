@@ -1,0 +1,129 @@
+// The parts of `.ci/run`, in the order in which they run. A part can have:
+//
+// - `needs`: programs of `programs.mjs`.
+// - `tests`: beginnings of the paths of its long test files. The longest match decides, so a file has exactly one part.
+// - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
+// - `scripts(seed)`: npm scripts with their arguments.
+// - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
+// - `minutesMax`: the time limit of each command, if the usual one is too short.
+
+export const OTHERS = 'others';
+
+const within = (folder, names) => names.split(' ').map((name) => `${folder}/${name}`);
+const inPackages = (names) => within('packages', names);
+const inServer = (names) => within('packages/server/src', names);
+
+const NETWORK = ['iproute2', 'nftables'];
+/** What the machines of test/docs have. */
+const SHELLS = [...NETWORK, 'curl', 'openssl', 'fish', 'zsh'];
+const KUBERNETES = 'iproute2 curl containerd runc iptables conntrack containernetworking-plugins kubernetes'.split(' ');
+
+/** What builds and starts the published package. */
+const PACKAGE = ['package.json', 'package-lock.json', 'scripts/package.mjs', 'scripts/lib/command-files.mjs'];
+const CLUSTER_RIGS = within('test', 'cluster/ crash/ failover/');
+const MEMBERSHIP = [
+  ...inPackages(
+    'core/src/raft/ core/src/swim/ client/src/servers/ client/src/calls/ cli/src/recovery/ cli/src/backup/',
+  ),
+  ...inServer('autopilot/ cluster/ forwarding/ membership/ node/ placement/ recovery/ registry/ shard/ transport/'),
+];
+const DEPLOY = ['deploy/', 'Dockerfile', '.dockerignore', 'compose.yaml', 'test/deploy/lib/', ...inServer('options/')];
+const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
+
+export const parts = {
+  check: { scripts: () => ['check'] },
+  test: { needs: ['curl', 'strace', 'prometheus'], scripts: () => ['test --no-skips'] },
+  long: { needs: ['curl', 'strace', 'procps', 'fish', 'zsh'], tests: ['packages/'] },
+  sim: { scripts: (seed) => [`sim --seeds 12 --base-seed ${seed} --twice --jobs 2`] },
+  // Ten rounds have every kind of incident.
+  crash: { scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`] },
+  cluster: { needs: NETWORK, scenarios: ['partition', 'splits'] },
+  upgrade: { scenarios: ['upgrade-shards'] },
+  readme: {
+    needs: [...SHELLS, 'etcd-client', 'chromium'],
+    tests: ['scripts/start.', 'test/docs/readme.', 'test/docs/snippets.', 'test/dashboard/two-people.'],
+  },
+  pack: { scripts: () => ['pack-test publint npx'] },
+
+  seeds: {
+    tests: ['packages/sim/'],
+    scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
+    after: inPackages('core/ server/ client/ sim/'),
+  },
+  bugs: { scripts: () => ['sim --mutations --jobs 2'], after: ['packages/sim/'], minutesMax: 180 },
+  scenarios: {
+    needs: [...NETWORK, 'etcd-mutex'],
+    tests: CLUSTER_RIGS,
+    scenarios: OTHERS,
+    after: [...MEMBERSHIP, ...CLUSTER_RIGS, 'test/oracles/etcd-mutex/', ...inServer('storage/ api/etcd/')],
+  },
+  recovery: { needs: NETWORK, scenarios: ['recover', 'shards-offline'], after: [...MEMBERSHIP, ...CLUSTER_RIGS] },
+  releases: {
+    scenarios: ['upgrade', 'upgrade-managed', 'upgrade-clients', 'old-clients', 'shared-locks', 'shared-queue'],
+    after: [
+      ...CLUSTER_RIGS,
+      ...inPackages('core/ protocol/ grpc/ client/'),
+      ...inServer('api/ forwarding/ membership/ recovery/ registry/ rights/ service/ shard/ storage/ transport/'),
+    ],
+  },
+  memory: {
+    scripts: () => ['memory-test'],
+    after: [
+      ...within('test', 'memory/ crash/lib/'),
+      ...inPackages('core/src/kv/ grpc/'),
+      ...inServer('api/ compaction/ env/ node/ options/ service/ shard/'),
+    ],
+  },
+  oracles: {
+    needs: [
+      ...NETWORK,
+      ...'curl nghttp2-client python3-grpcio serf prometheus-alertmanager redis-server'.split(' '),
+      ...'etcd etcd-raft memberlist-peer h2spec'.split(' '),
+    ],
+    tests: ['test/oracles/', 'packages/grpc/src/interop/'],
+    after: [
+      'test/oracles/',
+      ...inPackages('core/ grpc/ protocol/ cli/src/transfer/'),
+      ...inServer('api/etcd/ service/ membership/gossip transport/gossip/'),
+    ],
+  },
+  dashboard: {
+    needs: ['chromium', 'curl'],
+    tests: ['test/dashboard/'],
+    after: ['test/dashboard/', ...inPackages('dashboard/ cli/src/demo/'), ...inServer('api/http/ cluster/')],
+  },
+  docs: {
+    needs: [...SHELLS, 'actionlint'],
+    // Also the files of a new folder.
+    tests: [''],
+    scripts: () => ['pack-test --versions'],
+    after: [
+      ...PACKAGE,
+      ...'README.md docs/ examples/ scripts/ test/docs/ test/deploy/lib/ deploy/npm/ .github/'.split(' '),
+      ...inPackages('cli/ client/ server/src/embedded/'),
+    ],
+  },
+  'kubernetes-short': { needs: KUBERNETES, scripts: () => ['kubernetes-test --no-skips --short'], after: START },
+  kubernetes: {
+    needs: KUBERNETES,
+    scripts: () => ['kubernetes-test --no-skips'],
+    after: [...DEPLOY, 'test/kubernetes/', 'docs/kubernetes.md', ...inServer('ops/ membership/ api/etcd/')],
+  },
+  chart: {
+    needs: [...NETWORK, 'deploy-parsers'],
+    tests: ['test/oracles/kubernetes.', 'test/deploy/'],
+    after: [...DEPLOY, ...START, 'test/deploy/', 'test/oracles/kubernetes/'],
+  },
+  docker: { needs: [...NETWORK, 'curl', 'docker.io'], tests: ['test/deploy/docker.'], after: [...DEPLOY, ...START] },
+  systemd: {
+    needs: [...NETWORK, 'curl', 'systemd', 'runc'],
+    tests: ['test/deploy/systemd.'],
+    after: [...DEPLOY, ...START],
+  },
+  platforms: {
+    needs: ['qemu-user', 'python3-pip', 'wine', 'wine64'],
+    // A platform that is named is never skipped.
+    scripts: () => ['platform-test arm64 musl windows'],
+    after: [...START, 'test/platforms/', 'packages/cli/src/lock/', ...inServer('env/ storage/')],
+  },
+};

@@ -1,0 +1,100 @@
+// The programs that parts of `.ci/run` need, and how to install them.
+import { existsSync } from 'node:fs';
+import { devNull, homedir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { mustRun, run } from '../lib/run.mjs';
+
+/** test/kubernetes looks for its programs here, too. */
+const FOLDER = join(homedir(), '.cache', 'kvorum');
+const INSTALL_MS_MAX = 900_000;
+
+/** For the commands of the parts. */
+export const PATH = [process.env.PATH, join(FOLDER, 'actionlint', 'bin'), join(FOLDER, 'go')].join(delimiter);
+
+/** Debian's packages, each with a command that succeeds if it is installed. */
+const debian = {
+  chromium: 'command -v chromium',
+  conntrack: 'command -v conntrack',
+  containerd: 'command -v containerd',
+  'containernetworking-plugins': 'test -x /usr/lib/cni/ptp',
+  curl: 'command -v curl',
+  'docker.io': 'command -v dockerd',
+  'etcd-client': 'command -v etcdctl',
+  fish: 'command -v fish',
+  iproute2: 'command -v ip',
+  iptables: 'command -v iptables',
+  nftables: 'command -v nft',
+  'nghttp2-client': 'command -v h2load',
+  openssl: 'command -v openssl',
+  procps: 'command -v ps',
+  prometheus: 'command -v promtool',
+  'prometheus-alertmanager': 'command -v prometheus-alertmanager',
+  'python3-grpcio': '/usr/bin/python3 -c "import grpc"',
+  'python3-pip': 'python3 -m pip --version',
+  'qemu-user': 'command -v qemu-aarch64',
+  'redis-server': 'command -v redis-server',
+  runc: 'command -v runc',
+  serf: 'command -v serf',
+  strace: 'command -v strace',
+  systemd: 'test -x /usr/lib/systemd/systemd',
+  wine: 'command -v wine',
+  wine64: 'dpkg -s wine64',
+  zsh: 'command -v zsh',
+};
+
+const KUBERNETES = 'kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 kubernetes-helm=4.2';
+
+const others = {
+  actionlint: () => fromConda('actionlint', 'actionlint', 'actionlint=1.7 shellcheck'),
+  kubernetes: () => fromConda('kubernetes', 'helm', `${KUBERNETES} etcd=3.4 coredns=1.8`),
+  h2spec: () => runInstaller('go', 'install', 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible'),
+  'deploy-parsers': () => fillGoCache('kubernetes'),
+  'etcd-mutex': () => fillGoCache('etcd-mutex'),
+  'etcd-raft': () => fillGoCache('etcd-raft'),
+  'memberlist-peer': () => fillGoCache('memberlist-peer'),
+  async etcd() {
+    // This import needs the build.
+    const { prepareEtcd } = await import('../../test/oracles/etcd/server.mjs');
+    const { problem } = await prepareEtcd(INSTALL_MS_MAX);
+    if (problem !== undefined) throw new Error(problem);
+  },
+};
+
+export const programNames = Object.keys({ ...debian, ...others });
+
+/** Installs those of the programs that are missing. Resolves with a text for each failure. */
+export async function install(names) {
+  const missing = [];
+  for (const name of names)
+    if (name in debian && (await run('bash', ['-c', debian[name]])).code !== 0) missing.push(name);
+  const steps = names.filter((name) => !(name in debian)).map((name) => [name, others[name]]);
+  if (missing.length > 0) steps.unshift([missing.join(' '), () => fromDebian(missing)]);
+  const problems = [];
+  for (const [name, work] of steps) {
+    console.log(`ci: preparing ${name}`);
+    await work().catch((error) => problems.push(`cannot install ${name}: ${error.message}`));
+  }
+  return problems;
+}
+
+async function fromDebian(names) {
+  if (process.getuid() !== 0) throw new Error('that needs root. Install these packages of Debian, and try again');
+  await runInstaller('apt-get', 'update', '-qq');
+  await runInstaller('apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...names);
+}
+
+async function fromConda(name, program, packages) {
+  const folder = join(FOLDER, name);
+  if (existsSync(join(folder, 'bin', program))) return;
+  await runInstaller('micromamba', 'create', '-y', '-q', '-p', folder, '-c', 'conda-forge', ...packages.split(' '));
+}
+
+/** A test has no time to download and compile all modules of its program. After this, it builds it in seconds. */
+function fillGoCache(name) {
+  return runInstaller('go', '-C', join('test', 'oracles', name), 'build', '-o', devNull, '.');
+}
+
+function runInstaller(command, ...args) {
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive', CGO_ENABLED: '0', GOBIN: join(FOLDER, 'go') };
+  return mustRun(command, args, { env, timeout: INSTALL_MS_MAX });
+}
