@@ -6,16 +6,12 @@ import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { OptionError } from '@kvorum/server/internal/options/option-error.js';
 import { omitStacks, runInProcesses } from './jobs.js';
-import { hasKeyspaceRun, keyspaceKnobs } from './keyspaces/keyspace-knobs.js';
 import { measureGossip } from './gossip/command.js';
 import { huntAll, runOneGroup } from './mutations/command.js';
-import { groupsOf } from './groups/seed-groups.js';
 import { assertNode } from './node-version.js';
 import { readOptions, type SimOptions, USAGE } from './options.js';
-import { type Answer, type Order, runOrder } from './order.js';
+import { type Answer, ordersOf, runOrder } from './order.js';
 import { printFailure, printGroupFailures, Totals } from './output.js';
-import { hasRestoreRun, restoreKnobs } from './restores/restore-seeds.js';
-import { readSeedsFile } from './seeds-file.js';
 import { shrink } from './shrink.js';
 
 export async function runCli(args: readonly string[]): Promise<number> {
@@ -38,27 +34,9 @@ export async function runCli(args: readonly string[]): Promise<number> {
   }
 }
 
-async function runAll({
-  seeds,
-  seedsFile,
-  fixed,
-  steps,
-  isTwice,
-  isTraced,
-  hasGroups,
-  jobs,
-}: SimOptions): Promise<number> {
-  const known = seedsFile === undefined ? [] : readSeedsFile(seedsFile);
-  const orders = [
-    ...known.map((one): Order => ({ seed: one.seed, fixed: { ...one.fixed, ...fixed }, steps, isTwice, groups: [] })),
-    ...seeds.map((seed): Order => ({ seed, fixed, steps, isTwice, groups: hasGroups ? groupsOf(seed) : [] })),
-    ...(hasGroups ? seeds : [])
-      .filter(hasRestoreRun)
-      .map((seed): Order => ({ seed, fixed: restoreKnobs, steps, isTwice, groups: [] })),
-    ...(hasGroups ? seeds : [])
-      .filter(hasKeyspaceRun)
-      .map((seed): Order => ({ seed, fixed: keyspaceKnobs, steps, isTwice, groups: [] })),
-  ].map((order, at): Order => ({ ...order, isTwice: isTwice && at % 10 === 0 }));
+async function runAll(options: SimOptions): Promise<number> {
+  const { isTraced, jobs } = options;
+  const orders = ordersOf(options);
   const totals = new Totals();
   const onAnswer = (answer: Answer): void => {
     totals.add(answer);

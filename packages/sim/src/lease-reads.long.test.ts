@@ -8,7 +8,7 @@ import { bothWays } from './faults/network-faults.js';
 import type { FixedKnobs } from './knobs.js';
 import type { Machine } from './machine/machine.js';
 import { checkRevisionTimes } from './checkers/revision-times.js';
-import { runSeed } from './simulation.js';
+import { runSeed } from './run-kinds.js';
 import { type Answer, History } from './workload/history.js';
 import { StagedCluster, STAGED_ELECTION_TIMEOUT_MS, STAGED_HEARTBEAT_MS } from './testing/staged-cluster.js';
 

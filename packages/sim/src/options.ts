@@ -16,7 +16,7 @@ export interface SimOptions {
   readonly seedsFile: string | undefined;
   /** A group of Raft cores to run alone. */
   readonly group: number | undefined;
-  /** Whether each seed's groups and its runs with restores or keyspaces are made too: only if no knobs or steps are given. */
+  /** Whether each seed's groups and its other kinds of run are made too: only if no knobs or steps are given. */
   readonly hasGroups: boolean;
   readonly jobs: number;
   /** Knobs that replace those of the seed. */
@@ -46,8 +46,8 @@ export interface HuntAsked {
 }
 
 export const USAGE = `npm run sim -- [options]
-  --seed N             run one seed: a cluster and ten groups of Raft cores; two in three also restores or keyspaces
-  --seeds K            run K seeds
+  --seed N             run one seed: its usual run, the other kinds that it is dealt, and ten groups of Raft cores
+  --seeds K            run K seeds; any ten in a row make each kind of run at least twice
   --base-seed B        the first of them (default 1)
   --group N            run one group of Raft cores; with --mutations NAME, with that bug
   --seeds-file FILE    run the seeds of a file with the knobs in it, in addition to --seed or --seeds
@@ -55,7 +55,7 @@ export const USAGE = `npm run sim -- [options]
   --nodes N            number of nodes
   --faults-ms MS       length of the phase with faults
   --faults A,B,…       only these kinds of faults
-  --knobs JSON         any knobs, as a failed run prints them
+  --knobs JSON         any knobs, as a failed run prints them; each seed then makes one run
   --steps N            end each run after N steps (messages, disk calls, timers, …)
   --shrink             look for a shorter run with fewer faults that still fails (one seed)
   --trace              print every line of the event log (one seed)
@@ -125,7 +125,7 @@ export function readOptions(args: readonly string[], env: Readonly<Record<string
     seeds: seedsFrom(number('seed'), seedsMax, baseSeed, seedsFile !== undefined),
     seedsFile,
     group: number('group'),
-    hasGroups: !given.has('steps') && !given.has('trace') && Object.keys(fixed).length === 0,
+    hasGroups: !given.has('steps') && !given.has('trace') && !given.has('knobs') && Object.keys(fixed).length === 0,
     jobs,
     fixed,
     steps: number('steps'),

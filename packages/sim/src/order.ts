@@ -1,8 +1,10 @@
 /** A request for one run, executed in this process or a child. */
-import { type GroupFailure, runGroups } from './groups/seed-groups.js';
+import { type GroupFailure, groupsOf, runGroups } from './groups/seed-groups.js';
 import type { FixedKnobs } from './knobs.js';
+import type { SimOptions } from './options.js';
+import { dealKinds, runSeed } from './run-kinds.js';
 import type { RunReport } from './run-report.js';
-import { runSeed } from './simulation.js';
+import { readSeedsFile } from './seeds-file.js';
 
 /** Everything that is needed to repeat the run. */
 export interface Order {
@@ -20,6 +22,17 @@ export interface Answer {
   readonly order: Order;
   readonly report: RunReport;
   readonly groupFailures: readonly GroupFailure[];
+}
+
+/** The runs that the command line asks for. */
+export function ordersOf({ seeds, seedsFile, fixed, steps, isTwice, hasGroups }: SimOptions): readonly Order[] {
+  const known = seedsFile === undefined ? [] : readSeedsFile(seedsFile);
+  const deal = (seed: number) =>
+    dealKinds(seed).map(({ name, knobs }) => ({ seed, fixed: knobs, groups: name === 'usual' ? groupsOf(seed) : [] }));
+  return [
+    ...known.map((one) => ({ seed: one.seed, fixed: { ...one.fixed, ...fixed }, groups: [] })),
+    ...(hasGroups ? seeds.flatMap(deal) : seeds.map((seed) => ({ seed, fixed, groups: [] }))),
+  ].map((run, at) => ({ ...run, steps, isTwice: isTwice && at % 10 === 0 }));
 }
 
 export async function runOrder(order: Order, print?: (line: string) => void): Promise<Answer> {

@@ -2,7 +2,8 @@
 import { faultKinds } from './knobs.js';
 import { membershipKinds } from './membership/draw-change.js';
 import { operatorActions } from './operator/operator.js';
-import type { Answer } from './order.js';
+import type { Answer, Order } from './order.js';
+import { type KindName, kindOf } from './run-kinds.js';
 import type { RunReport } from './run-report.js';
 import { workloads } from './workload/requests.js';
 import { Tally } from './world/tally.js';
@@ -19,9 +20,13 @@ export function printFailure({ order, report }: Answer, commit: string): void {
   console.log(`  knobs: ${JSON.stringify(report.knobs)}`);
   console.log(`  last lines of the event log:`);
   for (const line of report.tail.slice(-LINES_SHOWN)) console.log(`    ${line.slice(0, 300)}`);
-  const knobs = Object.keys(order.fixed).length === 0 ? '' : ` --knobs '${JSON.stringify(order.fixed)}'`;
-  const prefix = order.steps === undefined ? '' : ` --steps ${order.steps}`;
-  console.log(`  repeat with: npm run sim -- --seed ${seed}${knobs}${prefix}`);
+  console.log(`  repeat with: npm run sim -- ${repeatArguments(order)}`);
+}
+
+/** Has `--knobs` even if there are none: without it, the seed would make its other runs, too. */
+export function repeatArguments({ seed, fixed, steps, isTwice }: Order): string {
+  const end = steps === undefined ? '' : ` --steps ${steps}`;
+  return `--seed ${seed} --knobs '${JSON.stringify(fixed)}'${end}${isTwice ? ' --twice' : ''}`;
 }
 
 /** Prints groups that broke a guarantee or ended by an error, and how to repeat them. */
@@ -62,13 +67,10 @@ export class Totals {
   readonly #failpointCuts = new Tally();
   readonly #failedSeeds: string[] = [];
   readonly #failedGroups: string[] = [];
+  readonly #runs = new Map<KindName, number>();
+  /** Faults and work of the usual runs and those with keyspaces. Other kinds must not hide what these miss. */
+  readonly #covered = new Tally();
   #groups = 0;
-  #runs = 0;
-  #restoreRuns = 0;
-  #keyspaceRuns = 0;
-  #operatorRuns = 0;
-  #queueRuns = 0;
-  #splitRuns = 0;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -77,12 +79,14 @@ export class Totals {
   };
 
   add({ order, report, groupFailures }: Answer): void {
+    const kind = kindOf(order.fixed).name;
+    this.#runs.set(kind, this.#runsOf(kind) + 1);
     this.#groups += order.groups.length;
     this.#failedGroups.push(...groupFailures.map(({ group, checker }) => `${group} (${checker})`));
     if (report.violations.length > 0) {
       this.failed += 1;
       this.#failedSeeds.push(
-        `${report.seed} (${[...new Set(report.violations.map(({ checker }) => checker))].join(', ')})`,
+        `${report.seed} (${kind}: ${[...new Set(report.violations.map(({ checker }) => checker))].join(', ')})`,
       );
     }
     this.#sums.add('simulated ms', Math.round(report.simulatedMs));
@@ -95,37 +99,13 @@ export class Totals {
       this.#failpointCuts.add(name, cuts);
     }
     this.#counts.addAll(report.counts);
-    // A run with restores has no minimum of activity, and none of the faults that a batch of seeds must have.
-    if (report.knobs.replacements > 0) {
-      this.#restoreRuns += 1;
-      this.#last ??= report;
-      return;
-    }
-    if (report.knobs.operatorActions > 0) {
-      this.#operatorRuns += 1;
-      this.#last ??= report;
-      return;
-    }
-    if (report.knobs.targetShards > 0) {
-      this.#splitRuns += 1;
-      this.#last ??= report;
-      return;
-    }
-    if (report.knobs.queueWorkers > 0) {
-      this.#queueRuns += 1;
-      this.#last ??= report;
-      return;
-    }
-    // A run with keyspaces has minimums of its own.
-    if (report.knobs.keyspaces > 0) {
-      this.#keyspaceRuns += 1;
-      this.#last ??= report;
-      return;
-    }
-    this.#runs += 1;
+    if (kind === 'usual' || kind === 'keyspaces') this.#covered.addAll([...report.faults, ...report.counts]);
+    this.#last ??= report;
+    // The other kinds have their own minimums of activity, or none.
+    if (kind !== 'usual') return;
     this.#last = report;
     const menu: ReadonlySet<string> = new Set(faultKinds);
-    const faults = report.faults.reduce((sum, [kind, count]) => sum + (menu.has(kind) ? count : 0), 0);
+    const faults = report.faults.reduce((sum, [fault, count]) => sum + (menu.has(fault) ? count : 0), 0);
     this.#fewest = {
       acknowledged: Math.min(this.#fewest.acknowledged, report.acknowledged),
       faults: Math.min(this.#fewest.faults, faults),
@@ -143,20 +123,25 @@ export class Totals {
    * them.
    */
   missing(): readonly string[] {
-    const actions = this.#operatorRuns < SEEDS_FOR_ALL ? [] : operatorActions.map((action) => `operator: ${action}`);
+    const actions =
+      this.#runsOf('operator') < SEEDS_FOR_ALL ? [] : operatorActions.map((action) => `operator: ${action}`);
     const notTaken = actions.filter((action) => this.#faults.count(action) === 0);
-    if (Math.max(this.#runs, this.#keyspaceRuns) < SEEDS_FOR_ALL) return notTaken;
+    if (Math.max(this.#runsOf('usual'), this.#runsOf('keyspaces')) < SEEDS_FOR_ALL) return notTaken;
     const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);
-    const ofKeyspaces = this.#keyspaceRuns === 0 ? [] : KEYSPACE_FAULTS;
+    const ofKeyspaces = this.#runsOf('keyspaces') === 0 ? [] : KEYSPACE_FAULTS;
     return [
-      ...(this.#runs < SEEDS_FOR_ALL ? [] : this.#missingInUsualRuns()),
+      ...(this.#runsOf('usual') < SEEDS_FOR_ALL ? [] : this.#missingInUsualRuns()),
       ...notTaken,
-      ...ofKeyspaces.filter((kind) => this.#faults.count(kind) === 0),
-      ...(this.#counts.count('sharded keyspaces') === 0 ? [] : SHARDED_WORK).filter(
-        (work) => this.#counts.count(work) === 0,
+      ...ofKeyspaces.filter((kind) => this.#covered.count(kind) === 0),
+      ...(this.#covered.count('sharded keyspaces') === 0 ? [] : SHARDED_WORK).filter(
+        (work) => this.#covered.count(work) === 0,
       ),
       ...points.map(([name]) => `a power cut at ${name}`),
     ];
+  }
+
+  #runsOf(kind: KindName): number {
+    return this.#runs.get(kind) ?? 0;
   }
 
   #missingInUsualRuns(): readonly string[] {
@@ -166,16 +151,12 @@ export class Totals {
       'corrupt replicas found',
       ...workloads.map((workload) => `workload ${workload}`),
     ];
-    return [
-      ...faults.filter((kind) => this.#faults.count(kind) === 0),
-      ...works.filter((work) => this.#counts.count(work) === 0),
-    ];
+    return [...faults, ...works].filter((name) => this.#covered.count(name) === 0);
   }
 
   print(): void {
     const seconds = (performance.now() - this.#startedMs) / 1000;
-    const others = [this.#restoreRuns, this.#keyspaceRuns, this.#operatorRuns, this.#queueRuns, this.#splitRuns];
-    const seeds = Math.max(this.#runs, ...others);
+    const seeds = Math.max(...this.#runs.values());
     console.log(`\nfaults: ${list(this.#faults)}`);
     const failpoints = this.#failpointCuts
       .entries()
@@ -183,18 +164,14 @@ export class Totals {
     console.log(`failpoints (power cuts/times reached): ${failpoints.join(', ')}`);
     console.log(`counts: ${list(this.#counts)}`);
     console.log(`sums: ${list(this.#sums)}`);
-    if (this.#runs > 0) console.log(`fewest in a run: ${JSON.stringify(this.#fewest)}`);
+    if (this.#runsOf('usual') > 0) console.log(`fewest in a run: ${JSON.stringify(this.#fewest)}`);
     if (seeds === 1 && this.#last !== undefined)
       console.log(`event log: ${this.#last.lines} lines, sha256 ${this.#last.digest}`);
     const missing = this.missing();
     if (missing.length > 0) console.log(`NEVER HAPPENED: ${missing.join(', ')}`);
     if (this.#failedGroups.length > 0) console.log(`failed groups: ${this.#failedGroups.join('; ')}`);
     if (this.#groups > 0) console.log(`${this.#groups} groups, ${this.#failedGroups.length} failed`);
-    if (this.#restoreRuns > 0) console.log(`${this.#restoreRuns} runs with restores`);
-    if (this.#keyspaceRuns > 0) console.log(`${this.#keyspaceRuns} runs with keyspaces`);
-    if (this.#operatorRuns > 0) console.log(`${this.#operatorRuns} runs with an operator`);
-    if (this.#queueRuns > 0) console.log(`${this.#queueRuns} runs with a queue`);
-    if (this.#splitRuns > 0) console.log(`${this.#splitRuns} runs with splits`);
+    console.log(`runs: ${[...this.#runs].map(([kind, runs]) => `${kind} ${runs}`).join(', ')}`);
     if (this.failed > 0) console.log(`failed: ${this.#failedSeeds.join('; ')}`);
     console.log(`${seeds} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { readSeedsFile } from './seeds-file.js';
-import { runSeed } from './simulation.js';
+import { runSeed } from './run-kinds.js';
 
 /** Only two seeds; continuous integration runs others with every change. */
 test('clusters keep their guarantees under faults, serve again, and their replicas become equal', async () => {

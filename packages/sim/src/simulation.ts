@@ -1,5 +1,5 @@
 /**
- * One run: a cluster of production nodes, with clients and faults from one seed. First come load and faults. Then
+ * The usual run: production nodes, with clients and faults from one seed. First come load and faults. Then
  * everything works again, the cluster must serve, and its replicas must become equal. Checkers look at nodes all the
  * time, and at the history at the end.
  *
@@ -23,7 +23,6 @@ import { FaultSchedule } from './faults/schedule.js';
 import { SureFaults } from './faults/sure-faults.js';
 import { InsideChecks } from './inside-checks.js';
 import { type Activity, isBehind, missedMinimums } from './minimum-activity.js';
-import { KeyspaceRun } from './keyspaces/keyspace-run.js';
 import { drawKnobs, type FaultKind, faultKinds, type Knobs } from './knobs.js';
 import type { Machine } from './machine/machine.js';
 import { firstVotersOf } from './machine/node-options.js';
@@ -36,13 +35,9 @@ import { NodeEnds } from './node-ends.js';
 import { checkHistory, checkWatchReports, checkWithFinalState, finalStateOf } from './outside-checks.js';
 import { pump } from './pump.js';
 import { converge, type RecoveryDeps, serveAgain, writeEverywhere } from './recovery.js';
-import { OperatorRun } from './operator/operator-run.js';
-import { QueueRun } from './queues/queue-run.js';
-import { RestoreRun } from './restores/restore-run.js';
 import { AllRights } from './rights/all-rights.js';
 import type { RunOptions, RunReport } from './run-report.js';
 import { type ClusterEvents, SimCluster } from './sim-cluster.js';
-import { SplitRun } from './splits/split-run.js';
 import { cutNames, textOf } from './words.js';
 import type { Client } from './workload/client.js';
 import type { Workload } from './workload/requests.js';
@@ -74,17 +69,7 @@ const FIRST_LAST_WRITE = 1_000_000;
 /** Further violations from the same checker add no information. */
 const VIOLATIONS_MAX = 5;
 
-/** Runs one seed. Rejects only if the simulator itself has a bug. */
-export function runSeed(seed: number, options: RunOptions = {}): Promise<RunReport> {
-  if ((options.fixed?.operatorActions ?? 0) > 0) return new OperatorRun(seed, options).run();
-  if ((options.fixed?.targetShards ?? 0) > 0) return new SplitRun(seed, options).run();
-  if ((options.fixed?.queueWorkers ?? 0) > 0) return new QueueRun(seed, options).run();
-  if ((options.fixed?.keyspaces ?? 0) > 0) return new KeyspaceRun(seed, options).run();
-  const isReplaced = (options.fixed?.replacements ?? 0) > 0;
-  return (isReplaced ? new RestoreRun(seed, options) : new Simulation(seed, options)).run();
-}
-
-class Simulation {
+export class Simulation {
   readonly seed: number;
   readonly knobs: Knobs;
   readonly cluster: SimCluster;

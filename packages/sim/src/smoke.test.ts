@@ -1,7 +1,7 @@
 /** The one simulated cluster of `npm test`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSeed } from './simulation.js';
+import { runSeed } from './run-kinds.js';
 
 test('a cluster keeps its guarantees under random faults', async () => {
   const { violations, acknowledged } = await runSeed(2);

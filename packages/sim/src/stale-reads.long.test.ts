@@ -13,7 +13,7 @@ import type { Request } from './workload/history.js';
 plantBugs();
 const { checkStaleness } = await import('./checkers/staleness.js');
 const { bothWays } = await import('./faults/network-faults.js');
-const { runSeed } = await import('./simulation.js');
+const { runSeed } = await import('./run-kinds.js');
 const staging = await import('./testing/staged-cluster.js');
 const { STAGED_ELECTION_TIMEOUT_MS, STAGED_HEARTBEAT_MS } = staging;
 const { History } = await import('./workload/history.js');

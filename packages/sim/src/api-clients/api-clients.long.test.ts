@@ -4,7 +4,7 @@ import { type Mutation, plantBugs, withBug } from '../mutations/plant.js';
 import type { RunReport } from '../run-report.js';
 
 plantBugs();
-const { runSeed } = await import('../simulation.js');
+const { runSeed } = await import('../run-kinds.js');
 
 /** Only real clients, with every fault that clients can have. */
 const fixed = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
-import { runSeed } from '../simulation.js';
+import { runSeed } from '../run-kinds.js';
 import { dealFailpoints, usualFailpoints } from './failpoint-deal.js';
 
 test('any fifty consecutive seeds have every failpoint several times', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '@kvorum/server/internal/env/testing/memory-disk.js';
 import type { FaultKind, FixedKnobs } from '../knobs.js';
-import { runSeed } from '../simulation.js';
+import { runSeed } from '../run-kinds.js';
 import { fewFeatures } from '../few-features.js';
 import { stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';

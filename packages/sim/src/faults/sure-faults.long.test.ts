@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawKnobs, faultKinds } from '../knobs.js';
-import { runSeed } from '../simulation.js';
+import { runSeed } from '../run-kinds.js';
 import { fewFeatures } from '../few-features.js';
 import { dealSureFaults, sureFaultKinds } from './required-faults.js';
 

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { keyspaceFailpoints, leaveFailpoints } from '../faults/failpoint-deal.js';
-import { drawKeyspaceKnobs, hasKeyspaceRun, keyspaceKnobs, mustLeave } from './keyspace-knobs.js';
+import { dealKinds } from '../run-kinds.js';
+import { drawKeyspaceKnobs, keyspaceKnobs, mustLeave } from './keyspace-knobs.js';
+
+const hasKeyspaceRun = (seed: number) => dealKinds(seed).some(({ name }) => name === 'keyspaces');
 
 test('the runs with keyspaces of any fifty consecutive seeds have each failpoint and each rare fault', () => {
   for (const base of [0, 1, 2, 777, 123_456_789]) {

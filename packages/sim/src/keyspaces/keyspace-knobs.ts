@@ -8,11 +8,8 @@ export const keyspaceKnobs: FixedKnobs = { keyspaces: 3 };
 /** With the knob `recipePrograms`, their keyspace. It moves like the others, but is never dropped. */
 export const RECIPES_KEYSPACE = 'recipes';
 
-const ONE_SEED_IN = 3;
-
-export function hasKeyspaceRun(seed: number): boolean {
-  return seed % ONE_SEED_IN === 1;
-}
+/** These seeds get one hand of cards after the other. Another share would change the runs of recorded seeds. */
+export const KEYSPACE_SEEDS = { oneIn: 3, remainder: 1 };
 
 /** These destroy no data, and leave the clocks alone: the usual run covers those. */
 const faultMenu: readonly FaultKind[] = [
@@ -64,7 +61,7 @@ export function shardsOf({ shards }: Knobs, nameAt: number, earlier: number): nu
 }
 
 function handOf(seed: number): number {
-  return Math.floor(seed / ONE_SEED_IN);
+  return Math.floor(seed / KEYSPACE_SEEDS.oneIn);
 }
 
 /** Nodes tick slowly and clients are few, because each keyspace adds to the cost of the run. */

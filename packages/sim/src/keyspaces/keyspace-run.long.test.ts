@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { leaveFailpoints } from '../faults/failpoint-deal.js';
-import { runSeed } from '../simulation.js';
+import { runSeed } from '../run-kinds.js';
 
 test('a node leaves although all five are wanted as voters, and the power fails at each step of its leave', async () => {
   const fixed = { keyspaces: 1, shards: 0, wantedVoters: 5, membershipEveryMs: 0, faultsMs: 3_000 } as const;

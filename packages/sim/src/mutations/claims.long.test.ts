@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Mutation, plantBugs, withBug } from './plant.js';
 
 plantBugs();
-const { runSeed } = await import('../simulation.js');
+const { runSeed } = await import('../run-kinds.js');
 
 async function checkersOf(mutation: Mutation | undefined): Promise<readonly string[]> {
   const fixed = { queueWorkers: 3, shards: 0, rightsEveryMs: 1, faultsMs: 3_000 } as const;

@@ -5,7 +5,7 @@
  */
 import { type Mutation, withBug } from './plant.js';
 import type { Violation } from '../checkers/violation.js';
-import { runSeed } from '../simulation.js';
+import { runSeed } from '../run-kinds.js';
 import { bugs as allBugs } from './bugs.js';
 import { knobsFor } from './workloads.js';
 import { runGroup } from '../groups/random-group.js';

@@ -4,7 +4,7 @@ import { type Mutation, plantBugs, withBug } from './plant.js';
 import { knobsFor } from './workloads.js';
 
 plantBugs();
-const { runSeed } = await import('../simulation.js');
+const { runSeed } = await import('../run-kinds.js');
 
 const SEEDS_MAX = 6;
 

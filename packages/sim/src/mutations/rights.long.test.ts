@@ -4,7 +4,7 @@ import { type Mutation, plantBugs, withBug } from './plant.js';
 import { knobsFor } from './workloads.js';
 
 plantBugs();
-const { runSeed } = await import('../simulation.js');
+const { runSeed } = await import('../run-kinds.js');
 
 /** Only the first seconds of a run: enough to turn rights on and revoke some. */
 const STEPS = 12_000;

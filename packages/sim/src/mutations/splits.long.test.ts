@@ -4,7 +4,7 @@ import { plantBugs } from './plant.js';
 import { knobsFor } from './workloads.js';
 
 plantBugs();
-const { runSeed } = await import('../simulation.js');
+const { runSeed } = await import('../run-kinds.js');
 const { hunt } = await import('./hunt.js');
 
 for (const [mutation, checker] of [

@@ -4,7 +4,7 @@ import type { FaultKind } from '../knobs.js';
 import { type Mutation, plantBugs, withBug } from './plant.js';
 
 plantBugs();
-const { runSeed } = await import('../simulation.js');
+const { runSeed } = await import('../run-kinds.js');
 
 /** Real clients that mostly use transactions, updates and increments. */
 const knobs = { nodes: 3, apiClients: 4, transactions: 0.9, failpoints: [], faultEveryMs: 300 } as const;

@@ -3,7 +3,7 @@ import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
 import { operatorKnobs } from '../operator/operator-knobs.js';
 import { queueKnobs } from '../queues/queue-knobs.js';
-import { restoreKnobs } from '../restores/restore-seeds.js';
+import { restoreKnobs } from '../restores/restore-knobs.js';
 import { splitKnobs } from '../splits/split-knobs.js';
 import { claimBugs } from './claim-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
