@@ -9,6 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { folderInMemory } from '../../scripts/lib/folder-in-memory.mjs';
 import { prepare } from '../../scripts/lib/prepare.mjs';
 import { buildGo } from '../oracles/lib/build-go.mjs';
 import { Network, networkProblem, OWN_NETWORK } from './lib/network.mjs';
@@ -27,7 +28,7 @@ const { MUTEX_PROGRAM } = await import('./scenarios/etcd-mutex.mjs');
 
 /** Prepares what needs the machine's own network, then continues in a separate one. */
 async function outside(args) {
-  const { isHelp, scenarios } = readOptions(args);
+  const { isHelp, isInMemory, scenarios } = readOptions(args);
   if (isHelp) {
     console.log(USAGE);
     return 0;
@@ -46,7 +47,10 @@ async function outside(args) {
     versions[MUTEX_PROGRAM] = await buildGo(MUTEX_PROGRAM, folder, { timeoutMs: 600_000 });
     missing[MUTEX_PROGRAM] = versions[MUTEX_PROGRAM].reason;
   }
-  const found = JSON.stringify({ missing, versions });
+  const memory = isInMemory ? folderInMemory() : undefined;
+  if (isInMemory && memory === undefined)
+    console.log(`no room in memory, or TMPDIR is set: the data is in ${tmpdir()}`);
+  const found = JSON.stringify({ missing, versions, memory });
   const again = [process.execPath, fileURLToPath(import.meta.url), ...args];
   const [program, ...rest] = network === undefined ? ['unshare', ...OWN_NETWORK, ...again] : again;
   const child = spawn(program, rest, {
@@ -61,8 +65,8 @@ async function outside(args) {
   return code ?? 1;
 }
 
-async function inside(args, { missing, versions }) {
-  const { scenarios, seed, megabytes, minutes, jobs } = readOptions(args);
+async function inside(args, { missing, versions, memory }) {
+  const { scenarios, seed, allowsSkips, megabytes, minutes, jobs, kills, increments, keep } = readOptions(args);
   const network = missing.network === undefined ? await Network.open() : undefined;
   let lab;
   let ending;
@@ -83,8 +87,19 @@ async function inside(args, { missing, versions }) {
     lab = current;
   };
   const isOver = () => ending !== undefined;
-  const sizes = { megabytes, minutes, jobs };
-  const counts = await runScenarios({ scenarios, seed, sizes, network, versions, missing, onLab, isOver });
+  const sizes = { megabytes, minutes, jobs, kills, increments, keep };
+  const counts = await runScenarios({
+    scenarios,
+    seed,
+    sizes,
+    network,
+    versions,
+    memory,
+    missing,
+    allowsSkips,
+    onLab,
+    isOver,
+  });
   if (ending !== undefined) return ending;
   const { passed, short, failed, skipped } = counts;
   await network?.close();

@@ -1,59 +1,76 @@
 /** The command line of the cluster test. */
 import { parseArgs } from 'node:util';
+import { readInteger, readSeed } from '../crash/lib/command.mjs';
 import { scenarios } from './scenarios/all.mjs';
 
-const SEED_MAX = 2 ** 32 - 1;
+/** Every other scenario runs unless it is left out, so that a new one cannot be forgotten. */
+const ONLY_BY_NAME = ['overwrite', 'soak'];
+const KILLS = 20;
 const MEGABYTES = 200;
 const MINUTES = 60;
 const MINUTES_MIN = 1;
 const MINUTES_MAX = 7 * 24 * 60;
 
-export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [--minutes N] [--jobs N] [NAME…]
+export const USAGE = `usage: npm run cluster-test -- [OPTION…] [NAME…]
 
-  NAME           only these scenarios; without a name all but the last three:
-${scenarios.map(({ name, about }) => `                   ${name.padEnd(16)} ${about}`).join('\n')}
-  --seed N       victims and pauses (default: random, and printed)
-  --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})
-  --minutes N    the length of the soak after its upgrade (default: ${MINUTES})
-  --jobs N       shared-queue also does this many jobs while leaders and workers are killed (default: 0)`;
+  NAME            only these scenarios; without a name all but ${ONLY_BY_NAME.join(' and ')}:
+${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${about}`).join('\n')}
+  --skip NAME     leave this scenario out; can be repeated
+  --no-skips      a scenario fails if a program or an old build is missing
+  --in-memory     keep the data of the nodes in memory; their logs stay on disk
+  --seed N        victims and pauses (default: random, and printed)
+  --megabytes N   the data of the scenarios with keyspaces (default: ${MEGABYTES})
+  --minutes N     the length of the soak after its upgrade (default: ${MINUTES})
+  --jobs N        shared-queue also does this many jobs while leaders and workers are killed (default: 0)
+  --kills N       how often failover kills the leader (default: ${KILLS})
+  --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)
+  --keep DIR      failover writes its histories there, one file per key, for \`npm run check-history\``;
+
+const FLAGS = {
+  skip: { type: 'string', multiple: true, default: [] },
+  'no-skips': { type: 'boolean', default: false },
+  'in-memory': { type: 'boolean', default: false },
+  seed: { type: 'string' },
+  megabytes: { type: 'string', default: String(MEGABYTES) },
+  minutes: { type: 'string', default: String(MINUTES) },
+  jobs: { type: 'string', default: '0' },
+  kills: { type: 'string', default: String(KILLS) },
+  increments: { type: 'string', default: '0' },
+  keep: { type: 'string' },
+  help: { type: 'boolean', default: false },
+};
 
 /** Invalid arguments; the message is for users. */
 export class OptionsError extends Error {}
 
-/** Reads the arguments; throws an OptionsError. */
+/** Reads the arguments; throws an OptionsError. Of a repeated number, the last counts: `failover-test` relies on it. */
 export function readOptions(args) {
-  const { values, positionals } = parse(args);
-  const unknown = positionals.filter((wanted) => scenarios.every(({ name }) => name !== wanted));
-  if (unknown.length > 0) throw new OptionsError(`there is no scenario ${unknown.join(' or ')}`);
-  const isChosen = ({ name, isLong }) => (positionals.length === 0 ? isLong !== true : positionals.includes(name));
-  const seed = values.seed === undefined ? Math.floor(Math.random() * SEED_MAX) : Number(values.seed);
-  if (!Number.isInteger(seed) || seed < 0 || seed > SEED_MAX)
-    throw new OptionsError(`--seed is "${String(values.seed)}"; allowed is an integer from 0 to ${SEED_MAX}`);
-  const megabytes = Number(values.megabytes ?? MEGABYTES);
-  if (!Number.isInteger(megabytes) || megabytes < 1)
-    throw new OptionsError(`--megabytes is "${String(values.megabytes)}"; allowed is an integer from 1`);
-  const minutes = Number(values.minutes ?? MINUTES);
-  if (!Number.isInteger(minutes) || minutes < MINUTES_MIN || minutes > MINUTES_MAX)
-    throw new OptionsError(
-      `--minutes is "${String(values.minutes)}"; allowed is an integer from ${MINUTES_MIN} to ${MINUTES_MAX}`,
-    );
-  const jobs = Number(values.jobs ?? 0);
-  if (!Number.isInteger(jobs) || jobs < 0)
-    throw new OptionsError(`--jobs is "${String(values.jobs)}"; allowed is an integer from 0`);
-  return { scenarios: scenarios.filter(isChosen), seed, megabytes, minutes, jobs, isHelp: values.help };
-}
-
-function parse(args) {
-  const options = {
-    seed: { type: 'string' },
-    megabytes: { type: 'string' },
-    minutes: { type: 'string' },
-    jobs: { type: 'string' },
-    help: { type: 'boolean', default: false },
-  };
   try {
-    return parseArgs({ args, options, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args, options: FLAGS, allowPositionals: true });
+    const integer = (name, min, max) => readInteger(`--${name}`, values[name], min, max);
+    return {
+      scenarios: choose(positionals, values.skip),
+      allowsSkips: !values['no-skips'],
+      isInMemory: values['in-memory'],
+      seed: readSeed(values.seed),
+      megabytes: integer('megabytes', 1, 1_000_000),
+      minutes: integer('minutes', MINUTES_MIN, MINUTES_MAX),
+      jobs: integer('jobs', 0, 100_000_000),
+      kills: integer('kills', 0, 1000),
+      increments: integer('increments', 0, 10_000_000),
+      keep: values.keep,
+      isHelp: values.help,
+    };
   } catch (error) {
     throw new OptionsError(error.message);
   }
+}
+
+function choose(named, skipped) {
+  const unknown = [...named, ...skipped].filter((given) => scenarios.every(({ name }) => name !== given));
+  if (unknown.length > 0) throw new Error(`there is no scenario ${unknown.join(' or ')}`);
+  const isWanted = (name) => (named.length === 0 ? !ONLY_BY_NAME.includes(name) : named.includes(name));
+  const chosen = scenarios.filter(({ name }) => isWanted(name) && !skipped.includes(name));
+  if (chosen.length === 0) throw new Error('--skip leaves no scenario');
+  return chosen;
 }

@@ -1,6 +1,6 @@
 /** Tests the tools of the cluster test. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -11,14 +11,16 @@ import { networkProblem } from './lib/network.mjs';
 import { makeScratch, removeLeftovers } from './lib/scratch.mjs';
 import { follow } from './lib/witness.mjs';
 import { OptionsError, readOptions } from './options.mjs';
+import { runScenarios } from './runner.mjs';
 import { scenarios } from './scenarios/all.mjs';
+import { judgeKills } from './scenarios/speed.mjs';
 import { growthOf } from './soak/growth.mjs';
 import { judgeUsage, RESOURCES } from './soak/usage.mjs';
 
 const names = (args) => readOptions(args).scenarios.map(({ name }) => name);
 
 test('names select scenarios, in their usual order; an unknown one is refused', () => {
-  const all = scenarios.filter(({ isLong }) => isLong !== true).map(({ name }) => name);
+  const all = scenarios.map(({ name }) => name).filter((name) => name !== 'soak' && name !== 'overwrite');
   assert.deepEqual(names([]), all);
   assert.equal(new Set(all).size, all.length);
   assert.deepEqual(names([all[2], all[0]]), [all[0], all[2]]);
@@ -29,6 +31,56 @@ test('names select scenarios, in their usual order; an unknown one is refused', 
   assert.throws(() => readOptions(['--minutes', '0']), OptionsError);
   for (const wrong of [['nothing'], ['--seed', 'x'], ['--seed', '-1'], ['--megabytes', '0'], ['--what']])
     assert.throws(() => readOptions(wrong), OptionsError);
+});
+
+test('--skip leaves scenarios out, but neither unknown ones nor all', () => {
+  assert.deepEqual(
+    names(['--skip', 'join', '--skip', 'dns']),
+    names([]).filter((name) => name !== 'join' && name !== 'dns'),
+  );
+  assert.throws(() => names(['--skip', 'nothing']), /there is no scenario nothing/);
+  assert.throws(() => names(['join', '--skip', 'join']), /leaves no scenario/);
+});
+
+test('with --no-skips, a missing program or build fails, and missing rights still skip', async () => {
+  const outcome = async (args, missing) => {
+    const scenario = { name: 'needy', about: 'cannot run', needs: Object.keys(missing) };
+    const counts = await runScenarios({ ...readOptions(args), scenarios: [scenario], missing });
+    return Object.keys(counts).find((name) => counts[name] > 0);
+  };
+  for (const [missing, expected] of [
+    [{ d51e668: 'cannot be built' }, 'failed'],
+    [{ network: 'needs nft (Debian: nftables)' }, 'failed'],
+    [{ network: 'needs root' }, 'skipped'],
+    [{ network: 'unshare --net fails here' }, 'skipped'],
+    [{ linux: 'needs Linux' }, 'skipped'],
+  ]) {
+    assert.equal(await outcome(['--no-skips'], missing), expected);
+    assert.equal(await outcome([], missing), 'skipped');
+  }
+});
+
+test('a scenario that fails with its data in memory frees the memory, and leaves its logs', async (t) => {
+  const memory = makeScratch();
+  t.after(() => rmSync(memory, { recursive: true }));
+  let used;
+  const fail = async (lab) => {
+    used = lab;
+    t.after(() => rmSync(lab.root, { recursive: true }));
+    await lab.startStatic({ size: 1 });
+    assert.fail('on purpose');
+  };
+  const scenario = { name: 'doomed', about: 'fails', needs: [], limitMs: 60_000, run: fail };
+  await runScenarios({ scenarios: [scenario], seed: 1, memory, onLab: () => undefined, isOver: () => false });
+  assert.ok(used.dataDir(1).startsWith(memory));
+  assert.deepEqual(readdirSync(memory), []);
+  assert.match(readFileSync(join(used.root, 'node-1.log'), 'utf8'), /"event"/);
+});
+
+test('a failover has a limit for the first writer, and one for every writer', () => {
+  judgeKills([{ firstMs: 1500, lastMs: 2500 }]);
+  assert.throws(() => judgeKills([{ firstMs: 1501, lastMs: 2500 }]), /median/);
+  assert.throws(() => judgeKills([{ firstMs: 100, lastMs: 2501 }]), /a writer waited/);
 });
 
 test('folders of ended runs are removed, those of other runs stay', (t) => {

@@ -9,9 +9,8 @@ const RETURN_WAIT_MS = 30_000;
 const UNDER_LOAD = 20;
 
 /**
- * Kills the leader once. Resolves with the node, the times until the first and the last writer had an increment
- * acknowledged that began after the kill, the time until the watch reported all of these, and the time until the node
- * was back. Undefined if there was no leader.
+ * Kills the leader once. Resolves with the times until the first and the last writer had an increment
+ * acknowledged that began after the kill. Undefined if there was no leader.
  */
 export async function killLeader({ cluster, writers, watch, progress, chance, problems, signal }) {
   await progress.reached(progress.done + UNDER_LOAD);
@@ -28,13 +27,11 @@ export async function killLeader({ cluster, writers, watch, progress, chance, pr
   if (lastMs === undefined) problems.report('stuck', `after the kill of node ${leader}, not all writers continued`);
   if (!(await watch.reached(revision, RESUME_WAIT_MS)))
     problems.report('stuck', `after the kill of node ${leader}, the watch did not continue`);
-  const watchMs = performance.now() - killedMs;
   await sleep(chance.integer(0, 500));
-  const startedMs = performance.now();
   await cluster.startMissing();
   const isBack = await hasReturned(cluster, leader);
   if (!isBack) problems.report('stuck', `node ${leader} did not come back in ${RETURN_WAIT_MS} ms`);
-  return { leader, firstMs, lastMs, watchMs, returnMs: performance.now() - startedMs };
+  return { firstMs, lastMs };
 }
 
 /**

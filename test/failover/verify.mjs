@@ -3,11 +3,9 @@ import { root } from '../../scripts/lib/root.mjs';
 
 const WATCH_WAIT_MS = 30_000;
 const CHECK_SECONDS_MAX = 120;
-/** Minimum share of each follower when the load is mostly reads. */
-const FOLLOWER_SHARE_MIN = 0.25;
 
 /** Checks everything; errors go to `problems`. */
-export async function verify({ client, problems, writers, watch, history, kills, resumeMsMax, readLoad, keep }) {
+export async function verify({ client, problems, writers, watch, history }) {
   await checkCounters({ client, problems, writers });
   const { lastRevision } = writers;
   if (!(await watch.reached(lastRevision, WATCH_WAIT_MS)))
@@ -17,15 +15,6 @@ export async function verify({ client, problems, writers, watch, history, kills,
     );
   await watch.close();
   watch.check(writers.acknowledged);
-  for (const [at, { lastMs }] of kills.entries()) {
-    if (lastMs > resumeMsMax)
-      problems.report(
-        'slow failover',
-        `kill ${at + 1}: the last writer continued after ${Math.round(lastMs)} ms, limit ${resumeMsMax}`,
-      );
-  }
-  checkReadLoad(problems, readLoad);
-  if (keep !== undefined) history.writeTo(keep);
   await checkHistory(problems, history);
 }
 
@@ -35,14 +24,6 @@ export async function checkCounters({ client, problems, writers }) {
     const found = await client.get(key);
     const shown = found === undefined ? 0 : Number(found.text());
     if (shown !== number) problems.report('counter', `${key} is ${shown}, but ${number} increments were acknowledged`);
-  }
-}
-
-function checkReadLoad(problems, readLoad) {
-  const total = readLoad?.servers.reduce((sum, { reads }) => sum + reads, 0) ?? 0;
-  for (const { address, isLeader, reads } of readLoad?.servers ?? []) {
-    if (!isLeader && reads < total * FOLLOWER_SHARE_MIN)
-      problems.report('reads', `follower ${address} got ${reads} of ${total} reads`);
   }
 }
 

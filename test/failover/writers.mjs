@@ -13,8 +13,6 @@ export class Writers {
   acknowledged = new Map();
   /** The newest acknowledged revision. */
   lastRevision = 0;
-  sharedConflicts = 0;
-  ownConflicts = 0;
   /** Called for each acknowledged increment with the writer, the start time and the newest revision. */
   onIncrement = () => undefined;
   #client;
@@ -81,7 +79,6 @@ export class Writers {
   async #countOwn(writer, own) {
     const result = await this.#compareAndSet(writer, own);
     if (result === 'conflict') {
-      this.ownConflicts += 1;
       this.#problems.report(
         'doubled write',
         `${own.key}: ${own.number} was not there any more, though nobody else writes it`,
@@ -97,7 +94,6 @@ export class Writers {
       if (read === undefined) return false;
       const result = await this.#compareAndSet(writer, { key: SHARED_KEY, ...read });
       if (result !== 'conflict') return result === 'done';
-      this.sharedConflicts += 1;
     }
   }
 

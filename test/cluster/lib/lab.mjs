@@ -34,6 +34,8 @@ export class Lab {
   http = new HttpClient();
   cluster;
   #network;
+  /** Holds the data directories. Logs are always in `root`, which outlasts the process. */
+  #dataRoot;
   #loads = [];
   #clients = [];
   /** How each process is started: `place`, `flags`, `dataDir`. */
@@ -41,12 +43,14 @@ export class Lab {
 
   /**
    * `signal` ends clients when the scenario's time is over; `network` is undefined if namespaces are unavailable.
+   * `memory`: a folder in memory, if the data of the nodes should be there.
    */
-  constructor({ chance, network, signal }) {
+  constructor({ chance, network, signal, memory }) {
     this.cluster = new Cluster({ http: this.http, root: this.root, nodes: [] });
     this.chance = chance;
     this.signal = signal;
     this.#network = network;
+    this.#dataRoot = memory === undefined ? this.root : makeScratch(memory);
   }
 
   /** Creates addresses for nodes, each with `host`, `ports` and a way to start a program there. */
@@ -66,7 +70,7 @@ export class Lab {
 
   /** A node that is not started yet. `flags`: those of `serve`, except data directory and addresses. */
   addNode({ id, place, flags, script }) {
-    const dataDir = join(this.root, `node-${id}`);
+    const dataDir = join(this.#dataRoot, `node-${id}`);
     mkdirSync(dataDir, { mode: 0o700 });
     this.#plans.set(id, { place, flags, dataDir });
     const node = new NodeProcess({
@@ -216,9 +220,9 @@ export class Lab {
   /**
    * Starts clients with the address of any node, or `target`; they find the others. `options`: those of the client.
    */
-  async load(options = {}, { target = this.anyAddress() } = {}) {
+  async load(options = {}, { target = this.anyAddress(), pausesMs } = {}) {
     const { problems, signal } = this;
-    const load = await Load.start({ target, options, problems, signal, chance: this.chance.fork() });
+    const load = await Load.start({ target, options, pausesMs, problems, signal, chance: this.chance.fork() });
     this.#loads.push(load);
     return load;
   }
@@ -248,12 +252,13 @@ export class Lab {
     return requireEqualReplicas(this.cluster, this.problems);
   }
 
-  /** Ends everything. If something may be wrong, the nodes' data and logs stay until the next run. */
+  /** Ends everything. If something may be wrong, the logs and the data on disk stay until the next run. */
   async close({ keepsData }) {
     await Promise.all(this.#loads.map((load) => load.abandon()));
     await Promise.all(this.#clients.map((client) => client.close()));
     await this.cluster.kill(this.cluster.ids);
     this.http.close();
+    if (this.#dataRoot !== this.root) rmSync(this.#dataRoot, { recursive: true, force: true });
     if (!keepsData) rmSync(this.root, { recursive: true, force: true });
   }
 }

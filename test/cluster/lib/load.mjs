@@ -63,7 +63,7 @@ export class Load {
     writers.stop();
     await this.#working;
     const seconds = (performance.now() - this.#startedMs) / 1000;
-    await verify({ ...this.#run, kills: [] });
+    await verify(this.#run);
     await client.close();
     return { increments: writers.acknowledged.size, retries: client.stats().retries, seconds };
   }

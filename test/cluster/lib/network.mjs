@@ -34,10 +34,19 @@ export async function networkProblem() {
   if (process.getuid() !== 0) return 'needs root';
   for (const { command, args, pack } of TOOLS) {
     const { code } = await run(command, args);
-    if (code === 127) return `needs ${command} (Debian: ${pack})`;
+    if (code === 127) return needsTool({ command, pack });
     if (code !== 0) return `${command} ${args.join(' ')} fails here`;
   }
   return undefined;
+}
+
+/** Whether installing a program would solve this result of {@link networkProblem}. */
+export function isMissingProgram(problem) {
+  return TOOLS.some((tool) => problem === needsTool(tool));
+}
+
+function needsTool({ command, pack }) {
+  return `needs ${command} (Debian: ${pack})`;
 }
 
 export class Network {

@@ -3,40 +3,96 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../../../bench/lib/report.mjs';
+import { checkFollowerReads } from '../../failover/follower-reads.mjs';
 import { killLeader } from '../../failover/killer.mjs';
 import { idleVerdict } from '../lib/idle-verdict.mjs';
 import { seconds } from '../lib/words.mjs';
 import { startYardstick } from '../lib/yardstick.mjs';
 
-const KILLS = 20;
+/** From a kill to the next write of any writer. */
 const MEDIAN_MS_MAX = 1500;
+/** From a kill to the next write of every writer. */
 const WORST_MS_MAX = 2500;
+/** So that segments change often, and a node that was away may need a snapshot. */
+const SHORT_LOG = [
+  '--wal-segment-bytes',
+  '256KiB',
+  '--log-retain-bytes',
+  '128KiB',
+  '--log-retain-bytes-node',
+  '256KiB',
+];
+const FULL_SPEED = { writerMs: 0, readerMs: 5 };
+/** After the kills come as many reads as increments were asked for, within these limits. */
+const READS_MIN = 5_000;
+const READS_MAX = 45_000;
 
 /**
  * From `kill -9` of the leader to the first write that started after it. This is real time, because elections depend on
- * timeouts.
+ * timeouts. test/failover/README.md lists all checks.
  */
 export const failover = {
   name: 'failover',
-  about: `kill -9 of the leader, ${KILLS} times`,
+  about: 'kill -9 of the leader under load, again and again',
   needs: [],
-  limitMs: 300_000,
-  async run(lab) {
-    await lab.startManaged();
-    const load = await lab.load();
-    const times = [];
-    for (let number = 1; number <= KILLS && lab.problems.isClean; number += 1) {
-      const kill = await killLeader({ ...lab, ...load.parts });
-      times.push(kill?.firstMs ?? Number.POSITIVE_INFINITY);
+  limitMs: ({ kills, increments }) => 120_000 + kills * 20_000 + increments * 2,
+  async run(lab, _versions, { kills, increments, keep }) {
+    await lab.startManaged({ flags: SHORT_LOG });
+    const load = await lab.load({}, increments > 0 ? { pausesMs: FULL_SPEED } : {});
+    const run = { ...lab, ...load.parts };
+    // Writers that have failed make no progress, and their histories matter most.
+    lab.signal.addEventListener('abort', () => run.progress.end());
+    try {
+      const times = await killLeaders(run, kills, increments);
+      const reads = Math.min(READS_MAX, Math.max(READS_MIN, increments));
+      const shares = lab.problems.isClean
+        ? await checkFollowerReads(run, lab.node(await lab.leader()).address, reads)
+        : [];
+      if (lab.problems.isClean) await run.progress.reached(increments);
+      const done = await load.finish();
+      await lab.requireEqualReplicas();
+      const served = shares.map((share) => `${Math.round(100 * share)} %`).join(' and ') || 'none';
+      return `${judgeKills(times)}; ${done.increments} increments, ${done.retries} retries; followers served ${served} of the last reads`;
+    } finally {
+      if (keep !== undefined) run.history.writeTo(keep);
     }
-    const { increments } = await load.finish();
-    await lab.requireEqualReplicas();
-    const [middle, worst] = [median(times), Math.max(...times)];
-    assert.ok(middle <= MEDIAN_MS_MAX, `median ${seconds(middle)}, limit ${seconds(MEDIAN_MS_MAX)}`);
-    assert.ok(worst <= WORST_MS_MAX, `worst ${seconds(worst)}, limit ${seconds(WORST_MS_MAX)}`);
-    return `next write after ${seconds(middle)} (median), ${seconds(worst)} (worst); ${increments} increments, none failed`;
   },
 };
+
+/** Spreads the kills evenly over the increments. Halfway, it compacts what the watch has reported. */
+async function killLeaders(run, kills, increments) {
+  const { progress, problems } = run;
+  const times = [];
+  for (let number = 1; number <= kills && problems.isClean; number += 1) {
+    await progress.reached((increments * number) / (kills + 1));
+    run.signal.throwIfAborted();
+    const kill = await killLeader(run);
+    times.push({
+      firstMs: kill?.firstMs ?? Number.POSITIVE_INFINITY,
+      lastMs: kill?.lastMs ?? Number.POSITIVE_INFINITY,
+    });
+    if (number === Math.ceil(kills / 2)) await compact(run);
+  }
+  return times;
+}
+
+async function compact({ http, cluster, problems, watch: { revision } }) {
+  for (const { address } of cluster.nodes) {
+    const answer = await http.send(address, { method: 'POST', path: `/compact?revision=${revision}` });
+    if (answer.status === 200) return;
+  }
+  problems.report('compaction', `no node compacted at ${revision}`);
+}
+
+/** The times as text. Throws if they are above their limits. */
+export function judgeKills(times) {
+  if (times.length === 0) return 'no kills';
+  const first = times.map(({ firstMs }) => firstMs);
+  const [middle, worst] = [median(first), Math.max(...times.map(({ lastMs }) => lastMs))];
+  assert.ok(middle <= MEDIAN_MS_MAX, `median ${seconds(middle)}, limit ${seconds(MEDIAN_MS_MAX)}`);
+  assert.ok(worst <= WORST_MS_MAX, `a writer waited ${seconds(worst)}, limit ${seconds(WORST_MS_MAX)}`);
+  return `${times.length} kills, next write after ${seconds(middle)} (median), ${seconds(Math.max(...first))} (worst), of every writer after ${seconds(worst)}`;
+}
 
 /**
  * At first V8 still compiles frequently used code: a minute after the start, this is a quarter of an idle node's CPU

@@ -18,20 +18,18 @@ const SERVE_FLAGS = [
 ];
 
 /**
- * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves; `testSwitch` plants a bug in the nodes;
- * `keepsClientPorts`: a restarted node keeps its client port.
+ * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves; `testSwitch` plants a bug in the nodes.
  */
-export async function startCluster({ http, testSwitch, onEnded, keepsClientPorts = false }) {
+export async function startCluster({ http, testSwitch, onEnded }) {
   const root = mkdtempSync(join(tmpdir(), 'kvorum-crash-'));
-  const ports = await freePorts(IDS.length * 2);
+  const ports = await freePorts(IDS.length);
   const peers = IDS.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
   const env = nodeEnvironment(testSwitch);
-  const nodes = IDS.map((id, at) => {
+  const nodes = IDS.map((id) => {
     const dataDir = join(root, `node-${id}`);
     mkdirSync(dataDir, { mode: 0o700 });
     const identity = ['--node-id', String(id), '--data-dir', dataDir, '--peers', peers];
-    const clientPort = keepsClientPorts ? ports[IDS.length + at] : 0;
-    const args = [...identity, '--client-address', `127.0.0.1:${clientPort}`, ...SERVE_FLAGS];
+    const args = [...identity, '--client-address', '127.0.0.1:0', ...SERVE_FLAGS];
     return new NodeProcess({ id, args, env, logPath: join(root, `node-${id}.log`), onEnded });
   });
   const cluster = new Cluster({ http, root, nodes });
