@@ -3,15 +3,25 @@ import { test } from 'node:test';
 import { run } from './lib/run.mjs';
 
 const withoutPrograms = { PATH: '' };
-for (const [name, args, env, expected] of [
-  ['a missing program skips its test', ['scripts/workflows'], withoutPrograms, [0, '0 failed, 1 skipped']],
-  ['with --no-skips, it fails', ['--no-skips', 'scripts/workflows'], withoutPrograms, [1, '1 failed, 0 skipped']],
-  [
-    'missing public files still skip',
-    ['--no-skips', 'raft/scenario/scenario.test'],
-    { KVORUM_SHARED: 'nowhere' },
-    [0, '0 failed, 1 skipped'],
-  ],
+for (const { name, args, env, expected } of [
+  {
+    name: 'a missing program skips its test',
+    args: ['scripts/workflows'],
+    env: withoutPrograms,
+    expected: [0, '0 failed, 1 skipped'],
+  },
+  {
+    name: 'with --no-skips, it fails',
+    args: ['--no-skips', 'scripts/workflows'],
+    env: withoutPrograms,
+    expected: [1, '1 failed, 0 skipped'],
+  },
+  {
+    name: 'missing public files still skip',
+    args: ['--no-skips', 'raft/scenario/scenario.test'],
+    env: { KVORUM_SHARED: 'nowhere' },
+    expected: [0, '0 failed, 1 skipped'],
+  },
 ]) {
   test(name, async () => {
     const { code, output } = await run(process.execPath, ['scripts/test.mjs', ...args], {

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { partOfTest } from './ci/choose.mjs';
+import { testsOf } from './ci/choose.mjs';
 import { folderInMemory } from './lib/folder-in-memory.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 import { isAllowedSkip } from './lib/skips.mjs';
@@ -28,6 +28,7 @@ const SHARED = [
   /^packages\/sim\/src\/(mutations|api-clients|groups|stale-reads)/,
   /^packages\/sim\//,
   /^packages\/server\/src\/testing\//,
+  /^packages\/server\/src\/node\//,
   // Replaces the timers of its process.
   /^packages\/server\/src\/env\/dedicated-heap/,
   // Makes all suites of its process use a sharded keyspace.
@@ -122,9 +123,9 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => p
 const options = { skip: { type: 'string', multiple: true }, part: { type: 'string' } };
 const { values: flags, positionals: filters } = parseArgs({ options, strict: false });
 const set = ['all', 'long'].find((name) => flags[name]) ?? (filters.length === 0 && !flags.part ? 'short' : 'all');
-const paths = testFiles(set, filters, flags.skip).filter(
-  (path) => !flags.part || partOfTest(label(path)) === flags.part,
-);
+const found = testFiles(set, filters, flags.skip);
+const ofPart = flags.part && testsOf(flags.part, found.map(label), Number(process.env.FC_SEED ?? 0));
+const paths = ofPart ? found.filter((path) => ofPart.includes(label(path))) : found;
 if (paths.length === 0)
   console.log(`no test file${filters.length === 0 ? '' : ` with ${filters.join(' or ')} in its path`}`);
 const ending = set === 'short' ? `. To include the ${testFiles('long').length} long test files: npm run test:all` : '';

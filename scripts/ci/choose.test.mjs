@@ -9,7 +9,7 @@ import { scenarios } from '../../test/cluster/scenarios/all.mjs';
 import { root } from '../lib/root.mjs';
 import { run } from '../lib/run.mjs';
 import { listFiles } from '../lib/source.mjs';
-import { chooseParts, commandsOf, partOfTest, partsAfter, seedOfCode } from './choose.mjs';
+import { chooseParts, commandsOf, partOfTest, partsAfter, seedOfCode, testsOf } from './choose.mjs';
 import { parts } from './parts.mjs';
 import { programNames } from './programs.mjs';
 
@@ -51,6 +51,15 @@ test('a test file belongs to the part with the longest matching path, also in a 
     assert.equal(partOfTest(path), part, path);
 });
 
+test('eight seeds in a row sample each slow file once; the data of releases is always read', () => {
+  const files = listFiles(root).filter((path) => path.includes('.test.'));
+  const runs = Array.from({ length: 8 }, (_, at) => testsOf('long', files, 100 + at));
+  const sampled = runs.flat().filter((path) => partOfTest(path) !== 'long');
+  assert.deepEqual(sampled.sort(), testsOf('slow', files, 0).sort());
+  const ofData = files.filter((path) => /fixture|old-clusters/.test(path));
+  assert.deepEqual(new Set(ofData.map(partOfTest)), new Set(['test', 'long']));
+});
+
 test('each part names only paths and programs that exist, and is in the manual', () => {
   const files = listFiles(root);
   for (const [name, { tests = [], after = [], needs = [] }] of Object.entries(parts)) {
@@ -66,8 +75,8 @@ test('a change calls for the extra parts that can notice it', () => {
     ['docs/queues.md', 'docs'],
     ['packages/dashboard/src/main.tsx', 'dashboard'],
     ['packages/sim/src/cli.ts', 'seeds bugs'],
-    ['packages/client/src/recipes/lock.ts', 'seeds releases docs'],
-    ['packages/server/src/placement/planner.ts', 'seeds scenarios recovery'],
+    ['packages/client/src/recipes/lock.ts', 'slow seeds releases docs'],
+    ['packages/server/src/placement/planner.ts', 'slow seeds scenarios recovery'],
     ['packages/server/src/placement/planner.test.ts', ''],
     ['test/deploy/systemd.long.test.mjs', 'systemd'],
     ['deploy/helm/kvorum/values.yaml', 'kubernetes chart docker systemd'],

@@ -2,6 +2,7 @@
 //
 // - `needs`: programs of `programs.mjs`.
 // - `tests`: beginnings of the paths of its long test files. The longest match decides, so a file has exactly one part.
+// - `sampleOf`: another part, of whose test files it runs a few that the seed chooses.
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `scripts(seed)`: npm scripts with their arguments.
 // - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
@@ -30,11 +31,21 @@ const MEMBERSHIP = [
 const DEPLOY = ['deploy/', 'Dockerfile', '.dockerignore', 'compose.yaml', 'test/deploy/lib/', ...inServer('options/')];
 const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
 
+/** The slowest long tests of packages, which take about as long as all others together. */
+const SLOW = [
+  ...within('packages/cli/src', 'demo/demo. largest-value. lock/locked-command. backup/restore-advice.'),
+  ...within('packages/cli/src/recovery', 'recovery-advice. recover-command. sharded.'),
+  ...inServer('autopilot/distant-members. forwarding/sharded-cluster. node/damaged-store. node/space/full-memory.'),
+  ...inServer('recovery/recover. recovery/backup-faults.'),
+  ...inServer('testing/shard-rules. testing/full-disk. testing/membership/power-cut. testing/power-cut/'),
+];
+
 export const parts = {
   check: { scripts: () => ['check'] },
   test: { needs: ['curl', 'strace', 'prometheus'], scripts: () => ['test --no-skips'] },
-  long: { needs: ['curl', 'strace', 'procps', 'fish', 'zsh'], tests: ['packages/'] },
-  sim: { scripts: (seed) => [`sim --seeds 12 --base-seed ${seed} --twice --jobs 2`] },
+  long: { needs: ['curl', 'strace', 'procps', 'fish', 'zsh'], tests: ['packages/'], sampleOf: 'slow' },
+  // Ten seeds have each kind of run twice.
+  sim: { scripts: (seed) => [`sim --seeds 10 --base-seed ${seed} --twice --jobs 2`] },
   // Ten rounds have every kind of incident.
   crash: { scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`] },
   cluster: { needs: NETWORK, scenarios: ['partition', 'splits'] },
@@ -45,6 +56,7 @@ export const parts = {
   },
   pack: { scripts: () => ['pack-test publint npx'] },
 
+  slow: { needs: ['curl', 'procps'], tests: SLOW, after: inPackages('core/ server/ client/ cli/') },
   seeds: {
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
