@@ -41,7 +41,7 @@ import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import { Telemetry } from '../cluster/charts/telemetry.js';
-import { resolveOptions } from '../options/resolve-options.js';
+import { resolveForStart } from '../options/resolve-options.js';
 import { readRootPassword } from '../rights/first-rights.js';
 import { requireAccess } from '../storage/directory/directory-access.js';
 
@@ -73,7 +73,7 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
   const telemetry = new Telemetry(world.clock);
   const machine = { ...world, log: telemetry.listenTo(world.log) };
   // A node without file descriptors has to stop, so clients get only what it can spare.
-  const resolved = withinDescriptors(machine, withinMemory(machine, resolveOptions(given)));
+  const resolved = withinDescriptors(machine, withinMemory(machine, resolveForStart(given)));
   machine.limitPauses?.(resolved.electionTimeoutMs);
   const { rootPasswordFile } = resolved;
   const rootPassword = rootPasswordFile === undefined ? undefined : await readRootPassword(machine, rootPasswordFile);

@@ -5,7 +5,7 @@ import type { NodeOptions } from './node-options.js';
 import { OptionError } from './option-error.js';
 import { envOf, flagOf, optionNames, optionTable, showOption } from './option-table.js';
 import { optionWarnings } from './option-warnings.js';
-import { checkOptions, resolveOptions, toNodeOptions } from './resolve-options.js';
+import { checkOptions, resolveForStart, resolveOptions, toNodeOptions } from './resolve-options.js';
 
 /** Other options that make a boundary value of one option valid. */
 const companions: Readonly<Record<string, NodeOptions>> = {
@@ -55,6 +55,15 @@ test('the defaults are valid and complete', () => {
   assert.deepEqual([...options.peers], [[1, { host: '127.0.0.1', port: 2380 }]]);
   assert.equal(options.clientAddress?.port, 2379);
   assert.equal(options.electionTimeoutMs, 700);
+});
+
+test('voters is a number unless auto was asked for, but a node starts with auto', () => {
+  assert.equal(resolveOptions({}).voters * 2, 6);
+  assert.equal(resolveOptions({ voters: undefined }).voters, 3);
+  assert.equal(resolveOptions({ voters: 5 }).voters, 5);
+  assert.equal(resolveOptions({ voters: 'auto' }).voters, 'auto');
+  assert.equal(resolveForStart({}).voters, 'auto');
+  assert.equal(checkOptions({}).options?.voters, 'auto');
 });
 
 test('a value shown as text is read back as the same value', () => {

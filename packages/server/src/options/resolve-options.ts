@@ -20,6 +20,7 @@ import {
   showOption,
   votersMax,
 } from './option-table.js';
+import { AUTO_VOTERS_MIN } from './voters.js';
 
 /** Either `options` without problems, or at least one problem. */
 export type OptionsCheck =
@@ -28,19 +29,31 @@ export type OptionsCheck =
 
 /**
  * Adds defaults and checks every value. Throws an {@link OptionError} that names each invalid option, its value and
- * what is allowed.
+ * what is allowed. Without `voters`, the result has 3, the number that a new cluster begins with.
  *
  * @example
  * resolveOptions({ heartbeatMs: 50 }).electionTimeoutMs; // 700
  */
+export function resolveOptions(
+  input: NodeOptions & { readonly voters?: 1 | 3 | 5 | 7 | undefined },
+): ResolvedNodeOptions & { readonly voters: 1 | 3 | 5 | 7 };
+/** `voters` is `auto` only if the input says so. */
+export function resolveOptions(input: NodeOptions): ResolvedNodeOptions;
 export function resolveOptions(input: NodeOptions): ResolvedNodeOptions {
+  // Programs from before `auto` compute with this number.
+  const { voters = AUTO_VOTERS_MIN, ...others } = { ...input };
+  return resolveForStart({ ...others, voters });
+}
+
+/** Like {@link resolveOptions}, but `voters` keeps its default, `auto`. */
+export function resolveForStart(input: NodeOptions): ResolvedNodeOptions {
   const check = checkOptions({ ...input });
   if (check.options !== undefined) return check.options;
   const [first, ...others] = check.problems;
   throw new OptionError(first, others);
 }
 
-/** Like {@link resolveOptions} for unchecked input (a file, flags), and without throwing: returns all problems. */
+/** Like {@link resolveForStart} for unchecked input (a file, flags), and without throwing: returns all problems. */
 export function checkOptions(input: Readonly<Record<string, unknown>>): OptionsCheck {
   const problems: OptionProblem[] = unknownNames(input);
   const given = readOptions(optionTable, input, problems);
