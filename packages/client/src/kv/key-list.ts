@@ -97,7 +97,10 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   }
 
   /** Ends the list. Idempotent. */
-  async return(): Promise<IteratorReturnResult<undefined>> {
+  return(): Promise<IteratorReturnResult<undefined>>;
+  /** The same, with a value for the result, as a generator takes it. */
+  return<Value>(value?: Value | PromiseLike<Value>): Promise<IteratorReturnResult<Value>>;
+  async return(value?: unknown): Promise<IteratorReturnResult<unknown>> {
     this.#hasBegun = true;
     this.#page = [];
     this.#position.reject(
@@ -109,7 +112,13 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
     await this.#pages.return(undefined);
     // A page may have arrived meanwhile.
     this.#page = [];
-    return { done: true, value: undefined };
+    return { done: true, value: await value };
+  }
+
+  /** Ends the list, and rejects with the error, as a generator does. */
+  async throw(error?: unknown): Promise<IteratorReturnResult<undefined>> {
+    await this.return();
+    throw error;
   }
 
   [Symbol.asyncIterator](): this {

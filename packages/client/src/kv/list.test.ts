@@ -66,6 +66,16 @@ for (const fate of ['lost', 'silent', new KvorumError('STOPPED', 'the node stops
   });
 }
 
+test('throw and return end a list as they end a generator', async () => {
+  const { cluster, client } = await start();
+  const [thrown, returned] = [client.list(), client.list()];
+  await cluster.clock.until(Promise.all([thrown.next(), returned.next()]));
+  await cluster.clock.until(assert.rejects(thrown.throw(new Error('enough')), /enough/));
+  assert.deepEqual(await cluster.clock.until(returned.return(7)), { done: true, value: 7 });
+  assert.deepEqual(await cluster.clock.until(Promise.all([thrown, returned].map(rest))), [[], []]);
+  await cluster.clock.until(client.close());
+});
+
 test('a list that lost its server after the last row sends no further request', async () => {
   const { cluster, client } = await start();
   cluster.fate = ({ method }) => (method === 'List' ? 'lost' : 'ok');
