@@ -48,8 +48,11 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
     if (isExport(header)) return header;
     const earlier = above.find((other) => rows.some((row) => couldHead(other, row)));
     if (earlier !== undefined) {
-      // A name is found in data by chance, such as ID for Idaho. A header has numbers, such as years, after its key.
-      if (!isAfterGap(line) && hasNumber(header.names.slice(0, keyAt(header)))) throw twoHeaders(earlier, header);
+      // A name is found in data by chance, such as ID for Idaho. Numbers before it suggest that, unless the row is
+      // right below the names of groups: then they are headings, such as years.
+      const isBelowGroups = earlier.line === line.line - 1 && hasGroups(earlier);
+      if (!isAfterGap(line) && !isBelowGroups && hasNumber(header.names.slice(0, keyAt(header))))
+        throw twoHeaders(earlier, header);
       note(
         `line ${earlier.line} is taken as a title; if it is the header, give --key-column one of ${listed(earlier)}`,
       );
@@ -66,7 +69,9 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
     const asData = { ...later, names: firstRow(start.slice(later.at), header.delimiter) };
     const couldBeData = asData.names.length >= width(header) && width(asData) <= width(header);
     if (later.line === below[0]?.line && width(later) > width(header) && !couldBeData) return later;
-    if (isAfterGap(later) && keyAt(later) === 0 && keyAt(header) > 0) throw twoHeaders(header, later);
+    // A last row would be the header of nothing.
+    const hasRows = below.some((other) => other.line > later.line) || later.line === HEADER_LINE_MAX;
+    if (hasRows && isAfterGap(later) && keyAt(later) === 0 && keyAt(header) > 0) throw twoHeaders(header, later);
     note(
       `line ${header.line} is taken as the header, and line ${later.line} as data; if the first is a title, remove it`,
     );
@@ -112,6 +117,11 @@ function couldReplace(row: Header, first: Header, keyColumn = 'key'): boolean {
   const spellings = [keyColumn, ...first.names.filter((name) => plain(name) === plain(keyColumn))];
   const isRepeat = plain(named(row).join()) === plain(named(first).join());
   return !isRepeat && !hasNumber(row.names) && named(row).some((name) => spellings.includes(name));
+}
+
+/** The name of a group repeats over its columns, or leaves the others empty, as a merged cell does. */
+function hasGroups(row: Header): boolean {
+  return row.names.slice(1, width(row)).some((name, at) => name === '' || name === row.names[at]);
 }
 
 const named = ({ names }: Header): readonly string[] => names.filter((name) => name !== '');
