@@ -19,8 +19,27 @@ export const RECIPES_COMMIT = '90546b2b';
 /** A commit with keyspaces, shards and rights. */
 export const KEYSPACES_COMMIT = '1d553504';
 
+/** Oldest first. The scenarios, and the tests of test/fixtures, cover each release that is listed here. */
+export const RELEASES = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT, '4c2c45f5'];
+
+export const LAST_RELEASE = RELEASES.at(-1);
+
 /** The commits that scenarios can name in their `needs`. */
-export const OLD_COMMITS = [OLD_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT];
+export const OLD_COMMITS = [OLD_COMMIT, ...RELEASES];
+
+/** This release and all later ones. */
+export function releasesFrom(commit) {
+  return RELEASES.slice(RELEASES.indexOf(commit));
+}
+
+/** A scenario for each release with shards. That of the last release is called `name`, the others `name-COMMIT`. */
+export function forReleasesWithShards(name, scenarioOf) {
+  return releasesFrom(KEYSPACES_COMMIT).map((commit) => ({
+    name: commit === LAST_RELEASE ? name : `${name}-${commit}`,
+    needs: [commit],
+    ...scenarioOf(commit),
+  }));
+}
 
 /**
  * Resolves with the built `folder` of `commit`, the `script` of its command and the module of its `client`, or with the

@@ -1,4 +1,7 @@
-/** Eight worker processes, two of them old, empty a queue in a sharded keyspace with rights, while processes are killed. */
+/**
+ * Eight worker processes empty a queue in a sharded keyspace with rights, while processes are killed. Two are old ones
+ * without claims, and one is of the last release.
+ */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +21,7 @@ const TICK_MS = 1_000;
 const PREFIX = 'queues/{jobs}/';
 
 /** Resolves with a summary. */
-export async function requireQueueUnderKills(lab, old, jobs) {
+export async function requireQueueUnderKills(lab, { old, last }, jobs) {
   const places = await lab.startManaged();
   const addresses = places.map(({ host, ports }) => `${host}:${ports.client}`).join();
   const { token } = await closeCluster(lab, {
@@ -30,7 +33,8 @@ export async function requireQueueUnderKills(lab, old, jobs) {
   const all = [];
   const startWorker = (at) => {
     const isOld = at < OLD_WORKERS;
-    const library = isOld ? pathToFileURL(old.client).href : '@kvorum/client';
+    const release = isOld ? old : at === OLD_WORKERS && last;
+    const library = release ? pathToFileURL(release.client).href : '@kvorum/client';
     const path = join(lab.root, `worker-${all.length}.jsonl`);
     writeFileSync(path, '');
     const child = fork(new URL('./queue-worker.mjs', import.meta.url), [

@@ -1,15 +1,16 @@
 /** Programs of released versions and of this one share locks, elections and rate limits. */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { KEYSPACES_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
+import { RECIPES_COMMIT, releasesFrom } from '../lib/old-version.mjs';
 
+const SHARING = releasesFrom(RECIPES_COMMIT);
 const WAITERS = 120;
 const ROUNDS = 15;
 
 export const sharedLocks = {
   name: 'shared-locks',
-  about: `clients of ${RECIPES_COMMIT}, ${KEYSPACES_COMMIT} and this version share locks, elections and rate limits, before and after an upgrade`,
-  needs: [RECIPES_COMMIT, KEYSPACES_COMMIT],
+  about: `clients of ${SHARING.join(', ')} and this version share locks, elections and rate limits, before and after an upgrade`,
+  needs: SHARING,
   limitMs: 120_000,
   async run(lab, versions) {
     const old = versions[RECIPES_COMMIT];
@@ -18,7 +19,7 @@ export const sharedLocks = {
     for (const name of ['old', 'new']) {
       assert.ok(await node.start(), `the ${name} node starts`);
       const clients = [await lab.client(old), await lab.client(), await lab.client(old), await lab.client()];
-      clients.push(await lab.client(versions[KEYSPACES_COMMIT]));
+      for (const commit of SHARING.slice(1)) clients.push(await lab.client(versions[commit]));
       await requireOrder(clients, `line-${name}`);
       await requireOneHolder(clients, `race-${name}`);
       await requireSameLeader(clients, name);
@@ -97,6 +98,6 @@ async function requireSharedLimit(clients, name) {
       // Another period of a new program does not count.
       assert.ok((await clients[1].rateLimit(`${name}-${first}`, { limit: 9, per: '1m' })).allowed);
     }
-    assert.deepEqual(answers, [2, 1, 0, 'refused', 'refused']);
+    assert.deepEqual(answers, [2, 1, 0, ...clients.slice(3).map(() => 'refused')]);
   }
 }

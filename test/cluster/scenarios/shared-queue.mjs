@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
-import { KEYSPACES_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
+import { KEYSPACES_COMMIT, LAST_RELEASE, RECIPES_COMMIT, releasesFrom } from '../lib/old-version.mjs';
 import { requireQueueUnderKills } from '../lib/queue-kills.mjs';
 
+const SHARING = releasesFrom(RECIPES_COMMIT);
+/** How many of these have workers that compete for jobs. */
+const WITHOUT_CLAIMS = 2;
 const JOBS = 150;
 /** Enough delayed jobs that new workers follow changes with a watch, and no longer list them. */
 const REMINDERS = 250;
@@ -12,8 +15,8 @@ const WAIT_MS = 60_000;
 
 export const sharedQueue = {
   name: 'shared-queue',
-  about: `producers and workers of ${RECIPES_COMMIT}, ${KEYSPACES_COMMIT} and this version share a queue, while the node is upgraded`,
-  needs: [RECIPES_COMMIT, KEYSPACES_COMMIT],
+  about: `producers and workers of ${SHARING.join(', ')} and this version share a queue, while the node is upgraded`,
+  needs: SHARING,
   limitMs: ({ jobs }) => (jobs === 0 ? 180_000 : 360_000 + 5 * jobs),
   async run(lab, versions, { jobs }) {
     const old = versions[RECIPES_COMMIT];
@@ -26,11 +29,12 @@ export const sharedQueue = {
     node.change({ script: undefined });
     assert.ok(await node.start(), 'the upgraded node starts');
     await requireEachState(await lab.client());
-    const { byOld, byLater, byNew } = await requireSharing(lab, versions, 'new-node');
-    const summary = `every job done once, none held twice; ${byOld + byLater} by old workers and ${byNew} by new ones`;
+    const counts = await requireSharing(lab, versions, 'new-node');
+    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first`;
     if (jobs === 0) return summary;
     await lab.destroy(1);
-    return `${summary}; ${await requireQueueUnderKills(lab, versions[KEYSPACES_COMMIT], jobs)}`;
+    const releases = { old: versions[KEYSPACES_COMMIT], last: versions[LAST_RELEASE] };
+    return `${summary}; ${await requireQueueUnderKills(lab, releases, jobs)}`;
   },
 };
 
@@ -63,16 +67,17 @@ async function requireEachState(client) {
 /** Some jobs are delayed, some have an id, some fail once, and some become dead letters. */
 async function requireSharing(lab, versions, name) {
   const queueOf = async (version) => (await lab.client(version)).queue(name);
-  const queues = await Promise.all([versions[RECIPES_COMMIT], versions[KEYSPACES_COMMIT], undefined].map(queueOf));
-  const [oldQueue, laterQueue, newQueue] = queues;
+  const queues = await Promise.all([...SHARING.map((commit) => versions[commit]), undefined].map(queueOf));
+  const [oldQueue, ...laterQueues] = queues;
+  const newQueue = queues.at(-1);
   for (let at = 0; at < REMINDERS; at += 1) await oldQueue.add('reminder', { delay: '1h' });
   const held = new Set();
   const ended = [];
-  const counts = { byOld: 0, byLater: 0, byNew: 0 };
+  const counts = queues.map(() => 0);
   const stop = new AbortController();
-  const workLoop = async (queue, counter) => {
-    // A claim wins almost every race, so the old workers get a head start.
-    if (queue === newQueue) await until(WAIT_MS, () => (counts.byOld > 0 && counts.byLater > 0) || undefined);
+  const workLoop = async (queue, at) => {
+    // A claim wins almost every race, so older workers get a head start.
+    if (at >= WITHOUT_CLAIMS) await until(WAIT_MS, () => !counts.slice(0, at).includes(0) || undefined);
     while (!stop.signal.aborted) {
       const job = await queue.take({ wait: 100 });
       if (job === undefined) continue;
@@ -84,20 +89,16 @@ async function requireSharing(lab, versions, name) {
       else {
         await (job.value % 50 === 1 ? job.bury('it failed') : job.done());
         ended.push(job.value);
-        counts[counter] += 1;
+        counts[at] += 1;
       }
     }
   };
-  const loops = [1, 2, 3].flatMap(() => [
-    workLoop(oldQueue, 'byOld'),
-    workLoop(laterQueue, 'byLater'),
-    workLoop(newQueue, 'byNew'),
-  ]);
+  const loops = [1, 2, 3].flatMap(() => queues.map(workLoop));
   const working = Promise.all(loops).finally(() => stop.abort());
   const producing = async () => {
     for (let value = 0; value < JOBS; value += 1) {
       const options = value % 5 === 0 ? { delay: 100 } : {};
-      const withIds = value % 4 === 1 ? laterQueue : newQueue;
+      const withIds = laterQueues[Math.floor(value / 6) % laterQueues.length];
       if (value % 2 === 0) await oldQueue.add(value, options);
       else await withIds.add(value, value % 3 === 0 ? { ...options, id: `job/${value}` } : options);
     }
@@ -113,7 +114,7 @@ async function requireSharing(lab, versions, name) {
   }
   assert.deepEqual(await newQueue.counts(), { waiting: 0, delayed: REMINDERS, active: 0, dead: dead.length });
   assert.ok(
-    Object.values(counts).every((count) => count > 0),
+    counts.every((count) => count > 0),
     'all versions have worked',
   );
   return counts;

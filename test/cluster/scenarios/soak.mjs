@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { Problems } from '../../failover/problems.mjs';
 import { requireNewestLevel } from '../lib/newer-operations.mjs';
-import { KEYSPACES_COMMIT } from '../lib/old-version.mjs';
+import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 import { hasSeenAll, startWitness } from '../lib/witness.mjs';
 import { seconds } from '../lib/words.mjs';
@@ -32,14 +32,14 @@ const PRINTED_MAX = 10;
 
 export const soak = {
   name: 'soak',
-  about: `5 nodes of ${KEYSPACES_COMMIT} with TLS and rights are upgraded; then splits, kills, new disks and backups`,
-  needs: ['linux', KEYSPACES_COMMIT],
+  about: `5 nodes of ${LAST_RELEASE} with TLS and rights are upgraded; then splits, kills, new disks and backups`,
+  needs: ['linux', LAST_RELEASE],
   isLong: true,
   limitMs: ({ minutes }) => (minutes + 45) * MINUTE_MS,
   async run(lab, versions, { minutes }) {
     lab.problems = new PrintedProblems();
     say(`data and logs are in ${lab.root}`);
-    const parts = await setUp(lab, versions[KEYSPACES_COMMIT]);
+    const parts = await setUp(lab, versions[LAST_RELEASE]);
     const reader = await parts.newClient();
     const { ledgers, finish } = await startClients(parts, reader);
     const roundMs = Math.min(MINUTE_MS, (minutes * MINUTE_MS) / ROUNDS_MIN);

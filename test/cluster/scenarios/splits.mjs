@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { kvorum } from '../lib/commands.mjs';
-import { KEYSPACES_COMMIT } from '../lib/old-version.mjs';
+import { forReleasesWithShards } from '../lib/old-version.mjs';
 import { placedShards, splitEvents } from '../lib/placement.mjs';
 import { Programs } from '../lib/programs.mjs';
 import { closeCluster } from '../lib/rights.mjs';
@@ -21,10 +21,8 @@ const STEP_KEYS = 16;
 /** How far the writer may be ahead of the watches, in keys. */
 const AHEAD_KEYS = 2_000;
 
-export const splits = {
-  name: 'splits',
-  about: `one shard grows by splits on 3, then 5 nodes, with a kill and backups, under clients of ${KEYSPACES_COMMIT} and this version`,
-  needs: [KEYSPACES_COMMIT],
+export const splits = forReleasesWithShards('splits', (commit) => ({
+  about: `one shard grows by splits on 3, then 5 nodes, with a kill and backups, under clients of ${commit} and this version`,
   limitMs: ({ megabytes }) => 300_000 + 1_500 * megabytes,
   async run(lab, versions, { megabytes }) {
     const keys = (megabytes * 2 ** 20) / VALUE_BYTES;
@@ -35,7 +33,7 @@ export const splits = {
       grants: [`readwrite --keyspace ${NAME} --all`, 'backup'],
     });
     const connect = async (version) => (await lab.client(version, { token, timeoutMs: 30_000 })).keyspace(NAME);
-    const clients = { old: await connect(versions[KEYSPACES_COMMIT]), new: await connect() };
+    const clients = { old: await connect(versions[commit]), new: await connect() };
     const witnesses = await Promise.all(Object.entries(clients).map(([name, kv]) => startWitness(lab, name, kv)));
     for (const witness of witnesses) await witness.lock('30s');
     const programs = await Programs.start(clients, lab.problems);
@@ -83,7 +81,7 @@ export const splits = {
     assert.deepEqual(restored.at(-1), { hash: whole, shards: shards.length }, 'the last backup');
     return `${megabytes} MB in ${shards.length} shards; killed ${killed}; longest write ${seconds(writer.longestMs)}; backups of ${restored.map((one) => one.shards).join(', ')} shards were whole`;
   },
-};
+}));
 
 /** Resolves with the first truthy result. Ends with the scenario's time, or at its first problem. */
 async function waitFor(lab, pauseMs, look) {

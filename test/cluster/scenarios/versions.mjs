@@ -6,10 +6,16 @@ import { join } from 'node:path';
 import { SCRIPT } from '../../crash/lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireKeyspace, requireKeyspaceRefusal, requireNewestLevel } from '../lib/newer-operations.mjs';
-import { KEYSPACES_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
+import {
+  forReleasesWithShards,
+  KEYSPACES_COMMIT,
+  MANAGED_COMMIT,
+  RECIPES_COMMIT,
+  RELEASES,
+  releasesFrom,
+} from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 
-const RELEASED = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT];
 /** Rounds of each activity between two steps, so that each step happens under load. */
 const ROUNDS = 10;
 /** Writes of each client in each history. */
@@ -17,8 +23,8 @@ const WRITES = 5;
 
 export const upgradeClients = {
   name: 'upgrade-clients',
-  about: `rolling upgrade from ${RECIPES_COMMIT}, under clients of ${RELEASED.join(', ')} and this version`,
-  needs: RELEASED,
+  about: `rolling upgrade from ${RECIPES_COMMIT}, under clients of ${RELEASES.join(', ')} and this version`,
+  needs: RELEASES,
   limitMs: 240_000,
   async run(lab, versions) {
     const { script } = versions[RECIPES_COMMIT];
@@ -47,13 +53,11 @@ export const upgradeClients = {
   },
 };
 
-export const upgradeShards = {
-  name: 'upgrade-shards',
-  about: `rolling upgrade from ${KEYSPACES_COMMIT}, while its client and this one use a sharded keyspace`,
-  needs: [KEYSPACES_COMMIT],
+export const upgradeShards = forReleasesWithShards('upgrade-shards', (commit) => ({
+  about: `rolling upgrade from ${commit}, while its client and this one use a sharded keyspace`,
   limitMs: 240_000,
   async run(lab, versions) {
-    const old = versions[KEYSPACES_COMMIT];
+    const old = versions[commit];
     await lab.startManaged({ script: old.script });
     await kvorum(['keyspace', 'create', 'carts', '--shards', '2'], { endpoint: lab.anyAddress() });
     const cartsOf = async (version) => (await lab.client(version)).keyspace('carts');
@@ -70,12 +74,12 @@ export const upgradeShards = {
     await lab.requireEqualReplicas();
     return `${rounds} rounds of every kind of call; no call failed`;
   },
-};
+}));
 
 export const oldClients = {
   name: 'old-clients',
-  about: `clients and commands of ${RELEASED.join(', ')}, also while the node is restored and emptied`,
-  needs: RELEASED,
+  about: `clients and commands of ${RELEASES.join(', ')}, also while the node is restored and emptied`,
+  needs: RELEASES,
   limitMs: 240_000,
   async run(lab, versions) {
     const [place] = await lab.places(1);
@@ -93,17 +97,18 @@ export const oldClients = {
     await programs.more(ROUNDS);
     await programs.finish();
     await requireSharedValues(await clientsOf(lab, versions));
-    for (const commit of RELEASED.slice(1)) backups.push(await requireCommands(lab, versions[commit].script));
+    for (const commit of RELEASES.slice(1)) backups.push(await requireCommands(lab, versions[commit].script));
     // The same clients write in the same order in each history, so that counted session ids would repeat.
     const clients = [];
     /** The clients that are told of a new history. */
     const told = new Set();
     const refused = [];
-    for (const [history, backup] of [undefined, undefined, ...backups, undefined].entries()) {
+    const histories = [undefined, undefined, ...backups, undefined];
+    for (const [history, backup] of histories.entries()) {
       await replace(backup);
-      for (const commit of RELEASED) {
+      for (const commit of RELEASES) {
         clients.unshift(await lab.client(versions[commit]));
-        if (commit === KEYSPACES_COMMIT) told.add(clients[0]);
+        if (releasesFrom(KEYSPACES_COMMIT).includes(commit)) told.add(clients[0]);
       }
       refused.push(...(await writeWithAll(lab, clients, `history-${history}`)));
     }
@@ -112,22 +117,25 @@ export const oldClients = {
       clients.filter((client) => !told.has(client)),
       replace,
     );
-    return `no acknowledged write lost in 7 new histories; ${refused.length} first writes refused`;
+    return `no acknowledged write lost in ${histories.length + 1} new histories; ${refused.length} first writes refused`;
   },
 };
 
 async function clientsOf(lab, versions) {
   const clients = { current: await lab.client() };
-  for (const commit of RELEASED) clients[commit] = await lab.client(versions[commit]);
+  for (const commit of RELEASES) clients[commit] = await lab.client(versions[commit]);
   return clients;
 }
 
 /** What docs/upgrading.md says of settings and large jobs that programs of several versions share. */
-async function requireSharedValues({ current, [RECIPES_COMMIT]: older, [KEYSPACES_COMMIT]: newer }) {
+async function requireSharedValues(clients) {
+  const { current } = clients;
+  const [older, newer, ...later] = releasesFrom(RECIPES_COMMIT).map((commit) => clients[commit]);
   const open = (client) => client.config('shared/', { map: { a: 1, b: 1 } });
   await (await open(current)).set('map', { a: 2 });
   const maps = await Promise.all([current, older, newer].map(async (client) => (await open(client)).values.map));
   assert.deepEqual(maps, [{ a: 2 }, { a: 2 }, { a: 2, b: 1 }]);
+  for (const client of later) assert.deepEqual((await open(client)).values.map, { a: 2 });
 
   const samples = [undefined, null, 1, 'a', [1], ['a'], { a: 1, b: 1 }, { a: 'a' }, { a: null }];
   for (const text of ['{', ...samples.slice(1).map((value) => JSON.stringify(value))]) {
@@ -149,6 +157,8 @@ async function requireSharedValues({ current, [RECIPES_COMMIT]: older, [KEYSPACE
     [older, current],
     [current, older],
     [current, newer],
+    ...later.map((client) => [current, client]),
+    ...later.map((client) => [client, current]),
   ]) {
     await producer.queue('large').add(largest);
     const job = await worker.queue('large').take();
