@@ -11,7 +11,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
+import { KEYSPACES_COMMIT, prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 import { run } from './lib/run.mjs';
 
@@ -27,9 +27,11 @@ const { KvorumRateLimitStore } = await load('client', 'adapters/express-rate-lim
 const { KeyvKvorum } = await load('client', 'adapters/keyv.js');
 const { default: kvorumDriver } = await load('client', 'adapters/unstorage.js');
 
+/** Whether the release has splits, caches, repeating jobs, tokens that expire and exports as CSV. */
+const hasLevel5 = commit !== KEYSPACES_COMMIT;
 const KEYSPACES = ['default', 'plain', 'sharded'];
 /** With the one of the cluster itself. */
-const SHARDS = 5;
+const SHARDS = hasLevel5 ? 8 : 5;
 const PASSWORD = 'the password of a fixture';
 /** Fifty years, because an import compares with the real calendar. */
 const LASTING_MS = 50 * 365 * 86_400_000;
@@ -71,9 +73,50 @@ async function writeAll(kv) {
   await kvorumDriver({ kv }).setItem('a:b', 'stored');
 }
 
+/** The queue is paused, and the program ends while it holds a job of another one. */
+async function writeNewerJobs(kv) {
+  const queue = kv.queue('reports');
+  await queue.repeat('rare', 'tick', { every: LASTING_MS, priority: 1 });
+  await queue.repeat('nightly', 'tick', { cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
+  await queue.add('usual');
+  await queue.add('urgent', { priority: 9, attempts: 1, backoff: '1h' });
+  await queue.pause();
+  const claimed = kv.queue('claimed', { timeout: '30m' });
+  await claimed.add('held');
+  await claimed.take();
+}
+
+async function writeLevel5(client, part) {
+  for (const name of KEYSPACES) {
+    const kv = client.keyspace(name).prefix(`${part}/`);
+    await writeNewerJobs(kv);
+    await (await kv.config('{flags}/', { map: { a: 1, b: 1 } })).set('map', { a: 2 });
+    await kv.set('formula', '=1+1');
+    await kv.set('quoted', 'a,"b"\nc');
+  }
+  await client.keyspace('cache').set(`${part}/page`, 'x'.repeat(20_000), { ttl: LASTING_MS });
+}
+
+async function split(node) {
+  await kvorum(node, 'keyspace alter sharded --shards 4 --split-at 2GiB');
+  const leading = () =>
+    node.status().shards.filter(({ keyspace, role }) => keyspace === 'sharded' && role === 'leader');
+  while (leading().length !== 4 || node.status().shards.length !== SHARDS) await sleep(50);
+}
+
+async function exportAll(node, ...flags) {
+  const texts = {};
+  for (const name of KEYSPACES) {
+    await kvorum(node, `export --keyspace ${name} --force --output`, output, ...flags);
+    texts[name] = readFileSync(output, 'utf8');
+  }
+  return texts;
+}
+
 async function write(node, part) {
   const client = await connect(node.clientAddress, { user: 'root', password: PASSWORD });
   for (const name of KEYSPACES) await writeAll(client.keyspace(name).prefix(`${part}/`));
+  if (hasLevel5) await writeLevel5(client, part);
   await client.close();
 }
 
@@ -82,11 +125,17 @@ const first = await startNode(options, { savePace: { lookMs: 50, keysMin: 1, par
 await first.ready();
 await kvorum(first, 'keyspace create plain --replicas 1');
 await kvorum(first, 'keyspace create sharded --replicas 1 --shards 2');
+if (hasLevel5) {
+  await kvorum(first, 'keyspace alter plain --max-bytes 1MiB');
+  await kvorum(first, 'keyspace create cache --replicas 1 --max-bytes 1MiB --when-full evict');
+}
 await kvorum(first, 'role add shop');
 for (const name of KEYSPACES) await kvorum(first, `role grant shop readwrite --from f --to m --keyspace ${name}`);
 await kvorum(first, 'user add shop --role shop --no-password');
 const { token } = JSON.parse(await kvorum(first, 'token create web --for shop --json'));
+if (hasLevel5) await kvorum(first, 'token create ending --for shop --ttl 90d');
 await write(first, 'flushed');
+if (hasLevel5) await split(first);
 while (readdirSync(dataDir, { recursive: true }).filter((path) => path.endsWith('INDEX')).length < SHARDS)
   await sleep(50);
 await first.close();
@@ -99,11 +148,13 @@ const node = await startNode(options, {
 await node.ready();
 await write(node, 'logged');
 const files = readDataFiles(dataDir);
-const exports = {};
-for (const name of KEYSPACES) {
-  await kvorum(node, `export --keyspace ${name} --force --output`, output);
-  exports[name] = readFileSync(output, 'utf8');
-}
+const exports = await exportAll(node);
+const level5 = hasLevel5
+  ? {
+      csvExports: await exportAll(node, '--format', 'csv'),
+      tokens: JSON.parse(await kvorum(node, 'token list --json')),
+    }
+  : undefined;
 await kvorum(node, 'backup --force', output);
 const backup = readFileSync(output, 'base64');
 writeFixture(join('applications', commit), {
@@ -111,6 +162,7 @@ writeFixture(join('applications', commit), {
   token,
   lastingMs: LASTING_MS,
   exports,
+  level5,
   backup,
   files,
 });

@@ -3,7 +3,7 @@
  * frame between two of them, and what that cluster itself answered about its data. The last writes are only in the
  * logs, as after a crash. Run it for a new format, and never to make a failing test pass.
  *
- * node scripts/make-version-fixture.mjs level-4             # written by this checkout, after `npm run build`
+ * node scripts/make-version-fixture.mjs level-6             # written by this checkout, after `npm run build`
  * node scripts/make-version-fixture.mjs 90546b2b 90546b2b   # written by that commit
  */
 import assert from 'node:assert/strict';

@@ -27,6 +27,8 @@ interface Fixture {
   readonly lastingMs: number;
   /** By keyspace. */
   readonly exports: Readonly<Record<string, string>>;
+  /** From this feature level on, the data also has what {@link requireLevel5} and {@link requireNewerWork} check. */
+  readonly level5?: { readonly csvExports: Fixture['exports']; readonly tokens: unknown };
   readonly backup: string;
   readonly files: Readonly<Record<string, string>>;
 }
@@ -45,7 +47,7 @@ for (const file of await readdir(new URL('applications/', fixturesUrl))) {
     const { address, loops } = await start(t, { dataDir });
     await requireRightsAndWork(t, address, fixture);
     const indexed = loops.flatMap(({ all }) => [...all]).filter(({ state }) => state.store.savedIndex?.head);
-    assert.equal(indexed.length, 5);
+    assert.equal(indexed.length, fixture.level5 === undefined ? 5 : 8);
   });
 
   test(`${file}: the backup is restored`, async (t) => {
@@ -59,17 +61,20 @@ for (const file of await readdir(new URL('applications/', fixturesUrl))) {
     await requireRightsAndWork(t, address, fixture);
   });
 
-  test(`${file}: the exports are imported`, async (t) => {
-    const { node, address } = await start(t, { storage: 'memory' });
-    await node.cluster.keyspaces.create('plain', { replicas: 1 });
-    await node.cluster.keyspaces.create('sharded', { replicas: 1, shards: 4 });
-    const client = await connect(address);
-    t.after(() => client.close());
-    for (const [name, stdin] of Object.entries(fixture.exports)) {
-      await kvorum(['import', '-', '--keyspace', name, '-e', address], { stdin });
-      for (const part of parts) await requireWork(client.keyspace(name).prefix(part), fixture);
-    }
-  });
+  for (const [format, exports] of Object.entries({ 'JSON Lines': fixture.exports, CSV: fixture.level5?.csvExports })) {
+    if (exports === undefined) continue;
+    test(`${file}: the exports in ${format} are imported`, async (t) => {
+      const { node, address } = await start(t, { storage: 'memory' });
+      await node.cluster.keyspaces.create('plain', { replicas: 1 });
+      await node.cluster.keyspaces.create('sharded', { replicas: 1, shards: 4 });
+      const client = await connect(address);
+      t.after(() => client.close());
+      for (const [name, stdin] of Object.entries(exports)) {
+        await kvorum(['import', '-', '--keyspace', name, '-e', address], { stdin });
+        for (const part of parts) await requireWork(client.keyspace(name).prefix(part), fixture);
+      }
+    });
+  }
 }
 
 async function start(t: TestContext, options: StartOptions) {
@@ -84,9 +89,10 @@ async function start(t: TestContext, options: StartOptions) {
   return { node, address: node.clientAddress ?? assert.fail(), loops };
 }
 
-async function kvorum(...call: Parameters<typeof run>): Promise<void> {
-  const { code, err } = await run(...call);
+async function kvorum(...call: Parameters<typeof run>): Promise<string> {
+  const { code, out, err } = await run(...call);
   assert.equal(code, 0, err);
+  return out;
 }
 
 /** Also checks what an export does not have: users and leases. */
@@ -100,11 +106,54 @@ async function requireRightsAndWork(t: TestContext, address: string, fixture: Fi
       await assert.rejects(kv.lock('report', { wait: 0 }), { code: 'CONDITION_FAILED' });
       await assert.rejects(kv.elect('scheduler', 'bob', { wait: 0 }), { code: 'CONDITION_FAILED' });
       await requireWork(kv, fixture);
+      if (fixture.level5 !== undefined) assert.equal((await kv.queue('claimed').counts()).active, 1);
     }
   }
+  if (fixture.level5 !== undefined) await requireLevel5(t, address, fixture);
 }
 
-async function requireWork(kv: Kv, { lastingMs }: Fixture): Promise<void> {
+async function requireLevel5(t: TestContext, address: string, { password, level5, lastingMs }: Fixture): Promise<void> {
+  const env = { KVORUM_USER: 'root', KVORUM_PASSWORD: password };
+  const ask = async (line: string) => JSON.parse(await kvorum([...line.split(' '), '--json', '-e', address], { env }));
+  assert.deepEqual(await ask('token list'), level5?.tokens);
+  const { shards, splitAtBytes } = await ask('keyspace describe sharded');
+  assert.deepEqual([shards.length, splitAtBytes], [4, 2 ** 31]);
+  assert.deepEqual((await ask('keyspace describe plain')).quota, { maxBytes: 2 ** 20, whenFull: 'refuse' });
+
+  const client = await connect(address, { user: 'root', password });
+  t.after(() => client.close());
+  const cache = client.keyspace('cache');
+  const sizes = () => Promise.all(parts.map(async (part) => (await cache.get(`${part}page`))?.value.length));
+  assert.deepEqual(await sizes(), [20_000, 20_000]);
+  await cache.set('large', new Uint8Array(2 ** 20 - 1_000), { ttl: lastingMs });
+  assert.deepEqual(await sizes(), [undefined, undefined], 'the old pages are evicted');
+}
+
+async function requireNewerWork(kv: Kv, lastingMs: number): Promise<void> {
+  assert.equal((await kv.get('formula'))?.text(), '=1+1');
+  assert.equal((await kv.get('quoted'))?.text(), 'a,"b"\nc');
+  assert.deepEqual((await kv.config('{flags}/', { map: { a: 1, b: 1 } })).values, { map: { a: 2 } });
+  const queue = kv.queue('reports');
+  const repeating = await queue.repeating();
+  assert.deepEqual(
+    repeating.map(({ nextAtMs, ...job }) => ({ ...job, hasTick: nextAtMs > 0 })),
+    [
+      { name: 'nightly', value: 'tick', cron: '30 2 * * *', timeZone: 'Europe/Berlin', priority: 0, hasTick: true },
+      { name: 'rare', value: 'tick', every: lastingMs, priority: 1, hasTick: true },
+    ],
+  );
+  await queue.repeat('rare', 'tick', { every: lastingMs, priority: 1 });
+  assert.deepEqual(await queue.repeating(), repeating, 'the same schedule keeps its next tick');
+  assert.equal(await queue.take({ wait: 0 }), undefined, 'the queue is paused');
+  await queue.resume();
+  const urgent = await queue.take({ wait: 0 });
+  assert.equal(urgent?.value, 'urgent');
+  await urgent.retry();
+  assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 0, dead: 1 }, 'it had one attempt');
+}
+
+async function requireWork(kv: Kv, { lastingMs, level5 }: Fixture): Promise<void> {
+  if (level5 !== undefined) await requireNewerWork(kv, lastingMs);
   assert.deepEqual([...((await kv.get(Uint8Array.of(255, 0)))?.value ?? [])], [0, 254]);
   assert.deepEqual((await kv.config('{shop}/', { retry: { max: 0, ms: 1 } })).values, { retry: { max: 7, ms: 1 } });
   for (const per of [lastingMs, lastingMs / 2])
