@@ -6,6 +6,7 @@ import { basename, dirname, extname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 import { commandFiles } from './lib/command-files.mjs';
+import { entriesOf, isExported } from './lib/entries.mjs';
 import { root } from './lib/root.mjs';
 
 const lib = join(root, 'lib');
@@ -13,40 +14,13 @@ const types = join(lib, 'types');
 const cjs = join(lib, 'cjs');
 const COMMONJS = '{ "type": "commonjs" }\n';
 const { dependencies, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-
-/**
- * The files that programs import or that run as a process or thread, by their name in `lib`. All except the codecs must
- * be in one folder, since they look for each other there.
- */
-const ENTRIES = {
-  kvorum: 'server/dist/embedded/index.js',
-  server: 'server/dist/index.js',
-  testing: 'server/dist/embedded/test-node.js',
-  client: 'client/dist/index.js',
-  keyv: 'client/dist/adapters/keyv.js',
-  'express-session': 'client/dist/adapters/express-session.js',
-  'express-rate-limit': 'client/dist/adapters/express-rate-limit.js',
-  unstorage: 'client/dist/adapters/unstorage.js',
-  grpc: 'grpc/dist/index.js',
-  protocol: 'protocol/dist/index.js',
-  main: 'cli/dist/main.js',
-  'bcrypt-worker': 'server/dist/env/bcrypt-worker.js',
-  'log-writer-worker': 'server/dist/env/log-writer-worker.js',
-  'read-store-process': 'server/dist/storage/stores/read-store-process.js',
-  ...Object.fromEntries(
-    ['kvorum/v1', 'api'].flatMap((folder) =>
-      readdirSync(join(root, 'packages/protocol/dist', folder))
-        .filter((name) => name.endsWith('.js'))
-        .map((name) => [`protocol/${folder}/${basename(name, '.js')}`, `protocol/dist/${folder}/${name}`]),
-    ),
-  ),
-};
+const ENTRIES = entriesOf(root);
 
 /** Part of the bundle, so that the client loads without any other package. */
 const BUNDLED = ['croner'];
 
 /** The entries that package.json exports, and those of them that have a CommonJS copy. */
-const exported = Object.keys(ENTRIES).filter((name) => /^(kvorum$|protocol\/)/.test(name) || `./${name}` in exports);
+const exported = Object.keys(ENTRIES).filter(isExported);
 const required = exported.filter((name) => Object.values(exports).some((to) => to.require === `./lib/cjs/${name}.js`));
 
 async function bundle(names, outdir) {
