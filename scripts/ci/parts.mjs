@@ -20,7 +20,11 @@ const SHELLS = [...NETWORK, 'curl', 'openssl', 'fish', 'zsh'];
 const KUBERNETES = 'iproute2 curl containerd runc iptables conntrack containernetworking-plugins kubernetes'.split(' ');
 
 /** What builds and starts the published package. */
-const PACKAGE = ['package.json', 'package-lock.json', 'scripts/package.mjs', 'scripts/lib/command-files.mjs'];
+const PACKAGE = [
+  'package.json',
+  'package-lock.json',
+  ...within('scripts', 'package.mjs lib/entries.mjs lib/command-files.mjs'),
+];
 const CLUSTER_RIGS = within('test', 'cluster/ crash/ failover/');
 const MEMBERSHIP = [
   ...inPackages(
@@ -71,7 +75,16 @@ export const parts = {
   },
   recovery: { needs: NETWORK, scenarios: ['recover', 'shards-offline'], after: [...MEMBERSHIP, ...CLUSTER_RIGS] },
   releases: {
-    scenarios: ['upgrade', 'upgrade-managed', 'upgrade-clients', 'old-clients', 'shared-locks', 'shared-queue'],
+    scenarios: [
+      'upgrade',
+      'upgrade-managed',
+      'upgrade-clients',
+      'old-clients',
+      'shared-locks',
+      'shared-queue',
+      'upgrade-shards-1d553504',
+      'splits-1d553504',
+    ],
     after: [
       ...CLUSTER_RIGS,
       ...inPackages('core/ protocol/ grpc/ client/'),

@@ -18,8 +18,8 @@ import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
 
 /**
  * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, or commits and programs to build; `limitMs`,
- * a number or a function of the sizes; `isLong` if it runs only by name; and `run(lab, versions, sizes)`, which fails or
- * resolves with its measurements as text. The sizes are `{ megabytes, minutes, jobs }`.
+ * a number or a function of the sizes; and `run(lab, versions, sizes)`, which fails or
+ * resolves with its measurements as text. The sizes are `{ megabytes, minutes, jobs, kills, increments, keep }`.
  */
 export const scenarios = [
   join,

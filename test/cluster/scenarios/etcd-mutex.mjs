@@ -16,7 +16,6 @@ export const etcdMutex = {
   about: `Go's concurrency.Mutex under constant compaction and ${KILLS} kills of the leader`,
   needs: [MUTEX_PROGRAM],
   limitMs: 300_000,
-  isLong: true,
   async run(lab, versions) {
     await lab.startManaged();
     const { cluster } = lab;

@@ -18,7 +18,6 @@ export const overwrite = {
   name: 'overwrite',
   about: `${KEYS} keys overwritten for ${MINUTES} minutes, with history of 10 s`,
   needs: [],
-  isLong: true,
   limitMs: (MINUTES + 2) * 60_000,
   async run(lab) {
     await lab.startStatic({ size: 1 });

@@ -34,7 +34,6 @@ export const soak = {
   name: 'soak',
   about: `5 nodes of ${LAST_RELEASE} with TLS and rights are upgraded; then splits, kills, new disks and backups`,
   needs: ['linux', LAST_RELEASE],
-  isLong: true,
   limitMs: ({ minutes }) => (minutes + 45) * MINUTE_MS,
   async run(lab, versions, { minutes }) {
     lab.problems = new PrintedProblems();
