@@ -50,7 +50,7 @@ export function findHeader(start: string, { keyColumn, delimiter: given }: Heade
     if (earlier !== undefined) {
       // A name is found in data by chance, such as ID for Idaho. Numbers before it suggest that, unless the row is
       // right below the names of groups: then they are headings, such as years.
-      const isBelowGroups = earlier.line === line.line - 1 && hasGroups(earlier);
+      const isBelowGroups = earlier.line === line.line - 1 && groupsNumbers(earlier, header);
       if (!isAfterGap(line) && !isBelowGroups && hasNumber(header.names.slice(0, keyAt(header))))
         throw twoHeaders(earlier, header);
       note(
@@ -120,8 +120,9 @@ function couldReplace(row: Header, first: Header, keyColumn = 'key'): boolean {
 }
 
 /** The name of a group repeats over its columns, or leaves the others empty, as a merged cell does. */
-function hasGroups(row: Header): boolean {
-  return row.names.slice(1, width(row)).some((name, at) => name === '' || name === row.names[at]);
+function groupsNumbers(row: Header, below: Header): boolean {
+  const inGroup = (at: number): boolean => at > 0 && at < width(row) && ['', row.names[at - 1]].includes(row.names[at]);
+  return hasNumber(below.names.filter((_, at) => inGroup(at) || inGroup(at + 1)));
 }
 
 const named = ({ names }: Header): readonly string[] => names.filter((name) => name !== '');

@@ -171,6 +171,7 @@ const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
   ['{"a": 1}', /are for CSV/, '--delimiter', ';'],
   ['a=1', /is for CSV and JSON records/, ...BY_ID],
   ['nr,name,state\n1,Ann,CA\n3,Cy,ID\n4,Di,NY\n', /line 3: .* header or data\n.*"nr", "name", "state"/, ...BY_ID],
+  ['nr,name,,state\n1,Ann,Lee,ID\n2,Bo,Ray,CA\n', /line 2: .* header or data/, ...BY_ID],
   ['year,name,state\n2025,Cy,ID\n2026,Di,NY\n', /line 2: .* header or data/, ...BY_ID],
   ['nr,name,name,state\n1,A,B,CA\n3,C,D,ID\n4,E,F,NY\n', /line 3: .* header or data/, ...BY_ID],
   ['nr,a,b\n1,key,value\n2,x,y\n', /line 2: .* header or data/],
