@@ -32,7 +32,15 @@ const MEMBERSHIP = [
   ),
   ...inServer('autopilot/ cluster/ forwarding/ membership/ node/ placement/ recovery/ registry/ shard/ transport/'),
 ];
-const DEPLOY = ['deploy/', 'Dockerfile', '.dockerignore', 'compose.yaml', 'test/deploy/lib/', ...inServer('options/')];
+const DEPLOY = [
+  'deploy/',
+  'Dockerfile',
+  '.dockerignore',
+  'compose.yaml',
+  ...within('docs', 'operations.md kubernetes.md'),
+  ...within('test', 'deploy/lib/ kubernetes/lib/ cluster/lib/'),
+  ...inServer('options/'),
+];
 const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
 
 /** The slowest long tests of packages, which take about as long as all others together. */
@@ -60,11 +68,11 @@ export const parts = {
   },
   pack: { scripts: () => ['pack-test publint npx'] },
 
-  slow: { needs: ['curl', 'procps'], tests: SLOW, after: inPackages('core/ server/ client/ cli/') },
+  slow: { needs: ['curl', 'procps'], tests: SLOW, after: inPackages('core/ protocol/ server/ client/ cli/') },
   seeds: {
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
-    after: inPackages('core/ server/ client/ sim/'),
+    after: inPackages('core/ protocol/ server/ client/ sim/'),
   },
   bugs: { scripts: () => ['sim --mutations --jobs 2'], after: ['packages/sim/'], minutesMax: 180 },
   scenarios: {
@@ -124,7 +132,9 @@ export const parts = {
     scripts: () => ['pack-test --versions'],
     after: [
       ...PACKAGE,
-      ...'README.md docs/ examples/ scripts/ test/docs/ test/deploy/lib/ deploy/npm/ .github/'.split(' '),
+      ...'README.md docs/ examples/ scripts/ test/docs/ test/deploy/lib/ test/cluster/lib/ deploy/npm/ .github/'.split(
+        ' ',
+      ),
       ...inPackages('cli/ client/ server/src/embedded/'),
     ],
   },
@@ -132,7 +142,7 @@ export const parts = {
   kubernetes: {
     needs: KUBERNETES,
     scripts: () => ['kubernetes-test --no-skips'],
-    after: [...DEPLOY, 'test/kubernetes/', 'docs/kubernetes.md', ...inServer('ops/ membership/ api/etcd/')],
+    after: [...DEPLOY, 'test/kubernetes/', ...inServer('ops/ membership/ api/etcd/')],
   },
   chart: {
     needs: [...NETWORK, 'deploy-parsers'],
