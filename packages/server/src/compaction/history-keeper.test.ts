@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCompact, encodePut } from '@kvorum/core/kv/command.js';
+import { encodeCompact, encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -112,6 +112,30 @@ test('excessive history is removed early, if it is more than four times the live
   await rig.seconds(5, 100_000);
   assert.ok(rig.machine.sizes.historyBytes >= 190_000);
 });
+
+for (const [name, valueBytes, rounds, restarts] of [
+  ['large values', 10_000, 1, false],
+  ['empty values', 0, 1, false],
+  ['keys that have much history', 1_000, 5, false],
+  ['keys just before a restart', 10_000, 1, true],
+] as const) {
+  test(`a delete of ${name} keeps its history until that is too old`, async () => {
+    const rig = new Rig();
+    rig.limits = { keepMs: 60_000, keepBytes: 1_000 };
+    const keys = Array.from({ length: 1_000 }, (_, at) => Buffer.from(`customers/${at}`));
+    for (let round = 0; round < rounds; round += 1) {
+      for (const each of keys) rig.apply(encodePut(each, new Uint8Array(valueBytes)));
+      await rig.seconds(3, 0);
+    }
+    const before = rig.machine.currentRevision;
+    for (const each of keys) rig.apply(encodeDelete(each));
+    if (restarts) rig.keeper((rig.leader = 2)).start();
+    await rig.seconds(50);
+    assert.equal(rig.machine.get(Buffer.from('customers/0'), before)?.value.length, valueBytes);
+    await rig.seconds(30, 500);
+    assert.ok(rig.machine.sizes.historyBytes < 3_000, 'the usual limit holds again');
+  });
+}
 
 test('with clients of etcd, the last ten minutes are not removed for their size, but for their age or a full disk', async () => {
   const rig = new Rig();

@@ -30,6 +30,8 @@ export interface HistoryKeeperDeps {
 }
 
 export const HISTORY_PER_LIVE_BYTE = 4;
+/** The same for the most live bytes within the history, so that a large delete does not remove its own history. */
+const HISTORY_PER_PEAK_BYTE = 2;
 /** Time between two checks, in milliseconds. */
 export const HISTORY_LOOK_MS = 1_000;
 /** Compactions within one retention period. */
@@ -72,13 +74,15 @@ export class HistoryKeeper {
     const { clock, shard, isLeader, limits } = this.#deps;
     const machine = shard.machine();
     if (typeof machine === 'string') return;
+    const { currentRevision: revision, compactRevision, supersededBytes, sizes } = machine;
+    let { liveBytes } = sizes;
     if (machine !== this.#machine) {
-      // A new state machine counts its bytes from zero.
+      // A new state machine counts its bytes from zero. Its earlier sizes are unknown, so its history is allowed.
       this.#machine = machine;
       this.#marks = new RevisionMarks();
+      liveBytes = Math.max(liveBytes, sizes.historyBytes / SHARE_LEFT / HISTORY_PER_PEAK_BYTE);
     }
-    const { currentRevision: revision, compactRevision, supersededBytes } = machine;
-    this.#marks.note({ atMs: clock.nowMs(), revision, supersededBytes });
+    this.#marks.note({ atMs: clock.nowMs(), revision, supersededBytes, liveBytes });
     this.#marks.forgetBelow(compactRevision);
     const isCache = machine.quota?.whenFull === 'evict';
     if (isCache) this.#deps.releaseBelow(compactRevision);
@@ -97,8 +101,10 @@ export class HistoryKeeper {
     const { quota } = machine;
     const cacheBytesMax = quota?.whenFull === 'evict' ? quota.maxBytes * CACHE_HISTORY_SHARE : Number.POSITIVE_INFINITY;
     const bytesMax = Math.min(cacheBytesMax, Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes));
-    const bySize =
-      historyBytes > bytesMax ? this.#marks.firstWithin(bytesMax * SHARE_LEFT, machine.supersededBytes) : 0;
+    const byPeak = quota?.whenFull === 'evict' ? 0 : HISTORY_PER_PEAK_BYTE * this.#marks.liveBytesMax;
+    const bytesLeft = Math.max(bytesMax * SHARE_LEFT, byPeak);
+    const isTooLarge = historyBytes > Math.max(bytesMax, byPeak);
+    const bySize = isTooLarge ? this.#marks.firstWithin(bytesLeft, machine.supersededBytes) : 0;
     const most = this.#deps.hasEtcdClients() ? this.#marks.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
     return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
   }

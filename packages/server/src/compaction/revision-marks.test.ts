@@ -16,8 +16,9 @@ test('marks never return a revision from later, nor one that is much too old, an
           const supersededBytes = now.supersededBytes + (writes === 0 ? 0 : bytes);
           now = { atMs: now.atMs + ms, revision: now.revision + writes, supersededBytes };
           all.push(now);
-          marks.note(now);
+          marks.note({ ...now, liveBytes: bytes });
         }
+        assert.equal(marks.liveBytesMax, Math.max(0, ...steps.map(({ bytes }) => bytes)));
         const atMs = now.atMs * share;
         const found = marks.newestAt(atMs);
         const truth = all.findLast((each) => each.atMs <= atMs);
@@ -37,7 +38,7 @@ test('marks never return a revision from later, nor one that is much too old, an
 test('after a compaction, marks become finer again', () => {
   const marks = new RevisionMarks();
   for (let second = 0; second < 100_000; second += 1) {
-    marks.note({ atMs: second * 1_000, revision: second + 1, supersededBytes: 0 });
+    marks.note({ atMs: second * 1_000, revision: second + 1, supersededBytes: 0, liveBytes: 0 });
     if (second > 50_000) marks.forgetBelow(second - 100);
   }
   const at = marks.newestAt(99_950_000);

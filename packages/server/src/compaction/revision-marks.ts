@@ -10,6 +10,8 @@ export interface Mark {
   readonly revision: number;
   /** The state machine's counter at that time. Bytes superseded later remain after a compaction to `revision`. */
   readonly supersededBytes: number;
+  /** The size of the live keys. A stored mark has the highest one until the next mark. */
+  readonly liveBytes: number;
 }
 
 const MARKS_MAX = 128;
@@ -18,7 +20,7 @@ const STEP_BYTES_MIN = 2 ** 20;
 
 /** At most {@link MARKS_MAX} marks, evenly spread over the time that they cover. */
 export class RevisionMarks {
-  #marks: readonly Mark[] = [];
+  #marks: Mark[] = [];
   /** Distance of the marks in steps: a power of two. */
   #spread = 1;
 
@@ -29,12 +31,20 @@ export class RevisionMarks {
       const isFar =
         mark.atMs - last.atMs >= STEP_MS_MIN * this.#spread ||
         mark.supersededBytes - last.supersededBytes >= STEP_BYTES_MIN * this.#spread;
-      if (mark.revision === last.revision || !isFar) return;
+      if (mark.revision === last.revision || !isFar) {
+        this.#marks[this.#marks.length - 1] = merged(last, mark);
+        return;
+      }
     }
-    this.#marks = [...this.#marks, mark];
+    this.#marks.push(mark);
     if (this.#marks.length <= MARKS_MAX) return;
     this.#spread *= 2;
-    this.#marks = this.#marks.filter((_, at) => at % 2 === 0);
+    this.#marks = this.#marks.flatMap((each, at, all) => (at % 2 === 0 ? merged(each, all[at + 1]) : []));
+  }
+
+  /** Of the history that the marks cover. */
+  get liveBytesMax(): number {
+    return Math.max(0, ...this.#marks.map(({ liveBytes }) => liveBytes));
   }
 
   /** History was compacted to `revision`. */
@@ -56,4 +66,8 @@ export class RevisionMarks {
   firstWithin(bytesMax: number, supersededBytes: number): number {
     return this.#marks.find((mark) => supersededBytes - mark.supersededBytes <= bytesMax)?.revision ?? 0;
   }
+}
+
+function merged(mark: Mark, next = mark): Mark {
+  return { ...mark, liveBytes: Math.max(mark.liveBytes, next.liveBytes) };
 }
