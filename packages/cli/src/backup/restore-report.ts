@@ -23,7 +23,7 @@ export function reportRestore(
   restored: RestoredNode & { readonly notes?: readonly string[] },
   context: RestoreContext,
 ): readonly string[] {
-  const { nodeId, dataDir, clusterId, revision, bumpedRevision, records } = restored;
+  const { nodeId, dataDir, clusterId, revision, bumpedRevision, records, memory } = restored;
   // Otherwise the options of the first start can still change the id.
   const cluster = context.settings.node.peers.size > 1 ? `the new cluster ${clusterId}` : 'the new cluster';
   const others = [...restored.keyspaces, ...restored.missing].filter(({ name }) => name !== restored.keyspace);
@@ -37,12 +37,17 @@ export function reportRestore(
           `The revision was raised to ${bumpedRevision}, so that fencing tokens do not go back.`,
           `Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision ${bump + NEXT_BUMP_MORE}.`,
         ]),
+    `The keys need about ${inMiB(memory.keyBytes)} of memory. Give a node that has all of them at least ${inMiB(memory.nodeBytes)}.`,
     ...rightsLine(restored),
     ...(restored.notes ?? []),
     '',
     ...nextSteps(nodeId, context),
     ...keyspaceSteps(restored, context),
   ];
+}
+
+function inMiB(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
 }
 
 function keyspaceSteps(restored: RestoredNode, context: RestoreContext): readonly string[] {

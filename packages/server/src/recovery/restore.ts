@@ -16,6 +16,7 @@ import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../stor
 import { type BackupContent, verifyParts } from '../storage/snapshots/verify-backup.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
 import { beginHistory, type LoadTarget, loadShard } from './load-shard.js';
+import { MemoryEstimate } from './memory-estimate.js';
 import type { OfflineDeps } from './stopped-node.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
@@ -28,7 +29,7 @@ import { FlushGate } from '../storage/stores/flush-gate.js';
 import type { ClockReading } from '../storage/directory/clock-reading.js';
 import { createRestoredDirectory, type RestoredContent } from '../storage/directory/founding-directory.js';
 import { backupOrigin } from '../storage/directory/restored-cluster-id.js';
-import { type SnapshotContent, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
+import { type OnRecord, type SnapshotContent, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import { StoreGenerations } from '../storage/stores/store-generations.js';
 import { completeDeps, type RecoveryDeps } from './recover.js';
@@ -61,6 +62,8 @@ export interface RestoredNode extends BackupContent {
    * is started with `join`, `bootstrap` or other `peers` gets another one.
    */
   readonly clusterId: string;
+  /** Estimates: what the keys of all keyspaces count, and the `memoryBytes` of a node that has them all. */
+  readonly memory: { readonly keyBytes: number; readonly nodeBytes: number };
 }
 
 /**
@@ -76,8 +79,8 @@ export function restoreBackup(
   options: RestoreOptions,
   deps: RecoveryDeps = {},
 ): Promise<RestoredNode> {
-  return restoreFrom(options, deps, async (bump) => {
-    const { content, ofDefault: verified } = await verifyParts(read());
+  return restoreFrom(options, deps, async (bump, onRecord) => {
+    const { content, ofDefault: verified } = await verifyParts(read(), onRecord);
     if (verified === undefined)
       throw new SnapshotError('SNAPSHOT_OTHER_SHARD', 'the backup does not have the keyspace "default"');
     const others = [...content.keyspaces, ...content.missing].filter(({ name }) => name !== DEFAULT_KEYSPACE);
@@ -107,7 +110,7 @@ export interface RestoreSource extends Omit<RestoredContent, 'fill'> {
 export async function restoreFrom(
   { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
   deps: RecoveryDeps,
-  verify: (bumpRevision: number) => Promise<RestoreSource>,
+  verify: (bumpRevision: number, onRecord: OnRecord) => Promise<RestoreSource>,
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
   const { clusterName, dataDir, storage } = resolved;
@@ -121,14 +124,16 @@ export async function restoreFrom(
   const { env, storeKind } = completeDeps(deps);
   try {
     await requireEmptyDirectory(env.disk, dataDir);
-    const source = await verify(bumpRevision);
+    const estimate = new MemoryEstimate();
+    const source = await verify(bumpRevision, estimate.add);
     let content: BackupContent | undefined;
     const fill = async (storesPath: string): Promise<void> => {
       content = await fillStores({ env, storeKind }, storesPath, source, { ...resolved, bumpRevision });
     };
     const clusterId = await createRestoredDirectory(env, dataDir, founder, { ...source, fill });
     assert(content !== undefined, 'a restored directory was filled');
-    return { ...content, bumpedRevision: content.revision + bumpRevision, dataDir, nodeId, clusterId };
+    const memory = { keyBytes: Math.ceil(estimate.keyBytes), nodeBytes: estimate.nodeBytes };
+    return { ...content, bumpedRevision: content.revision + bumpRevision, dataDir, nodeId, clusterId, memory };
   } catch (error) {
     throw asUnusable(error);
   }

@@ -1,4 +1,5 @@
 /** Restores from a snapshot of etcd 3.4 to 3.7: a bbolt database, followed by its SHA-256. */
+import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import { createHash } from 'node:crypto';
 import { requestBytesMax } from '@kvorum/protocol';
 import { DiskError } from '../../env/disk.js';
@@ -29,7 +30,7 @@ export async function restoreEtcdSnapshot(
   deps: RecoveryDeps = {},
 ): Promise<RestoredNode & { readonly notes: readonly string[] }> {
   const notes: string[] = [];
-  const restored = await restoreFrom(options, deps, async (bump) => {
+  const restored = await restoreFrom(options, deps, async (bump, onRecord) => {
     const bolt = new BoltFile(file);
     const hash = verifiedHash(file, bolt);
     const rights = readRights(bolt, notes);
@@ -39,6 +40,8 @@ export async function restoreEtcdSnapshot(
       async load({ store, dataDir, hasRoom }) {
         const { meta, records, leases, largestBytes } = await copyKeys(bolt, async (batch) => {
           if (!(await hasRoom(batch.recordBytes))) throw new DiskError('write', dataDir, 'ENOSPC');
+          const { compactRevision } = decodeMeta(batch.meta);
+          for (const { record } of batch.records()) onRecord(record, compactRevision);
           await store.commit({ puts: batch.records(), deletes: [], meta: batch.meta });
           file.onProgress?.('restoring', bolt.bytesRead);
         });

@@ -92,12 +92,19 @@ export async function installSnapshot(
   return content;
 }
 
+/** Gets each stored row, before the whole stream is verified. */
+export type OnRecord = (record: Uint8Array, compactRevision: number) => void;
+
 /** Checks a stream without storing it. Rejects like {@link installSnapshot}. */
-export async function verifySnapshot(chunks: AsyncIterable<Uint8Array>, shard: number): Promise<SnapshotContent> {
+export async function verifySnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+  shard: number,
+  onRecord?: OnRecord,
+): Promise<SnapshotContent> {
   const decoder = new SnapshotDecoder(shard);
   for await (const chunk of chunks) {
     decoder.push(chunk);
-    decoder.takeRows();
+    for (const { record } of decoder.takeRows()) onRecord?.(record, decoder.compactRevision);
   }
   return decoder.finish().content;
 }
@@ -125,6 +132,10 @@ class SnapshotDecoder {
   constructor(shard: number, onDamagedValue?: OnDamagedValue) {
     this.#onDamagedValue = onDamagedValue;
     this.#shard = shard;
+  }
+
+  get compactRevision(): number {
+    return this.#meta?.compactRevision ?? 0;
   }
 
   get gatheredBytes(): number {

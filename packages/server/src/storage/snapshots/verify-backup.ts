@@ -2,7 +2,7 @@
 import { INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { slotCount } from '@kvorum/protocol';
-import { type SnapshotContent, verifySnapshot } from './snapshot-decoder.js';
+import { type OnRecord, type SnapshotContent, verifySnapshot } from './snapshot-decoder.js';
 import {
   DEFAULT_PART,
   type KeyspaceSettings,
@@ -85,7 +85,7 @@ export async function verifyBackup(chunks: AsyncIterable<Uint8Array>): Promise<B
 }
 
 /** Like {@link verifyBackup}, with what a restore needs of `default`. */
-export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<VerifiedBackup> {
+export async function verifyParts(chunks: AsyncIterable<Uint8Array>, onRecord?: OnRecord): Promise<VerifiedBackup> {
   const keyspaces: BackedUpKeyspace[] = [];
   const missing: MissingKeyspace[] = [];
   let ofDefault: SnapshotContent | undefined;
@@ -99,7 +99,7 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
     if ('problem' in part) missingSlots.push({ slots, problem: part.problem });
     else {
       const { name, shard, start: offset } = part;
-      const content = await verifySnapshot(part.chunks, shard);
+      const content = await verifySnapshot(part.chunks, shard, onRecord);
       if (name === DEFAULT_PART.name) ofDefault = content;
       wasClosed ||= content.rights?.isEnabled === true;
       const { appliedTerm: lastTerm, appliedIndex: lastIndex, historyId } = content.meta;

@@ -1,0 +1,39 @@
+/** Estimates the memory for the keys of a backup, by the table in docs/memory.md, without holding the keys. Pure. */
+import { KeyValueReader } from '@kvorum/core/kv/key-value.js';
+import { RECORD_HEADER_BYTES, recordDeadline, RecordLinks } from '@kvorum/core/kv/record.js';
+import { isSideRow } from '@kvorum/core/kv/side-row.js';
+import { planMemory } from '../shard/memory-plan.js';
+
+/** A session counts more, and a lease less. */
+const SIDE_ROW_BYTES = 256;
+const STEP_BYTES = 64 * 2 ** 20;
+/** From this part of the memory for keys, a node warns. */
+const WARNING_SHARE = 0.8;
+
+export class MemoryEstimate {
+  keyBytes = 0;
+  readonly #fields = new KeyValueReader();
+  readonly #links = new RecordLinks();
+
+  /** Counts each key at its oldest stored record. So a deleted key counts as if it still had its lease or ttl. */
+  readonly add = (record: Uint8Array, compactRevision: number): void => {
+    const fields = this.#fields;
+    if (isSideRow(record)) this.keyBytes += SIDE_ROW_BYTES;
+    else if (fields.read(record, RECORD_HEADER_BYTES, record.length)) {
+      this.#links.read(record, 0);
+      const isNew = fields.version === 1 && this.#links.previousMain <= compactRevision;
+      if (!isNew && fields.modRevision > compactRevision) return;
+      const bytes = 1.5 * (44 + fields.keyEnd - fields.keyStart);
+      if ((fields.leaseLow | fields.leaseHigh) !== 0) this.keyBytes += 4 * bytes + 420;
+      else this.keyBytes += bytes + (recordDeadline(record) === 0 ? 0 : 42);
+    }
+  };
+
+  /** The `memoryBytes` with which one node holds all these keys without a warning. */
+  get nodeBytes(): number {
+    let memoryBytes = 4 * STEP_BYTES;
+    while (WARNING_SHARE * planMemory({}, { memoryBytes, storage: 'disk' }).data < this.keyBytes)
+      memoryBytes += STEP_BYTES;
+    return memoryBytes;
+  }
+}
