@@ -24,6 +24,11 @@ const queueParts = [
   'repeat',
 ] as const;
 export type QueuePart = (typeof queueParts)[number];
+/** Those that a worker writes when it takes or ends a job. */
+const workerParts: readonly QueuePart[] = ['marks', 'tries', 'active', 'uncounted', 'dead', 'oversized'];
+
+/** Below the prefix of a queue. A worker writes it, without a value, to learn how far its watch is. */
+export const LOOK_KEY = 'look/now';
 
 /** The first character of the ids of those candidates that are in the index. */
 export const INDEXED = '~';
@@ -128,6 +133,15 @@ export function isClaimOrJobKey(key: string): boolean {
  * missing.
  */
 export function isJobKey(key: string): boolean {
-  const isIn = (part: QueuePart): boolean => key.endsWith(queueKey('/', part), key.lastIndexOf('/') + 1);
-  return key.includes(recipeFolders.queue) && (isIn('jobs') || isIn('options'));
+  return isInParts(key, ['jobs', 'options']);
+}
+
+/** Whether a worker writes this key when it takes or ends a job. */
+export function isWorkerKey(key: string): boolean {
+  return isInParts(key, workerParts);
+}
+
+function isInParts(key: string, parts: readonly QueuePart[]): boolean {
+  const end = key.lastIndexOf('/') + 1;
+  return key.includes(recipeFolders.queue) && parts.some((part) => key.endsWith(queueKey('/', part), end));
 }

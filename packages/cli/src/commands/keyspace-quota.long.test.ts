@@ -118,7 +118,7 @@ test('workers empty a queue that has filled its quota', async (t) => {
 test('health warns of a nearly full quota, also in one shard, but not of a full cache', async (t) => {
   const { kvorum } = await withNode(t);
   const warning = (where: string, name: string): string =>
-    `at least 90 % of the quota is used in ${where}, and writes beyond it fail. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+    `at least 90 % of the quota is used in ${where}, and writes beyond it fail. If jobs wait in a queue, start its workers. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
   for (const [name, flags, length, expected] of [
     ['a', '1KiB', 850, undefined],
     ['b', '1KiB --when-full evict', 900, undefined],

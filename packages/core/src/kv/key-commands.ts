@@ -29,7 +29,7 @@ import type { Outcome, WriteOutcome } from './outcome.js';
 import { bodyStartOf } from './owners.js';
 import { leaseOf } from './row-reader.js';
 import { runOnce, type WriteResult } from './session-commands.js';
-import { storesData } from './transaction.js';
+import { storesData, type Transaction } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 const LIFETIME_FLAGS = FLAG_LEASE | FLAG_TTL | FLAG_KEEP_LIFETIME;
@@ -79,7 +79,7 @@ export const keyCommands = {
       [FLAG_LEVEL_4, 4],
       [FLAG_CLAIM, 5],
     ],
-    needsRoom: transactionStores,
+    needsRoom: (bytes) => storesData(transactionIn(bytes)),
     decode: decodeStamp,
     run: (execution) => ((execution.fields.flags & FLAG_CLAIM) === 0 ? runOnce : runCopying)(execution, runTransaction),
   },
@@ -264,8 +264,9 @@ function conditionHolds({ flags, revision }: CommandFields, modRevision: number)
   return (flags & FLAG_IF_MOD_REVISION) === 0 || modRevision === revision;
 }
 
-function transactionStores(bytes: Uint8Array): boolean {
+/** Of a valid command of that type. */
+export function transactionIn(bytes: Uint8Array): Transaction {
   const stampBytes = (byteAt(bytes, 1) & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
   const start = bodyStartOf(bytes) + stampBytes;
-  return storesData(new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND'));
+  return new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND');
 }

@@ -23,7 +23,7 @@ import { type ProposalResult, proposeHere } from './proposal.js';
 import { RaftState } from './raft-state.js';
 import { type ReadIndexResult, requestOwnRead } from './read-index.js';
 import type { Ready } from './ready.js';
-import { resumeAwaiting } from './replication.js';
+import { resumeAwaiting, sendSnapshot } from './replication.js';
 import { becomeFollower } from './roles.js';
 import type { ConfState, Snapshot } from './snapshot.js';
 import { type BasicStatus, basicStatusOf, type Status, statusOf } from './status.js';
@@ -272,6 +272,11 @@ export class RawNode {
    */
   reportSnapshot(id: NodeId, isSuccess: boolean): void {
     reportSnapshot(this.#state, id, isSuccess);
+  }
+
+  /** Makes a leader send the storage's snapshot to `id`, if that is behind it, even if the log has its entries. */
+  sendSnapshot(id: NodeId): void {
+    sendSnapshot(this.#state, id);
   }
 
   /** Reports that the storage has loaded the data for which it returned `notYet`. */

@@ -69,6 +69,14 @@ export function maybeSendAppend(state: RaftState, to: NodeId, evenIfEmpty: boole
   return true;
 }
 
+/** Sends a snapshot instead of the missing entries, unless one is on its way. */
+export function sendSnapshot(state: RaftState, to: NodeId): void {
+  const progress = state.role === 'leader' && to !== state.id ? state.tracker.get(to) : undefined;
+  if (progress === undefined || progress.state === 'snapshot') return;
+  const snapshot = state.raftLog.snapshot();
+  if (snapshot !== 'notYet' && snapshot.index > progress.match) maybeSendSnapshot(state, to, progress);
+}
+
 /** Sends every other member a heartbeat, with the current read round, if any. */
 export function broadcastHeartbeat(state: RaftState): void {
   for (const id of state.tracker.ids) {

@@ -19,7 +19,8 @@ class Rig {
   needed = Number.POSITIVE_INFINITY;
   /** Which of the two keepers, one per replica, is on the leader. */
   leader = 0;
-  isNoSpace = false;
+  share = 0;
+  readonly warnings: unknown[] = [];
   /** Whether another node has them, and whether its answer has said so. */
   etcdClients: 'none' | 'elsewhere' | 'known' = 'none';
   proposals = 0;
@@ -34,7 +35,8 @@ class Rig {
   keeper(id: number): HistoryKeeper {
     return new HistoryKeeper({
       clock: this.clock,
-      log: silentLog,
+      log: { ...silentLog, warn: (_, fields) => void this.warnings.push(fields) },
+      fields: { keyspace: 'a', shard: 2 },
       shard: {
         machine: () => this.machine,
         propose: (command, _, onResult) => {
@@ -45,7 +47,7 @@ class Rig {
       },
       isLeader: () => this.leader === id,
       limits: () => this.limits,
-      isNoSpace: () => this.isNoSpace,
+      shareToCompact: () => this.share,
       hasEtcdClients: () => this.etcdClients === 'known',
       releaseBelow: () => undefined,
       compactable: (revision) => {
@@ -145,10 +147,10 @@ test('with clients of etcd, the last ten minutes are not removed for their size,
   assert.deepEqual([rig.machine.compactRevision, rig.asked], [0, 1]);
   await rig.seconds(300, 1_000);
   assert.ok(rig.historyMs >= 600_000 && rig.historyMs <= 620_000, String(rig.historyMs));
-  rig.isNoSpace = true;
+  rig.share = 1;
   await rig.seconds(2, 0);
   assert.equal(rig.machine.compactRevision, rig.machine.currentRevision);
-  rig.isNoSpace = false;
+  rig.share = 0;
   rig.limits = { keepMs: 60_000, keepBytes: 10_000 };
   await rig.seconds(500, 1_000);
   assert.ok(rig.historyMs >= 60_000 && rig.historyMs <= 72_000, String(rig.historyMs));
@@ -157,12 +159,31 @@ test('with clients of etcd, the last ten minutes are not removed for their size,
 test('a full disk removes all history, unless everything should be kept', async () => {
   const rig = new Rig();
   rig.limits = undefined;
-  rig.isNoSpace = true;
+  rig.share = 1;
   await rig.seconds(10);
   assert.equal(rig.machine.compactRevision, 0);
   rig.limits = { keepMs: 3_600_000, keepBytes: 2 ** 40 };
   await rig.seconds(2, 0);
   assert.equal(rig.machine.compactRevision, rig.machine.currentRevision);
+});
+
+test('a shortage takes the oldest history first, more while it lasts, and the log names all of it', async () => {
+  const rig = new Rig();
+  rig.limits = { keepMs: 3_600_000, keepBytes: 2 ** 40 };
+  await rig.seconds(999);
+  rig.share = 0.1;
+  const steps = new Set<number>();
+  while (rig.proposals < 3) {
+    await rig.seconds(1, 0);
+    steps.add(rig.machine.compactRevision);
+  }
+  rig.share = 0;
+  await rig.seconds(70, 0);
+  assert.deepEqual([...steps.add(rig.machine.compactRevision)].filter(Boolean), [100, 280, 568]);
+  assert.deepEqual(rig.warnings, [
+    { keyspace: 'a', shard: 2, fromRevision: 0, toRevision: 99 },
+    { keyspace: 'a', shard: 2, fromRevision: 100, toRevision: 567 },
+  ]);
 });
 
 test('without the setting everything is kept; needed versions stay as long as they are needed', async () => {

@@ -15,12 +15,14 @@ import { RevisionMarks } from './revision-marks.js';
 export interface HistoryKeeperDeps {
   readonly clock: Clock;
   readonly log: Log;
+  /** For the log. */
+  readonly fields: { readonly keyspace: string; readonly shard: number };
   readonly shard: Pick<ShardAccess, 'machine' | 'propose'>;
   readonly isLeader: () => boolean;
   /** Undefined if everything is kept. */
   readonly limits: () => HistoryLimits | undefined;
-  /** The disk or the memory is full. Then history is removed regardless of its age. */
-  readonly isNoSpace: () => boolean;
+  /** The part of the history that must go for lack of disk or memory, regardless of its age; 0 to 1. */
+  readonly shareToCompact: (machine: StateMachine) => number;
   /** See {@link ETCD_HISTORY_MS}. It may become known only with the result of `compactable`. */
   readonly hasEtcdClients: () => boolean;
   /** How far a compaction to `revision` may go now. */
@@ -46,6 +48,8 @@ const CACHE_HISTORY_SHARE = 0.25;
 const CACHE_HELD_MS_MAX = 5_000;
 const NO_LIMITS = { keepMs: Number.POSITIVE_INFINITY, keepBytes: Number.POSITIVE_INFINITY };
 const PROPOSE_MS_MAX = 5_000;
+/** The least time between two lines about lost history, in milliseconds. */
+const LOG_AGAIN_MS = 60_000;
 
 /** One per keyspace and node. */
 export class HistoryKeeper {
@@ -53,6 +57,11 @@ export class HistoryKeeper {
   #machine: StateMachine | undefined;
   #marks = new RevisionMarks();
   #nextMs = 0;
+  /** Doubles while a shortage lasts: the oldest history may free little. */
+  #factor = 1;
+  /** The revisions that were given up for room since the last line in the log. */
+  #lost: { readonly fromRevision: number; readonly toRevision: number } | undefined;
+  #logAtMs = Number.NEGATIVE_INFINITY;
   #isCompacting = false;
   #stop: (() => void) | undefined;
 
@@ -68,10 +77,12 @@ export class HistoryKeeper {
   /** Idempotent. */
   close(): void {
     this.#stop?.();
+    this.#logLost();
   }
 
   #look(): void {
     const { clock, shard, isLeader, limits } = this.#deps;
+    if (clock.nowMs() >= this.#logAtMs) this.#logLost();
     const machine = shard.machine();
     if (typeof machine === 'string') return;
     const { currentRevision: revision, compactRevision, supersededBytes, sizes } = machine;
@@ -88,14 +99,45 @@ export class HistoryKeeper {
     if (isCache) this.#deps.releaseBelow(compactRevision);
     const kept = limits() ?? (isCache ? NO_LIMITS : undefined);
     if (kept === undefined || this.#isCompacting || !isLeader()) return;
-    const target = this.#target(machine, kept);
+    const usual = this.#target(machine, kept);
+    const target = Math.max(usual, this.#targetForRoom(machine));
     const least = isCache ? Math.min(target, this.#marks.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
-    if (target > compactRevision) void this.#compact(target, least, compactRevision, kept);
+    if (target <= compactRevision) return;
+    void this.#compact(target, least, compactRevision, kept).then(() => {
+      if (machine.compactRevision <= Math.max(usual, compactRevision) || target === usual) return;
+      this.#factor *= 2;
+      this.#lost = {
+        fromRevision: this.#lost?.fromRevision ?? compactRevision,
+        toRevision: machine.compactRevision - 1,
+      };
+    });
   }
 
-  /** The revision to compact to now; 0 for none. */
+  /** The oldest history goes first. */
+  #targetForRoom(machine: StateMachine): number {
+    const { compactRevision, currentRevision, isCompacting } = machine;
+    const share = this.#deps.shareToCompact(machine);
+    if (share === 0) this.#factor = 1;
+    // What the last compaction frees may be enough.
+    if (share === 0 || (share < 1 && isCompacting)) return 0;
+    const revision =
+      compactRevision + Math.ceil(Math.min(1, this.#factor * share) * (currentRevision - compactRevision));
+    return machine.gapEndAt(revision) ?? revision;
+  }
+
+  #logLost(): void {
+    const { clock, fields, log } = this.#deps;
+    if (this.#lost === undefined) return;
+    log.warn('deleted history early, because a disk or the memory is almost full. Add room to keep it longer', {
+      ...fields,
+      ...this.#lost,
+    });
+    this.#lost = undefined;
+    this.#logAtMs = clock.nowMs() + LOG_AGAIN_MS;
+  }
+
+  /** The revision to compact to by the settings; 0 for none. */
   #target(machine: StateMachine, { keepMs, keepBytes }: HistoryLimits): number {
-    if (this.#deps.isNoSpace()) return machine.currentRevision;
     const nowMs = this.#deps.clock.nowMs();
     const { liveBytes, historyBytes } = machine.sizes;
     const { quota } = machine;

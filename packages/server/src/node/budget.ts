@@ -46,6 +46,11 @@ export function isNodeFull({ budget, storage }: Pick<NodeParts, 'budget' | 'stor
   return storage.nodeLog.isNoSpace || budget.isMemoryFull;
 }
 
+/** Whether the workers of queues may write, also if the node is full. */
+export function hasReserve({ budget, space, storage }: Pick<NodeParts, 'budget' | 'space' | 'storage'>): boolean {
+  return budget.hasReserve && !(storage.nodeLog.isNoSpace && space.isBelow('workers'));
+}
+
 /** The options, with those defaults lowered that are too large for the node's memory. Also limits the garbage. */
 export function withinMemory(env: Env, options: ResolvedNodeOptions): ResolvedNodeOptions {
   const { buffer, connectionsMax, garbage } = planMemory(env, options);

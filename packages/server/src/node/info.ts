@@ -21,7 +21,7 @@ import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
-import { isNodeFull } from './budget.js';
+import { hasReserve, isNodeFull } from './budget.js';
 import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
 import type { ServedShard, ServedShards } from './served-shard.js';
@@ -134,6 +134,8 @@ export class RunningNodeInfo implements NodeInfo {
       awaited: lifecycle.state === 'forming' ? away : undefined,
       isNoSpace: isNodeFull(this.#deps),
       isMemoryFull: budget.isMemoryFull || undefined,
+      hasReserve: isNodeFull(this.#deps) ? hasReserve(this.#deps) : undefined,
+      shortage: this.#deps.storage.nodeLog.isNoSpace || options.storage === 'memory' ? undefined : budget.shortage,
       dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
       warnings: this.#warnings('health', members),
       ...(withReplicas ? this.#replicaReports() : {}),

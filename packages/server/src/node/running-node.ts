@@ -36,6 +36,7 @@ import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 import type { Router } from '../forwarding/router.js';
 import { DiskGuard } from './space/disk-guard.js';
+import { FreeSpace } from './space/free-space.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
@@ -65,7 +66,7 @@ export interface RunningNode extends NodeParts {
 
 /** Opens no file and no port. The parts call `onRefusedBy`, `members` and `stats` only after the start. */
 export function createNode(
-  opened: Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe'>,
+  opened: Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe' | 'space'>,
   tracer?: CallTracer,
 ): RunningNode {
   const { deps, env, telemetry, lifecycle, metrics, options, storage } = opened;
@@ -96,7 +97,7 @@ export function createNode(
     { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
   );
   const budget = createBudget({ ...opened, settings: () => membership.registry.local().cluster });
-  const parts: NodeParts = { ...opened, budget, loop, ports, probe };
+  const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: new FreeSpace(opened) };
   const members = async () => (await cluster.members()).members;
   const ownState: DiskGuard['ownChange'] = (row) => ({ ...diskGuard.ownChange(row), ...repairWait.ownChange() });
   const membership = new NodeMembership({ ...parts, members, ownState, knowsRights: () => rights.local().isKnown });

@@ -1,11 +1,14 @@
 /** What a node runs for a shard that has keys, and all such shards that are open on it. Their replicas belong to the loop. */
 import { assert } from '@kvorum/core/base/assert.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
 import { answerCompaction, CompactionCalls } from '../compaction/compaction-calls.js';
 import { HistoryKeeper } from '../compaction/history-keeper.js';
+import { shareToCompact } from '../compaction/shortage.js';
 import type { Env } from '../env/env.js';
-import type { AnswerCall } from '../membership/calls/peer-calls.js';
+import { snapshotCall } from '../membership/calls/call-table.js';
+import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { historyLimits } from '../registry/settings.js';
@@ -78,18 +81,22 @@ export class ServedShard {
       nodeId: cluster.self.nodeId,
       members,
       call: (...call) => cluster.peers.call(...call),
-      neededFrom: (revision) => this.service.neededFrom(revision),
+      neededFrom: (revision) => {
+        const isFull = nodeLog.isNoSpace || deps.budget.isMemoryFull || this.voterSpace.refusal !== undefined;
+        if (isFull) this.service.held.forgetIdle();
+        return this.service.neededFrom(revision);
+      },
     });
     this.#history = new HistoryKeeper({
       ...env,
+      fields: { keyspace: name, shard },
       shard: requests,
       isLeader: () => this.replica.isLeader,
       limits: () => {
         const limits = historyLimits(cluster.registry.local().cluster);
         return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
       },
-      isNoSpace: () =>
-        nodeLog.isNoSpace || deps.budget.needsCompaction(this.replica.machine) || this.voterSpace.refusal !== undefined,
+      shareToCompact: (machine) => this.#shareToCompact(deps, machine),
       // Without a disk, nothing else would limit the memory of the history.
       hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
       compactable: (revision) => this.compactions.compactable(revision, true),
@@ -111,6 +118,13 @@ export class ServedShard {
         fullDisks: () => this.voterSpace.explain(),
       },
     );
+  }
+
+  #shareToCompact({ budget, nodeLog }: ServedShardDeps, machine: StateMachine): number {
+    if (nodeLog.isNoSpace) return 1;
+    const ownShare = budget.historyBytesOf(machine) / budget.bytesOf(machine);
+    const all = this.voterSpace.shortages.concat(budget.shortage ?? []);
+    return Math.max(0, ...all.map((shortage) => (shortage === undefined ? 1 : shareToCompact(shortage, ownShare))));
   }
 
   get replica(): Replica {
@@ -170,7 +184,14 @@ export class ServedShards {
 
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
-    return new Map([answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.compactions)]);
+    return new Map([
+      answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.compactions),
+      answerCall(snapshotCall, ({ shard, nodeId }) => {
+        const replica = this.#deps.loop.shard(shard);
+        if (replica?.isLeader === true && replica.machine?.isCompacting === false) replica.snapshots.sendNewest(nodeId);
+        return {};
+      }),
+    ]);
   }
 }
 

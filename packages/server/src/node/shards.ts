@@ -4,7 +4,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { hasMajorityWithout, memberKind } from '../shard/configuration/membership.js';
-import { isNodeFull } from './budget.js';
+import { hasReserve, isNodeFull } from './budget.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
@@ -26,7 +26,7 @@ import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 export interface ShardsDeps
   extends Pick<
     NodeParts,
-    'budget' | 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
+    'budget' | 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'space' | 'storage'
   > {
   readonly directory: NodeDirectory;
   readonly served: ServedShards;
@@ -119,6 +119,7 @@ export function createReplica(
       // The registry must record that a node is full, and root must be able to stop whoever fills it.
       refusesPuts: () =>
         (shard !== SYSTEM_SHARD && isNodeFull(parts)) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
+      hasReserve: () => hasReserve(parts) && served.ofShard(shard)?.voterSpace.hasReserve !== false,
       snapshotSlots,
       isRepairHarmful: mayKeepDamage(shard) ? (replica) => isRepairHarmful(parts, replica) : undefined,
       // A move can choose any node, and only the system shard knows the levels of all.

@@ -2,7 +2,7 @@
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { waitingToStart } from '../cluster/health/diagnose.js';
-import { inKeyspaces } from '../cluster/health/words.js';
+import { inKeyspaces, START_WORKERS } from '../cluster/health/words.js';
 import type { ReplicaReport } from '../membership/calls/call-table.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
@@ -119,7 +119,7 @@ function awayNames(members: readonly MemberStatus[]): string {
 /** A follower with a full disk does not stop writes. */
 export function noSpaceWarning(led: readonly { readonly name: string }[]): string {
   const effect = led.length === 0 ? 'other nodes take over where they can' : `writes are refused${inKeyspaces(led)}`;
-  return `the disk is almost full (free space is below diskReserveBytes); ${effect}. Free some space, enlarge the disk, or delete keys`;
+  return `the disk is almost full (free space is below diskReserveBytes); ${effect}. ${START_WORKERS} Free some space, enlarge the disk, or delete keys`;
 }
 
 /** For shards whose leader has found different states, none of them on a majority. */

@@ -5,6 +5,8 @@ import { HELD_MS_MAX } from '../compaction/limits.js';
 
 /** Lists that started within this many milliseconds share one record, so that memory stays bounded. */
 const SLOT_MS = 10_000;
+/** How long a full node waits for a stopped list to continue. */
+const IDLE_MS = 10_000;
 
 /**
  * Revisions that lists of this node still need: running lists, and those that were stopped early, because their reader
@@ -15,8 +17,8 @@ export class HeldRevisions {
   readonly #clock: Clock;
   /** The release function of each pin, with its revision. */
   readonly #pins = new Map<() => void, number>();
-  /** Lists that were stopped early: the lowest revision by start time, in slots. */
-  readonly #left = new Map<number, number>();
+  /** Lists that were stopped early: the lowest revision and the latest stop, by start time in slots. */
+  readonly #left = new Map<number, { readonly revision: number; readonly stoppedMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -38,18 +40,26 @@ export class HeldRevisions {
   leave(revision: number, sinceMs: number): void {
     this.#forgetOld();
     const slot = Math.floor(sinceMs / SLOT_MS);
-    this.#left.set(slot, Math.min(revision, this.#left.get(slot) ?? revision));
+    const lowest = Math.min(revision, this.#left.get(slot)?.revision ?? revision);
+    this.#left.set(slot, { revision: lowest, stoppedMs: this.#clock.nowMs() });
   }
 
   /** The lowest held revision, or `revision` if that is lower. */
   neededFrom(revision: number): number {
     this.#forgetOld();
-    return [...this.#pins.values(), ...this.#left.values()].reduce((lowest, held) => Math.min(lowest, held), revision);
+    const left = [...this.#left.values()].map((slot) => slot.revision);
+    return [...this.#pins.values(), ...left].reduce((lowest, held) => Math.min(lowest, held), revision);
   }
 
   /** Lists at older revisions fail once those are compacted. */
   releaseBelow(revision: number): void {
     for (const [release, held] of this.#pins) if (held < revision) release();
+  }
+
+  /** For a full node. Most lists with a limit never continue, and would keep deletes from freeing room. */
+  forgetIdle(): void {
+    const oldestMs = this.#clock.nowMs() - IDLE_MS;
+    for (const [slot, { stoppedMs }] of this.#left) if (stoppedMs < oldestMs) this.#left.delete(slot);
   }
 
   /** Releases all pins. */

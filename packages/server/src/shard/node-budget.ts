@@ -37,12 +37,24 @@ export interface BudgetedReplica {
   limitTo(share: Resources): void;
 }
 
+export interface MemoryShortage {
+  /** Until the node takes more than now: the writes of workers, then all writes; or else until it no longer warns. */
+  readonly missingBytes: number;
+  /** What the compactions for this shortage can free. */
+  readonly historyBytes: number;
+}
+
+/** By this part of the memory for data, the workers of queues may make a full node grow. */
+const RESERVE_SHARE = 0.15;
+/** Their reserve begins at this multiple at the latest, however often the node restarts. */
+const RESERVE_FROM_MAX = 2;
+
 /** Replicas that are flushed as often as one alone would be. If more have changes, each waits longer. */
 const FLUSHING_REPLICAS = 2;
 
 /** As multiples of the memory for data. */
 const levels = {
-  /** `health` warns, and history goes early. */
+  /** `health` warns, and history goes early where that helps. */
   near: 0.8,
   /** A full node counts as full down to here, so that votes and replicas do not move back and forth. */
   recovered: 0.95,
@@ -64,7 +76,12 @@ export class NodeBudget {
   /** Counts as data: what the copies of running splits take when they are complete. */
   splitBytes = 0;
   #dataBytes = 0;
+  #historyBytes = 0;
   #isMemoryFull = false;
+  /** Where the reserve begins. It is no fixed level, so that workers can also empty a node that starts over its budget. */
+  #fullAtBytes = 0;
+  /** The most replicas that were open at once. It rises during the start. */
+  #openMax = 0;
   readonly #totals: () => Resources;
   readonly #gate: Pick<FlushGate, 'ageFactor'>;
   #share: Resources | undefined;
@@ -96,6 +113,25 @@ export class NodeBudget {
     return this.#isMemoryFull;
   }
 
+  get hasReserve(): boolean {
+    return this.#reserveLeft() > 0;
+  }
+
+  /** Undefined below the level of the warning. */
+  get shortage(): MemoryShortage | undefined {
+    // History is given up for workers only if that brings back half of their reserve.
+    const forWorkers = this.#reserveLeft() - (RESERVE_SHARE / 2) * this.plan.data;
+    const room = this.hasReserve ? this.roomBelow(this.#isMemoryFull ? 'recovered' : 'near') : forWorkers;
+    return room > 0 ? undefined : { missingBytes: -room, historyBytes: this.#historyBytes };
+  }
+
+  #reserveLeft(): number {
+    const { data } = this.plan;
+    return (
+      Math.min(Math.max(data, this.#fullAtBytes), RESERVE_FROM_MAX * data) + RESERVE_SHARE * data - this.#dataBytes
+    );
+  }
+
   parts(): readonly MemoryPart[] {
     const { data, transfers } = this.plan;
     return [
@@ -111,9 +147,20 @@ export class NodeBudget {
   }
 
   /** Call it with every tick. */
-  count(replicas: Iterable<{ readonly machine: StateMachine | undefined }>): void {
+  count(replicas: Iterable<{ readonly machine: StateMachine | undefined; readonly isLeader?: boolean }>): void {
     this.#dataBytes = this.splitBytes;
-    for (const { machine } of replicas) this.#dataBytes += this.bytesOf(machine);
+    this.#historyBytes = 0;
+    let open = 0;
+    for (const { machine, isLeader } of replicas) {
+      if (machine === undefined) continue;
+      open += 1;
+      this.#dataBytes += this.bytesOf(machine);
+      // Other leaders hear of a shortage only when it stops their writes.
+      if (isLeader || this.#isMemoryFull) this.#historyBytes += this.historyBytesOf(machine);
+    }
+    const mayRise = !this.#isMemoryFull || open > this.#openMax;
+    if (mayRise || this.#dataBytes < this.#fullAtBytes) this.#fullAtBytes = this.#dataBytes;
+    this.#openMax = Math.max(open, this.#openMax);
     this.#isMemoryFull = this.roomBelow(this.#isMemoryFull ? 'recovered' : 'full') <= 0;
   }
 
@@ -127,13 +174,12 @@ export class NodeBudget {
     return bytes + liveBytes + historyBytes + machine.recordCount * perRecord;
   }
 
-  /** Whether the replica's history must go: memory is full, or nearly, and history is a tenth of what it counts. */
-  needsCompaction(machine: StateMachine | undefined): boolean {
-    if (machine === undefined || this.roomBelow('near') > 0) return false;
+  /** The part of that which a compaction frees. */
+  historyBytesOf(machine: StateMachine): number {
     const { perRecord } = this.plan;
     const stored =
       perRecord === undefined ? 0 : machine.sizes.historyBytes + (machine.recordCount - machine.keyCount) * perRecord;
-    return this.#isMemoryFull || 10 * (machine.tombstoneBytes + stored) > this.bytesOf(machine);
+    return machine.tombstoneBytes + stored;
   }
 
   /** How many keys of the replica one command may delete. Their tombstones are flushed together, in three copies. */

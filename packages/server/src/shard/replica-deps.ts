@@ -29,6 +29,8 @@ export interface ReplicaDeps {
   readonly storeMetrics: StoreMetrics;
   /** Whether puts are refused because of this disk, or those of other voters. Called while this replica leads. */
   readonly refusesPuts?: (() => boolean) | undefined;
+  /** While puts are refused: whether this node and enough voters have room for the workers of queues. */
+  readonly hasReserve?: (() => boolean) | undefined;
   /** Whether a repair of this replica would take the majority from a shard now. Without it, all damage stops it. */
   readonly isRepairHarmful?: ((replica: Pick<Replica, 'shard' | 'raw'>) => boolean) | undefined;
   /** Only for a placed shard. */

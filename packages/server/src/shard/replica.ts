@@ -175,6 +175,11 @@ export class Replica {
     return this.#deps.refusesPuts?.() === true;
   }
 
+  /** While it is out of space: whether the workers of queues may still write. */
+  get hasReserve(): boolean {
+    return this.#deps.hasReserve?.() === true;
+  }
+
   /** True if a turn would do something. */
   get hasWork(): boolean {
     if (this.role.isSilent) return false;

@@ -40,7 +40,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
       .map(({ nodeId, peerAddress }) => `node ${nodeId} (${peerAddress})`)
       .join(' and ');
     const disks = `the disks of ${names} are almost full (free space is below diskReserveBytes)`;
-    const warning = `the cluster refuses writes, because ${disks}. Free some space, or enlarge the disks; deletes and compaction still work`;
+    const warning = `the cluster refuses writes, because ${disks}. If jobs wait in a queue, start its workers. Free some space, or enlarge the disks; deletes and compaction still work`;
     for (const node of [leader, second, third]) {
       await until(
         async () =>

@@ -5,7 +5,7 @@
  * the cursor, and a watch moves the revision. Only `jobs` and `marks` are read, so it does not matter who wrote them.
  * All of this is only a hint: the transaction that takes a job checks it.
  */
-import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';
 import { ClientError } from '../../base/errors.js';
 import type { TxnRows } from '../../kv/txn.js';
@@ -107,7 +107,7 @@ export class FreeJobs {
     if (this.#marked < MARKED_MIN) return this.#startOver();
     // A watch does not tell when it has reached the present, so write a key that it will report. It is not `look`:
     // for a queue named `Q/jobs`, that would be a job of `Q`.
-    const written = await kv.set(`${this.#prefix}look/now`, '', { ttl: 1 }).catch((error: unknown) => {
+    const written = await kv.set(`${this.#prefix}${LOOK_KEY}`, '', { ttl: 1 }).catch((error: unknown) => {
       if (error instanceof ClientError && error.code === 'NO_SPACE') return undefined;
       throw error;
     });

@@ -3,7 +3,7 @@
  * lease. If the worker dies, they expire. Marks are only set where there is none, so two workers never hold the same job
  * while both can reach the servers.
  */
-import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { ClaimRange, ClaimResult } from '../../kv/claims.js';
@@ -311,7 +311,9 @@ export class Holder {
       else await this.#beforeRepeating(hold, error, doubt);
       try {
         // If the lease still exists, the mark has not expired: the call without an answer has removed it.
-        await (isUnmarked ? this.#deps.kv.set(`${prefix}look/now`, '', { lease }) : this.#endings.send(hold, change));
+        await (isUnmarked
+          ? this.#deps.kv.set(`${prefix}${LOOK_KEY}`, '', { lease })
+          : this.#endings.send(hold, change));
         return;
       } catch (next) {
         error = next;

@@ -5,7 +5,7 @@
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import { oversizedShards } from '../keyspaces/split-view.js';
-import { bytesAtFullest, counted, listed, nameOf, namesOf, slotsOf } from './words.js';
+import { bytesAtFullest, counted, listed, nameOf, namesOf, slotsOf, START_WORKERS } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
 const SLOT_WARNINGS_MAX = 5;
@@ -124,7 +124,7 @@ function nearQuota(up: readonly KeyspaceInfo[]): readonly string[] {
   const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
   const name = full.length === 1 ? full[0]?.name : 'NAME';
   return about(full, (names) => {
-    return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}, and writes beyond it fail. Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+    return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}, and writes beyond it fail. ${START_WORKERS} Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
   });
 }
 

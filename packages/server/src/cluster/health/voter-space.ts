@@ -7,10 +7,11 @@ import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
+import type { MemoryShortage } from '../../shard/node-budget.js';
 import { fetchStats } from './fetch-stats.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import type { NodeAnswer } from './diagnose.js';
-import { inKeyspaces, listed, nameOf } from './words.js';
+import { inKeyspaces, listed, nameOf, START_WORKERS } from './words.js';
 
 export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | 'peers'> {
   readonly clock: Clock;
@@ -65,6 +66,8 @@ export class VoterSpace {
   readonly #deps: VoterSpaceDeps;
   readonly #askedBytes: number;
   #isRefusing = false;
+  #hasReserve = true;
+  #shortages: readonly (MemoryShortage | undefined)[] = [];
   /** Which voters are full, in words, as of the last check. */
   #full: string | undefined;
   #askedAtBytes = Number.MIN_SAFE_INTEGER;
@@ -93,6 +96,16 @@ export class VoterSpace {
   /** Why this node refuses puts because of other nodes; undefined if it does not. */
   get refusal(): string | undefined {
     return this.#isRefusing ? this.#full : undefined;
+  }
+
+  /** Whether enough voters have room for the workers of queues. */
+  get hasReserve(): boolean {
+    return !this.#isRefusing || this.#hasReserve;
+  }
+
+  /** During a refusal, what each other full voter lacks. Undefined if its disk is full or missing, or its version old. */
+  get shortages(): readonly (MemoryShortage | undefined)[] {
+    return this.#isRefusing ? this.#shortages : [];
   }
 
   /** The full nodes, for the error message of a refused put. Undefined if there are none any more. */
@@ -133,8 +146,10 @@ export class VoterSpace {
     this.#full = full.length === 0 ? undefined : whatIsFull(full, answers);
     const { confState, leader } = shards.membership(shard);
     // If only its own disk is full, a leader refuses puts anyway.
-    const isOtherFull = full.some(({ nodeId }) => nodeId !== self.nodeId);
-    this.#refuse(leader === self.nodeId && isOtherFull && isQuorumShort(confState, answers));
+    const others = full.filter(({ nodeId }) => nodeId !== self.nodeId);
+    this.#shortages = others.map(({ nodeId }) => statsOf(answers.get(nodeId))?.shortage);
+    this.#hasReserve = !isQuorumShort(confState, answers, (answer) => statsOf(answer)?.hasReserve ?? hasRoom(answer));
+    this.#refuse(leader === self.nodeId && others.length > 0 && isQuorumShort(confState, answers));
     if (this.#isRefusing) this.#timer = clock.setTimer(ASK_AGAIN_MS, () => void this.#ask());
   }
 
@@ -159,7 +174,7 @@ export function voterSpaceWarnings(
   return [...reasons].map((reason) => {
     const refusing = shards.filter(({ voterSpace }) => voterSpace.refusal === reason);
     const enlarge = reason.includes('memoryBytes') ? 'give the nodes more' : 'enlarge the disks';
-    return `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. Free some space, or ${enlarge}; deletes and compaction still work`;
+    return `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. ${START_WORKERS} Free some space, or ${enlarge}; deletes and compaction still work`;
   });
 }
 
@@ -170,8 +185,9 @@ export function voterSpaceWarnings(
 export function isQuorumShort(
   { voters, votersOutgoing }: Pick<ConfState, 'voters' | 'votersOutgoing'>,
   answers: ReadonlyMap<number, NodeAnswer>,
+  hasEnough = hasRoom,
 ): boolean {
-  const vote = (nodeId: number) => hasRoom(answers.get(nodeId));
+  const vote = (nodeId: number) => hasEnough(answers.get(nodeId));
   const isOneFull = [...voters, ...votersOutgoing].some((nodeId) => vote(nodeId) === false);
   return isOneFull && jointVoteResult({ incoming: voters, outgoing: votersOutgoing }, { vote }) !== 'won';
 }
@@ -181,13 +197,14 @@ function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
   return answer === undefined || 'error' in answer ? undefined : answer.stats.isNoSpace !== true;
 }
 
+function statsOf(answer: NodeAnswer | undefined) {
+  return answer === undefined || 'error' in answer ? undefined : answer.stats;
+}
+
 function whatIsFull(nodes: readonly ClusterMember[], answers: ReadonlyMap<number, NodeAnswer>): string {
   const memories: string[] = [];
   const disks: string[] = [];
-  for (const node of nodes) {
-    const answer = answers.get(node.nodeId);
-    (answer !== undefined && 'stats' in answer && answer.stats.isMemoryFull ? memories : disks).push(nameOf(node));
-  }
+  for (const node of nodes) (statsOf(answers.get(node.nodeId))?.isMemoryFull ? memories : disks).push(nameOf(node));
   const [theDisks, are] = disks.length === 1 ? ['the disk', 'is'] : ['the disks', 'are'];
   const ofDisks = `${theDisks} of ${listed(disks, 'and')} ${are} almost full (free space is below diskReserveBytes)`;
   const ofMemory = `the memory for keys is full on ${listed(memories, 'and')} (memoryBytes)`;

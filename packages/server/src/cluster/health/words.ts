@@ -84,3 +84,6 @@ export function movesText(movesLeft: number, splits: readonly ({ readonly count:
   if (count === 0) return counted(movesLeft, 'move');
   return `${movesLeft > count ? `${counted(movesLeft - count, 'move')} and ` : ''}${counted(count, 'split')}`;
 }
+
+/** The first advice wherever room is short, because it loses nothing. */
+export const START_WORKERS = 'If jobs wait in a queue, start its workers.';

@@ -137,6 +137,7 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { revision: 1, shard: 2 }, optional: ['shard'], refused: [{ revision: 0 }] },
     { body: { neededFrom: 0, hasEtcdClients: true }, optional: ['hasEtcdClients'], refused: [{ neededFrom: -1 }] },
   ],
+  snapshotCall: ['snapshot', { body: { shard: 1, nodeId: 2 }, refused: [{ shard: 0 }, { nodeId: 0 }] }, { body: {} }],
   rightsCall: [
     'rights',
     { body: { incarnation: a, revision: 0, mustSave: true }, refused: [{ revision: -1 }] },

@@ -140,6 +140,9 @@ export const compactionCall = defineCall(
   { neededFrom: count(0), hasEtcdClients: optional(boolean) },
 );
 
+/** A follower whose missed entries do not fit into its memory asks its leader for a snapshot. */
+export const snapshotCall = defineCall('snapshot', { shard: count(1), nodeId: count(1) }, {});
+
 /** The members of a shard at a committed position. */
 const appliedMembers = { term: count(1), index: count(1), members: list(count(1)) };
 export type AppliedMembers = Message<typeof appliedMembers>;
@@ -242,6 +245,10 @@ const stats = {
   /** Its disk or memory is full; undefined if the node has an older version. */
   isNoSpace: orElse(boolean, undefined),
   isMemoryFull: optional(boolean),
+  /** Only of a full node: whether it has room for the workers of queues. */
+  hasReserve: optional(boolean),
+  /** Only if it lacks memory, and has a disk with room for old versions. */
+  shortage: optional(object({ missingBytes: number, historyBytes: number })),
   /** Absolute path; undefined if its data is in memory, or the node has an older version. */
   dataDir: orElse(text, undefined),
   /** Problems that only the node itself can know, each as a sentence with what to do. */

@@ -3,8 +3,8 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { splitsToTarget } from '../../placement/splits.js';
 import type { ShardRow, SplitObstacle } from '../../registry/placement.js';
 import type { Replica } from '../../shard/replica.js';
+import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import type { ShardsDeps } from '../shards.js';
-import { FreeSpace } from '../space/free-space.js';
 
 /** A copy begins only if the shard could grow by this factor meanwhile. */
 const GROWTH = 1.25;
@@ -25,13 +25,11 @@ interface Found {
 
 /** One per node. */
 export class SplitObstacles {
-  readonly space: FreeSpace;
   readonly #deps: ShardsDeps;
   readonly #found = new WeakMap<Replica, Found>();
 
   constructor(deps: ShardsDeps) {
     this.#deps = deps;
-    this.space = new FreeSpace(deps);
   }
 
   note(row: ShardRow, parent: Replica, reason: SplitObstacle): void {
@@ -47,19 +45,18 @@ export class SplitObstacles {
     return undefined;
   }
 
-  /** After the seal, the keys are unavailable without the copy, so it may use reserves. */
-  beforeCopy({ state }: Replica, machine: StateMachine): SplitObstacle | undefined {
-    const { budget } = this.#deps;
-    const { store } = state.store;
-    const bytes = store.sizeBytes() - store.unusedBytes();
-    if (machine.isSealed) return this.space.isBelow('catchUp', bytes) ? 'disk' : undefined;
-    if (this.space.isBelow('newReplica', GROWTH * bytes)) return 'disk';
+  /** After the seal, the keys are unavailable without the copy, so it may use reserves, and goes before other copies. */
+  beforeCopy(parent: Replica, machine: StateMachine): SplitObstacle | undefined {
+    const { budget, space } = this.#deps;
+    const bytes = usedBytes(parent.state.store);
+    if (machine.isSealed) return space.isBelow('catchUp', bytes) ? 'disk' : undefined;
+    if (space.isBelow('newReplica', GROWTH * bytes + space.promisedBytes)) return 'disk';
     return budget.roomBelow('recovered') < GROWTH * budget.bytesOf(machine) ? 'memory' : undefined;
   }
 
   /** A copy ends before the node is full, so that no write is refused for it. */
   duringCopy(machine: StateMachine): SplitObstacle | undefined {
-    if (this.space.isBelow(machine.isSealed ? 'last' : 'recovered')) return 'disk';
+    if (this.#deps.space.isBelow(machine.isSealed ? 'last' : 'recovered')) return 'disk';
     return !machine.isSealed && this.#deps.budget.roomBelow('recovered') < 0 ? 'memory' : undefined;
   }
 
@@ -90,4 +87,8 @@ export class SplitObstacles {
     const { targetShards } = registry.local().placement.keyspaces.get(keyspace) ?? {};
     return JSON.stringify([loop.shard(id)?.machine?.quota, targetShards]);
   }
+}
+
+export function usedBytes({ store }: Pick<ShardStore, 'store'>): number {
+  return store.sizeBytes() - store.unusedBytes();
 }

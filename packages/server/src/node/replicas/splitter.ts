@@ -19,7 +19,7 @@ import { StoreError } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import { machineOptions, type RestoredShard, type ShardsDeps } from '../shards.js';
 import type { ReplicaStorage } from './replica-storage.js';
-import { SplitObstacles } from './split-obstacles.js';
+import { SplitObstacles, usedBytes } from './split-obstacles.js';
 
 /** Election timeouts without a leader after which a voter gives up its copy. */
 const SILENT_TIMEOUTS = 5;
@@ -88,7 +88,7 @@ export class Splitter {
     }
     for (const row of this.#rows()) {
       if (row.split !== undefined || row.splitObstacle?.reason === 'disk')
-        this.#obstacles.space.measure().catch(lifecycle.fail);
+        this.#deps.space.measure().catch(lifecycle.fail);
       if (!this.#jobs.has(row.id)) this.#startIfDue(row);
       this.#reports.ask();
     }
@@ -156,15 +156,21 @@ export class Splitter {
   }
 
   async #run(job: Job, children: readonly ShardRow[]): Promise<void> {
-    const { env, metrics } = this.#deps;
+    const { env, metrics, space } = this.#deps;
     const { copy, machine, parent, row, stores } = job;
-    await this.#obstacles.space.measure();
+    await space.measure();
     if (!copy.isCancelled) this.#giveUp(job, this.#obstacles.beforeCopy(parent, machine));
     if (copy.isCancelled) return;
     const fields = { keyspace: row.keyspace, shard: row.id, children: children.map(({ id }) => id).join(', ') };
     const startMs = env.clock.nowMs();
     env.log.info('splitting a shard', { event: logEvents.splitStarted, ...fields, keys: machine.keyCount });
-    const states = await this.#copy(job, children).catch((error: unknown) => this.#noteFailure(job, error));
+    const bytes = usedBytes(parent.state.store);
+    const states = await space
+      .keepFor(
+        () => bytesLeft(job, bytes),
+        () => this.#copy(job, children),
+      )
+      .catch((error: unknown) => this.#noteFailure(job, error));
     if (states === undefined) {
       for (const store of stores.values()) await store.close();
       for (const { id } of children) await this.#replicas.storage.removeStore(id);
@@ -263,6 +269,17 @@ export class Splitter {
     if (split === undefined || isDone !== split.waitsFor.includes(nodeId)) return undefined;
     const others = split.waitsFor.filter((id) => id !== nodeId);
     return { ...row, split: { ...split, waitsFor: isDone ? others : [...others, nodeId] } };
+  }
+}
+
+/** What a copy of this size has yet to write. */
+function bytesLeft({ copy, stores }: Job, bytes: number): number {
+  try {
+    return copy.isNear ? 0 : [...stores.values()].reduce((left, store) => left - usedBytes(store), bytes);
+  } catch (error) {
+    // The copy is about to end with the same error.
+    if (error instanceof StoreError) return 0;
+    throw error;
   }
 }
 

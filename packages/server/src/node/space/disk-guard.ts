@@ -13,11 +13,11 @@ import type { IntakeLimit } from '../../shard/intake.js';
 import type { Replica } from '../../shard/replica.js';
 import { isNodeFull } from '../budget.js';
 import type { NodeParts } from '../node-parts.js';
-import { FreeSpace, inMiB } from './free-space.js';
+import { type FreeSpace, inMiB } from './free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
-import { fitWhenCaughtUp } from './memory-room.js';
+import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
 
-type DiskGuardDeps = IncomingCopiesDeps & Pick<NodeParts, 'lifecycle' | 'ports'>;
+type DiskGuardDeps = IncomingCopiesDeps & Pick<NodeParts, 'lifecycle' | 'ports' | 'space'>;
 
 /** Disks often fill together. Within this time, in milliseconds, the registry knows of the others. */
 const OTHERS_KNOWN_MS = 3_000;
@@ -55,7 +55,7 @@ export class DiskGuard {
 
   constructor(deps: DiskGuardDeps) {
     this.#deps = deps;
-    this.#space = new FreeSpace(deps);
+    this.#space = deps.space;
     this.copies = new IncomingCopies(deps, this.#space);
   }
 
@@ -112,7 +112,7 @@ export class DiskGuard {
   }
 
   #watchMemory(nowMs: number): void {
-    const { budget, env, lifecycle } = this.#deps;
+    const { budget, env, lifecycle, loop } = this.#deps;
     if (budget.isMemoryFull !== this.#wasMemoryFull) {
       this.#wasMemoryFull = budget.isMemoryFull;
       this.#fullAtBytes = budget.dataBytes;
@@ -121,11 +121,20 @@ export class DiskGuard {
       if (budget.isMemoryFull) env.log.warn(MEMORY_FULL, fields);
       else env.log.info('enough memory again; writes accepted', fields);
     }
-    if (!budget.isMemoryFull || this.#behind.size === 0 || nowMs < this.#askAtMs) return;
+    if (!budget.isMemoryFull || nowMs < this.#askAtMs) return;
+    const behind = [...loop.all].filter((replica) => replica.isPaused || this.#behind.has(replica));
+    if (behind.length === 0) return;
     this.#askAtMs = nowMs + ASK_LEADERS_MS;
-    fitWhenCaughtUp(this.#deps, [...this.#behind.keys()]).then((wouldFit) => {
-      this.#wouldFit = wouldFit;
-    }, lifecycle.fail);
+    this.#askLeaders(behind).catch(lifecycle.fail);
+  }
+
+  /** If the leaders' copies fit, but the missed puts before their deletes do not, only snapshots help. */
+  async #askLeaders(behind: readonly Replica[]): Promise<void> {
+    const hasTried = this.#wouldFit;
+    this.#wouldFit = await fitWhenCaughtUp(this.#deps, behind);
+    if (!hasTried || !this.#wouldFit) return;
+    const stuck = behind.filter(({ isPaused, intake }) => isPaused && intake.limit === 'essential');
+    await Promise.all(stuck.map((replica) => askForSnapshot(this.#deps, replica)));
   }
 
   #decide(replica: Replica, areOthersKnown: boolean): IntakeLimit {

@@ -1,6 +1,11 @@
 /** The free space of a node's disk, and what the node may do with how much of it. */
 import { DiskError } from '../../env/disk.js';
-import type { NodeParts } from '../node-parts.js';
+import type { Env } from '../../env/env.js';
+import type { JoinedNode } from '../join-cluster.js';
+
+interface FreeSpaceDeps extends Pick<JoinedNode, 'data' | 'options'> {
+  readonly env: Pick<Env, 'disk'>;
+}
 
 /** As multiples of `diskReserveBytes`, below which a disk is full. */
 const levels = {
@@ -8,6 +13,8 @@ const levels = {
   newReplica: 1.5,
   /** A full node counts as full up to here, so that votes and replicas do not move back and forth. */
   recovered: 1.25,
+  /** The workers of queues write down to here. Shrinking a store needs half of the reserve. */
+  workers: 0.625,
   /** Below this, replicas pause if their shard can do without them. Above, deletes still reach them. */
   pause: 0.5,
   /** Below this, they pause at once, and take no snapshot. */
@@ -20,11 +27,13 @@ export type SpaceLevel = keyof typeof levels;
 
 /** One per node. */
 export class FreeSpace {
-  readonly #deps: Pick<NodeParts, 'data' | 'env' | 'options'>;
+  readonly #deps: FreeSpaceDeps;
+  /** What each running copy of a shard has yet to write. */
+  readonly #promised = new Set<() => number>();
   #freeBytes: number | undefined;
   #measuring: Promise<void> | undefined;
 
-  constructor(deps: Pick<NodeParts, 'data' | 'env' | 'options'>) {
+  constructor(deps: FreeSpaceDeps) {
     this.#deps = deps;
   }
 
@@ -37,6 +46,21 @@ export class FreeSpace {
   /** As last measured. */
   get bytes(): number | undefined {
     return this.#freeBytes;
+  }
+
+  /** Free bytes that a further copy cannot count on. */
+  get promisedBytes(): number {
+    return [...this.#promised].reduce((sum, bytesLeft) => sum + Math.max(0, bytesLeft()), 0);
+  }
+
+  /** Keeps room for a copy while it runs. */
+  async keepFor<T>(bytesLeft: () => number, copy: () => Promise<T>): Promise<T> {
+    this.#promised.add(bytesLeft);
+    try {
+      return await copy();
+    } finally {
+      this.#promised.delete(bytesLeft);
+    }
   }
 
   /** How much is missing to write `bytes` and stay at the level, as last measured. Undefined if that is unknown. */

@@ -48,6 +48,32 @@ class Rig extends JoiningWorld {
     return revision;
   }
 
+  /** Adds jobs until the memory is full. Each counts about 4 KB. */
+  async addJobs(): Promise<void> {
+    await assert.rejects(
+      async () => {
+        for (; this.keys < 10_000; await this.pass(100)) {
+          const keys = Array.from({ length: 50 }, () => Buffer.from(`jobs/${this.keys++}`.padEnd(4_000)));
+          await this.drive(Promise.all(keys.map((key) => this.node(1).put(key, value))));
+        }
+      },
+      { code: 'NO_SPACE' },
+    );
+  }
+
+  /** Through a follower, beside a put that is refused. */
+  async claim(lease: bigint): Promise<void> {
+    const range = { prefix: Buffer.from('jobs/'), marks: Buffer.from('marks/'), tries: undefined, namesKey: undefined };
+    const { kv } = this.node(3);
+    const claimed = kv.txn({
+      compares: [],
+      success: [{ kind: 'claim', ...range, limit: 2, value, lease }],
+      failure: [],
+    });
+    await this.drive(Promise.all([claimed, assert.rejects(kv.put(value, value), { code: 'NO_SPACE' })]));
+    await this.pass(100);
+  }
+
   untilWarning(id: number, pattern: RegExp): Promise<void> {
     return this.until(() => pattern.test(this.node(id).status().warnings.join()), String(pattern));
   }
@@ -81,6 +107,42 @@ test('nodes warn, then refuse only what adds data, and take it again after delet
   await rig.fill(91);
 });
 
+for (const memories of [
+  [SMALL, SMALL, SMALL],
+  [LARGE, SMALL, SMALL],
+]) {
+  test(`nodes with ${memories.join(', ')}: claims pass when they are full, but only within a reserve`, async (t) => {
+    const rig = await Rig.of(t, ...memories);
+    await rig.addJobs();
+    await rig.untilWarning(3, /is full.*start its workers.*delete keys/);
+    for (let round = 0; round < 2; round += 1) {
+      await rig.pass(3_000);
+      const { id } = await rig.drive(rig.node(3).kv.grantLease(600_000));
+      let claims = 0;
+      await assert.rejects(
+        async () => {
+          for (; claims < 60; claims += 1) await rig.claim(id);
+        },
+        { code: 'NO_SPACE' },
+      );
+      assert.ok(claims >= 10, `only ${claims} claims`);
+      await rig.drive(rig.node(3).kv.revokeLease(id));
+    }
+  });
+
+  test(`nodes with ${memories.join(', ')}: history stays until giving it up ends the shortage`, async (t) => {
+    const rig = await Rig.of(t, ...memories);
+    await assert.rejects(rig.fill(200), { code: 'NO_SPACE' });
+    await rig.deleteDownTo(rig.keys - 2);
+    await rig.pass(10_000);
+    assert.equal(rig.replica(1).machine?.compactRevision, 0);
+    await rig.deleteDownTo(100);
+    await rig.pass(10_000);
+    await rig.fill(101);
+    assert.match(rig.lines.join(), /deleted history early/);
+  });
+}
+
 test('a directory that is over the budget opens, and its keyspace can be dropped', async (t) => {
   const rig = await Rig.of(t, LARGE);
   await rig.drive(rig.node(1).cluster.keyspaces.create('shop', { replicas: 1 }));
@@ -100,15 +162,22 @@ test('a directory that is over the budget opens, and its keyspace can be dropped
   await rig.drive(node.put(value, value));
 });
 
-test('a small follower pauses, and catches up by itself when the keys fit again', async (t) => {
-  const rig = await Rig.of(t, LARGE, LARGE, SMALL);
-  await rig.fill(175);
-  await rig.untilWarning(3, /paused 1 replica for lack of memory/);
-  await rig.drive(rig.node(1).kv.compact(await rig.deleteDownTo(90)));
-  await rig.untilWarning(3, /^$/);
-  await rig.pass(1_000);
-  assert.deepEqual(rig.replica(3).machine?.stateHashes, rig.replica(1).machine?.stateHashes);
-});
+for (const [keys, way] of [
+  [175, 'the log'],
+  [600, 'a snapshot'],
+] as const) {
+  test(`a small follower pauses, and catches up by ${way} when the keys fit again`, async (t) => {
+    const rig = await Rig.of(t, LARGE, LARGE, SMALL);
+    await rig.fill(keys);
+    await rig.untilWarning(3, /paused 1 replica for lack of memory/);
+    const linesBefore = rig.lines.length;
+    await rig.drive(rig.node(1).kv.compact(await rig.deleteDownTo(90)));
+    await rig.untilWarning(3, /^$/);
+    await rig.pass(1_000);
+    assert.deepEqual(rig.replica(3).machine?.stateHashes, rig.replica(1).machine?.stateHashes);
+    assert.equal(rig.lines.slice(linesBefore).join().includes('sending all data'), way === 'a snapshot');
+  });
+}
 
 test('a follower that starts far over its budget gets past a missed put to the deletes', async (t) => {
   const rig = await Rig.of(t, LARGE, LARGE, LARGE);

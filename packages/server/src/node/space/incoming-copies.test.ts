@@ -7,7 +7,7 @@ import type { IncomingSnapshot } from '../../transport/transport.js';
 import { FreeSpace } from './free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 
-function copiesAt(nowMs: () => number): IncomingCopies {
+function copiesAt(nowMs: () => number) {
   const placement = { shards: new Map([[2, { keyspace: 'a', wanted: [] }]]), keyspaces: new Map([['a', {}]]) };
   const deps = {
     data: { directory: { paths: {} } },
@@ -18,7 +18,8 @@ function copiesAt(nowMs: () => number): IncomingCopies {
     storage: { nodeLog: { isNoSpace: false } },
     registry: { local: () => ({ placement }) },
   } as unknown as IncomingCopiesDeps;
-  return new IncomingCopies(deps, new FreeSpace(deps));
+  const space = new FreeSpace(deps);
+  return { copies: new IncomingCopies(deps, space), space };
 }
 
 const cases = [
@@ -29,7 +30,7 @@ const cases = [
 for (const { error, waitsMs, tooLarge } of cases) {
   test(`a copy that fails with ${error.name} waits twice as long each time, until one succeeds`, async () => {
     let nowMs = 0;
-    const copies = copiesAt(() => nowMs);
+    const { copies } = copiesAt(() => nowMs);
     const offer = { shard: 2, message: { snapshot: null } } as IncomingSnapshot;
     for (let round = 0; round < 2; round += 1) {
       for (const [at, waitMs] of waitsMs.entries()) {
@@ -51,7 +52,7 @@ for (const { error, waitsMs, tooLarge } of cases) {
 
 test('the wait for a shard that is too large doubles, although smaller ones arrive in between', async () => {
   let nowMs = 0;
-  const copies = copiesAt(() => nowMs);
+  const { copies } = copiesAt(() => nowMs);
   const offer = (bytes: number) => {
     const message = { snapshot: { data: encodeSnapshotSize(bytes) } };
     return copies.admit({ shard: 2, message } as IncomingSnapshot, async () => true);
@@ -65,4 +66,24 @@ test('the wait for a shard that is too large doubles, although smaller ones arri
     nowMs += 1;
     assert.equal(await offer(10), true);
   }
+});
+
+test('a snapshot and a split do not count on the same free bytes', async () => {
+  const { copies, space } = copiesAt(() => 0);
+  const offer = async (bytes: number) => {
+    let promised: number | undefined;
+    const message = { snapshot: { data: encodeSnapshotSize(bytes) } };
+    const admitted = copies.admit({ shard: 2, message } as IncomingSnapshot, async () => {
+      promised = space.promisedBytes;
+      return true;
+    });
+    await setImmediate();
+    copies.tick(60_000);
+    return (await admitted) && promised;
+  };
+  const duringSplit = await space.keepFor(
+    () => 60,
+    async () => [await offer(60), await offer(30)],
+  );
+  assert.deepEqual([...duringSplit, await offer(60), space.promisedBytes], [false, 90, 60, 0]);
 });

@@ -44,6 +44,7 @@ interface Copy {
   /** What it adds to the node's memory. 0 if that is unknown, or surely fits. */
   readonly memoryBytes: number;
   readonly level: SpaceLevel;
+  receivedBytes: number;
 }
 
 interface FailedCopy extends Copy {
@@ -86,12 +87,15 @@ export class IncomingCopies {
     const replica = loop.shard(shard);
     const memoryBytes = atSender === undefined ? 0 : atSender - budget.bytesOf(replica?.machine);
     const isNew = isPlaced(shard) && replica === undefined;
-    const copy: Copy = { keyspace, bytes, memoryBytes, level: isNew ? 'newReplica' : 'catchUp' };
+    const copy: Copy = { keyspace, bytes, memoryBytes, level: isNew ? 'newReplica' : 'catchUp', receivedBytes: 0 };
     if (replica?.intake.limit === 'nothing' || !this.#fits(copy)) return this.#refuseLater();
     if (isNew && this.#isWaiting(keyspace)) return false;
     this.#running.add(copy);
     try {
-      const isInstalled = await receive({ ...incoming, chunks: this.#whileRoom(copy, chunks) });
+      const isInstalled = await this.#space.keepFor(
+        () => bytes - copy.receivedBytes,
+        () => receive({ ...incoming, chunks: this.#whileRoom(copy, chunks) }),
+      );
       // After a smaller shard, the planner would offer the large one in exchange again and again.
       if (isInstalled && this.#failed.get(keyspace)?.cause !== 'tooLarge') this.#failed.delete(keyspace);
       return isInstalled;
@@ -130,11 +134,12 @@ export class IncomingCopies {
   }
 
   #fits(copy: Copy): boolean {
-    const bytes = [...this.#running].reduce((sum, other) => sum + other.bytes, copy.bytes);
+    const bytes = copy.bytes + this.#space.promisedBytes;
     if (!this.#space.isBelow(copy.level, bytes) && this.#fitsMemory(copy)) return !this.#isOutOfRoom(copy);
     const isKnown = this.#isWaiting(copy.keyspace);
     // The planner would also cancel the moves that fit, so those end first.
-    if (!isKnown && this.#running.size === 0 && !this.#awaitsVote(copy.keyspace)) this.#noteFailure(copy, 'tooLarge');
+    const isAlone = this.#running.size === 0 && this.#space.promisedBytes === 0;
+    if (!isKnown && isAlone && !this.#awaitsVote(copy.keyspace)) this.#noteFailure(copy, 'tooLarge');
     return false;
   }
 
@@ -161,6 +166,7 @@ export class IncomingCopies {
       if (this.#isOutOfRoom(copy))
         throw new Error('the disk is almost full (free space is below diskReserveBytes); free some space');
       yield chunk;
+      copy.receivedBytes += chunk.length;
     }
   }
 

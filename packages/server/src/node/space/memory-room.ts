@@ -1,7 +1,8 @@
 /** Whether the copies that other nodes have of a shard would fit into this node's memory, and what to say if it is full. */
 import { LEASE_BYTES } from '@kvorum/core/kv/lifetimes.js';
 import type { PeersPart } from '../../cluster/cluster-parts.js';
-import { healthCall } from '../../membership/calls/call-table.js';
+import { START_WORKERS } from '../../cluster/health/words.js';
+import { healthCall, snapshotCall } from '../../membership/calls/call-table.js';
 import type { Rights } from '../../rights/rights.js';
 import type { NodeBudget } from '../../shard/node-budget.js';
 import type { Replica } from '../../shard/replica.js';
@@ -43,6 +44,15 @@ export async function fitWhenCaughtUp(deps: MemoryRoomDeps, replicas: readonly R
   return growth < deps.budget.roomBelow('full');
 }
 
+/** The replica keeps its state until the snapshot is complete. Nothing happens if the leader has an older version. */
+export async function askForSnapshot({ peers }: MemoryRoomDeps, { leader, raw, shard }: Replica): Promise<void> {
+  try {
+    if (leader !== undefined) await peers.call(leader, snapshotCall, { shard, nodeId: raw.id }, ANSWER_MS_MAX);
+  } catch (error) {
+    if (!(error instanceof PeerCallError)) throw error;
+  }
+}
+
 /** For `health`; undefined while there is enough. */
 export function memoryWarning(
   budget: NodeBudget,
@@ -61,5 +71,5 @@ export function memoryWarning(
   const [state, effect] = budget.isMemoryFull
     ? ['full', 'Writes are refused unless other nodes can take over']
     : ['almost full', 'At the limit, writes are refused'];
-  return `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
+  return `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${START_WORKERS} Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
 }

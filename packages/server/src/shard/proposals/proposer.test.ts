@@ -31,6 +31,7 @@ function setup(options = { queueBytesMax: 10_000, queueCommandsMax: 100 }, nonce
     get isOutOfSpace() {
       return world.isFull;
     },
+    hasReserve: false,
     raw: {
       nonce,
       get unappliedEntries() {

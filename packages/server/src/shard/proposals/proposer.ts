@@ -4,7 +4,7 @@
  *
  * A command that was passed on is never sent again, unless the leader refused it: then it was not proposed.
  */
-import { isPriority, needsRoom } from '@kvorum/core/kv/command-table.js';
+import { isPriority } from '@kvorum/core/kv/command-table.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { ForwardAnswer } from '../../transport/transport.js';
@@ -19,6 +19,7 @@ import {
   type ProposalBatch,
   type ProposalItem,
 } from './leader-entries.js';
+import { type RoomNeeded, roomNeeded } from './room-needed.js';
 import {
   CommandQueue,
   type CommandQueueOptions,
@@ -31,7 +32,7 @@ import {
 type RefusalReason = Extract<ForwardAnswer, { kind: 'refused' }>['reason'];
 
 /** The replica that proposes. */
-export interface ProposingReplica extends Pick<Replica, 'isLeader' | 'leader' | 'isOutOfSpace'> {
+export interface ProposingReplica extends Pick<Replica, 'isLeader' | 'leader' | 'isOutOfSpace' | 'hasReserve'> {
   readonly raw: Pick<RawNode, 'nonce' | 'unappliedEntries' | 'reportAwaited'>;
   readonly outbox: Pick<Outbox, 'forward' | 'answer'>;
 }
@@ -243,8 +244,9 @@ export class Proposer {
   #takeProposable(): QueuedItem[] {
     const items = this.#queue.takeAll().filter((item) => !isLocal(item) || !item.origin.isDone);
     if (!this.#replica.isOutOfSpace) return items;
+    const allowed: readonly RoomNeeded[] = this.#replica.hasReserve ? ['none', 'reserve'] : ['none'];
     return items.filter((item) => {
-      if (!item.commands.some(needsRoom)) return true;
+      if (item.commands.every((command) => allowed.includes(roomNeeded(command)))) return true;
       this.#fail(item, 'noSpace');
       return false;
     });
@@ -390,8 +392,7 @@ function groupEnd(commands: readonly PendingCommand[], start: number): number {
   return end;
 }
 
-/** An overloaded leader takes only the first kind, and a full one all but the second. */
-function kindOf(command: Uint8Array): 'priority' | 'needsRoom' | 'other' {
-  if (isPriority(command)) return 'priority';
-  return needsRoom(command) ? 'needsRoom' : 'other';
+/** An overloaded leader takes only the first kind, and a full one tells the others apart. */
+function kindOf(command: Uint8Array): 'priority' | RoomNeeded {
+  return isPriority(command) ? 'priority' : roomNeeded(command);
 }

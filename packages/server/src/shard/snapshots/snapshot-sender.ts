@@ -69,6 +69,12 @@ export class SnapshotSender {
     else this.#offerAfterFlush();
   }
 
+  /** Sends the present state to a follower, although the log has its entries. If none arrives, it must ask again. */
+  sendNewest(to: number): void {
+    if (this.#isStopped || this.#running.size > 0) return;
+    this.#offerAfterFlush(() => this.#replica.notifyCore((raw) => this.#open && raw.sendSnapshot(to)));
+  }
+
   /** The core has addressed a MsgSnap: streams the offered snapshot to that node. */
   send(message: Message): void {
     const open = this.#open;
@@ -157,11 +163,14 @@ export class SnapshotSender {
     this.#deps.snapshotSlots?.release();
   }
 
-  #offerAfterFlush(): void {
+  #offerAfterFlush(onOffered?: () => void): void {
     this.#replica.state
       .flush()
       .then(
-        () => this.#offer(),
+        () => {
+          this.#offer();
+          onOffered?.();
+        },
         // The flusher has reported its failure, and a replica that is being replaced does not lead.
         () => undefined,
       )

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
+import type { Operation } from '@kvorum/core/kv/transaction.js';
+import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
+import { roomNeeded } from './room-needed.js';
+
+const value = new Uint8Array();
+const keyOf = (rest: string) => Buffer.from(`shop/queues/mail/${rest}`);
+const put = (rest: string): Operation => ({ kind: 'put', key: keyOf(rest), value, lease: 0n, ttlMs: undefined });
+const remove: Operation = { kind: 'delete', key: keyOf('jobs/1'), rangeEnd: undefined };
+const range = { prefix: keyOf('jobs/'), marks: keyOf('marks/'), tries: undefined, namesKey: undefined };
+const claim = (lease: bigint): Operation => ({ kind: 'claim', ...range, limit: 1, value, lease });
+const txn = (success: Operation[], failure: Operation[] = []) => encodeTransaction({ compares: [], success, failure });
+
+for (const [name, command, expected] of [
+  ['a delete', encodeDelete(keyOf('jobs/1')), 'none'],
+  ['a job that is done', txn([remove]), 'none'],
+  ['a claim', txn([remove, claim(1n)]), 'reserve'],
+  ['the take of an old client', txn([put('marks/1'), put('tries/1'), put('active/1')]), 'reserve'],
+  ['its look at the queue', encodePut(keyOf('look/now'), value, { ttlMs: 1 }), 'reserve'],
+  ['a retry', txn([put('marks/1'), put('uncounted/1')]), 'reserve'],
+  ['a dead letter', txn([put('dead/1'), put('oversized/1'), remove]), 'reserve'],
+  ['a claim without a lease', txn([claim(0n)]), 'room'],
+  ['a put', encodePut(keyOf('marks/1'), value), 'room'],
+  ['a value that is like a look', encodePut(keyOf('a'), keyOf('look/now')), 'room'],
+  ['a delayed job', txn([put('marks/1'), put('jobs/1')]), 'room'],
+  ['a job in the other branch', txn([claim(1n)], [put('jobs/1')]), 'room'],
+  ['a job of the queue mail/dead', txn([put('dead/jobs/1')]), 'room'],
+] as const) {
+  test(`${name} needs ${expected}`, () => assert.equal(roomNeeded(command), expected));
+}
