@@ -38,7 +38,7 @@ const failureTable: Record<FailureReason, FailureRow> = {
   noSpace: {
     code: 'NO_SPACE',
     problem:
-      'writes are refused, because the disk or memory of a node is almost full. Free some space; deletes and compaction still work',
+      'writes are refused, because the disk or memory of a node is almost full. Free some space; deletes and compaction still work. To allow more keys, give the node more memory, or raise memoryBytes',
   },
   paused: {
     code: 'UNAVAILABLE',

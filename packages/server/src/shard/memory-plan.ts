@@ -8,8 +8,9 @@ import type { ResolvedNodeOptions } from '../options/node-options.js';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** For Node.js, the program, buffers and garbage. */
-const PROCESS_BYTES = 256 * MIB;
+/** For Node.js, the program and garbage; its four buffers come on top. docs/performance.md has the measurements. */
+const PROCESS_BYTES_MIN = 128 * MIB;
+const PROCESS_BYTES_MAX = 256 * MIB;
 const EMPTY_HEAP_BYTES = 24 * MIB;
 /** An idle one takes about this much. Larger kinds of watches count twice. */
 const WATCH_BYTES = 6 * KIB;
@@ -43,11 +44,13 @@ export function planMemory(
 ): MemoryPlan {
   const { limitBytes = Number.POSITIVE_INFINITY, heapBytes = Number.POSITIVE_INFINITY } = memory ?? {};
   const total = memoryBytes === 'auto' ? limitBytes : memoryBytes;
-  const spare = Math.max(total - PROCESS_BYTES, total / 4);
+  const rest = Math.max(total - Math.min(PROCESS_BYTES_MIN + total / 8, PROCESS_BYTES_MAX), total / 4);
+  // What clients can count on leaves the process its largest part, because their load is what makes it grow.
+  const spare = Math.max(total - PROCESS_BYTES_MAX, total / 4);
   const heap = Math.max(heapBytes - EMPTY_HEAP_BYTES, heapBytes / 4);
-  const data = Math.floor(spare / 2);
+  const data = Math.floor(rest / 2);
   // Records count for more where they would fill half of the heap before they fill their part.
-  const perRecord = Math.ceil(RECORD_BYTES * (spare > heap ? spare / heap : 1));
+  const perRecord = Math.ceil(RECORD_BYTES * (rest > heap ? rest / heap : 1));
   return {
     total,
     data,

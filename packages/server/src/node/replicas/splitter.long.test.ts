@@ -279,8 +279,8 @@ test('a split gives up its copy before the disk is full, and waits for space', a
 test('a copy counts as memory, and a split waits until it fits', async (t) => {
   const rig = await open(t, { nodes: 1, node: { memoryBytes: 512 << 20 } });
   const allowSeal = await rig.copy();
-  // Twice this nearly fills the 128 MiB for data.
-  const { mock } = t.mock.getter(rig.replica().machine ?? assert.fail(), 'memoryBytes', () => 62 << 20);
+  // Twice this nearly fills the 160 MiB for data.
+  const { mock } = t.mock.getter(rig.replica().machine ?? assert.fail(), 'memoryBytes', () => 78 << 20);
   await rig.expectCancelled();
   allowSeal();
   await rig.cluster.pass(3_000);
