@@ -207,7 +207,7 @@ function whatIsFull(nodes: readonly ClusterMember[], answers: ReadonlyMap<number
   for (const node of nodes) (statsOf(answers.get(node.nodeId))?.isMemoryFull ? memories : disks).push(nameOf(node));
   const [theDisks, are] = disks.length === 1 ? ['the disk', 'is'] : ['the disks', 'are'];
   const ofDisks = `${theDisks} of ${listed(disks, 'and')} ${are} almost full (free space is below diskReserveBytes)`;
-  const ofMemory = `the memory for keys is full on ${listed(memories, 'and')} (memoryBytes)`;
+  const ofMemory = `the memory for keys is full on ${listed(memories, 'and')} (to allow more keys, add memory or raise memoryBytes)`;
   if (memories.length === 0) return ofDisks;
   return disks.length === 0 ? ofMemory : `${ofDisks}, and ${ofMemory}`;
 }

@@ -84,7 +84,10 @@ test('nodes warn, then refuse only what adds data, and take it again after delet
   const lease = await rig.drive(rig.node(1).kv.grantLease(600_000));
   await rig.fill(105);
   await rig.untilWarning(2, /is almost full: 7 MiB of 8 MiB, most of it in keyspace default/);
-  await assert.rejects(rig.fill(130), { code: 'NO_SPACE', message: /the memory for keys is full on node 1 / });
+  await assert.rejects(rig.fill(130), {
+    code: 'NO_SPACE',
+    message: /the memory for keys is full on node 1 .*raise memoryBytes/,
+  });
   await rig.pass(3_000);
   assert.match(await rig.node(1).metricsText(), /kvorum_memory_limit_bytes\{part="data"\} 8388608/);
   for (const id of [1, 2, 3]) {
