@@ -3,14 +3,15 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { chooseParts, commandsOf, seedOfCode } from './ci/choose.mjs';
+import { chooseParts, commandsOf, extra, seedOfCode, usual } from './ci/choose.mjs';
 import { parts } from './ci/parts.mjs';
 import { install, PATH } from './ci/programs.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 
 const USAGE = `usage: .ci/run [--list] [--seed N] [all | extra | changed COMMIT | PART…]
 
-  PART      ${Object.keys(parts).join(' ')}
+  PART      usual, and the default: ${usual.join(' ')}
+            extra: ${extra.join(' ')}
   --list    only print the names of the chosen parts
   --seed N  for all random tests (default: derived from the committed folder packages)`;
 const MINUTES_MAX = 40;
@@ -18,7 +19,7 @@ const TIMED_OUT = 124;
 
 function readOptions() {
   try {
-    const options = { list: { type: 'boolean' }, seed: { type: 'string' }, help: { type: 'boolean' } };
+    const options = { list: { type: 'boolean' }, seed: { type: 'string' }, help: { type: 'boolean', short: 'h' } };
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     if (!/^\d{1,9}$/.test(values.seed ?? '0')) throw new Error('--seed takes an integer of up to nine digits');
     return { ...values, names: chooseParts(positionals), seed: Number(values.seed ?? seedOfCode()) };

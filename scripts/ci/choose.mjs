@@ -6,8 +6,8 @@ import { OTHERS, parts } from './parts.mjs';
 const SAMPLE_EVERY = 8;
 
 const all = Object.keys(parts);
-const extra = all.filter((name) => parts[name].after !== undefined);
-const usual = all.filter((name) => !extra.includes(name));
+export const extra = all.filter((name) => parts[name].after !== undefined);
+export const usual = all.filter((name) => !extra.includes(name));
 
 /** The names of the parts that these arguments ask for. Throws an error for users. */
 export function chooseParts(words, folder = root) {
