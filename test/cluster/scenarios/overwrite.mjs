@@ -13,8 +13,6 @@ const MiB = 2 ** 20;
  * because the store writes a new page before it frees the old one.
  */
 const LIMIT_MIB = 128 + 2 * 64;
-/** The store's file keeps its largest size, and a compaction or flush can come two seconds of writes later than before. */
-const JITTER_MIB = (2 * RATE * VALUE_BYTES) / MiB;
 
 export const overwrite = {
   name: 'overwrite',
@@ -35,14 +33,14 @@ export const overwrite = {
         return client.set(`key-${n % KEYS}`, value);
       };
       await openLoop({ rate: RATE, count: RATE * 60, send });
-      used.push(peak / MiB);
+      used.push(Math.ceil(peak / MiB));
     }
     const half = MINUTES / 2;
     const [first, last] = [used.slice(0, half), used.slice(half)].map((part) => Math.max(...part));
     const written = Math.round((RATE * 60 * MINUTES * VALUE_BYTES) / MiB);
-    const text = `${written} MiB written; most MiB on disk in each minute: ${used.map((one) => one.toFixed(1)).join(', ')}`;
+    const text = `${written} MiB written; most MiB on disk in each minute: ${used.join(', ')}`;
     assert.ok(Math.max(...used) <= LIMIT_MIB, `${text}; limit ${LIMIT_MIB}`);
-    assert.ok(last <= first + JITTER_MIB, `${text}: it still grows`);
+    assert.ok(last <= first, `${text}: it still grows`);
     return text;
   },
 };
