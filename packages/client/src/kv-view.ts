@@ -78,6 +78,7 @@ export class KvView extends KeyCalls implements Kv {
     this.#recipes = {
       kv: this,
       countShallow,
+      leaseForJobs: (options) => parts.client.leases.grant(parts, verbs, options, true),
       canClaim: (options = none) => parts.hasLevel(CLAIM_LEVEL, options),
       waitUnclaimed: (range, signal) => waitUnclaimed(() => this.#listDeps(), range, signal),
       keyspace,

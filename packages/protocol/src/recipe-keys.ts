@@ -1,6 +1,8 @@
 /**
  * The names of the keys that the client's recipes write, and how the dashboard and the command recognize them. Programs
  * of all released versions share these keys, so a name never changes. A key can have any prefix before these names.
+ *
+ * A full node knows the keys and leases of workers, too: see `core/src/kv/room.ts`.
  */
 
 export type ClaimKind = 'lock' | 'election';
@@ -23,12 +25,13 @@ const queueParts = [
   'pause',
   'repeat',
 ] as const;
-export type QueuePart = (typeof queueParts)[number];
-/** Those that a worker writes when it takes or ends a job. */
-const workerParts: readonly QueuePart[] = ['marks', 'tries', 'active', 'uncounted', 'dead', 'oversized'];
+export type QueuePart = (typeof queueParts)[number] | 'look';
 
 /** Below the prefix of a queue. A worker writes it, without a value, to learn how far its watch is. */
 export const LOOK_KEY = 'look/now';
+
+/** The highest 12 bits of the id of a worker's lease. */
+export const WORKER_LEASE_BITS = 0xf71n;
 
 /** The first character of the ids of those candidates that are in the index. */
 export const INDEXED = '~';
@@ -133,15 +136,6 @@ export function isClaimOrJobKey(key: string): boolean {
  * missing.
  */
 export function isJobKey(key: string): boolean {
-  return isInParts(key, ['jobs', 'options']);
-}
-
-/** Whether a worker writes this key when it takes or ends a job. */
-export function isWorkerKey(key: string): boolean {
-  return isInParts(key, workerParts);
-}
-
-function isInParts(key: string, parts: readonly QueuePart[]): boolean {
   const end = key.lastIndexOf('/') + 1;
-  return key.includes(recipeFolders.queue) && parts.some((part) => key.endsWith(queueKey('/', part), end));
+  return key.includes(recipeFolders.queue) && ['/jobs/', '/options/'].some((part) => key.endsWith(part, end));
 }

@@ -4,6 +4,7 @@
  * anyone else can. Servers don't count time without a quorum, so they may still have such a lease: the client revokes it.
  */
 import { slotCount, slotOf } from '@kvorum/protocol';
+import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { Bytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -104,7 +105,7 @@ export class Leases {
   }
 
   /** @param verbs those of the caller's `Kv`; closing that one ends the keep-alives */
-  async grant(owner: LeaseOwner, verbs: VerbDeps, options: LeaseOptions): Promise<Lease> {
+  async grant(owner: LeaseOwner, verbs: VerbDeps, options: LeaseOptions, isForJobs = false): Promise<Lease> {
     checkOptions(options, names);
     const { clock } = this.#deps;
     const ttlMs = durationMs('ttl', options.ttl, TTL_MS_MIN);
@@ -120,7 +121,8 @@ export class Leases {
           'TIMEOUT',
           `could not create a lease within ${timeoutMs} ms: no answer came in time for a ttl of ${ttlMs} ms; use a longer ttl, or check the cluster with kvorum health`,
         );
-      const id = this.#newId(slot);
+      const random = this.#newId(slot);
+      const id = isForJobs ? (WORKER_LEASE_BITS << 52n) | BigInt.asUintN(52, random) : random;
       const sent = await this.#ask(verbs, id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
       if (verbs.closer.isClosed) throw verbs.closer.error();
       if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART))

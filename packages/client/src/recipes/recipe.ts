@@ -15,6 +15,8 @@ export interface RecipeDeps {
   readonly countShallow: (
     options: CallOptions & { readonly prefix: string; readonly revision: number },
   ) => Promise<number>;
+  /** A lease that a full node still grants. */
+  readonly leaseForJobs: Keys['lease'];
   /** Whether all nodes can claim, as far as the client knows. A promise only until a server has told, like `isSharded`. */
   readonly canClaim: (options?: CallOptions) => boolean | Promise<boolean>;
   /** Resolves when the range has an unclaimed key, when the client is in another history, or when the signal aborts. */

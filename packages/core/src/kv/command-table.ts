@@ -12,6 +12,7 @@ import { OWNERS_LEVEL } from './feature-level.js';
 import { keyCommands } from './key-commands.js';
 import { leaseCommands } from './lease-commands.js';
 import { CALLER_NONE } from './owners.js';
+import type { RoomNeeded } from './room.js';
 import { sessionCommands } from './session-commands.js';
 import { shardCommands } from './shard-commands.js';
 
@@ -53,10 +54,10 @@ export function isPriority(bytes: Uint8Array): boolean {
   return commandRow(bytes[0] ?? 0)?.isPriority === true;
 }
 
-/** {@link CommandRow.needsRoom} of a valid command. */
-export function needsRoom(bytes: Uint8Array): boolean {
-  const { needsRoom: answer } = rowOf(bytes);
-  return typeof answer === 'boolean' ? answer : answer(bytes);
+/** {@link CommandRow.needs} of a valid command. */
+export function roomNeeded(bytes: Uint8Array): RoomNeeded {
+  const { needs } = rowOf(bytes);
+  return typeof needs === 'string' ? needs : needs(bytes);
 }
 
 function rowOf(bytes: Uint8Array): CommandRow {

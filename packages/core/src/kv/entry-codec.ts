@@ -22,7 +22,7 @@ import {
   FLAG_SESSION,
 } from './command.js';
 import { CommandFields, decodeCaller } from './command-fields.js';
-import { commandRow, levelWithFlags, needsRoom } from './command-table.js';
+import { commandRow, levelWithFlags, roomNeeded } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
 import { CALLER_NONE } from './owners.js';
@@ -92,7 +92,7 @@ export function entryNeedsRoom(batch: Uint8Array): boolean {
   const cursor = new CommandCursor();
   cursor.open(batch);
   for (let start = cursor.bodyEnd; cursor.next() !== undefined; start = cursor.bodyEnd)
-    if (needsRoom(batch.subarray(start, cursor.bodyEnd))) return true;
+    if (roomNeeded(batch.subarray(start, cursor.bodyEnd)) !== 'none') return true;
   return false;
 }
 

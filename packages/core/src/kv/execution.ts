@@ -5,6 +5,7 @@ import { KeyBudget, KeyWriter } from './key-writer.js';
 import type { DeniedOutcome, Outcome } from './outcome.js';
 import { NO_OWNER } from './owners.js';
 import { QuotaKeeper } from './quota.js';
+import type { RoomNeeded } from './room.js';
 import { RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
 import { TransactionDecoder } from './transaction-codec.js';
@@ -21,8 +22,8 @@ export interface CommandRow {
   readonly flags?: readonly (readonly [flag: number, level: number])[];
   /** Whether an overloaded node still accepts it. Only for small commands that keep or end something. */
   readonly isPriority?: true;
-  /** Whether it stores new data, so that a node without disk space refuses it. A function decides by the bytes. */
-  readonly needsRoom: boolean | ((bytes: Uint8Array) => boolean);
+  /** What a full node must have left to take it. A function decides by the bytes. */
+  readonly needs: RoomNeeded | ((bytes: Uint8Array) => RoomNeeded);
   /** Whether only a leader may propose it, because only the leader knows when it is right. */
   readonly isLeaderOnly?: true;
   /** Decodes the body. @throws DecodeError */

@@ -10,6 +10,7 @@
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
  * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
+ * | 6 | a larger reserve for the workers of queues at a quota |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -17,7 +18,7 @@ import { FeatureLevelError } from './errors.js';
 export const FEATURE_LEVEL_MIN = 1;
 
 /** The newest level that this version supports. */
-export const FEATURE_LEVEL_MAX = 5;
+export const FEATURE_LEVEL_MAX = 6;
 
 /** The first level with transactions, counters, leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;
@@ -63,6 +64,9 @@ export const QUOTAS_LEVEL = 5;
 
 /** The level that a split needs, in its shard and in the system shard. */
 export const SPLITS_LEVEL = 5;
+
+/** The first level at which the workers of queues may use a quota twice. */
+export const WORKERS_RESERVE_LEVEL = 6;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -11,7 +11,7 @@ import {
   type SessionStamp,
   TTL_MS_MAX,
 } from './command.js';
-import { levelOfCommand, needsRoom } from './command-table.js';
+import { levelOfCommand, roomNeeded } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
 import { ENTRY_COPY_BYTES_MAX } from './execution.js';
 import type { Outcome } from './outcome.js';
@@ -52,7 +52,7 @@ test('an expire needs feature level 4 and disk space, and its bytes are checked'
   for (const ttlMs of [1, TTL_MS_MAX, 'never'] as const) {
     const command = encodeExpire(key, ttlMs, stamp(1));
     checkCommand(command);
-    assert.deepEqual([levelOfCommand(command), needsRoom(command)], [4, true]);
+    assert.deepEqual([levelOfCommand(command), roomNeeded(command)], [4, 'room']);
     const longer = Uint8Array.of(...command, 0);
     writeU32(longer, 4, longer.length - 8);
     assert.throws(() => checkCommand(longer), /bytes after the key/);

@@ -27,9 +27,10 @@ import { LIFETIMES_LEVEL } from './feature-level.js';
 import { isForeignLease, namesForeignLease } from './lease-commands.js';
 import type { Outcome, WriteOutcome } from './outcome.js';
 import { bodyStartOf } from './owners.js';
+import { roomOfPut, roomOfTransaction } from './room.js';
 import { leaseOf } from './row-reader.js';
 import { runOnce, type WriteResult } from './session-commands.js';
-import { storesData, type Transaction } from './transaction.js';
+import type { Transaction } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 const LIFETIME_FLAGS = FLAG_LEASE | FLAG_TTL | FLAG_KEEP_LIFETIME;
@@ -46,7 +47,7 @@ export const keyCommands = {
       [FLAG_TTL, 3],
       [FLAG_KEEP_LIFETIME, 3],
     ],
-    needsRoom: true,
+    needs: roomOfPut,
     decode: decodePut,
     run: (execution) => runOnce(execution, runPut),
   },
@@ -58,7 +59,7 @@ export const keyCommands = {
       [FLAG_RANGE_END, 1],
       [FLAG_EXPIRED, 3],
     ],
-    needsRoom: false,
+    needs: 'none',
     decode: decodeDelete,
     run: (execution) => runOnce(execution, runDelete),
   },
@@ -68,7 +69,7 @@ export const keyCommands = {
       [FLAG_SESSION, 3],
       [FLAG_TTL, 3],
     ],
-    needsRoom: true,
+    needs: 'room',
     decode: decodeIncrement,
     run: (execution) => runOnce(execution, runIncrement),
   },
@@ -79,7 +80,7 @@ export const keyCommands = {
       [FLAG_LEVEL_4, 4],
       [FLAG_CLAIM, 5],
     ],
-    needsRoom: (bytes) => storesData(transactionIn(bytes)),
+    needs: (bytes) => roomOfTransaction(transactionIn(bytes)),
     decode: decodeStamp,
     run: (execution) => ((execution.fields.flags & FLAG_CLAIM) === 0 ? runOnce : runCopying)(execution, runTransaction),
   },
@@ -90,7 +91,7 @@ export const keyCommands = {
       [FLAG_TTL, 4],
     ],
     // The new record has the whole value.
-    needsRoom: true,
+    needs: 'room',
     decode: decodeExpire,
     run: (execution) => runCopying(execution, changeDeadline),
   },
@@ -265,7 +266,7 @@ function conditionHolds({ flags, revision }: CommandFields, modRevision: number)
 }
 
 /** Of a valid command of that type. */
-export function transactionIn(bytes: Uint8Array): Transaction {
+function transactionIn(bytes: Uint8Array): Transaction {
   const stampBytes = (byteAt(bytes, 1) & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
   const start = bodyStartOf(bytes) + stampBytes;
   return new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND');

@@ -6,20 +6,21 @@ import type { CommandRow, Execution, Task } from './execution.js';
 import { LEASE_RESERVE_LEVEL } from './feature-level.js';
 import type { Outcome } from './outcome.js';
 import { mayUse } from './owners.js';
+import { roomOfGrant } from './room.js';
 import { leaseOf } from './row-reader.js';
 import type { Operation, Transaction } from './transaction.js';
 
 export const leaseCommands = {
-  [COMMAND_GRANT_LEASE]: { level: 3, needsRoom: true, decode: decodeGrantLease, run: runGrantLease },
+  [COMMAND_GRANT_LEASE]: { level: 3, needs: roomOfGrant, decode: decodeGrantLease, run: runGrantLease },
   [COMMAND_REVOKE_LEASE]: {
     level: 3,
     flags: [[FLAG_EXPIRED, 3]],
     isPriority: true,
-    needsRoom: false,
+    needs: 'none',
     decode: decodeRevokeLease,
     run: runRevokeLease,
   },
-  [COMMAND_KEEP_LEASE]: { level: 3, isPriority: true, needsRoom: false, decode: decodeLeaseId, run: runKeepLease },
+  [COMMAND_KEEP_LEASE]: { level: 3, isPriority: true, needs: 'none', decode: decodeLeaseId, run: runKeepLease },
 } satisfies Record<number, CommandRow>;
 
 /** Whether the command names a lease that its caller may not use. */

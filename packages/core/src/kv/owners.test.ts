@@ -13,7 +13,7 @@ import {
   encodeSetFeatureLevel,
   encodeStartSession,
 } from './command.js';
-import { levelOfCommand, needsRoom } from './command-table.js';
+import { levelOfCommand, roomNeeded } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
 import { DecodeError } from './errors.js';
 import { withCaller } from './owners.js';
@@ -41,8 +41,8 @@ test('a caller comes before the body, and needs feature level 4', () => {
   const put = { kind: 'put', key, value: key, lease: 0n, ttlMs: undefined } as const;
   const stamp = { session: 1, sequence: 1, firstUnacknowledged: 1 };
   assert.equal(
-    needsRoom(withCaller(encodeTransaction({ compares: [], success: [put], failure: [] }, stamp), bob)),
-    true,
+    roomNeeded(withCaller(encodeTransaction({ compares: [], success: [put], failure: [] }, stamp), bob)),
+    'room',
   );
 });
 

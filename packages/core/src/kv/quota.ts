@@ -25,11 +25,18 @@ import { sizeClassOf, sizeOfClass } from './size-class.js';
 export const ENTRY_EVICTIONS_MAX = 2_000;
 
 /**
- * How far a transaction that writes or deletes a key of a lease may exceed the quota. Workers take and end jobs that
- * way, so they can empty a full queue. The minimum is room for their largest batch. The same on all replicas, too.
+ * By how much a write may exceed the quota. The same on all replicas, too.
+ *
+ * `lease`: a transaction that writes or deletes a key of a lease gets 1 %; the minimum is room for a large batch.
+ * `claim`: the quota once more, because a dead letter with a short reason is less than twice as large as its job.
+ * `worker`: both, so that the jobs of the last claim can still be ended.
  */
-function reserveBytes({ maxBytes }: Quota): number {
-  return Math.max(64 * 1024, Math.floor(maxBytes / 100));
+export type Reserve = 'none' | 'lease' | 'claim' | 'worker';
+
+function reserveBytes({ maxBytes }: Quota, reserve: Reserve): number {
+  const lease = Math.max(64 * 1024, Math.floor(maxBytes / 100));
+  const claim = Math.max(lease, maxBytes);
+  return { none: 0, lease, claim, worker: claim + lease }[reserve];
 }
 
 /** One per shard. Call it only while the shard has a quota. */
@@ -72,11 +79,11 @@ export class QuotaKeeper {
   }
 
   /** Undefined if a write with this growth fits. One that adds nothing always does. */
-  refusal(growth: number, mayUseReserve = false): OverQuotaOutcome | undefined {
+  refusal(growth: number, reserve: Reserve = 'none'): OverQuotaOutcome | undefined {
     const { quota, index, currentRevision: revision } = this.#state;
     assert(quota !== undefined, 'the shard has a quota');
     const keptBytes = index.liveBytes - (quota.whenFull === 'evict' ? index.expiringBytes : 0);
-    const bytesMax = quota.maxBytes + (mayUseReserve ? reserveBytes(quota) : 0);
+    const bytesMax = quota.maxBytes + reserveBytes(quota, reserve);
     return growth <= 0 || keptBytes + growth <= bytesMax ? undefined : { kind: 'overQuota', revision, quota };
   }
 

@@ -14,30 +14,30 @@ import { FAIR_SESSIONS_LEVEL } from './feature-level.js';
 import type { DeniedOutcome, Outcome, OverQuotaOutcome, WriteOutcome } from './outcome.js';
 
 export const sessionCommands = {
-  [COMMAND_OPEN_SESSION]: { level: 1, needsRoom: false, decode: decodeOpenSession, run: runOpenSession },
+  [COMMAND_OPEN_SESSION]: { level: 1, needs: 'none', decode: decodeOpenSession, run: runOpenSession },
   [COMMAND_KEEP_SESSION]: {
     level: 1,
     isPriority: true,
-    needsRoom: false,
+    needs: 'none',
     decode: decodeSessionId,
     run: runKeepSession,
   },
   [COMMAND_CLOSE_SESSION]: {
     level: 1,
     isPriority: true,
-    needsRoom: false,
+    needs: 'none',
     decode: decodeSessionId,
     run: runCloseSession,
   },
   [COMMAND_EXPIRE_SESSIONS]: {
     level: 1,
     isPriority: true,
-    needsRoom: false,
+    needs: 'none',
     decode: decodeNumber,
     run: runExpireSessions,
   },
-  [COMMAND_START_SESSION]: { level: 4, needsRoom: false, decode: decodeStartSession, run: runStartSession },
-  [COMMAND_JOIN_SESSION]: { level: 5, needsRoom: false, decode: decodeStartSession, run: runJoinSession },
+  [COMMAND_START_SESSION]: { level: 4, needs: 'none', decode: decodeStartSession, run: runStartSession },
+  [COMMAND_JOIN_SESSION]: { level: 5, needs: 'none', decode: decodeStartSession, run: runJoinSession },
 } satisfies Record<number, CommandRow>;
 
 /** Opens a session as feature levels 1 to 3 do: a full table refuses it. */

@@ -18,32 +18,32 @@ import { gapEndAt } from './gaps.js';
 import type { Outcome } from './outcome.js';
 
 export const shardCommands = {
-  [COMMAND_COMPACT]: { level: 1, needsRoom: false, decode: decodeNumber, run: runCompact },
-  [COMMAND_COMPARE]: { level: 1, needsRoom: false, decode: decodeEmpty, run: runCompare },
+  [COMMAND_COMPACT]: { level: 1, needs: 'none', decode: decodeNumber, run: runCompact },
+  [COMMAND_COMPARE]: { level: 1, needs: 'none', decode: decodeEmpty, run: runCompare },
   [COMMAND_SET_FEATURE_LEVEL]: {
     level: 2,
-    needsRoom: false,
+    needs: 'none',
     isLeaderOnly: true,
     decode: decodeFeatureLevel,
     run: runSetFeatureLevel,
   },
   [COMMAND_SET_HISTORY_ID]: {
     level: 4,
-    needsRoom: false,
+    needs: 'none',
     isLeaderOnly: true,
     decode: (decoded) => decodeNumber(decoded, 1),
     run: runSetHistoryId,
   },
   [COMMAND_ADVANCE_KEY_TIME]: {
     level: 4,
-    needsRoom: false,
+    needs: 'none',
     isLeaderOnly: true,
     decode: decodeNumber,
     run: runAdvanceKeyTime,
   },
-  [COMMAND_SEAL]: { level: 4, needsRoom: false, isLeaderOnly: true, decode: decodeEmpty, run: runSeal },
-  [COMMAND_SET_QUOTA]: { level: 5, needsRoom: false, isLeaderOnly: true, decode: decodeNumber, run: runSetQuota },
-  [COMMAND_SPLIT]: { level: 5, needsRoom: false, isLeaderOnly: true, decode: decodeSplit, run: runSplit },
+  [COMMAND_SEAL]: { level: 4, needs: 'none', isLeaderOnly: true, decode: decodeEmpty, run: runSeal },
+  [COMMAND_SET_QUOTA]: { level: 5, needs: 'none', isLeaderOnly: true, decode: decodeNumber, run: runSetQuota },
+  [COMMAND_SPLIT]: { level: 5, needs: 'none', isLeaderOnly: true, decode: decodeSplit, run: runSplit },
 } satisfies Record<number, CommandRow>;
 
 function runCompact({ state, fields: { number: revision } }: Execution): Outcome {

@@ -9,6 +9,7 @@ import { limitOf } from './command.js';
 import type { Execution, Task } from './execution.js';
 import { Comparisons, type RangedCompare } from './comparisons.js';
 import type { Counter } from './counter.js';
+import { WORKERS_RESERVE_LEVEL } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
 import type { KeyWriter } from './key-writer.js';
 import type {
@@ -19,6 +20,7 @@ import type {
   TransactionRefusedOutcome,
 } from './outcome.js';
 import { SUB_END } from './revision.js';
+import { roomOfTransaction } from './room.js';
 import type { ShardState } from './shard-state.js';
 import {
   type Compare,
@@ -98,7 +100,8 @@ export class TransactionRunner {
   #execute(transaction: Transaction): Result | Task<Result> {
     this.#succeeded = this.#allHold(transaction);
     this.#steps = this.#stepsOf(this.#succeeded ? transaction.success : transaction.failure);
-    const refused = this.#checkSteps() ?? this.#computeSums(transaction) ?? (this.#state.quota && this.#checkQuota());
+    const refused =
+      this.#checkSteps() ?? this.#computeSums(transaction) ?? (this.#state.quota && this.#checkQuota(transaction));
     if (refused !== undefined) return refused;
     this.#results = [];
     this.#reads = [];
@@ -156,7 +159,7 @@ export class TransactionRunner {
   }
 
   /** Deletes of single keys make room for the puts. Those of ranges don't: their size is known only afterwards. */
-  #checkQuota(): OverQuotaOutcome | undefined {
+  #checkQuota(transaction: Transaction): OverQuotaOutcome | undefined {
     const { index } = this.#state;
     const { quota } = this.#execution;
     /** By their records, because a key may be deleted twice. */
@@ -178,7 +181,9 @@ export class TransactionRunner {
       }
     }
     for (const bytes of deleted.values()) growth -= bytes;
-    return quota.refusal(growth, hasLease);
+    const refusal = quota.refusal(growth, hasLease ? 'lease' : 'none');
+    if (refusal === undefined || this.#state.featureLevel < WORKERS_RESERVE_LEVEL) return refusal;
+    return roomOfTransaction(transaction) === 'reserve' ? quota.refusal(growth, 'worker') : refusal;
   }
 
   /** Executes steps until one that may pause, and returns that one. */

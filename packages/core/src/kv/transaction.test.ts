@@ -11,7 +11,7 @@ import {
   encodeStartSession,
   FLAG_LEVEL_4,
 } from './command.js';
-import { isPriority, levelOfCommand, needsRoom } from './command-table.js';
+import { isPriority, levelOfCommand, roomNeeded } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
 import { DecodeError } from './errors.js';
 import type { Outcome } from './outcome.js';
@@ -231,8 +231,8 @@ test('a node without disk space refuses commands that store data, but accepts de
     encodeTransaction(all(put('a'))),
   ];
   const others = [encodeDelete(key), encodeTransaction(all(get('a'), remove('a'))), encodeRevokeLease(1n)];
-  assert.deepEqual([...storing, ...others].map(needsRoom), [true, true, true, true, false, false, false]);
-  assert.equal(needsRoom(encodeTransaction(all(either([], [put('a')])))), true);
+  assert.deepEqual([...storing, ...others].map(roomNeeded), ['room', 'room', 'lease', 'room', 'none', 'none', 'none']);
+  assert.equal(roomNeeded(encodeTransaction(all(either([], [put('a')])))), 'room');
 });
 
 test('new commands need feature level 3, and only the leader may end expired keys', () => {
@@ -254,7 +254,7 @@ test('new commands need feature level 3, and only the leader may end expired key
 
 test('a transaction with an increment needs feature level 4 and disk space, and its flag must say so', () => {
   const command = encodeTransaction({ ...all(), failure: [either([], [increment('n')])] });
-  assert.deepEqual([levelOfCommand(command), needsRoom(command)], [4, true]);
+  assert.deepEqual([levelOfCommand(command), roomNeeded(command)], [4, 'room']);
   for (const each of [command, encodeTransaction(all(put('a')))]) {
     checkCommand(each);
     each[1] = (each[1] ?? 0) ^ FLAG_LEVEL_4;

@@ -79,7 +79,7 @@ export class Holder {
   /** The lease for the next take. */
   async lease(prefix: string): Promise<SharedLease> {
     if (this.#current?.lease.signal.aborted !== false || this.#current.prefix !== prefix) {
-      this.#current = { lease: await this.#deps.kv.lease({ ttl: this.#timeoutMs, key: prefix }), prefix, jobs: 0 };
+      this.#current = { lease: await this.#deps.leaseForJobs({ ttl: this.#timeoutMs, key: prefix }), prefix, jobs: 0 };
     }
     return this.#current;
   }
@@ -150,9 +150,9 @@ export class Holder {
   /**
    * Ends an attempt. While the servers are away, it tries again as long as the lease holds. Rejects with
    * CONDITION_FAILED if another worker has taken the job.
-   * @param change a function if it depends on the job's own options
+   * @param change a function if it needs calls, such as {@link Holder.ownOptions}
    */
-  async end(hold: Hold, change: Change | ((own: OwnOptions) => Change)): Promise<void> {
+  async end(hold: Hold, change: Change | (() => Promise<Change>)): Promise<void> {
     const { keys, claim } = hold;
     if (hold.isEnding) {
       throw new ClientError('CONDITION_FAILED', `done(), retry() or bury() was already called for job ${keys.id}`);
@@ -161,7 +161,7 @@ export class Holder {
     if (!hold.isOver) claim.open -= 1;
     const isLast = claim.open === 0;
     try {
-      const known = typeof change === 'function' ? change(await this.#ownOptions(hold)) : change;
+      const known = typeof change === 'function' ? await change() : change;
       hold.isFreed = known.deletes.includes(keys.mark);
       const whole = isLast ? { ...known, deletes: [...known.deletes, claim.key] } : known;
       await this.#endings.send(hold, whole).catch((error: unknown) => this.#sendAgain(hold, whole, error));
@@ -191,7 +191,7 @@ export class Holder {
     if (hold.isLost) return false;
     hold.hasRecord = true;
     const txn = this.#txn().if(keys.mark, 'value', '=', claim.token).set(key, value);
-    // A transaction that writes a key with a lease also works in a full keyspace.
+    // Below feature level 6, only a transaction that writes a key with a lease works in a full keyspace.
     return (await txn.set(claim.key, claim.names.join('/'), { lease: claim.shared.lease }).commit()).succeeded;
   }
 
@@ -287,7 +287,7 @@ export class Holder {
     return holds.every((hold) => hold instanceof Hold) ? holds : Promise.all(holds.map(async (hold) => hold));
   }
 
-  async #ownOptions(hold: Hold): Promise<OwnOptions> {
+  async ownOptions(hold: Hold): Promise<OwnOptions> {
     while (hold.own === undefined) {
       try {
         hold.own = ownOptionsOf(await this.#deps.kv.get(hold.keys.options));

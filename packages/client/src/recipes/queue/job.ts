@@ -1,5 +1,6 @@
 /** A job that was taken, and the ways to end its attempt. */
 import { requestBytesMax } from '@kvorum/protocol';
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError } from '../../base/errors.js';
@@ -8,8 +9,7 @@ import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
 import type { Holder } from './holder.js';
-import type { OwnOptions } from './job-keys.js';
-import { reasonOf } from './reason.js';
+import { reasonOf, shortReason } from './reason.js';
 
 /** Options of a job's `retry`. */
 export interface RetryOptions extends CallOptions {
@@ -73,7 +73,7 @@ export class Job<T = unknown> {
     checkOptions(options, retryNames);
     const { delay = 0, error = 'the worker called retry() without giving a reason' } = options;
     const delayMs = durationMs('delay', delay, 0);
-    await this.#end((own) => failing(this.#parts, own, error, delayMs), options);
+    await this.#end(() => failing(this.#parts, error, () => delayMs), options);
   }
 
   /** Returns the job to the queue after a delay. It keeps its id and its place, and its attempts start again. */
@@ -84,9 +84,10 @@ export class Job<T = unknown> {
     await this.#end({ sets, deletes: [...deletes, hold.keys.tries, hold.keys.uncounted] }, options);
   }
 
-  /** Makes the job a dead letter, without further attempts. Text is stored as it is. */
+  /** Makes the job a dead letter, without further attempts. Text is stored as it is, unless there is no room. */
   async bury(error: unknown, options: CallOptions = {}): Promise<void> {
-    await this.#end(burying(this.#parts, typeof error === 'string' ? error : reasonOf(error)), limitsIn(options));
+    const reason = typeof error === 'string' ? error : reasonOf(error);
+    await this.#end(() => burying(this.#parts, reason), limitsIn(options));
   }
 
   #end(change: Parameters<Holder['end']>[1], options: CallOptions): Promise<void> {
@@ -123,8 +124,15 @@ export function finishing({ keys, own, hasRecord }: Hold): Change {
   return { deletes, deletesJob: true };
 }
 
-export function failing(parts: JobParts<unknown>, own: OwnOptions, error: unknown, delayMs: number): Change {
-  const { hold, attemptsMax } = parts;
+/** @param delayOf gets the job's own backoff */
+export async function failing(
+  parts: JobParts<unknown>,
+  error: unknown,
+  delayOf: (backoffMs?: number) => number,
+): Promise<Change> {
+  const { holder, hold, attemptsMax } = parts;
+  const own = await holder.ownOptions(hold);
+  const delayMs = delayOf(own.backoff);
   if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error));
   const { sets, deletes } = freeing(hold, delayMs);
   // Without the record, the job has the same attempts, but is a suspect.
@@ -136,17 +144,35 @@ function freeing({ keys }: Hold, ttl: number): Required<Pick<Change, 'sets' | 'd
   return { sets: [{ key: keys.mark, value: '', ttl }], deletes: [] };
 }
 
-function burying({ deps, hold, isJson }: JobParts<unknown>, reason: string): Change {
+/**
+ * Long reasons must not use up the reserve that workers have where a disk, the memory or a quota is full. So an ordinary
+ * write first takes the room for such a reason. If that is refused, the letter gets a short one.
+ */
+async function burying(parts: JobParts<unknown>, reason: string): Promise<Change> {
+  const { keys, claim } = parts.hold;
+  const { prefix, lease } = claim.shared;
+  const short = shortReason(reason);
+  if (short === reason) return letterChange(parts, reason);
+  const room = queueKey(prefix, 'look', keys.name);
+  // The letter's own transaction meets any other error again, and handles it.
+  const isFull = await parts.deps.kv.set(room, reason, { lease }).then(
+    () => false,
+    (error: unknown) => error instanceof ClientError && error.code === 'NO_SPACE',
+  );
+  return isFull ? letterChange(parts, short) : letterChange(parts, reason, room);
+}
+
+function letterChange({ deps, hold, isJson }: JobParts<unknown>, reason: string, room?: string): Change {
   const { mark, tries, uncounted, dead, oversized, order, group } = hold.keys;
   const rest = `"error":${JSON.stringify(reason)},"time":${wallMs(deps)}`;
   // From the stored text, because the job may have changed its `value`.
   const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},${rest}}`;
   if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
-    return { sets: [{ key: dead, value: letter }], deletes: [uncounted], deletesJob: true };
+    return { sets: [{ key: dead, value: letter }], deletes: [uncounted, room], deletesJob: true };
   }
   const flags = [mark, oversized].map((key) => ({ key, value: '' }));
   return {
     sets: [{ key: dead, value: `{${rest}}` }, ...flags],
-    deletes: [tries, uncounted, group === undefined ? order : undefined],
+    deletes: [tries, uncounted, room, group === undefined ? order : undefined],
   };
 }

@@ -1,7 +1,10 @@
 /** Turns whatever a job has thrown into the text of its dead letter. */
+import { toBytes } from '../../base/bytes.js';
 
 /** Longer text is cut, so that the letter can be stored. */
 export const REASON_CHARACTERS_MAX = 4_096;
+/** As JSON, with its quotes. With a reason of this size, a letter is less than twice as large as the smallest job. */
+const SHORT_REASON_BYTES = 42;
 /** How many errors a reason names. This bound also ends cycles. */
 const ERRORS_MAX = 16;
 
@@ -29,6 +32,15 @@ export function reasonOf(thrown: unknown): string {
     text = 'the job threw a value that cannot be read';
   }
   return text.length > REASON_CHARACTERS_MAX ? `${text.slice(0, REASON_CHARACTERS_MAX - 1)}…` : text;
+}
+
+/** For a letter that has no room for more. */
+export function shortReason(reason: string): string {
+  const fits = (text: string): boolean => toBytes('reason', JSON.stringify(text)).length <= SHORT_REASON_BYTES;
+  if (fits(reason)) return reason;
+  const characters = Array.from(reason.slice(0, SHORT_REASON_BYTES));
+  while (!fits(`${characters.join('')}…`)) characters.pop();
+  return `${characters.join('')}…`;
 }
 
 /** Unlike `JSON.stringify`, it accepts cycles and bigints. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { Deferred } from '../../kv/key-list.js';
 import { failure } from '../../testing/client-error.js';
@@ -206,6 +207,46 @@ test('in a full keyspace, failed jobs wait for their backoff, and count each att
   }
   await node.advance('9s');
   assert.deepEqual([errors, await queue.counts()], [[], { waiting: 0, delayed: 0, active: 1, dead: 0 }]);
+});
+
+for (const [attempts, repeats] of [
+  [1, 8],
+  [1, 200],
+  [3, 8],
+] as const) {
+  test(`in a full keyspace, all of its small jobs can fail ${attempts} times, with ${repeats} lines of errors`, async (t) => {
+    const { node } = await setUp(t);
+    await node.cluster.keyspaces.create('full', { shards: 1, maxBytes: '256KiB' });
+    const queue = node.keyspace('full').queue<number>('q', { attempts });
+    let added = 0;
+    while (await queue.addMany(Array(40).fill(0)).catch(() => false)) added += 40;
+    let runs = 0;
+    const run = (): never => {
+      runs += 1;
+      throw new Error('the service is down\n'.repeat(repeats));
+    };
+    void queue.work(run, { concurrency: 50, onError: () => undefined });
+    for (let waits = 0; waits < 60 && runs < attempts * added; waits += 1) await node.advance('1s');
+    await node.advance('1s');
+    assert.deepEqual(
+      [runs, await queue.counts()],
+      [attempts * added, { waiting: 0, delayed: 0, active: 0, dead: added }],
+    );
+    assert.equal((await queue.deadLetters()).at(-1)?.error, 'the service is down\nthe service is d…');
+    await assert.rejects(queue.add(0), { code: 'NO_SPACE' });
+  });
+}
+
+test('with room, a dead letter has its whole reason, and leaves no other key', async (t) => {
+  const { kv, queue, keys } = await setUp(t);
+  await queue.add(0);
+  const job = await queue.take();
+  assert.deepEqual(
+    (await kv.leases()).map((lease) => lease.id >> 52n),
+    [WORKER_LEASE_BITS],
+  );
+  await job?.bury('x'.repeat(5_000));
+  assert.deepEqual([(await queue.deadLetters())[0]?.error, await keys()], ['x'.repeat(5_000), ['dead']]);
 });
 
 test('a worker deletes what earlier versions leave behind, and nothing else', async (t) => {

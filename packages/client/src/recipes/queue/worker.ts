@@ -246,8 +246,8 @@ export class Consumer<T> {
       if (isShutdown(error, hold.stop)) return false;
       report(error, job);
       if (!hold.isEnding)
-        await parts.holder.end(hold, (own) =>
-          failing(parts, own, error, own.backoff ?? this.#delayAfter(job, error, report)),
+        await parts.holder.end(hold, () =>
+          failing(parts, error, (backoffMs) => backoffMs ?? this.#delayAfter(job, error, report)),
         );
       return false;
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import * as commands from '../command.js';
-import { levelOfCommand, needsRoom } from '../command-table.js';
+import { levelOfCommand, roomNeeded } from '../command-table.js';
 import { buildBatch, checkCommand } from '../entry-codec.js';
 import { DecodeError } from '../errors.js';
 import { KeyBudget } from '../key-writer.js';
@@ -232,13 +232,41 @@ test('at its quota, claims take what fits into the reserve, and all keys can be 
   assert.deepEqual(shard.names('j/'), []);
 });
 
+for (const [level, forClaims, forWorkers] of [
+  [5, 65_536, 0],
+  [6, 200_000, 265_536],
+] as const) {
+  test(`at level ${level}, claims may exceed a quota by ${forClaims} bytes, and other writes of workers by ${forWorkers}`, () => {
+    const shard = new Shard(numbered('j/', 2_500));
+    const maxBytes = 200_000;
+    const over = () => shard.machine.sizes.liveBytes - maxBytes;
+    const fill = (keyOf: (at: number) => string): void => {
+      for (let at = 0; shard.apply(txn(put(keyOf(at))))?.kind === 'transaction'; at += 1) assert.ok(at < 10_000);
+    };
+    // No step here adds as many as 150 bytes.
+    const assertAt = (bytes: number) => assert.ok(over() <= bytes && over() > bytes - 150, `${over()} of ${bytes}`);
+    shard.apply(commands.encodeSetFeatureLevel(level), commands.encodeSetQuota({ maxBytes, whenFull: 'refuse' }));
+    fill((at) => `queues/q/jobs/${at}`);
+    assertAt(0);
+    while (shard.apply(txn(claim(63)))?.kind === 'transaction');
+    assertAt(forClaims);
+    fill((at) => `queues/q/dead/${at}`);
+    assertAt(Math.max(forClaims, forWorkers));
+    shard.apply(commands.encodeRevokeLease(1n), grant);
+    assert.equal(
+      shard.apply(txn({ ...put('lock'), lease: 1n } as Operation))?.kind,
+      level === 5 ? 'transaction' : 'overQuota',
+    );
+  });
+}
+
 test('a claim needs level 5 and disk space, and a bad one is never proposed', () => {
   const longer = (extra: number): Uint8Array => bytes('m/'.padStart(2 + extra));
   checkCommand(
     txn(claim(63, { value: new Uint8Array(1_024), marks: longer(1_024), tries: undefined, namesKey: undefined })),
   );
   const good = txn(claim(1));
-  assert.deepEqual([levelOfCommand(good), needsRoom(good)], [5, true]);
+  assert.deepEqual([levelOfCommand(good), roomNeeded(good)], [5, 'reserve']);
   const wrongFields = [
     { limit: 0 },
     { limit: 64 },

@@ -1,6 +1,7 @@
 /** Executes the `claim` step, after all other steps of its transaction. It writes the marks, the tries, then the names. */
 import { copyBytes, EMPTY_BYTES } from '../../base/bytes.js';
 import type { Execution } from '../execution.js';
+import { WORKERS_RESERVE_LEVEL } from '../feature-level.js';
 import type { OverQuotaOutcome } from '../outcome.js';
 import { RECORD_HEADER_BYTES } from '../record.js';
 import { CLAIM_BYTES_MAX, type ClaimOperation, movedKey, SLASH, successorOf } from './claim.js';
@@ -46,6 +47,7 @@ function* choose({ state, budget, quota }: Execution, claim: ClaimOperation) {
     key === undefined || state.quota === undefined
       ? 0
       : quota.growth(index.locate(key), key.length, valueBytes, itsLease);
+  const reserve = state.featureLevel < WORKERS_RESERVE_LEVEL ? 'lease' : 'claim';
   const search = new UnclaimedSearch(state, claim);
   const chosen: Unclaimed[] = [];
   const triesKeys: Uint8Array[] = [];
@@ -67,7 +69,8 @@ function* choose({ state, budget, quota }: Execution, claim: ClaimOperation) {
     bytes += found.recordBytes + mark.length + value.length + (triesKey?.length ?? 0);
     namesBytes += key.length - prefix.length + 1;
     growth += growthOf(mark, value.length, lease) + growthOf(triesKey, 0, 0n);
-    overQuota = state.quota && quota.refusal(growth + growthOf(namesKey, namesBytes, lease), lease !== 0n);
+    overQuota =
+      state.quota && quota.refusal(growth + growthOf(namesKey, namesBytes, lease), lease === 0n ? 'none' : reserve);
     if (overQuota !== undefined || (chosen.length > 0 && bytes + namesBytes > CLAIM_BYTES_MAX)) {
       search.leave(found);
       break;

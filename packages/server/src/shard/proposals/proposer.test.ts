@@ -32,6 +32,7 @@ function setup(options = { queueBytesMax: 10_000, queueCommandsMax: 100 }, nonce
       return world.isFull;
     },
     hasReserve: false,
+    machine: undefined,
     raw: {
       nonce,
       get unappliedEntries() {

@@ -4,8 +4,9 @@
  *
  * A command that was passed on is never sent again, unless the leader refused it: then it was not proposed.
  */
-import { isPriority } from '@kvorum/core/kv/command-table.js';
+import { isPriority, roomNeeded } from '@kvorum/core/kv/command-table.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
+import type { RoomNeeded } from '@kvorum/core/kv/room.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { ForwardAnswer } from '../../transport/transport.js';
 import { definite, type EndReason, type FailureReason, unknown } from '../outcome.js';
@@ -19,7 +20,7 @@ import {
   type ProposalBatch,
   type ProposalItem,
 } from './leader-entries.js';
-import { type RoomNeeded, roomNeeded } from './room-needed.js';
+import { type GatedReplica, RoomGate } from './room-gate.js';
 import {
   CommandQueue,
   type CommandQueueOptions,
@@ -32,7 +33,7 @@ import {
 type RefusalReason = Extract<ForwardAnswer, { kind: 'refused' }>['reason'];
 
 /** The replica that proposes. */
-export interface ProposingReplica extends Pick<Replica, 'isLeader' | 'leader' | 'isOutOfSpace' | 'hasReserve'> {
+export interface ProposingReplica extends GatedReplica, Pick<Replica, 'isLeader' | 'leader'> {
   readonly raw: Pick<RawNode, 'nonce' | 'unappliedEntries' | 'reportAwaited'>;
   readonly outbox: Pick<Outbox, 'forward' | 'answer'>;
 }
@@ -88,6 +89,7 @@ export class Proposer {
    * one.
    */
   #refuser: number | undefined;
+  readonly #gate = new RoomGate();
   #endReason: EndReason | undefined;
   readonly #replica: ProposingReplica;
   readonly #entries: Pick<LeaderEntries, 'propose'>;
@@ -243,10 +245,10 @@ export class Proposer {
 
   #takeProposable(): QueuedItem[] {
     const items = this.#queue.takeAll().filter((item) => !isLocal(item) || !item.origin.isDone);
-    if (!this.#replica.isOutOfSpace) return items;
-    const allowed: readonly RoomNeeded[] = this.#replica.hasReserve ? ['none', 'reserve'] : ['none'];
+    const passes = this.#gate.passing(this.#replica);
+    if (passes === undefined) return items;
     return items.filter((item) => {
-      if (item.commands.every((command) => allowed.includes(roomNeeded(command)))) return true;
+      if (item.commands.every((command) => passes[roomNeeded(command)])) return true;
       this.#fail(item, 'noSpace');
       return false;
     });
@@ -385,7 +387,8 @@ function groupEnd(commands: readonly PendingCommand[], start: number): number {
   while (end < commands.length && end - start < batchCommandsMax) {
     const command = commands[end]?.bytes ?? noBytes;
     bytes += command.length;
-    kind ??= kindOf(command);
+    // A transaction has to be decoded for its kind, which a command that goes alone does not need.
+    if (end > start) kind ??= kindOf(commands[start]?.bytes ?? noBytes);
     if (end > start && (bytes > batchBytesMax || kindOf(command) !== kind)) break;
     end += 1;
   }

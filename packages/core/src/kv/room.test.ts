@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
-import type { Operation } from '@kvorum/core/kv/transaction.js';
-import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
-import { roomNeeded } from './room-needed.js';
+import { encodeDelete, encodeGrantLease, encodePut } from './command.js';
+import { roomNeeded } from './command-table.js';
+import { withCaller } from './owners.js';
+import type { Operation } from './transaction.js';
+import { encodeTransaction } from './transaction-codec.js';
 
 const value = new Uint8Array();
-const keyOf = (rest: string) => Buffer.from(`shop/queues/mail/${rest}`);
+const keyOf = (rest: string) => new TextEncoder().encode(`shop/queues/mail/${rest}`);
+const stamp = { session: 1, sequence: 1, firstUnacknowledged: 1 };
+const ofUser = (command: Uint8Array) => withCaller(command, { id: 7, isRoot: false });
 const put = (rest: string): Operation => ({ kind: 'put', key: keyOf(rest), value, lease: 0n, ttlMs: undefined });
 const remove: Operation = { kind: 'delete', key: keyOf('jobs/1'), rangeEnd: undefined };
 const range = { prefix: keyOf('jobs/'), marks: keyOf('marks/'), tries: undefined, namesKey: undefined };
@@ -19,13 +22,19 @@ for (const [name, command, expected] of [
   ['a claim', txn([remove, claim(1n)]), 'reserve'],
   ['the take of an old client', txn([put('marks/1'), put('tries/1'), put('active/1')]), 'reserve'],
   ['its look at the queue', encodePut(keyOf('look/now'), value, { ttlMs: 1 }), 'reserve'],
+  ['a look with a lease', ofUser(encodePut(keyOf('look/now'), value, { lease: 1n, session: stamp })), 'reserve'],
+  ['a look that stays', encodePut(keyOf('look/now'), value), 'room'],
+  ['the room for a long reason', encodePut(keyOf('look/1'), keyOf('a'), { lease: 1n }), 'room'],
+  ['the lease of a worker', ofUser(encodeGrantLease(0xf710_0000_0000_0001n, 1)), 'reserve'],
+  ['another lease', encodeGrantLease(0xf720_0000_0000_0001n, 1), 'lease'],
   ['a retry', txn([put('marks/1'), put('uncounted/1')]), 'reserve'],
   ['a dead letter', txn([put('dead/1'), put('oversized/1'), remove]), 'reserve'],
   ['a claim without a lease', txn([claim(0n)]), 'room'],
   ['a put', encodePut(keyOf('marks/1'), value), 'room'],
-  ['a value that is like a look', encodePut(keyOf('a'), keyOf('look/now')), 'room'],
+  ['a value that is like a look', encodePut(keyOf('a'), keyOf('look/now'), { ttlMs: 1 }), 'room'],
   ['a delayed job', txn([put('marks/1'), put('jobs/1')]), 'room'],
   ['a job in the other branch', txn([claim(1n)], [put('jobs/1')]), 'room'],
+  ['a key outside of queues', txn([{ ...put(''), key: new TextEncoder().encode('a/dead/1') } as Operation]), 'room'],
   ['a job of the queue mail/dead', txn([put('dead/jobs/1')]), 'room'],
 ] as const) {
   test(`${name} needs ${expected}`, () => assert.equal(roomNeeded(command), expected));

@@ -1,0 +1,57 @@
+/**
+ * What passes when a disk, the memory or a quota is full. What frees room always does. The workers of a queue must write
+ * in order to empty it, so they have a reserve. They are known by their keys, because released clients do not mark them.
+ *
+ * The state machine checks quotas with {@link roomOfTransaction}, so a change of it needs a new feature level.
+ */
+import { byteAt, readU32 } from '../base/bytes.js';
+import { SLASH } from './claims/claim.js';
+import { FLAG_LEASE, FLAG_SESSION, FLAG_TTL, SESSION_STAMP_BYTES } from './command.js';
+import { bodyStartOf } from './owners.js';
+import { hasOperation, type Operation, storesData, type Transaction } from './transaction.js';
+
+/** `lease` is a grant that may be a worker's: those of earlier versions look like all others. */
+export type RoomNeeded = 'none' | 'reserve' | 'lease' | 'room';
+
+const WORKER_PARTS = ['/marks/', '/tries/', '/active/', '/uncounted/', '/dead/', '/oversized/'];
+/** A worker puts this key, without a value, to learn how far its watch is. */
+const LOOK_KEY_END = '/look/now';
+/** The highest 12 bits of the id that a worker chooses for its lease. */
+const WORKER_LEASE_BITS = 0xf71;
+
+export function roomOfTransaction(transaction: Transaction): RoomNeeded {
+  if (!storesData(transaction)) return 'none';
+  return hasOperation(transaction, addsOtherData) ? 'room' : 'reserve';
+}
+
+/** Of a valid command of that type. A put of an empty value ends with its key, which has its length before it. */
+export function roomOfPut(command: Uint8Array): RoomNeeded {
+  if (!endsAt(command, command.length, LOOK_KEY_END)) return 'room';
+  const flags = byteAt(command, 1);
+  if ((flags & ~FLAG_SESSION) !== FLAG_TTL && (flags & ~FLAG_SESSION) !== FLAG_LEASE) return 'room';
+  const at = bodyStartOf(command) + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES) + 8;
+  return at + 4 + readU32(command, at) === command.length ? 'reserve' : 'room';
+}
+
+/** Likewise. */
+export function roomOfGrant(command: Uint8Array): RoomNeeded {
+  return readU32(command, bodyStartOf(command) + 4) >>> 20 === WORKER_LEASE_BITS ? 'reserve' : 'lease';
+}
+
+function addsOtherData(operation: Operation): boolean {
+  // The marks of a claim without a lease would stay in the reserve for ever.
+  if (operation.kind === 'claim') return operation.lease === 0n;
+  return (operation.kind === 'put' || operation.kind === 'increment') && !isWorkerKey(operation.key);
+}
+
+function isWorkerKey(key: Uint8Array): boolean {
+  const end = key.lastIndexOf(SLASH) + 1;
+  return WORKER_PARTS.some((part) => endsAt(key, end, part)) && key.some((_, at) => endsAt(key, at + 1, 'queues/'));
+}
+
+/** Whether the bytes before `end` are this ASCII text. */
+function endsAt(bytes: Uint8Array, end: number, text: string): boolean {
+  for (let back = 1; back <= text.length; back += 1)
+    if (bytes[end - back] !== text.charCodeAt(text.length - back)) return false;
+  return true;
+}
