@@ -109,7 +109,8 @@ export async function spoolBackup(chunks: AsyncIterable<Uint8Array>, note: (line
   const [key, iv] = [randomBytes(32), randomBytes(16)];
   const [cipher, decipher] = [createCipheriv(SPOOL_CIPHER, key, iv), createDecipheriv(SPOOL_CIPHER, key, iv)];
   const packed = mapChunks(chunks, (chunk) => cipher.update(brotliCompressSync(chunk, fastCompression)));
-  const spool = await new Spooler({ ...env, folder: tmpdir(), leftBytes: SPOOL_LEFT_BYTES, onNoRoom }).read(packed);
+  const roomIn = async (folder: string) => (await env.disk.space(folder)).freeBytes - SPOOL_LEFT_BYTES;
+  const spool = await new Spooler({ ...env, folder: tmpdir(), roomIn, onNoRoom }).read(packed);
   return { ...spool, chunks: mapChunks(spool.chunks, (chunk) => brotliDecompressSync(decipher.update(chunk))) };
 }
 

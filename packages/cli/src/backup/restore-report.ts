@@ -3,7 +3,7 @@ import type { RestoredNode } from '@kvorum/server';
 import { describeSetting, settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
 import { formatAddress } from '@kvorum/server/options/address.js';
-import { counted } from '@kvorum/server/internal/cluster/health/words.js';
+import { counted, inMiB } from '@kvorum/server/internal/cluster/health/words.js';
 import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine, rightsLine } from './backup-report.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 
@@ -44,10 +44,6 @@ export function reportRestore(
     ...nextSteps(nodeId, context),
     ...keyspaceSteps(restored, context),
   ];
-}
-
-function inMiB(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
 }
 
 function keyspaceSteps(restored: RestoredNode, context: RestoreContext): readonly string[] {

@@ -42,7 +42,13 @@ export function tickBudget({ budget, env, loop, options, ports }: NodeParts): vo
 }
 
 /** Whether the node has no room for more data, on its disk or in memory. */
-export function isNodeFull({ budget, storage }: Pick<NodeParts, 'budget' | 'storage'>): boolean {
+export function isNodeFull({
+  budget,
+  storage,
+}: {
+  budget: NodeBudget;
+  storage: { nodeLog: { isNoSpace: boolean } };
+}): boolean {
   return storage.nodeLog.isNoSpace || budget.isMemoryFull;
 }
 

@@ -11,7 +11,7 @@ import type { PeerTransport } from '../transport/peer-transport.js';
 import type { JoinedNode } from './join-cluster.js';
 import type { Lifecycle } from './lifecycle.js';
 import type { NodeSecurity } from './security.js';
-import type { FreeSpace } from './space/free-space.js';
+import type { FreeSpace } from '../storage/free-space.js';
 import type { StartDeps } from './start-deps.js';
 import type { NodeStorage } from './storage.js';
 

@@ -36,7 +36,6 @@ import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 import type { Router } from '../forwarding/router.js';
 import { DiskGuard } from './space/disk-guard.js';
-import { FreeSpace } from './space/free-space.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
@@ -97,7 +96,7 @@ export function createNode(
     { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
   );
   const budget = createBudget({ ...opened, settings: () => membership.registry.local().cluster });
-  const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: new FreeSpace(opened) };
+  const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: opened.storage.space };
   const members = async () => (await cluster.members()).members;
   const ownState: DiskGuard['ownChange'] = (row) => ({ ...diskGuard.ownChange(row), ...repairWait.ownChange() });
   const membership = new NodeMembership({ ...parts, members, ownState, knowsRights: () => rights.local().isKnown });
@@ -111,7 +110,7 @@ export function createNode(
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const base = { ...parts, membership, rights, diskGuard };
   const getAfterDamage: Router['getAfterDamage'] = (...get) => router.getAfterDamage(...get);
-  const served = new ServedShards({ ...base, nodeLog, fail, cluster: forCluster, members, getAfterDamage });
+  const served = new ServedShards({ ...base, fail, cluster: forCluster, members, getAfterDamage });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { peers } = forCluster;
   const replicas: ReplicaSet = new ReplicaSet({ ...parts, directory, served, registry, peers });
@@ -141,7 +140,7 @@ function createUpkeep(
 ): Pick<RunningNode, 'backups' | 'backupSchedule' | 'storeChecker' | 'indexSaver'> {
   const { deps, env, execute, guard, lifecycle, loop, metrics, options, replicas } = node;
   const { nodeId, clusterId, incarnation } = node.data;
-  const { gate } = node.storage;
+  const { gate, space } = node.storage;
   const isFull = () => isNodeFull(node);
   const { registry } = node.membership;
   const { backupDir, dataDir } = options;
@@ -152,6 +151,7 @@ function createUpkeep(
     execute,
     guard,
     isFull,
+    space,
     replicas,
     nodeId,
     clusterId,
@@ -162,12 +162,12 @@ function createUpkeep(
     dataDir,
   };
   const backups = createBackupService({ ...forBackups, peers: forCluster.peers }, options);
-  const forSchedule = { ...env, nodeId, incarnation, options, isReady, open: () => backups.open({}, 'local') };
-  const forStores = { ...env, loop, fail: lifecycle.fail, gate, metrics: metrics.store };
+  const forSchedule = { ...env, nodeId, incarnation, options, space, isReady, open: () => backups.open({}, 'local') };
+  const forStores = { ...env, loop, fail: lifecycle.fail, gate, space, metrics: metrics.store };
   return {
     backups,
     backupSchedule: backupDir === undefined ? undefined : new BackupSchedule(forSchedule, backupDir),
     storeChecker: new StoreChecker(forStores, deps.checkPace),
-    indexSaver: new IndexSaver(forStores, options.diskReserveBytes, deps.savePace),
+    indexSaver: new IndexSaver(forStores, deps.savePace),
   };
 }

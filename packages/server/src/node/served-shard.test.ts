@@ -36,7 +36,7 @@ async function keyspacesOfNode(t: TestContext) {
     options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },
     loop,
     metrics: createNodeMetrics(),
-    nodeLog: { isNoSpace: false },
+    storage: { nodeLog: { isNoSpace: false } },
     fail: assert.ifError,
     cluster: cluster.partsOf(1),
     members: async () => (await cluster.service(1).members()).members,

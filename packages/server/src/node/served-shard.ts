@@ -18,6 +18,7 @@ import { ShardKvService } from '../service/shard-kv-service.js';
 import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
+import { isNodeFull } from './budget.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import type { Router } from '../forwarding/router.js';
@@ -25,7 +26,7 @@ import type { Router } from '../forwarding/router.js';
 export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs' | 'storage'>;
-  readonly nodeLog: { readonly isNoSpace: boolean };
+  readonly storage: { readonly nodeLog: { readonly isNoSpace: boolean } };
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
   readonly getAfterDamage: Router['getAfterDamage'];
@@ -52,7 +53,7 @@ export class ServedShard {
   readonly #placed: Replica | undefined;
 
   constructor(name: string, shard: number, deps: ServedShardDeps, watchTotals: WatchTotals, placed?: PlacedParts) {
-    const { cluster, env, fail, loop, membership, metrics, nodeLog, options } = deps;
+    const { cluster, env, fail, loop, membership, metrics, options } = deps;
     const { clock, log, random } = env;
     this.name = name;
     this.shard = shard;
@@ -82,8 +83,7 @@ export class ServedShard {
       members,
       call: (...call) => cluster.peers.call(...call),
       neededFrom: (revision) => {
-        const isFull = nodeLog.isNoSpace || deps.budget.isMemoryFull || this.voterSpace.refusal !== undefined;
-        if (isFull) this.service.held.forgetIdle();
+        if (isNodeFull(deps) || this.voterSpace.refusal !== undefined) this.service.held.forgetIdle();
         return this.service.neededFrom(revision);
       },
     });
@@ -120,8 +120,8 @@ export class ServedShard {
     );
   }
 
-  #shareToCompact({ budget, nodeLog }: ServedShardDeps, machine: StateMachine): number {
-    if (nodeLog.isNoSpace) return 1;
+  #shareToCompact({ budget, storage }: ServedShardDeps, machine: StateMachine): number {
+    if (storage.nodeLog.isNoSpace) return 1;
     const ownShare = budget.historyBytesOf(machine) / budget.bytesOf(machine);
     const all = this.voterSpace.shortages.concat(budget.shortage ?? []);
     return Math.max(0, ...all.map((shortage) => (shortage === undefined ? 1 : shareToCompact(shortage, ownShare))));

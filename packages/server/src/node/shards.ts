@@ -49,7 +49,7 @@ export async function openShards(parts: ShardsDeps): Promise<void> {
     if (opened.mustRepairWal) repairs.push(repairOf(shard, opened));
     loop.add(createReplica(parts, { shard, store, opened }));
   }
-  parts.budget.count(loop.all);
+  parts.budget.count([...loop.all]);
   // The log is repaired from the stores before the node takes part.
   await appendAll(storage.nodeLog, repairs);
   await storage.hasStarted();

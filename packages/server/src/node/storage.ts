@@ -14,6 +14,7 @@ import type { NodeData } from './node-data.js';
 import type { StartDeps } from './start-deps.js';
 import { MemoryNodeLog, type NodeLog } from '../shard/log/node-log.js';
 import { DataDirectoryError, STARTED } from '../storage/directory/data-directory.js';
+import { FreeSpace } from '../storage/free-space.js';
 import { FlushGate } from '../storage/stores/flush-gate.js';
 import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
 import { MemoryShardStores } from '../storage/stores/memory-shard-stores.js';
@@ -40,6 +41,7 @@ export interface NodeStorage {
    */
   hasStarted(): Promise<void>;
   readonly stores: ShardStores;
+  readonly space: FreeSpace;
   /** At most one flush at a time per node. */
   readonly gate: FlushGate;
   /** Log first, so that no flush is ahead of it; then stores and data directory. Idempotent. */
@@ -65,7 +67,8 @@ export async function openNodeStorage(
 ): Promise<NodeStorage> {
   const { disk, log, failpoints, runSubprocess } = env;
   const { paths } = data.directory;
-  if (paths === undefined) return openMemory(env, data);
+  const space = new FreeSpace(disk, options, paths?.wal);
+  if (paths === undefined) return openMemory(env, data, space);
   try {
     const walOptions = {
       segmentBytes: options.walSegmentBytes,
@@ -82,7 +85,7 @@ export async function openNodeStorage(
     const walDeps = { ...env, metrics, unusedStoreBytes: () => stores.unusedBytes };
     const events = { onFailure: fail, onSpace: () => undefined };
     const { wal, recovered } = await openWal(walDeps, paths.wal, walOptions, events);
-    const rewriter = new StoreRewriter({ ...env, stores, gate, fail }, paths.stores, options.diskReserveBytes, rewrite);
+    const rewriter = new StoreRewriter({ ...env, stores, space, gate, fail }, paths.stores, rewrite);
     rewriter.start();
     return {
       nodeLog: wal,
@@ -101,6 +104,7 @@ export async function openNodeStorage(
         if (!hasStarted) await replaceFile(env, startedFile, encodeChecksummed({ format: 1 }), 'identity');
       },
       stores,
+      space,
       gate,
       close: closeOnce([() => wal.close(), () => rewriter.close(), () => stores.close(), () => data.close()]),
     };
@@ -132,7 +136,7 @@ function missingLog(path: string): DataDirectoryError {
   return new DataDirectoryError('DATA_DIR_DAMAGED', directoryOf(path), message);
 }
 
-function openMemory(env: Env, data: NodeData): NodeStorage {
+function openMemory(env: Env, data: NodeData, space: FreeSpace): NodeStorage {
   const stores = new MemoryShardStores();
   return {
     nodeLog: new MemoryNodeLog(env.clock),
@@ -141,6 +145,7 @@ function openMemory(env: Env, data: NodeData): NodeStorage {
     takeRest: () => new Map(),
     hasStarted: () => Promise.resolve(),
     stores,
+    space,
     gate: new FlushGate(),
     close: closeOnce([() => stores.close(), () => data.close()]),
   };

@@ -6,8 +6,10 @@
  * name and ids. The number says which is older, because a clock can jump.
  */
 import { KvorumError } from '@kvorum/protocol';
+import { inMiB } from '../cluster/health/words.js';
 import type { Disk, DiskFile } from '../env/disk.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import type { FreeSpace } from '../storage/free-space.js';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../storage/snapshots/snapshot-format.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 
@@ -15,13 +17,12 @@ const UNFINISHED = '.part';
 /** One sync of a whole large file would keep the disk from the log for too long. */
 const SYNC_BYTES = 16 * 1024 * 1024;
 
-type SpaceOptions = Pick<ResolvedNodeOptions, 'diskReserveBytes' | 'walSegmentBytes'>;
-
 export interface BackupFolderDeps {
   readonly disk: Disk;
+  readonly space: FreeSpace;
   readonly nodeId: number;
   readonly incarnation: string;
-  readonly options: SpaceOptions & Pick<ResolvedNodeOptions, 'clusterName' | 'dataDir' | 'storage'>;
+  readonly options: Pick<ResolvedNodeOptions, 'clusterName' | 'dataDir' | 'storage'>;
 }
 
 export interface SavedBackup {
@@ -29,11 +30,6 @@ export interface SavedBackup {
   readonly number: number;
   /** When it began. */
   readonly wallMs: number;
-}
-
-/** What backups leave free on the data's disk, so that the node goes on writing. */
-export function bytesToLeave({ diskReserveBytes, walSegmentBytes }: SpaceOptions): number {
-  return Math.max(2 * diskReserveBytes, diskReserveBytes + 2 * walSegmentBytes);
 }
 
 /** One call at a time. It never touches the files of others. */
@@ -109,12 +105,11 @@ export class BackupFolder {
    * has room, they don't, or there is enough.
    */
   async #requireRoom(bytes: number, fileBytes: number): Promise<void> {
-    const { disk, options } = this.#deps;
+    const { options, space } = this.#deps;
     if (options.storage === 'memory') return;
-    const leftBytes = bytesToLeave(options) + fileBytes;
     for (const path of [options.dataDir, this.#path])
-      if ((await disk.space(path)).freeBytes - bytes >= leftBytes) return;
-    const problem = `it would leave the data less than ${Math.ceil(leftBytes / 2 ** 20)} MiB of free disk space`;
+      if ((await space.roomAbove('backup', path)) >= bytes + fileBytes) return;
+    const problem = `it would leave the data less than ${inMiB(space.bytesAt('backup') + fileBytes)} of free disk space`;
     throw new KvorumError('NO_SPACE', `${problem}; free some space, or move backupDir to another disk`);
   }
 }

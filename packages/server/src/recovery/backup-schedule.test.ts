@@ -10,6 +10,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { resolveOptions } from '../options/resolve-options.js';
+import { FreeSpace } from '../storage/free-space.js';
 import { BackupSchedule } from './backup-schedule.js';
 
 const whole = readFileSync(new URL('../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
@@ -21,6 +22,8 @@ class Rig extends ManualClock {
   disk = new MemoryDisk();
   jumpMs = 0;
   isReady = true;
+  /** What a running copy has yet to write. */
+  promisedBytes = 0;
   rest = (): Uint8Array => whole.subarray(100);
 
   override wallMs(): number {
@@ -31,7 +34,12 @@ class Rig extends ManualClock {
     const options = resolveOptions({ backupEvery: '10m', backupKeep: 2, ...given });
     const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
     const env = { clock: this, disk: this.disk, log: silentLog };
-    const deps = { ...env, options, open, nodeId: 1, incarnation, isReady: () => this.isReady };
+    const space = new FreeSpace(this.disk, options, options.dataDir);
+    void space.keepFor(
+      () => this.promisedBytes,
+      () => new Promise(() => undefined),
+    );
+    const deps = { ...env, options, space, open, nodeId: 1, incarnation, isReady: () => this.isReady };
     const schedule = new BackupSchedule(deps, 'saved');
     schedule.start();
     await new Promise(setImmediate);
@@ -128,6 +136,19 @@ test('backups go to another disk when the data has no room, and need no reserve 
     rig.disk.space = async (path) => ({ freeBytes: path === small ? MIB : 900 * MIB, totalBytes: 1000 * MIB });
     await rig.start({ dataDir: 'data' });
     assert.equal(await rig.after(0), '1');
+  }
+});
+
+test('a backup leaves the room that a running copy needs', async () => {
+  for (const [promisedMiB, saved] of [
+    [387, '1'],
+    [388, ''],
+  ] as const) {
+    const rig = new Rig();
+    rig.disk.space = async () => ({ freeBytes: 900 * MIB, totalBytes: 1000 * MIB });
+    rig.promisedBytes = promisedMiB * MIB;
+    await rig.start();
+    assert.equal(await rig.after(0), saved);
   }
 });
 

@@ -3,7 +3,7 @@ import type { Env } from '../env/env.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { Call } from '../service/execute.js';
 import type { Backup, BackupOptions } from '../service/kv-service.js';
-import { bytesToLeave } from './backup-folder.js';
+import type { FreeSpace } from '../storage/free-space.js';
 import { type BackupDeps, openBackup } from './open-backup.js';
 import { type RecoverDeps, type RecoverOptions, recoverKeyspace, surveyKeyspace } from './recover-keyspace.js';
 import type { KeyspaceRecovery } from './recovery-plan.js';
@@ -22,7 +22,9 @@ export interface NodeBackups extends BackupService {
   close(): void;
 }
 
-type Deps = Omit<BackupDeps, 'spooler' | 'running'> & RestoreDeps & RecoverDeps & { readonly env: Env };
+type Deps = Omit<BackupDeps, 'spooler' | 'running'> &
+  RestoreDeps &
+  RecoverDeps & { readonly env: Env; readonly space: FreeSpace };
 
 export function createBackupService(deps: Deps, nodeOptions: ResolvedNodeOptions): NodeBackups {
   const { env } = deps;
@@ -30,7 +32,7 @@ export function createBackupService(deps: Deps, nodeOptions: ResolvedNodeOptions
   const spooler = new Spooler({
     ...env,
     folder: nodeOptions.storage === 'disk' ? nodeOptions.dataDir : undefined,
-    leftBytes: bytesToLeave(nodeOptions),
+    roomIn: (folder) => deps.space.roomAbove('backup', folder),
     onNoRoom: (cause) =>
       env.log.info('no room for a temporary copy of a shard, so the backup fails if its replica stops', { cause }),
   });

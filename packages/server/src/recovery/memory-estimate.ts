@@ -3,12 +3,11 @@ import { KeyValueReader } from '@kvorum/core/kv/key-value.js';
 import { RECORD_HEADER_BYTES, recordDeadline, RecordLinks } from '@kvorum/core/kv/record.js';
 import { isSideRow } from '@kvorum/core/kv/side-row.js';
 import { planMemory } from '../shard/memory-plan.js';
+import { memoryLevels } from '../shard/node-budget.js';
 
 /** A session counts more, and a lease less. */
 const SIDE_ROW_BYTES = 256;
 const STEP_BYTES = 64 * 2 ** 20;
-/** From this part of the memory for keys, a node warns. */
-const WARNING_SHARE = 0.8;
 
 export class MemoryEstimate {
   keyBytes = 0;
@@ -32,7 +31,7 @@ export class MemoryEstimate {
   /** The `memoryBytes` with which one node holds all these keys without a warning. */
   get nodeBytes(): number {
     let memoryBytes = 4 * STEP_BYTES;
-    while (WARNING_SHARE * planMemory({}, { memoryBytes, storage: 'disk' }).data < this.keyBytes)
+    while (memoryLevels.near * planMemory({}, { memoryBytes, storage: 'disk' }).data < this.keyBytes)
       memoryBytes += STEP_BYTES;
     return memoryBytes;
   }

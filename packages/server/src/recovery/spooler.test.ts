@@ -11,7 +11,8 @@ async function setUp(folder?: string) {
   await disk.makeDir('tmp');
   const seen = { reads: 0, reason: '' };
   const onNoRoom = (reason: string) => (seen.reason = reason);
-  const spooler = new Spooler({ disk, random: createSeededRandom(1), folder, leftBytes: 10 * MIB, onNoRoom });
+  const roomIn = async (path: string) => (await disk.space(path)).freeBytes - 10 * MIB;
+  const spooler = new Spooler({ disk, random: createSeededRandom(1), folder, roomIn, onNoRoom });
   async function* stream(mebibytes: number, error?: Error): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < mebibytes; at += 1) yield new Uint8Array(MIB).fill((seen.reads += 1));
     if (error !== undefined) throw error;

@@ -19,8 +19,8 @@ export interface SpoolerDeps {
   readonly random: Random;
   /** Undefined: only memory. */
   readonly folder: string | undefined;
-  /** A spool takes at most half of the free space above this. */
-  readonly leftBytes: number;
+  /** How much may still be written there. A spool takes at most half of what it has found. */
+  readonly roomIn: (folder: string) => Promise<number>;
   readonly onNoRoom: (reason: string) => void;
 }
 
@@ -90,7 +90,7 @@ class StoredChunks {
 
   /** Resolves with the reason if the chunk was not stored. */
   async add(chunk: Uint8Array): Promise<string | undefined> {
-    const { disk, folder, leftBytes, random } = this.#deps;
+    const { disk, folder, roomIn, random } = this.#deps;
     this.#bytes += chunk.length;
     if (this.#bytes <= (folder === undefined ? MEMORY_BYTES_WITHOUT_FOLDER : MEMORY_BYTES)) {
       this.#inMemory.push(chunk);
@@ -98,7 +98,7 @@ class StoredChunks {
     }
     if (folder === undefined) return 'it is too large for memory';
     try {
-      const roomBytes = (await disk.space(folder)).freeBytes - chunk.length - leftBytes;
+      const roomBytes = (await roomIn(folder)) - chunk.length;
       if (this.#fileBytes + chunk.length > roomBytes) return `too little free space in ${folder}`;
       if (this.#file === undefined) {
         this.#file = await disk.open(`${folder}/.kvorum-${Buffer.from(random.bytes(16)).toString('hex')}`, 'create');

@@ -53,7 +53,7 @@ const RESERVE_FROM_MAX = 2;
 const FLUSHING_REPLICAS = 2;
 
 /** As multiples of the memory for data. */
-const levels = {
+export const memoryLevels = {
   /** `health` warns, and history goes early where that helps. */
   near: 0.8,
   /** A full node counts as full down to here, so that votes and replicas do not move back and forth. */
@@ -113,6 +113,11 @@ export class NodeBudget {
     return this.#isMemoryFull;
   }
 
+  /** Since the memory became full. */
+  get grownBytes(): number {
+    return this.#dataBytes - this.#fullAtBytes;
+  }
+
   get hasReserve(): boolean {
     return this.#reserveLeft() > 0;
   }
@@ -142,26 +147,28 @@ export class NodeBudget {
   }
 
   /** What data can still grow by until it reaches the level. */
-  roomBelow(level: keyof typeof levels): number {
-    return levels[level] * this.plan.data - this.#dataBytes;
+  roomBelow(level: keyof typeof memoryLevels): number {
+    return memoryLevels[level] * this.plan.data - this.#dataBytes;
   }
 
   /** Call it with every tick. */
-  count(replicas: Iterable<{ readonly machine: StateMachine | undefined; readonly isLeader?: boolean }>): void {
+  count(replicas: readonly { readonly machine: StateMachine | undefined; readonly isLeader?: boolean }[]): void {
     this.#dataBytes = this.splitBytes;
-    this.#historyBytes = 0;
     let open = 0;
-    for (const { machine, isLeader } of replicas) {
+    for (const { machine } of replicas) {
       if (machine === undefined) continue;
       open += 1;
       this.#dataBytes += this.bytesOf(machine);
-      // Other leaders hear of a shortage only when it stops their writes.
-      if (isLeader || this.#isMemoryFull) this.#historyBytes += this.historyBytesOf(machine);
     }
     const mayRise = !this.#isMemoryFull || open > this.#openMax;
     if (mayRise || this.#dataBytes < this.#fullAtBytes) this.#fullAtBytes = this.#dataBytes;
     this.#openMax = Math.max(open, this.#openMax);
     this.#isMemoryFull = this.roomBelow(this.#isMemoryFull ? 'recovered' : 'full') <= 0;
+    this.#historyBytes = 0;
+    if (this.roomBelow('near') > 0) return;
+    // Other leaders hear of a shortage only when it stops their writes.
+    for (const { machine, isLeader } of replicas)
+      if (machine !== undefined && (isLeader || this.#isMemoryFull)) this.#historyBytes += this.historyBytesOf(machine);
   }
 
   /** What one replica counts. */

@@ -115,3 +115,8 @@ export interface StoreKind {
   /** A program that reads the store in the given directory, if damaged data may end the process (opening-mark.ts). */
   readonly readProgram?: URL | undefined;
 }
+
+/** About the size of a copy of the store. */
+export function usedBytes(store: Pick<RevisionStore, 'sizeBytes' | 'unusedBytes'>): number {
+  return Math.max(0, store.sizeBytes() - store.unusedBytes());
+}

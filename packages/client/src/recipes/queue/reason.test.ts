@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { REASON_CHARACTERS_MAX, reasonOf } from './reason.js';
+import { REASON_CHARACTERS_MAX, reasonOf, shortReason } from './reason.js';
 
 test('a reason names what went wrong, whatever was thrown', () => {
   const refused = new Error('connect ECONNREFUSED');
@@ -32,4 +32,14 @@ test('a reason names what went wrong, whatever was thrown', () => {
     ['x'.repeat(REASON_CHARACTERS_MAX + 1), `${'x'.repeat(REASON_CHARACTERS_MAX - 1)}…`],
   ];
   for (const [thrown, reason] of cases) assert.equal(reasonOf(thrown), reason);
+});
+
+test('a short reason has at most 40 bytes as JSON, and no half characters', () => {
+  const reasons = ['x'.repeat(40), 'x'.repeat(41), '😀'.repeat(30), '"'.repeat(21)];
+  assert.deepEqual(reasons.map(shortReason), [
+    reasons[0],
+    `${'x'.repeat(37)}…`,
+    `${'😀'.repeat(9)}…`,
+    `${'"'.repeat(18)}…`,
+  ]);
 });

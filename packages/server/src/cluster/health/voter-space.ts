@@ -194,7 +194,8 @@ export function isQuorumShort(
 
 /** Undefined if the node did not answer. Older versions do not report it, and count as having space. */
 function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
-  return answer === undefined || 'error' in answer ? undefined : answer.stats.isNoSpace !== true;
+  const stats = statsOf(answer);
+  return stats && stats.isNoSpace !== true;
 }
 
 function statsOf(answer: NodeAnswer | undefined) {

@@ -46,6 +46,11 @@ export function counted(count: number, what: string): string {
   return `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
 }
 
+/** Rounded up. */
+export function inMiB(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20).toLocaleString('en-US')} MiB`;
+}
+
 /** `a, b or c`. */
 export function listed(words: readonly string[], last: string): string {
   const [end = ''] = words.slice(-1);

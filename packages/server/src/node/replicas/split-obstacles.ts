@@ -3,7 +3,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { splitsToTarget } from '../../placement/splits.js';
 import type { ShardRow, SplitObstacle } from '../../registry/placement.js';
 import type { Replica } from '../../shard/replica.js';
-import type { ShardStore } from '../../storage/stores/shard-stores.js';
+import { usedBytes } from '../../storage/revision-store.js';
 import type { ShardsDeps } from '../shards.js';
 
 /** A copy begins only if the shard could grow by this factor meanwhile. */
@@ -48,7 +48,7 @@ export class SplitObstacles {
   /** After the seal, the keys are unavailable without the copy, so it may use reserves, and goes before other copies. */
   beforeCopy(parent: Replica, machine: StateMachine): SplitObstacle | undefined {
     const { budget, space } = this.#deps;
-    const bytes = usedBytes(parent.state.store);
+    const bytes = usedBytes(parent.state.store.store);
     if (machine.isSealed) return space.isBelow('catchUp', bytes) ? 'disk' : undefined;
     if (space.isBelow('newReplica', GROWTH * bytes + space.promisedBytes)) return 'disk';
     return budget.roomBelow('recovered') < GROWTH * budget.bytesOf(machine) ? 'memory' : undefined;
@@ -87,8 +87,4 @@ export class SplitObstacles {
     const { targetShards } = registry.local().placement.keyspaces.get(keyspace) ?? {};
     return JSON.stringify([loop.shard(id)?.machine?.quota, targetShards]);
   }
-}
-
-export function usedBytes({ store }: Pick<ShardStore, 'store'>): number {
-  return store.sizeBytes() - store.unusedBytes();
 }

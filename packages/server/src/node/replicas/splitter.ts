@@ -15,11 +15,11 @@ import { logEvents } from '../../shard/log-events.js';
 import type { Replica } from '../../shard/replica.js';
 import { SplitCopy } from '../../shard/state/split-copy.js';
 import { isStoreDamage } from '../../shard/state-comparison/corruption-guard.js';
-import { StoreError } from '../../storage/revision-store.js';
+import { StoreError, usedBytes } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import { machineOptions, type RestoredShard, type ShardsDeps } from '../shards.js';
 import type { ReplicaStorage } from './replica-storage.js';
-import { SplitObstacles, usedBytes } from './split-obstacles.js';
+import { SplitObstacles } from './split-obstacles.js';
 
 /** Election timeouts without a leader after which a voter gives up its copy. */
 const SILENT_TIMEOUTS = 5;
@@ -164,7 +164,7 @@ export class Splitter {
     const fields = { keyspace: row.keyspace, shard: row.id, children: children.map(({ id }) => id).join(', ') };
     const startMs = env.clock.nowMs();
     env.log.info('splitting a shard', { event: logEvents.splitStarted, ...fields, keys: machine.keyCount });
-    const bytes = usedBytes(parent.state.store);
+    const bytes = usedBytes(parent.state.store.store);
     const states = await space
       .keepFor(
         () => bytesLeft(job, bytes),
@@ -275,7 +275,7 @@ export class Splitter {
 /** What a copy of this size has yet to write. */
 function bytesLeft({ copy, stores }: Job, bytes: number): number {
   try {
-    return copy.isNear ? 0 : [...stores.values()].reduce((left, store) => left - usedBytes(store), bytes);
+    return copy.isNear ? 0 : [...stores.values()].reduce((left, { store }) => left - usedBytes(store), bytes);
   } catch (error) {
     // The copy is about to end with the same error.
     if (error instanceof StoreError) return 0;

@@ -3,7 +3,7 @@
  * to other nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends
  * on it.
  */
-import { counted } from '../../cluster/health/words.js';
+import { counted, inMiB } from '../../cluster/health/words.js';
 import { isFull } from '../../placement/node-choice.js';
 import type { NodeChange } from '../../registry/changes.js';
 import { SYSTEM_SHARD } from '../../registry/placement.js';
@@ -11,9 +11,9 @@ import type { NodeRow } from '../../registry/registry.js';
 import { hasMajorityWithout } from '../../shard/configuration/membership.js';
 import type { IntakeLimit } from '../../shard/intake.js';
 import type { Replica } from '../../shard/replica.js';
+import type { FreeSpace } from '../../storage/free-space.js';
 import { isNodeFull } from '../budget.js';
 import type { NodeParts } from '../node-parts.js';
-import { type FreeSpace, inMiB } from './free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
 
@@ -47,8 +47,6 @@ export class DiskGuard {
   #isShort = false;
   #knowsFullNode = false;
   #wasMemoryFull = false;
-  /** What the data counted when the memory became full. */
-  #fullAtBytes = 0;
   /** The replicas that are behind would fit into memory once they have caught up. */
   #wouldFit = false;
   #askAtMs = Number.NEGATIVE_INFINITY;
@@ -115,7 +113,6 @@ export class DiskGuard {
     const { budget, env, lifecycle, loop } = this.#deps;
     if (budget.isMemoryFull !== this.#wasMemoryFull) {
       this.#wasMemoryFull = budget.isMemoryFull;
-      this.#fullAtBytes = budget.dataBytes;
       this.#wouldFit = false;
       const fields = { usedBytes: budget.dataBytes, limitBytes: budget.plan.data };
       if (budget.isMemoryFull) env.log.warn(MEMORY_FULL, fields);
@@ -152,7 +149,7 @@ export class DiskGuard {
     }
     // It may have missed more than fits. It can always try with half of the disk space that was left.
     const isDiskUsedUp = isNoSpace && this.#space.isBelow('last') && bytes < (this.#behind.get(replica) ?? 0) / 2;
-    const mayGrow = this.#wouldFit && budget.dataBytes < this.#fullAtBytes + CATCH_UP_SHARE * budget.plan.data;
+    const mayGrow = this.#wouldFit && budget.grownBytes < CATCH_UP_SHARE * budget.plan.data;
     return isDiskUsedUp || (budget.roomBelow('last') < 0 && !mayGrow) ? 'essential' : 'everything';
   }
 

@@ -4,13 +4,13 @@ import { setImmediate } from 'node:timers/promises';
 import { DiskError } from '../../env/disk.js';
 import { encodeSnapshotSize } from '../../shard/snapshots/snapshot-size.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
-import { FreeSpace } from './free-space.js';
+import { FreeSpace } from '../../storage/free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 
 function copiesAt(nowMs: () => number) {
   const placement = { shards: new Map([[2, { keyspace: 'a', wanted: [] }]]), keyspaces: new Map([['a', {}]]) };
   const deps = {
-    data: { directory: { paths: {} } },
+    data: {},
     env: { clock: { nowMs }, disk: { space: async () => ({ freeBytes: 100 }) }, log: { warn: () => undefined } },
     budget: { roomBelow: () => Number.POSITIVE_INFINITY },
     loop: { shard: () => undefined },
@@ -18,7 +18,7 @@ function copiesAt(nowMs: () => number) {
     storage: { nodeLog: { isNoSpace: false } },
     registry: { local: () => ({ placement }) },
   } as unknown as IncomingCopiesDeps;
-  const space = new FreeSpace(deps);
+  const space = new FreeSpace(deps.env.disk, deps.options, 'wal');
   return { copies: new IncomingCopies(deps, space), space };
 }
 

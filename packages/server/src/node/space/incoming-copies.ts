@@ -2,16 +2,17 @@
  * Decides which snapshots a node takes. It refuses one that does not fit before it stores any data, and waits longer after
  * each move that fails. The shards of a keyspace have about the same size, so it waits by keyspace.
  */
+import { inMiB } from '../../cluster/health/words.js';
 import { isDiskFull } from '../../env/disk.js';
 import { isPlaced, knownVoters, SYSTEM_SHARD } from '../../registry/placement.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { ReceiveSnapshot } from '../../shard/peer-inbox.js';
 import { snapshotSizeOf } from '../../shard/snapshots/snapshot-size.js';
+import type { FreeSpace, SpaceLevel } from '../../storage/free-space.js';
 import { StoreError } from '../../storage/revision-store.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import type { NodeParts } from '../node-parts.js';
-import { type FreeSpace, inMiB, type SpaceLevel } from './free-space.js';
 import { askMemory, type MemoryRoomDeps } from './memory-room.js';
 
 export interface IncomingCopiesDeps

@@ -1,14 +1,13 @@
 /** Whether the copies that other nodes have of a shard would fit into this node's memory, and what to say if it is full. */
 import { LEASE_BYTES } from '@kvorum/core/kv/lifetimes.js';
 import type { PeersPart } from '../../cluster/cluster-parts.js';
-import { START_WORKERS } from '../../cluster/health/words.js';
+import { inMiB, START_WORKERS } from '../../cluster/health/words.js';
 import { healthCall, snapshotCall } from '../../membership/calls/call-table.js';
 import type { Rights } from '../../rights/rights.js';
 import type { NodeBudget } from '../../shard/node-budget.js';
 import type { Replica } from '../../shard/replica.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { largestUser } from '../largest-user.js';
-import { inMiB } from './free-space.js';
 
 const ANSWER_MS_MAX = 2_000;
 

@@ -65,10 +65,7 @@ export const PROPOSE_BYTES_MAX = 16 * 1024 * 1024;
  */
 export const KEPT_ENTRIES_MAX = 1_000;
 
-/**
- * One per replica. Every command gets exactly one result; every forwarded request gets one answer, or loses its
- * connection.
- */
+/** One per replica. Each command gets exactly one result; each forwarded request one answer, or loses its connection. */
 export class Proposer {
   readonly placed = new PlacedCommands();
   readonly #queue: CommandQueue<QueuedItem>;

@@ -1,8 +1,9 @@
 /** Saves the key indexes of large shards now and then, in short steps while they go on (docs/adr/saved-index.md). */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { type Disk, DiskError } from '../../env/disk.js';
+import { DiskError } from '../../env/disk.js';
 import type { Clock, Log } from '../../env/env.js';
+import type { FreeSpace } from '../../storage/free-space.js';
 import type { IndexSource, SavedIndex } from '../../storage/stores/saved-index.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import type { Replica } from '../replica.js';
@@ -29,7 +30,7 @@ const RETRY_LOOKS = 60;
 
 export interface IndexSaverDeps {
   readonly clock: Clock;
-  readonly disk: Disk;
+  readonly space: FreeSpace;
   readonly log: Log;
   readonly loop: Pick<ShardLoop, 'all'>;
   /** Stops the node. */
@@ -39,16 +40,13 @@ export interface IndexSaverDeps {
 /** One per node. */
 export class IndexSaver {
   readonly #deps: IndexSaverDeps;
-  readonly #reserveBytes: number;
   readonly #pace: SavePace;
   readonly #pauses: Pauses;
   readonly #recordsAtSave = new WeakMap<StateMachine, number>();
   readonly #retryAtMs = new WeakMap<Replica, number>();
 
-  /** @param reserveBytes disk space that must stay free */
-  constructor(deps: IndexSaverDeps, reserveBytes: number, pace = DEFAULT_PACE) {
+  constructor(deps: IndexSaverDeps, pace = DEFAULT_PACE) {
     this.#deps = deps;
-    this.#reserveBytes = reserveBytes;
     this.#pace = pace;
     this.#pauses = new Pauses(deps.clock);
   }
@@ -114,8 +112,7 @@ export class IndexSaver {
 
   /** The file is about as large as the index in memory. */
   async #hasRoom({ directory }: SavedIndex, machine: StateMachine): Promise<boolean> {
-    const { freeBytes } = await this.#deps.disk.space(directory);
-    return freeBytes >= this.#reserveBytes + 2 * machine.indexBytes;
+    return (await this.#deps.space.roomAbove('full', directory)) >= 2 * machine.indexBytes;
   }
 
   async *#parts(replica: Replica, machine: StateMachine, generation: number): IndexSource {

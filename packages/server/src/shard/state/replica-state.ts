@@ -7,7 +7,7 @@ import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import { COMPACT_SLICE_RECORDS_MAX, type StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { FlushPolicy } from '../../storage/stores/flush-policy.js';
 import { Flusher } from '../../storage/stores/flusher.js';
-import type { StoreSnapshot } from '../../storage/revision-store.js';
+import { type StoreSnapshot, usedBytes } from '../../storage/revision-store.js';
 import { type StepLimits, StoreCheck } from '../../storage/stores/store-check.js';
 import type { Resources } from '../node-budget.js';
 import type { Replica } from '../replica.js';
@@ -100,8 +100,7 @@ export class ReplicaState {
   openSnapshot(): { readonly source: StoreSnapshot; readonly storeBytes: number } | undefined {
     if (this.#machine === undefined) return undefined;
     const { store } = this.#deps.store;
-    const storeBytes = Math.max(0, store.sizeBytes() - store.unusedBytes());
-    return { source: store.openSnapshot(), storeBytes };
+    return { storeBytes: usedBytes(store), source: store.openSnapshot() };
   }
 
   /** The running check of the store. A snapshot that replaces the store ends it. */

@@ -10,6 +10,7 @@ import { ManualClock } from '../../env/testing/manual-clock.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
+import { FreeSpace } from '../free-space.js';
 import { FlushGate } from './flush-gate.js';
 import { lmdbStoreKind } from './lmdb-revision-store.js';
 import { MemoryStoreDisk } from './memory-revision-store.js';
@@ -31,6 +32,7 @@ class World {
   readonly failures: Error[] = [];
   readonly stores: StoreGenerations;
   readonly rewriter: StoreRewriter;
+  readonly space: FreeSpace;
   /** Rows after each commit, by its number. */
   readonly states: ReadonlyMap<string, number>[] = [new Map()];
   /** Commits that have resolved. */
@@ -49,8 +51,9 @@ class World {
     const log: Log = { ...silentLog, info, warn };
     this.stores = new StoreGenerations({ ...deps, gate, log }, path);
     const fail = (error: Error) => void this.failures.push(error);
-    const rewriterDeps = { clock, disk: deps.disk, log, stores: this.stores, gate, fail };
-    this.rewriter = new StoreRewriter(rewriterDeps, path, reserveBytes, { ...options, sliceRows });
+    this.space = new FreeSpace(deps.disk, { diskReserveBytes: reserveBytes, walSegmentBytes: 0 }, path);
+    const rewriterDeps = { clock, space: this.space, log, stores: this.stores, gate, fail };
+    this.rewriter = new StoreRewriter(rewriterDeps, path, { ...options, sliceRows });
     this.rewriter.start();
   }
 
@@ -228,6 +231,26 @@ test('a rewrite needs free space besides half of the reserve, and time, unless t
     assert.deepEqual(world.lines, isRewritten ? [REWRITTEN] : [], `${freeBytes} free, ${reserveBytes} in reserve`);
     await world.close();
   }
+});
+
+test('a rewrite waits for the room that another copy needs, and keeps its own while it runs', async () => {
+  const disk = new MemoryDisk();
+  const world = new World({ disk, kind: new MemoryStoreDisk() });
+  await world.waste(await world.open(), createSeededRandom(1));
+  disk.space = () => Promise.resolve({ freeBytes: 4e6, totalBytes: 1e9 });
+  await world.space.keepFor(
+    () => 3e6,
+    () => world.passMs(2_500),
+  );
+  assert.deepEqual(world.lines, []);
+  // It stops at the gate, before its first slice.
+  await world.gate.run(async () => {
+    await world.passMs(200);
+    assert.ok(world.space.promisedBytes > 2 ** 20);
+  });
+  await world.passMs(1_000);
+  assert.deepEqual([world.lines, world.space.promisedBytes], [[REWRITTEN], 0]);
+  await world.close();
 });
 
 test('a new snapshot, or the end of the node, ends a rewrite at any moment', async () => {

@@ -6,11 +6,11 @@
  * If a rewrite fails (no space, a disk error, a new snapshot), the store stays as it was, and later writes use its
  * pages.
  */
-import type { Disk } from '../../env/disk.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
+import type { FreeSpace } from '../free-space.js';
 import type { FlushGate } from './flush-gate.js';
 import type { MovableStore } from './movable-store.js';
-import { StoreError } from '../revision-store.js';
+import { StoreError, usedBytes } from '../revision-store.js';
 import { snapshotSendMsMax } from '../snapshots/snapshot-encoder.js';
 import type { StagingStore } from './staging-store.js';
 import type { StoreCopy } from './store-copy.js';
@@ -37,7 +37,7 @@ export const REWRITE_DEFAULTS: RewriteOptions = {
 
 export interface StoreRewriterDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'setInterval'>;
-  readonly disk: Disk;
+  readonly space: FreeSpace;
   readonly log: Log;
   readonly stores: StoreGenerations;
   /** The node's gate: the switch to the new store happens between flushes. */
@@ -58,7 +58,6 @@ const ROOM_BYTES_MIN = 1024 * 1024;
 export class StoreRewriter {
   readonly #deps: StoreRewriterDeps;
   readonly #directory: string;
-  readonly #reserveBytes: number;
   readonly #options: RewriteOptions;
   /** Since when a shard's store meets the conditions. */
   readonly #worthSince = new Map<number, number>();
@@ -68,10 +67,9 @@ export class StoreRewriter {
   #isClosed = false;
 
   /** @param directory on the disk with the stores */
-  constructor(deps: StoreRewriterDeps, directory: string, reserveBytes: number, options = REWRITE_DEFAULTS) {
+  constructor(deps: StoreRewriterDeps, directory: string, options = REWRITE_DEFAULTS) {
     this.#deps = deps;
     this.#directory = directory;
-    this.#reserveBytes = reserveBytes;
     this.#options = options;
   }
 
@@ -110,7 +108,7 @@ export class StoreRewriter {
     const { log } = this.#deps;
     for (const store of stores) {
       try {
-        if (await this.#isTime(store)) await this.#rewrite(store);
+        await this.#rewriteIfDue(store);
       } catch (error) {
         log.warn('could not shrink a store file to free disk space; will retry later', {
           shard: store.shard,
@@ -122,20 +120,23 @@ export class StoreRewriter {
     }
   }
 
-  /**
-   * Whether the store has met the conditions for long enough, and there is space. Half of the disk reserve can be used;
-   * the other half stays for the log.
-   */
-  async #isTime({ shard, store }: GenerationStore): Promise<boolean> {
-    const { clock, disk } = this.#deps;
-    const { freeBytes } = await disk.space(this.#directory);
-    const sinceMs = clock.nowMs() - (this.#worthSince.get(shard) ?? Number.POSITIVE_INFINITY);
-    if (sinceMs < this.#options.unusedMsMin && freeBytes >= this.#reserveBytes) return false;
-    const copyBytes = (store.sizeBytes() - store.unusedBytes()) * ROOM_FACTOR + ROOM_BYTES_MIN;
-    return !this.#isClosed && freeBytes - copyBytes >= this.#reserveBytes / 2;
+  /** If the store has met the conditions for long enough, and there is space. */
+  async #rewriteIfDue(shardStore: GenerationStore): Promise<void> {
+    const { clock, space } = this.#deps;
+    const roomBytes = await space.roomAbove('shrink', this.#directory);
+    const isFull = roomBytes < space.bytesAt('full') - space.bytesAt('shrink');
+    const sinceMs = clock.nowMs() - (this.#worthSince.get(shardStore.shard) ?? Number.POSITIVE_INFINITY);
+    if (this.#isClosed || (sinceMs < this.#options.unusedMsMin && !isFull)) return;
+    const bytes = usedBytes(shardStore.store) * ROOM_FACTOR + ROOM_BYTES_MIN;
+    if (bytes > roomBytes) return;
+    let copiedBytes = 0;
+    await space.keepFor(
+      () => bytes - copiedBytes,
+      () => this.#rewrite(shardStore, (copied) => (copiedBytes = copied)),
+    );
   }
 
-  async #rewrite(shardStore: GenerationStore): Promise<void> {
+  async #rewrite(shardStore: GenerationStore, onCopied: (bytes: number) => void): Promise<void> {
     const { clock, gate, log } = this.#deps;
     const { sliceRows } = this.#options;
     const { shard, store } = shardStore;
@@ -150,6 +151,7 @@ export class StoreRewriter {
       for (let isDone = false; !isDone; ) {
         if (this.#isClosed) return;
         if (clock.nowMs() - startedMs > rewriteMsMax) throw new Error('shrinking could not keep up with new writes');
+        onCopied(install.store.sizeBytes());
         if (copy.isNear) isDone = await gate.run(() => this.#finish(store, copy, install));
         else await this.#copySlice(copy);
       }

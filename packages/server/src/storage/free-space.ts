@@ -1,20 +1,25 @@
-/** The free space of a node's disk, and what the node may do with how much of it. */
-import { DiskError } from '../../env/disk.js';
-import type { Env } from '../../env/env.js';
-import type { JoinedNode } from '../join-cluster.js';
+/**
+ * The free space of a node's disk, and what the node may do with how much of it. Whatever writes a large file asks here,
+ * so that no two count on the same bytes. Only the log looks for itself: it decides when the disk is full.
+ */
+import { type Disk, DiskError } from '../env/disk.js';
+import type { ResolvedNodeOptions } from '../options/node-options.js';
 
-interface FreeSpaceDeps extends Pick<JoinedNode, 'data' | 'options'> {
-  readonly env: Pick<Env, 'disk'>;
-}
+type SpaceOptions = Pick<ResolvedNodeOptions, 'diskReserveBytes' | 'walSegmentBytes'>;
 
 /** As multiples of `diskReserveBytes`, below which a disk is full. */
 const levels = {
+  /** Backups leave this much, and at least two segments of the log above the reserve. */
+  backup: 2,
   /** A new replica must leave this much, so that the node does not have to give it away again soon. */
   newReplica: 1.5,
   /** A full node counts as full up to here, so that votes and replicas do not move back and forth. */
   recovered: 1.25,
-  /** The workers of queues write down to here. Shrinking a store needs half of the reserve. */
+  full: 1,
+  /** The workers of queues write down to here. */
   workers: 0.625,
+  /** The copy that shrinks a store must leave this much for the log. */
+  shrink: 0.5,
   /** Below this, replicas pause if their shard can do without them. Above, deletes still reach them. */
   pause: 0.5,
   /** Below this, they pause at once, and take no snapshot. */
@@ -27,20 +32,24 @@ export type SpaceLevel = keyof typeof levels;
 
 /** One per node. */
 export class FreeSpace {
-  readonly #deps: FreeSpaceDeps;
+  readonly #disk: Pick<Disk, 'space'>;
+  readonly #options: SpaceOptions;
+  readonly #logPath: string | undefined;
   /** What each running copy of a shard has yet to write. */
   readonly #promised = new Set<() => number>();
   #freeBytes: number | undefined;
   #measuring: Promise<void> | undefined;
 
-  constructor(deps: FreeSpaceDeps) {
-    this.#deps = deps;
+  /** @param logPath undefined without a disk */
+  constructor(disk: Pick<Disk, 'space'>, options: SpaceOptions, logPath?: string) {
+    this.#disk = disk;
+    this.#options = options;
+    this.#logPath = logPath;
   }
 
   /** False without a disk, and with a reserve of 0. */
   get isLimited(): boolean {
-    const { storage, diskReserveBytes } = this.#deps.options;
-    return storage === 'disk' && diskReserveBytes > 0;
+    return this.#logPath !== undefined && this.#options.diskReserveBytes > 0;
   }
 
   /** As last measured. */
@@ -63,11 +72,22 @@ export class FreeSpace {
     }
   }
 
+  bytesAt(level: SpaceLevel): number {
+    const { diskReserveBytes, walSegmentBytes } = this.#options;
+    return Math.max(levels[level] * diskReserveBytes, level === 'backup' ? diskReserveBytes + 2 * walSegmentBytes : 0);
+  }
+
+  /** Measures how much a further copy may write into the folder, also with a reserve of 0. @throws DiskError */
+  async roomAbove(level: SpaceLevel, folder: string): Promise<number> {
+    const { freeBytes } = await this.#disk.space(folder);
+    return freeBytes - this.promisedBytes - this.bytesAt(level);
+  }
+
   /** How much is missing to write `bytes` and stay at the level, as last measured. Undefined if that is unknown. */
   missingBytes(level: SpaceLevel, bytes = 0): number | undefined {
     if (!this.isLimited) return 0;
     if (this.#freeBytes === undefined) return undefined;
-    return Math.max(0, levels[level] * this.#deps.options.diskReserveBytes + bytes - this.#freeBytes);
+    return Math.max(0, this.bytesAt(level) + bytes - this.#freeBytes);
   }
 
   isBelow(level: SpaceLevel, bytes = 0): boolean {
@@ -82,19 +102,12 @@ export class FreeSpace {
   }
 
   async #read(): Promise<void> {
-    const { data, env } = this.#deps;
-    const { paths } = data.directory;
-    if (paths === undefined || !this.isLimited) return;
+    if (this.#logPath === undefined || !this.isLimited) return;
     try {
-      this.#freeBytes = (await env.disk.space(paths.wal)).freeBytes;
+      this.#freeBytes = (await this.#disk.space(this.#logPath)).freeBytes;
     } catch (error) {
       // The log makes the same call every second, and reports its failure.
       if (!(error instanceof DiskError)) throw error;
     }
   }
-}
-
-/** Rounded up. */
-export function inMiB(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20).toLocaleString('en-US')} MiB`;
 }
