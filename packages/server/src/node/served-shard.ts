@@ -83,7 +83,8 @@ export class ServedShard {
       members,
       call: (...call) => cluster.peers.call(...call),
       neededFrom: (revision) => {
-        if (isNodeFull(deps) || this.voterSpace.refusal !== undefined) this.service.held.forgetIdle();
+        if (isNodeFull(deps) || this.voterSpace.refusal !== undefined)
+          this.service.held.forgetIdle(deps.budget.hasReserve && this.voterSpace.hasReserve);
         return this.service.neededFrom(revision);
       },
     });

@@ -17,3 +17,14 @@ test('a full node waits ten seconds for a stopped list, and as usual for a runni
   held.forgetIdle();
   assert.equal(held.neededFrom(9), 7);
 });
+
+test('a node whose workers have no reserve left waits for running lists, but not for stopped ones', () => {
+  const clock = new ManualClock();
+  const held = new HeldRevisions(clock);
+  held.leave(5, clock.nowMs());
+  held.hold({ revision: 7, release: () => undefined });
+  held.forgetIdle(true);
+  assert.equal(held.neededFrom(9), 5);
+  held.forgetIdle(false);
+  assert.equal(held.neededFrom(9), 7);
+});

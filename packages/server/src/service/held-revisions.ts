@@ -56,9 +56,12 @@ export class HeldRevisions {
     for (const [release, held] of this.#pins) if (held < revision) release();
   }
 
-  /** For a full node. Most lists with a limit never continue, and would keep deletes from freeing room. */
-  forgetIdle(): void {
-    const oldestMs = this.#clock.nowMs() - IDLE_MS;
+  /**
+   * For a full node. Most lists with a limit never continue, and would keep deletes from freeing room.
+   * @param hasReserve without one it waits for none, because workers stand still meanwhile, and make such lists
+   */
+  forgetIdle(hasReserve = true): void {
+    const oldestMs = hasReserve ? this.#clock.nowMs() - IDLE_MS : Number.POSITIVE_INFINITY;
     for (const [slot, { stoppedMs }] of this.#left) if (stoppedMs < oldestMs) this.#left.delete(slot);
   }
 
