@@ -48,7 +48,7 @@ const SLOW = [
   ...within('packages/cli/src', 'demo/demo. largest-value. lock/locked-command. backup/restore-advice.'),
   ...within('packages/cli/src/recovery', 'recovery-advice. recover-command. sharded.'),
   ...inServer('autopilot/distant-members. forwarding/sharded-cluster. node/damaged-store. node/space/full-memory.'),
-  ...inServer('recovery/recover. recovery/backup-faults.'),
+  ...inServer('api/paced-streams. recovery/recover. recovery/backup-faults.'),
   ...inServer('testing/shard-rules. testing/full-disk. testing/membership/power-cut. testing/power-cut/'),
 ];
 
@@ -100,7 +100,7 @@ export const parts = {
     ],
   },
   memory: {
-    scripts: () => ['memory-test'],
+    scripts: () => ['memory-test', 'memory-test --keys-last'],
     after: [
       ...within('test', 'memory/ crash/lib/'),
       ...inPackages('core/src/kv/ grpc/'),

@@ -11,7 +11,7 @@ const MEBIBYTES = 512;
 const REPORT_MS = 15_000;
 
 /** Resolves with whether all went well. */
-export async function runCampaign({ seconds }, onStarted) {
+export async function runCampaign({ seconds, areKeysLast }, onStarted) {
   const cluster = new LimitedNodes();
   let leaking;
   const close = () => Promise.all([leaking?.terminate(), cluster.close()]);
@@ -22,7 +22,8 @@ export async function runCampaign({ seconds }, onStarted) {
     const token = await addUser(cluster, 'shop');
     const blog = new Reader(cluster, await addUser(cluster, 'blog'), problems);
     await blog.untilWritten();
-    const workerData = { ports: cluster.nodes.map(({ port }) => port), token };
+    const keysAfterMs = areKeysLast ? (seconds * 1_000) / 3 : 0;
+    const workerData = { ports: cluster.nodes.map(({ port }) => port), token, keysAfterMs };
     let counts;
     leaking = new Worker(new URL('./leaking-program.mjs', import.meta.url), { workerData });
     leaking.on('message', (sent) => (counts = sent)).on('error', (error) => problems.push(error.stack));

@@ -8,11 +8,11 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { connect } from '../../packages/client/dist/index.js';
 import { HttpClient } from '../crash/lib/http-client.mjs';
 
-/** Far above what a small node allows. They keep this program alive if a node allows everything. */
-const SOCKETS_MAX = 12_000;
-const WATCHES_MAX = 60_000;
+/** Above what a small node allows. They keep this program alive if a node allows everything. */
+const SOCKETS_MAX = 18_000;
+const WATCHES_MAX = 90_000;
 
-const { ports, token } = workerData;
+const { ports, token, keysAfterMs } = workerData;
 const addresses = ports.map((port) => `127.0.0.1:${port}`);
 const authorization = `Bearer ${token}`;
 const counts = { keys: 0, leases: 0, watches: 0, sockets: 0 };
@@ -42,14 +42,6 @@ function request(number, line, header = '') {
   return socket;
 }
 
-void repeat(200, 20, async (number) => {
-  await writer.set(`shop/${number}`.padEnd(number % 2 === 0 ? 8_000 : 20, 'x'), '1');
-  counts.keys += 1;
-});
-void repeat(20, 100, async () => {
-  const { status } = await http.send(ports[0], { method: 'POST', path: '/leases?ttl=1h', headers: { authorization } });
-  if (status < 300) counts.leases += 1;
-});
 void repeat(300, 100, async (number) => {
   if (counts.watches >= WATCHES_MAX) return;
   const watch = watchers[number % watchers.length].watch({ key: `shop/watched/${number}` });
@@ -65,3 +57,12 @@ void repeat(3, 200, (number) =>
   request(number, 'PUT /kv/shop/slow', 'Content-Length: 1400000\r\n')?.resume().write(mostOfValue),
 );
 setInterval(() => parentPort.postMessage(counts), 1_000);
+await sleep(keysAfterMs);
+void repeat(200, 20, async (number) => {
+  await writer.set(`shop/${number}`.padEnd(number % 2 === 0 ? 8_000 : 20, 'x'), '1');
+  counts.keys += 1;
+});
+void repeat(20, 100, async () => {
+  const { status } = await http.send(ports[0], { method: 'POST', path: '/leases?ttl=1h', headers: { authorization } });
+  if (status < 300) counts.leases += 1;
+});

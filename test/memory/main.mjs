@@ -2,20 +2,23 @@
 import { parseArgs } from 'node:util';
 import { readInteger, runCommand } from '../crash/lib/command.mjs';
 
-const usage = `usage: npm run memory-test -- [--seconds N | --key-bytes N]
+const usage = `usage: npm run memory-test -- [--seconds N] [--keys-last] | --key-bytes N
 
   --seconds N    how long one user adds keys, leases, watches, connections and slow uploads to three nodes (default 600)
+  --keys-last    the keys and leases begin after a third of that time, when the others have borrowed their memory
   --key-bytes N  instead, measure how many keys of this size one node takes`;
 
 function readOptions(args) {
   const options = {
     seconds: { type: 'string', default: '600' },
+    'keys-last': { type: 'boolean', default: false },
     'key-bytes': { type: 'string' },
     help: { type: 'boolean' },
   };
-  const { seconds, 'key-bytes': keyBytes, help } = parseArgs({ args, options }).values;
+  const { seconds, 'key-bytes': keyBytes, 'keys-last': areKeysLast, help } = parseArgs({ args, options }).values;
   return {
     isHelp: help,
+    areKeysLast,
     seconds: readInteger('--seconds', seconds, 30, 3_600),
     keyBytes: keyBytes === undefined ? undefined : readInteger('--key-bytes', keyBytes, 12, 8_000),
   };

@@ -88,6 +88,11 @@ export class GrpcServer {
     return calls;
   }
 
+  /** The `address:port` of each client that has a current call. */
+  busyPeers(): string[] {
+    return [...this.#connections].filter(({ calls }) => calls > 0).map(({ peer }) => peer);
+  }
+
   /** Serves a new connection, whose first bytes must be the client's HTTP/2 preface. A closing server destroys it. */
   accept(connection: ByteConnection): void {
     if (this.#closing !== undefined) {

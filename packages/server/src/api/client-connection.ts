@@ -1,5 +1,6 @@
 /** What a connection says about its client. It is the socket of an HTTP request, or the connection of a gRPC call. */
 import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { objectionTo, verifiedCertificate } from '../env/real-certificates.js';
 import type { PeerRules } from '../env/tls.js';
 import { splitPeer } from './tracing/traced-ends.js';
@@ -11,7 +12,7 @@ export function hostOf(connection: object): string {
 }
 
 /** The client's `address:port`, as the listener has it. */
-export function peerOf(connection: { peer?: string; remoteAddress?: string; remotePort?: number }): string {
+export function peerOf(connection: Partial<Pick<Socket, 'remoteAddress' | 'remotePort'>> & { peer?: string }): string {
   return connection.peer ?? `${connection.remoteAddress}:${connection.remotePort}`;
 }
 

@@ -16,6 +16,8 @@ import { type CompleteHttpOptions, type HttpApiOptions, httpDefaults } from './h
 
 export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'> {
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
+  /** How many connections fit without borrowed memory. Default: all. */
+  readonly ownConnections?: number | undefined;
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;
 }
@@ -44,7 +46,9 @@ export class ClientPort {
     const services = { ...deps, isSecure: options.isSecure };
     this.#http = new HttpApi({ ...deps, metrics: metrics.http, grpcMethod }, options);
     this.#grpc = new GrpcApi({ ...deps, metrics: metrics.grpc, services, onRequest: this.#http.onRequest }, options);
-    this.connections = new ConnectionLimit({ ...deps, metrics: metrics.http }, connectionsMax);
+    const busyPeers = () => new Set([...this.#grpc.server.busyPeers(), ...this.#http.busyPeers()]);
+    const forLimit = { ...deps, metrics: metrics.http, busyPeers };
+    this.connections = new ConnectionLimit(forLimit, connectionsMax, deps.ownConnections);
     this.#listener = new GrpcListener(
       {
         runtime: this.#grpc.runtime,

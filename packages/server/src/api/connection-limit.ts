@@ -11,6 +11,8 @@ import type { Clock, Timer } from '../env/env.js';
 import type { HttpMetrics } from '../env/node-metrics.js';
 import type { Caller } from '../rights/caller.js';
 import type { Checks } from '../service/guard.js';
+import type { Borrower, Holding } from '../shard/lending.js';
+import { CONNECTION_BYTES } from '../shard/memory-plan.js';
 import { peerOf } from './client-connection.js';
 
 /** Time for a refused connection to get its error. */
@@ -26,41 +28,75 @@ export interface ConnectionLimitDeps {
   readonly clock: Clock;
   readonly guard: Checks;
   readonly metrics: Pick<HttpMetrics, 'refusedConnections'>;
+  /** The peers of the connections that have a running request. */
+  readonly busyPeers: () => ReadonlySet<string>;
 }
 
 interface Connection {
   readonly close: () => void;
 }
 
-export class ConnectionLimit {
+export class ConnectionLimit implements Borrower {
+  readonly unitBytes = CONNECTION_BYTES;
+  readonly own: number;
   /** Of the connections that count for a user. */
   readonly shares: Shares;
   readonly #deps: ConnectionLimitDeps;
   readonly #connectionsMax: number;
   #socketsMax = Number.POSITIVE_INFINITY;
+  #allowed: number;
   readonly #byPeer = new Map<string, Connection>();
   /** An open connection is in one of these three, oldest first. */
   readonly #unknown = new Set<Connection>();
   readonly #refused = new Map<Connection, Timer>();
   readonly #counted = new Map<Connection, { readonly caller: Caller; readonly owner: number | undefined }>();
 
-  constructor(deps: ConnectionLimitDeps, connectionsMax: number) {
+  /** @param own how many fit without borrowed memory */
+  constructor(deps: ConnectionLimitDeps, connectionsMax: number, own = connectionsMax) {
     this.#deps = deps;
     this.#connectionsMax = connectionsMax;
-    this.shares = new Shares(connectionsMax);
+    this.own = own;
+    this.#allowed = Math.min(own, connectionsMax);
+    this.shares = new Shares(this.#allowed);
     deps.guard.streams.onChange(() => this.#review());
   }
 
   /** Without the reserves. */
   get limit(): number {
-    return this.#deps.guard.isOn ? this.shares.limit : Math.min(this.#connectionsMax, this.#socketsMax);
+    return this.#deps.guard.isOn ? this.shares.limit : Math.min(this.#allowed, this.#socketsMax);
+  }
+
+  get used(): number {
+    return this.#unknown.size + this.#refused.size + this.#counted.size;
+  }
+
+  get allowed(): number {
+    return this.#allowed;
+  }
+
+  set allowed(connections: number) {
+    this.#allowed = Math.min(connections, this.#connectionsMax);
+    this.limitSockets(this.#socketsMax);
+  }
+
+  *holdings(): Iterable<Holding> {
+    const busy = this.#deps.busyPeers();
+    for (const [peer, connection] of this.#byPeer) {
+      const kind = busy.has(peer) ? 'connection' : 'idleConnection';
+      yield { kind, owner: this.#counted.get(connection)?.owner, weight: 1, end: () => this.#close(connection) };
+    }
+  }
+
+  disconnect(socket: object): void {
+    const connection = this.#byPeer.get(peerOf(socket));
+    if (connection !== undefined) this.#close(connection);
   }
 
   /** The most that the machine allows, so the reserves must fit into it. Open connections stay. */
   limitSockets(socketsMax: number): void {
     this.#socketsMax = socketsMax;
-    const reserves = RESERVES * reserveOf(Math.min(this.#connectionsMax, socketsMax));
-    this.shares.limit = Math.max(1, Math.min(this.#connectionsMax, socketsMax - reserves));
+    const reserves = RESERVES * reserveOf(Math.min(this.#allowed, socketsMax));
+    this.shares.limit = Math.max(1, Math.min(this.#allowed, socketsMax - reserves));
   }
 
   /** See `GrpcListenerDeps.accept`. */
@@ -68,7 +104,7 @@ export class ConnectionLimit {
     const { guard, metrics } = this.#deps;
     const max = Math.min(this.#socketsMax, this.limit + (guard.isOn ? RESERVES * reserveOf(this.limit) : 0));
     const uncounted = this.#unknown.size + this.#refused.size;
-    if (uncounted + this.#counted.size >= max && (!guard.isOn || uncounted >= UNCOUNTED_MIN)) {
+    if (this.used >= max && (!guard.isOn || uncounted >= UNCOUNTED_MIN)) {
       const [spare] = this.#refused.size > 0 ? this.#refused.keys() : this.#unknown;
       if (!guard.isOn || spare === undefined) return undefined;
       if (this.#unknown.has(spare)) metrics.refusedConnections += 1;

@@ -15,8 +15,10 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import { addUser, enable, startWithRights, tokenOf } from '../rights/testing/closed-node.js';
 import { checkMayWait, WRITTEN_MS_MAX } from '../service/answer-room.js';
 import { ROOM_MS_MAX, TransferPool } from '../shard/transfer-pool.js';
+import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 import { callOn } from './http/testing/http2-call.js';
+import { waitingWatch } from './paced-streams.js';
 import { RUNNING_MS_MAX, Transfers } from './transfers.js';
 
 const MIB = 1024 * 1024;
@@ -24,11 +26,13 @@ const [key, value] = [Buffer.from('a'), Buffer.alloc(MIB, 'x')];
 const as = (user: string) => ({ authorization: `Bearer ${tokenOf(user)}` });
 const ignore = () => undefined;
 
-/** It has 8 MiB for uploads, and as much for answers. */
+/** It has 8 MiB for uploads, as much for answers, and nothing to lend. */
 async function smallNode(t: TestContext) {
   const { node, rights } = await startWithRights(t, {
     clientAddress: '127.0.0.1:0',
-    memoryBytes: '350MiB',
+    memoryBytes: '64MiB',
+    storage: 'disk',
+    dataDir: await temporaryDirectory(),
     drainTimeoutMs: 0,
     requestQueueBytes: 3 * MIB,
   });
@@ -188,7 +192,8 @@ function smallTransfers() {
   const clock = new ManualClock({ isStepped: true });
   const pool = new TransferPool(4 * MIB);
   const budget = { uploads: pool, answers: pool };
-  return { clock, pool, transfers: new Transfers({ budget, requestQueueBytes: 4 * MIB, clock, userOf: () => 1 }) };
+  const deps = { budget, requestQueueBytes: 4 * MIB, clock, userOf: () => 1, disconnect: () => assert.fail() };
+  return { clock, pool, transfers: new Transfers(deps) };
 }
 
 test('answers above the whole part take turns, however the earlier one ends', async () => {
@@ -262,7 +267,7 @@ test('when too many answers wait, a write is refused before it happens, but not 
     checkMayWait({ transfers, room: openRoom() }, { compares: [], success: [operation], failure: [] });
   check({ kind: 'delete', key, rangeEnd });
   assert.throws(() => check({ kind: 'get', key, rangeEnd }), { details: { mayHaveHappened: false } });
-  assert.equal(typeof transfers.takeAnswer({ connection: {} }, 1, false), 'function', 'a watch goes on');
+  assert.equal(transfers.openItemRoom({ connection: {} }).take(1, waitingWatch), undefined, 'a watch goes on');
   clock.advance(WRITTEN_MS_MAX - 1);
   unread();
   clock.advance(1);

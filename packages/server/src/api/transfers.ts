@@ -1,7 +1,8 @@
 /** Keeps the large bodies of both protocols of the client port within the node's memory. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
-import { AnswerRoom, noRoomForAnswer } from '../service/answer-room.js';
+import { AnswerRoom } from '../service/answer-room.js';
+import { ignore } from '../service/streams.js';
 import type { NodeBudget } from '../shard/node-budget.js';
 import { type Release, ROOM_MS_MAX, secondAccount, TransferPool } from '../shard/transfer-pool.js';
 
@@ -9,7 +10,7 @@ import { type Release, ROOM_MS_MAX, secondAccount, TransferPool } from '../shard
 export const RUNNING_MS_MAX = 5_000;
 
 /** A gRPC call, or an HTTP exchange. */
-interface ClientCall {
+export interface ClientCall {
   readonly connection: object;
 }
 
@@ -27,6 +28,7 @@ interface TransfersDeps {
   readonly clock: Clock;
   /** For whom a connection's bodies count. */
   readonly userOf: (connection: object) => number;
+  readonly disconnect: (connection: object) => void;
 }
 
 export class Transfers {
@@ -36,14 +38,18 @@ export class Transfers {
   readonly #turn = new TransferPool(1);
   readonly #clock: Clock;
   readonly #userOf: (connection: object) => number;
+  readonly #disconnect: (connection: object) => void;
   readonly #rooms = new WeakMap<ClientCall, AnswerRoom>();
+  /** The latest of each stream. */
+  readonly #itemRooms = new WeakMap<ClientCall, AnswerRoom>();
 
-  constructor({ budget, requestQueueBytes, clock, userOf }: TransfersDeps) {
+  constructor({ budget, requestQueueBytes, clock, userOf, disconnect }: TransfersDeps) {
     this.answers = budget.answers;
     this.#uploads = budget.uploads;
     this.#running = new TransferPool(requestQueueBytes);
     this.#clock = clock;
     this.#userOf = userOf;
+    this.#disconnect = disconnect;
   }
 
   /**
@@ -112,24 +118,35 @@ export class Transfers {
     };
   }
 
-  /** The caller must close it. */
+  /** For the reads of a call. The caller must close it. */
   openRoom(call: ClientCall, readMsMax?: number): AnswerRoom {
-    const room = new AnswerRoom(this.answers, this.#turn, this.#userOf(call.connection), this.#clock, readMsMax);
+    const room = new AnswerRoom(this.answers, this.#turn, this.#payerOf(call, false), this.#clock, readMsMax);
     this.#rooms.set(call, room);
     return room;
   }
 
-  /**
-   * Counts an encoded answer until it is sent. One whose reads have taken room is never refused. The others, such as
-   * those of watches and lists, have their own account: waiting reads take all that becomes free in theirs.
-   */
-  takeAnswer(call: ClientCall, bytes: number, mayBeWrite: boolean): Release | KvorumError {
-    const { answers } = this;
+  /** The same for a page of a list, or a batch of a watch. Streams have their own account, so reads do not stop them. */
+  openItemRoom(call: ClientCall): AnswerRoom {
+    const room = new AnswerRoom(this.answers, this.#turn, this.#payerOf(call, true), this.#clock);
+    this.#itemRooms.set(call, room);
+    return room;
+  }
+
+  /** Counts an encoded answer until it is sent. If it has not waited for room, it cannot be read again, and goes at once. */
+  takeAnswer(call: ClientCall, bytes: number): Release {
+    if (this.#itemRooms.get(call)?.isHolding === true) return ignore;
     const reserved = this.#rooms.get(call)?.handOver(bytes);
     if (reserved !== undefined) return reserved;
-    const account = secondAccount(this.#userOf(call.connection));
-    if (mayBeWrite ? answers.mayExceed(account) : answers.hasRoom(account)) return answers.take(account, bytes);
-    return noRoomForAnswer(mayBeWrite ? { mayHaveHappened: true } : {});
+    const payer = this.#payerOf(call, true);
+    const release = this.answers.take(payer.account, bytes, payer);
+    this.answers.takeBack();
+    return release;
+  }
+
+  #payerOf({ connection }: ClientCall, isStream: boolean) {
+    const user = this.#userOf(connection);
+    const disconnect = (): void => this.#disconnect(connection);
+    return isStream ? { account: secondAccount(user), connection, disconnect } : { account: user, disconnect };
   }
 }
 

@@ -17,6 +17,7 @@ import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js';
+import { roomFor } from '../service/answer-room.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/guard.js';
@@ -32,7 +33,7 @@ import { defaultLimits, type RequestLimits } from '../service/request-limits.js'
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
-import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
+import { type WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
 import type { MemoryPlan } from '../shard/memory-plan.js';
 import { definite, type FailureReason } from '../shard/outcome.js';
 import type { Replica } from '../shard/replica.js';
@@ -68,6 +69,7 @@ const SHARD_VIEW_MS = 250;
 export interface RouterDeps extends HoldersDeps, LookupDeps {
   readonly metrics: ForwardingMetrics;
   readonly memory: MemoryPlan;
+  readonly watchMemory?: WatchMemory | undefined;
   readonly requestTimeoutMs: number;
   readonly limits?: RequestLimits | undefined;
   /** Why this node has stopped; undefined while it runs. */
@@ -110,8 +112,7 @@ export class Router {
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
-    // All of these are large.
-    this.watchTotals = createWatchTotals({ ...deps.memory, watchesMax: Math.floor(deps.memory.watchesMax / 2) });
+    this.watchTotals = new WatchTotals(deps.watchMemory, deps.memory.buffer);
     this.#limits = deps.limits ?? defaultLimits;
     this.#bytesMax = Math.min(ROUTED_BYTES_MAX, Math.max(2 * deps.memory.buffer, 3 * this.#limits.maxRequestBytes));
     this.#holders = new Holders(deps);
@@ -349,20 +350,34 @@ export class Router {
     const nowMs = clock.nowMs();
     const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(READ_ATTEMPT_MS, nowMs - sinceMs);
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
-    if (nodeId === replicas.nodeId)
-      return replicas.run(
-        shard,
-        operation,
-        original ?? withBudget(operation, decode(encoded), budget),
-        timeoutMs,
-        owner,
-        routed.receiver,
-      );
+    if (nodeId === replicas.nodeId) {
+      const request = original ?? withBudget(operation, decode(encoded), budget);
+      const local = routed.slots === undefined ? operation.streaming?.local?.(request) : undefined;
+      return replicas.run(shard, operation, local ?? request, timeoutMs, owner, routed.receiver);
+    }
     metrics.forwardedRequests += 1;
     const result = this.#holders
       .clientOf(nodeId)
       .call({ shard, operation, request: encoded, owner, timeoutMs, untilMs, route });
-    return budget === undefined ? result : result.then((found) => charged(budget, found as GetResult));
+    return operation.name === operations.get.name
+      ? result.then((found) => this.#got(routed, found as GetResult))
+      : result;
+  }
+
+  /** A large value from another node that finds no room is dropped, and read again when there is some. */
+  #got(routed: Routed, found: GetResult): unknown {
+    const { receiver, budget, encoded, sinceMs, untilMs } = routed;
+    const bytes = found.kv === undefined ? 0 : found.kv.key.length + found.kv.value.length;
+    if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
+    const wait = roomFor(receiver, bytes)?.take(bytes, { bytes: encoded.length, isWritten: false });
+    if (wait === undefined) {
+      if (budget !== undefined) budget.bytesLeft -= bytes;
+      return found;
+    }
+    return wait.then(() => {
+      const nowMs = this.#deps.clock.nowMs();
+      return this.#run({ ...routed, receiver: undefined, sinceMs: nowMs, untilMs: nowMs + untilMs - sinceMs });
+    });
   }
 
   async #openStream(streaming: Streaming<unknown, unknown>, routed: Routed, original: unknown): Promise<unknown> {
@@ -455,12 +470,6 @@ function noteFailure({ order, write }: Routed, { mayHaveHappened }: ReplicaFailu
 
 function decode(encoded: Uint8Array): unknown {
   return readValue(new ByteReader(encoded));
-}
-
-function charged(budget: ReadBudget, result: GetResult): GetResult {
-  if (budget.bytesLeft < 0) throw answerFull();
-  if (result.kv !== undefined) budget.bytesLeft -= result.kv.key.length + result.kv.value.length;
-  return result;
 }
 
 function unknownResult({ nodeId }: Routed, { kind, message }: ReplicaFailure): KvorumError {

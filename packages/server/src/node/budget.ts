@@ -1,11 +1,14 @@
 /** The totals that the replicas of a node share, from its options: memory, log, history and file descriptors. */
 import { HISTORY_SHARE } from '@kvorum/core/kv/record-ring.js';
 import type { Env } from '../env/env.js';
+import type { LogLimiter } from '../env/log-limiter.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { optionTable } from '../options/option-table.js';
 import { FIRST_PLACED_SHARD } from '../registry/placement.js';
 import type { ClusterRow } from '../registry/registry.js';
 import { historyLimits } from '../registry/settings.js';
+import type { WatchMemory } from '../service/watch/watch-memory.js';
+import { lend } from '../shard/lending.js';
 import { planMemory } from '../shard/memory-plan.js';
 import { NodeBudget, type Resources } from '../shard/node-budget.js';
 import { connectionsBeside } from './descriptors.js';
@@ -41,6 +44,17 @@ export function tickBudget({ budget, env, loop, options, ports }: NodeParts): vo
   ports.clientPort?.connections.limitSockets(connectionsBeside(placed, env, options));
 }
 
+/** Call it with every tick, after {@link tickBudget}. */
+export function lendMemory({ budget, env, ports }: NodeParts, watches: WatchMemory, limiter: LogLimiter): void {
+  if (!Number.isFinite(budget.plan.total)) return;
+  const connections = ports.clientPort?.connections;
+  const { freeBytes, ended } = lend(budget.plan, budget.dataBytes, connections ? [watches, connections] : [watches]);
+  budget.answers.lend(freeBytes);
+  if (ended === 0 || !limiter.isDue('takenBack')) return;
+  const message = 'ended watches or connections to take back borrowed memory; to keep them, give the node more memory';
+  env.log.warn(message, { ended });
+}
+
 /** Whether the node has no room for more data, on its disk or in memory. */
 export function isNodeFull({
   budget,
@@ -59,14 +73,13 @@ export function hasReserve({ budget, space, storage }: Pick<NodeParts, 'budget' 
 
 /** The options, with those defaults lowered that are too large for the node's memory. Also limits the garbage. */
 export function withinMemory(env: Env, options: ResolvedNodeOptions): ResolvedNodeOptions {
-  const { buffer, connectionsMax, garbage } = planMemory(env, options);
+  const { buffer, garbage } = planMemory(env, options);
   env.memory?.limitGarbage(garbage);
   const fitted = { ...options };
-  const lower = (name: (typeof buffers)[number] | 'maxConnections' | 'logRetainBytesNode', max: number): void => {
+  const lower = (name: (typeof buffers)[number] | 'logRetainBytesNode', max: number): void => {
     if (options[name] === optionTable[name].default) fitted[name] = Math.min(options[name], max);
   };
   for (const name of buffers) lower(name, buffer);
-  lower('maxConnections', connectionsMax);
   if (options.storage === 'memory') lower('logRetainBytesNode', 2 * buffer);
   return fitted;
 }

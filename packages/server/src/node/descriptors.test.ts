@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { connectionsBeside, replicasWithin, withinDescriptors } from './descriptors.js';
+import { checkDescriptors, connectionsBeside, replicasWithin } from './descriptors.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
@@ -17,7 +17,9 @@ test('clients get the file descriptors that the node does not need, and a limit 
   const env = createRealEnv({ log: { ...silentLog, warn: (message) => void lines.push(message) } });
   const clients = (limit: number, options = {}): number => {
     const machine: Env = { ...env, descriptors: { limit, open: 20 } };
-    return withinDescriptors(machine, resolveOptions(options)).maxConnections;
+    const resolved = resolveOptions(options);
+    checkDescriptors(machine, resolved);
+    return Math.min(resolved.maxConnections, connectionsBeside(0, machine, resolved));
   };
   assert.equal(clients(20_000), 10_000);
   assert.equal(clients(1024, { maxConnections: 500 }), 500);
@@ -30,7 +32,7 @@ test('clients get the file descriptors that the node does not need, and a limit 
   assert.equal(clients(124), 16);
   const refusal = { code: 'OPEN_FILES_LIMIT', message: /of 123 is too low: raise it to 124 or more \(ulimit -n/ };
   assert.throws(() => clients(123), refusal);
-  assert.equal(withinDescriptors({ ...env, descriptors: undefined }, resolveOptions({})).maxConnections, 10_000);
+  assert.equal(connectionsBeside(0, { descriptors: undefined }, resolveOptions({})), Number.POSITIVE_INFINITY);
 });
 
 const skip = process.platform !== 'linux' && 'only Linux tells its limits';
@@ -63,9 +65,8 @@ test('placed replicas may take half of the spare file descriptors, and clients g
     [124, 1024, 2155, 2156].map((limit) => replicasWithin(within(limit), options)),
     [2, 114, 255, undefined],
   );
-  const clients = withinDescriptors({ ...createRealEnv({ log: silentLog }), ...within(1024) }, options);
   assert.deepEqual(
-    [0, 1, 114].map((replicas) => connectionsBeside(replicas, within(1024), clients)),
+    [0, 1, 114].map((replicas) => connectionsBeside(replicas, within(1024), options)),
     [916, 904, 452],
   );
   assert.equal(connectionsBeside(256, within(20_000), options), 18_860);

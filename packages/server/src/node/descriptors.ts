@@ -27,12 +27,9 @@ export class OpenFilesError extends Error {
   readonly code = 'OPEN_FILES_LIMIT';
 }
 
-/**
- * The options, with `maxConnections` lowered to the available descriptors; logs a warning then. Fails with an {@link
- * OpenFilesError} below the minimum.
- */
-export function withinDescriptors({ descriptors, log }: Env, options: ResolvedNodeOptions): ResolvedNodeOptions {
-  if (descriptors === undefined) return options;
+/** Warns if fewer clients can connect than `maxConnections`. Fails with an {@link OpenFilesError} below the minimum. */
+export function checkDescriptors({ descriptors, log }: Env, options: ResolvedNodeOptions): void {
+  if (descriptors === undefined) return;
   const { maxConnections } = options;
   const own = ownDescriptors(descriptors, options);
   const { limit } = descriptors;
@@ -42,12 +39,11 @@ export function withinDescriptors({ descriptors, log }: Env, options: ResolvedNo
       `the open file limit of ${limit} is too low: raise it to ${own + CLIENTS_MIN} or more (${remedy})`,
     );
   }
-  if (limit - own >= maxConnections) return options;
+  if (limit - own >= maxConnections) return;
   log.warn(
     `only ${limit - own} clients can connect, because the open file limit is ${limit} and the node itself needs ${own}: to allow ${maxConnections} clients (maxConnections), raise the limit to ${own + maxConnections} (${remedy})`,
     { maxConnections },
   );
-  return { ...options, maxConnections: limit - own };
 }
 
 type Descriptors = Pick<Env, 'descriptors'>;

@@ -11,7 +11,7 @@ import type { NodeParts } from './node-parts.js';
 
 export interface ForwardingDeps
   extends Pick<NodeParts, 'budget' | 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
-  readonly served: Pick<ServedShards, 'ofShard'>;
+  readonly served: Pick<ServedShards, 'ofShard' | 'watchTotals'>;
   readonly registry: RegistryStore;
   readonly guard: Guard;
   readonly limits: RequestLimits;
@@ -29,6 +29,7 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     metrics,
     limits: deps.limits,
     memory: deps.budget.plan,
+    watchMemory: served.watchTotals.memory,
     requestTimeoutMs: options.requestTimeoutMs,
     transport: () => ports.transport,
     endReason: () => loop.endReason,

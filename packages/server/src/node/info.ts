@@ -313,8 +313,9 @@ export class RunningNodeInfo implements NodeInfo {
 
   #usage(): Usage {
     const { metrics, ports, router, served } = this.#deps;
-    const [own, merged] = [served.watchTotals.watches, router.watchTotals.watches];
-    const watches = { shares: merged.total > own.total ? merged : own };
+    const limits = [served.watchTotals.watches, router.watchTotals.watches, served.watchTotals.memory.shares];
+    const shares = limits.reduce((most, each) => (each.total / each.limit > most.total / most.limit ? each : most));
+    const watches = { shares, count: Math.ceil(shares.total) };
     if (ports.clientPort === undefined) return { watches };
     const { connections, streamShares } = ports.clientPort;
     return {

@@ -17,7 +17,7 @@ export function largestUser(rights: Rights, shares: Shares, cleanUp?: (owner: st
   if (!rights.isEnabled || count === 0) return '';
   const name = ownerName(rights, owner);
   const user = rights.usersById.get(owner);
-  const found = `. The largest user is ${name}, with ${count}`;
+  const found = `. The largest user is ${name}, with ${Math.ceil(count)}`;
   // These commands could lock out the last root.
   const lockOut = user === undefined || isRoot(user) ? [] : lockOutCommands(rights, user);
   const commands = [...lockOut, ...(cleanUp === undefined ? [] : [cleanUp(shellWord(name))])].join(' && ');

@@ -4,6 +4,7 @@
  */
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
+import { LogLimiter } from '../env/log-limiter.js';
 import { BackupSchedule } from '../recovery/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
 import {
@@ -23,7 +24,7 @@ import type { RequestLimits } from '../service/request-limits.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
 import { StoreChecker } from '../shard/state/store-checker.js';
-import { createBudget, isNodeFull, tickBudget } from './budget.js';
+import { createBudget, isNodeFull, lendMemory, tickBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
 import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
@@ -73,6 +74,7 @@ export function createNode(
   const { nodeLog } = storage;
   const probe = deps.probe ?? createProcessProbe();
   const ports: Ports = {};
+  const limiter = new LogLimiter(env.clock);
   const loop = new ShardLoop(
     {
       ...env,
@@ -85,6 +87,7 @@ export function createNode(
       onTick: () => {
         replicas.splitter.tick();
         tickBudget(parts);
+        lendMemory(parts, served.watchTotals.memory, limiter);
         repairWait.tick();
         diskGuard.tick();
       },

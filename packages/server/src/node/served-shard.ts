@@ -15,7 +15,7 @@ import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { overQuota } from '../service/public-errors.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
-import { createWatchTotals, type WatchTotals } from '../service/watch/watch-hub.js';
+import { WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import { isNodeFull } from './budget.js';
@@ -156,7 +156,8 @@ export class ServedShards {
 
   constructor(deps: ServedShardDeps) {
     this.#deps = deps;
-    this.watchTotals = createWatchTotals(deps.budget.plan);
+    const { watchesMax, buffer } = deps.budget.plan;
+    this.watchTotals = new WatchTotals(new WatchMemory(watchesMax), buffer);
     this.#answers = new SharedAnswers({ ...deps.cluster, clock: deps.env.clock });
   }
 

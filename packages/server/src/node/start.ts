@@ -14,10 +14,11 @@ import { ownKubernetes } from '../env/kubernetes-api.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
+import { ownConnections } from '../shard/memory-plan.js';
 import { everybody } from '../shard/transfer-pool.js';
 import { waitForRepair } from './damage-at-start.js';
 import { isNodeFull, withinMemory } from './budget.js';
-import { connectionsBeside, withinDescriptors } from './descriptors.js';
+import { checkDescriptors, connectionsBeside } from './descriptors.js';
 import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
 import { type KvorumNode, LocalNode } from './kvorum-node.js';
@@ -72,8 +73,8 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
   const world = deps.env ?? createRealEnv({ log: log ?? silentLog });
   const telemetry = new Telemetry(world.clock);
   const machine = { ...world, log: telemetry.listenTo(world.log) };
-  // A node without file descriptors has to stop, so clients get only what it can spare.
-  const resolved = withinDescriptors(machine, withinMemory(machine, resolveForStart(given)));
+  const resolved = withinMemory(machine, resolveForStart(given));
+  checkDescriptors(machine, resolved);
   machine.limitPauses?.(resolved.electionTimeoutMs);
   const { rootPasswordFile } = resolved;
   const rootPassword = rootPasswordFile === undefined ? undefined : await readRootPassword(machine, rootPasswordFile);
@@ -208,12 +209,14 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...signInParts(node),
       certificates: security.client,
       limits: node.limits,
+      ownConnections: ownConnections(node.budget.plan, node.options),
       transfers: new Transfers({
         budget: node.budget,
         requestQueueBytes: node.options.requestQueueBytes,
         clock,
         userOf: (connection) =>
           guard.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
+        disconnect: (connection) => ports.clientPort?.connections.disconnect(connection),
       }),
       isDiskFull: () => isNodeFull(node),
     },

@@ -9,6 +9,8 @@ import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
 import { noChecks } from '../service/guard.js';
+import { ownConnections, planMemory } from '../shard/memory-plan.js';
+import { connectionsBeside } from './descriptors.js';
 import type { NodeSecurity } from './security.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -31,10 +33,11 @@ export interface WaitingPorts {
  * yet.
  */
 export async function openWaitingPorts(
-  { env: { clock, log }, client: certificates }: NodeSecurity,
+  { env, client: certificates }: NodeSecurity,
   metrics: Pick<NodeMetrics, 'http' | 'grpc'>,
   options: ResolvedNodeOptions,
 ): Promise<WaitingPorts> {
+  const { clock, log } = env;
   const { clientAddress, opsAddress, demoRoutes, maxConnections } = options;
   const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options), strictHealth: options.strictHealth };
   const startMs = clock.nowMs();
@@ -78,7 +81,9 @@ export async function openWaitingPorts(
       await port.start();
     }
     if (clientAddress !== undefined && clientAddress.port !== 0) {
-      const portOptions = { ...clientAddress, ...common, demoRoutes, connectionsMax: maxConnections };
+      const fitting = [ownConnections(planMemory(env, options), options), connectionsBeside(0, env, options)];
+      const connectionsMax = Math.min(maxConnections, ...fitting);
+      const portOptions = { ...clientAddress, ...common, demoRoutes, connectionsMax };
       const port = new ClientPort({ ...services, metrics, certificates }, portOptions);
       opened.push(port);
       await port.start();

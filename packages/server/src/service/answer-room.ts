@@ -6,14 +6,21 @@
 import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { everybody, type Release, ROOM_MS_MAX, SMALL_BODY_BYTES, type TransferPool } from '../shard/transfer-pool.js';
+import {
+  everybody,
+  type Reader,
+  type Release,
+  ROOM_MS_MAX,
+  SMALL_BODY_BYTES,
+  type TransferPool,
+} from '../shard/transfer-pool.js';
 import { answerTooLarge } from './range-reader.js';
 
 /** The wait of a write that has happened. It has a limit only because it delays compaction. */
 export const WRITTEN_MS_MAX = 300_000;
 /** What an answer counts until its size is known. */
 const GROWING_BYTES = 64 * 1024 * 1024;
-/** The largest answer, as a multiple of the pool. It takes twice its size while it is built. */
+/** The largest answer, as a multiple of the pool, unless that can borrow more. It takes twice its size while it is built. */
 const POOLS_PER_ANSWER_MAX = 3;
 /** The memory of a waiting request, besides its keys and values. */
 const REQUEST_BYTES = 4 * 1024;
@@ -48,15 +55,20 @@ export function checkMayWait(receiver: Receiver | undefined, txn: Transaction): 
     throw noRoomForAnswer({ mayHaveHappened: false });
 }
 
-export function noRoomForAnswer(details: { readonly mayHaveHappened?: boolean } = {}): KvorumError {
+function noRoomForAnswer(details: { readonly mayHaveHappened?: boolean } = {}): KvorumError {
   const message = 'too many large answers are unread for the memory of this node; read them, or ask for fewer at once';
   return new KvorumError('TOO_MANY_REQUESTS', message, details);
+}
+
+/** For whom an answer counts. */
+interface Payer extends Reader {
+  readonly account: number;
 }
 
 export class AnswerRoom {
   readonly #pool: TransferPool;
   readonly #turn: TransferPool;
-  readonly #user: number;
+  readonly #payer: Payer;
   readonly #clock: Clock;
   readonly #readMsMax: number;
   /** What the call has taken, or waits for. */
@@ -68,16 +80,20 @@ export class AnswerRoom {
   #isClosed = false;
 
   /** @param turn the node's pool of size 1 for answers that are larger than `pool` */
-  constructor(pool: TransferPool, turn: TransferPool, user: number, clock: Clock, readMsMax = ROOM_MS_MAX) {
+  constructor(pool: TransferPool, turn: TransferPool, payer: Payer, clock: Clock, readMsMax = ROOM_MS_MAX) {
     this.#pool = pool;
     this.#turn = turn;
-    this.#user = user;
+    this.#payer = payer;
     this.#clock = clock;
     this.#readMsMax = readMsMax;
   }
 
   get mayWait(): boolean {
-    return this.#pool.mayWait(this.#user);
+    return this.#pool.mayWait(this.#payer.account);
+  }
+
+  get isHolding(): boolean {
+    return this.#release !== undefined;
   }
 
   /**
@@ -87,12 +103,13 @@ export class AnswerRoom {
   take(bytes: number, request: WaitingRequest): Promise<void> | undefined {
     if (this.#isClosed) return Promise.reject(noRoomForAnswer());
     this.#bytes += Number.isFinite(bytes) ? bytes : Math.min(GROWING_BYTES, Math.ceil(this.#pool.limitBytes / 2));
-    if (this.#release !== undefined || this.#pool.hasRoom(this.#user)) {
+    const { account, connection } = this.#payer;
+    if (this.isHolding || this.#pool.hasRoom(account, connection)) {
       this.#hold();
       return undefined;
     }
     if (!request.isWritten && !this.mayWait) return Promise.reject(noRoomForAnswer());
-    const leave = this.#pool.wait(this.#user, REQUEST_BYTES + request.bytes, () => this.#hold());
+    const leave = this.#pool.wait(account, REQUEST_BYTES + request.bytes, () => this.#hold(), connection);
     return this.#wait(request, leave);
   }
 
@@ -100,7 +117,7 @@ export class AnswerRoom {
   growTo(bytes: number, request: () => WaitingRequest): Promise<void> | undefined {
     // Others have its room now.
     if (this.#isClosed) return Promise.reject(noRoomForAnswer());
-    const bytesMax = POOLS_PER_ANSWER_MAX * this.#pool.limitBytes;
+    const bytesMax = Math.max(POOLS_PER_ANSWER_MAX * this.#pool.limitBytes, this.#pool.borrowedBytes);
     if (bytes > bytesMax) return Promise.reject(answerTooLarge(bytesMax));
     if (bytes <= this.#pool.limitBytes || this.#releaseTurn !== undefined) return undefined;
     const takeTurn = (): void => {
@@ -115,7 +132,7 @@ export class AnswerRoom {
   /** Exchanges the room for that of the encoded message, which the caller then releases. Undefined without room. */
   handOver(bytes: number): Release | undefined {
     if (this.#release === undefined) return undefined;
-    const release = this.#pool.take(this.#user, bytes);
+    const release = this.#pool.take(this.#payer.account, bytes, this.#payer);
     const releaseTurn = this.#releaseTurn;
     this.#releaseTurn = undefined;
     this.#free();
@@ -149,7 +166,7 @@ export class AnswerRoom {
   /** Takes before it releases, so that nobody else gets the room in between. */
   #hold(): void {
     const before = this.#release;
-    this.#release = this.#pool.take(this.#user, this.#bytes);
+    this.#release = this.#pool.take(this.#payer.account, this.#bytes, this.#payer);
     for (const end of this.#waits) end(true);
     before?.();
   }

@@ -345,7 +345,7 @@ export interface WatchOptions {
   readonly resumesAtLastEvent?: boolean | undefined;
   /** Only in `default`: the caller knows that this replica has all writes that precede the watch, so it starts at once. */
   readonly skipsBarrier?: boolean | undefined;
-  /** Its reader doubles its memory, so it counts twice on a node with little of that. */
+  /** Its reader doubles its memory, so it counts twice. */
   readonly isLarge?: boolean | undefined;
   /** An object that identifies the caller's connection, for the limit `WATCHES_PER_CONNECTION_MAX`. */
   readonly connection?: object | undefined;

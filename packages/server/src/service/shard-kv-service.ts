@@ -25,7 +25,8 @@ import { refusedWith } from './refused.js';
 import { checkTimeout } from './request-checks.js';
 import { ShardReader } from './shard-reader.js';
 import { UnclaimedWaits } from './unclaimed-waits.js';
-import { createWatchTotals, WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
+import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
+import { WatchTotals } from './watch/watch-memory.js';
 
 export interface GetRequest {
   readonly key: Uint8Array;
@@ -87,8 +88,7 @@ export class ShardKvService {
     this.reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal);
     this.held = new HeldRevisions(clock);
     this.hub = new WatchHub(deps);
-    const { watches, largeWeight } = deps.watchTotals ?? createWatchTotals();
-    this.waits = new UnclaimedWaits({ shard, clock, watches, largeWeight });
+    this.waits = new UnclaimedWaits({ shard, clock, watches: deps.watchTotals ?? new WatchTotals() });
   }
 
   /** Sends a command to the shard, and resolves with its outcome. One that names a lease or session needs its `caller`. */

@@ -8,7 +8,7 @@ import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import type * as Kv from './kv-service.js';
 import type { ListRequest } from './merged/merged-list.js';
 import type { Untimed } from './operation.js';
-import { eventBytes } from './watch/change.js';
+import { eventBytes, forget } from './watch/change.js';
 import { WATCHES_PER_CONNECTION_MAX } from './watch/limits.js';
 
 /** A stream on one replica. An item is read only when `next` asks for it, one at a time. */
@@ -45,6 +45,8 @@ export type Gate = <Item>(items: AsyncIterable<Item>, watch?: Pick<Kv.Watch, 'cl
 export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The request without what cannot leave this node. Default: all of it. */
   portable?(request: Request): Request;
+  /** The request for a replica on the caller's node, unless it is a part of a merged one. Default: the portable one. */
+  local?(request: Request): Request;
   /** The same result, with its items behind the gate. */
   guarded(result: Result, gate: Gate): Result;
   /** On the replica's node. */
@@ -112,8 +114,9 @@ interface WatchPiece extends Kv.WatchBatch {
 }
 
 export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
-  // Earlier versions refuse `isLarge`, and all routed watches are large.
+  // Earlier versions refuse `isLarge`.
   portable: ({ isLarge: _isLarge, ...options }) => ({ ...options, connection: undefined }),
+  local: (options) => ({ ...options, isLarge: true }),
   guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch) }),
   split: (watch) => new WatchSource(watch),
   join(source, options, { connection }) {
@@ -133,7 +136,8 @@ export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, numbe
         for await (const { revision, events: piece, isFragment, isPiece } of source.items(rest)) {
           const skipped = Math.min(repeated, piece.length);
           repeated -= skipped;
-          for (const event of piece.slice(skipped)) events.push(event);
+          events.push(...piece.slice(skipped));
+          forget(piece);
           if (isPiece || (isFragment && events.length === 0)) continue;
           if (revision >= fromRevision) [fromRevision, delivered] = [revision + 1, 0];
           if (isFragment) delivered += events.filter(({ kv }) => kv.modRevision > revision).length;

@@ -4,20 +4,21 @@ import { setImmediate } from 'node:timers/promises';
 import { encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
-import { Shares } from '@kvorum/core/kv/shares.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { bytes } from '../rights/testing/closed-node.js';
 import { PASS_ON_MS, UnclaimedWaits } from './unclaimed-waits.js';
+import { WatchMemory, WatchTotals } from './watch/watch-memory.js';
 
 class Rig {
   readonly clock = new ManualClock({ isStepped: true });
-  readonly watches = new Shares(8);
+  readonly totals = new WatchTotals(new WatchMemory(16));
+  readonly watches = this.totals.memory.shares;
   machine = createStateMachine({ store: EMPTY_STORE });
   isInTouch = true;
   term = 0;
   readonly #shard = { machine: () => this.machine, isInTouch: () => this.isInTouch };
-  readonly waits = new UnclaimedWaits({ shard: this.#shard, clock: this.clock, watches: this.watches, largeWeight: 1 });
+  readonly waits = new UnclaimedWaits({ shard: this.#shard, clock: this.clock, watches: this.totals });
   readonly #answered: string[] = [];
 
   /** One wait for each letter. */

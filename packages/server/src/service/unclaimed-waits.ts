@@ -6,13 +6,12 @@ import { CLAIM_KEYS_MAX, type ClaimRange } from '@kvorum/core/kv/claims/claim.js
 import { idOfRange } from '@kvorum/core/kv/claims/prefix-cache.js';
 import { KeyBudget } from '@kvorum/core/kv/key-writer.js';
 import type { CommandCaller } from '@kvorum/core/kv/owners.js';
-import type { Shares } from '@kvorum/core/kv/shares.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError, waitUnclaimedMsMax } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { UnclaimedWait } from './kv-service.js';
-import { weightOf } from './watch/limits.js';
+import { type WatchTotals, weightOf } from './watch/watch-memory.js';
 
 /** How long the woken callers have to claim, before more are woken. */
 export const PASS_ON_MS = 250;
@@ -25,8 +24,7 @@ export interface UnclaimedWaitsDeps {
   readonly shard: Pick<ShardAccess, 'machine' | 'isInTouch'>;
   readonly clock: Clock;
   /** The node's watches. A wait counts as a large one. */
-  readonly watches: Shares;
-  readonly largeWeight: number;
+  readonly watches: WatchTotals;
 }
 
 interface Waiter {
@@ -74,12 +72,13 @@ export class UnclaimedWaits {
   open(machine: StateMachine, range: ClaimRange, owner: CommandCaller | undefined): UnclaimedWait {
     const { clock, watches } = this.#deps;
     this.#endOutdated();
-    if (!watches.hasRoom(owner, weightOfRange(this.#deps, range)))
+    const limit = watches.limitFor(owner, 1, weightOfRange(range));
+    if (limit !== undefined)
       throw new KvorumError(
         'TOO_MANY_REQUESTS',
-        `too many watches and waiting workers on this node; allowed: ${watches.limit}`,
+        `too many watches and waiting workers on this node; allowed: ${limit}`,
       );
-    watches.add(owner?.id, weightOfRange(this.#deps, range));
+    watches.add(owner?.id, 1, weightOfRange(range));
     this.#basis ??= {
       machine,
       term: machine.appliedTerm,
@@ -184,7 +183,7 @@ export class UnclaimedWaits {
   #end(waiter: Waiter, isFound: boolean): void {
     if (!this.#waiters.delete(waiter)) return;
     const { group } = waiter;
-    this.#deps.watches.add(waiter.ownerId, -weightOfRange(this.#deps, group.range));
+    this.#deps.watches.add(waiter.ownerId, -1, -weightOfRange(group.range));
     waiter.answer(isFound);
     group.waiters.delete(waiter);
     group.newcomers.delete(waiter);
@@ -199,8 +198,8 @@ export class UnclaimedWaits {
   }
 }
 
-function weightOfRange({ largeWeight }: { readonly largeWeight: number }, { prefix, marks }: ClaimRange): number {
-  return weightOf(largeWeight, true, prefix.length + marks.length);
+function weightOfRange({ prefix, marks }: ClaimRange): number {
+  return weightOf('large', prefix.length + marks.length);
 }
 
 async function* only<Item>(item: Promise<Item>): AsyncGenerator<Item> {

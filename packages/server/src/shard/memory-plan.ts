@@ -1,9 +1,10 @@
 /**
- * Divides `memoryBytes` into fixed parts, so that no kind of use can take the room of another: leaked watches stop no
- * writes, and uploads no reads. Pure. docs/memory.md has the same table.
+ * Divides `memoryBytes` into the parts that each kind of use can count on: leaked watches stop no writes, and uploads
+ * no reads. `lending.ts` lends what is unused. Pure. docs/memory.md has the same table.
  */
 import type { Env } from '../env/env.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { optionTable } from '../options/option-table.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -13,8 +14,8 @@ const PROCESS_BYTES_MIN = 128 * MIB;
 const PROCESS_BYTES_MAX = 256 * MIB;
 const EMPTY_HEAP_BYTES = 24 * MIB;
 /** An idle one takes about this much. Larger kinds of watches count twice. */
-const WATCH_BYTES = 6 * KIB;
-const CONNECTION_BYTES = 16 * KIB;
+export const WATCH_BYTES = 6 * KIB;
+export const CONNECTION_BYTES = 16 * KIB;
 /** What `storage: memory` has on the heap for each record. */
 const RECORD_BYTES = 256;
 /** Two of the largest requests. */
@@ -23,6 +24,8 @@ const BUFFER_BYTES_MIN = 8 * MIB;
 /** Sizes in bytes. Without a known limit, the parts are infinite. */
 export interface MemoryPlan {
   readonly total: number;
+  /** What the process leaves. */
+  readonly rest: number;
   /** Keys, leases and sessions of all replicas. */
   readonly data: number;
   /** What a stored record counts in `data` besides its bytes. Undefined if records are on disk. */
@@ -53,6 +56,7 @@ export function planMemory(
   const perRecord = Math.ceil(RECORD_BYTES * (rest > heap ? rest / heap : 1));
   return {
     total,
+    rest,
     data,
     perRecord: storage === 'memory' ? perRecord : undefined,
     buffer: Math.max(BUFFER_BYTES_MIN, Math.floor(total / 32)),
@@ -62,4 +66,9 @@ export function planMemory(
     watchesMax: Math.floor(Math.min(spare / 5, heap * 0.4) / WATCH_BYTES),
     connectionsMax: Math.floor(Math.min(spare / 10, heap / 4) / CONNECTION_BYTES),
   };
+}
+
+/** How many connections fit without borrowed memory. A `maxConnections` that is not the default always does. */
+export function ownConnections({ connectionsMax }: MemoryPlan, { maxConnections }: ResolvedNodeOptions): number {
+  return maxConnections === optionTable.maxConnections.default ? connectionsMax : maxConnections;
 }

@@ -31,3 +31,39 @@ test('two users leave room for a third, whatever the size of their bodies', () =
     assert.ok(take(pool, 3, MIB), `${mebibytes} MiB`);
   }
 });
+
+test('a connection that stops reading its streams leaves half of the room to the others of its user', () => {
+  const pool = new TransferPool(64 * MIB);
+  const fill = (connection: object) => {
+    const releases = [];
+    while (pool.hasRoom(everybody, connection))
+      releases.push(pool.take(everybody, MIB, { connection, disconnect: () => assert.fail() }));
+    return releases;
+  };
+  const [stopped, other] = [{}, {}];
+  assert.equal(fill(stopped).length, 24);
+  const releases = fill(other);
+  assert.equal(releases.length, 12);
+  const woken: string[] = [];
+  pool.wait(everybody, 0, () => woken.push('stopped'), stopped);
+  pool.wait(everybody, 0, () => woken.push('other'), other);
+  releases[0]?.();
+  assert.deepEqual(woken, ['other']);
+});
+
+test('borrowed memory wakes those who wait, and comes back from the oldest answers of the largest user', () => {
+  const pool = new TransferPool(8 * MIB);
+  const closed: string[] = [];
+  const fill = (user: number, most: number) => {
+    for (let count = 0; count < most && pool.hasRoom(user); count += 1)
+      pool.take(user, MIB, { disconnect: () => closed.push(`${user}.${count}`) });
+  };
+  fill(2, 4);
+  pool.wait(2, 0, () => fill(1, 100));
+  pool.lend(100 * MIB);
+  assert.equal(pool.usedBytes, 31 * MIB);
+  pool.lend(8 * MIB);
+  assert.deepEqual(closed, []);
+  pool.lend(4 * MIB);
+  assert.deepEqual([closed, pool.usedBytes], [['1.0', '1.1', '1.2'], 28 * MIB]);
+});

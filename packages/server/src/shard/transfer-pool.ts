@@ -1,7 +1,9 @@
 /**
  * Memory for large bodies on their way from or to clients. An account takes about half of what the others leave, or
  * three quarters while rights are off. A body counts at most half of that, so that one huge answer does not stop the
- * other reads of its user. What requests hold while they wait for room has the same limit again, with the same shares.
+ * other reads of its user. What requests hold while they wait for room has the pool's own size again.
+ *
+ * The pool of answers also borrows unused memory, and takes it back by closing connections.
  */
 
 /** A smaller body is not counted: it takes no more than its connection. */
@@ -20,17 +22,35 @@ export function secondAccount(user: number): number {
 /** Gives the memory back, or ends the wait for it. Idempotent. */
 export type Release = () => void;
 
+/** The client that an answer is for. */
+export interface Reader {
+  /** Only for streams. One connection gets half of what the others leave, so a stopped reader does not stop them. */
+  readonly connection?: object | undefined;
+  /** Closes the client's connection. */
+  readonly disconnect: () => void;
+}
+
+interface Body {
+  readonly account: number;
+  readonly reader: Reader | undefined;
+  readonly release: Release;
+}
+
 export class TransferPool {
+  /** Without what it borrows. */
   readonly limitBytes: number;
-  readonly #bodies: Accounts;
+  readonly #counted: Accounts;
   readonly #waiting: Accounts;
+  /** The oldest first. */
+  readonly #bodies = new Set<Body>();
+  readonly #byConnection = new WeakMap<object, number>();
   #usedBytes = 0;
-  /** By account, the oldest first. None is empty. */
-  readonly #queues = new Map<number, Set<() => void>>();
+  /** By account and connection, the oldest first. None is empty. */
+  readonly #queues = new Map<number, Map<object | undefined, Set<() => void>>>();
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
-    this.#bodies = new Accounts(limitBytes);
+    this.#counted = new Accounts(limitBytes);
     this.#waiting = new Accounts(limitBytes);
   }
 
@@ -38,63 +58,90 @@ export class TransferPool {
     return this.#usedBytes;
   }
 
+  /** What it may use on top of its own size. */
+  get borrowedBytes(): number {
+    return this.#counted.limitBytes - this.limitBytes;
+  }
+
   get hasWaiters(): boolean {
     return this.#queues.size > 0;
   }
 
-  hasRoom(account: number): boolean {
-    return this.#bodies.hasRoom(account);
-  }
-
-  /** The last limit, for the answer of a write that has happened and cannot wait. */
-  mayExceed(account: number): boolean {
-    return this.#bodies.bytesOf(account) < 2 * this.limitBytes;
+  hasRoom(account: number, connection?: object): boolean {
+    return this.#counted.hasRoom(account, connection && this.#byConnection.get(connection));
   }
 
   mayWait(account: number): boolean {
     return this.#waiting.hasRoom(account);
   }
 
+  /** Lets it use half of the free memory, because an answer takes twice its size while it is built. */
+  lend(freeBytes: number): void {
+    this.#counted.resize(this.limitBytes + Math.floor(freeBytes / 2));
+    this.takeBack();
+    this.#wake();
+  }
+
   /** Counts a body, whether or not there is room. */
-  take(account: number, bytes: number): Release {
-    const counted = Math.min(bytes, Math.ceil((this.limitBytes * shareOf(account)) / 2));
-    this.#bodies.add(account, counted);
-    this.#usedBytes += bytes;
-    let isHeld = true;
-    return () => {
-      if (!isHeld) return;
-      isHeld = false;
-      this.#bodies.add(account, -counted);
-      this.#usedBytes -= bytes;
+  take(account: number, bytes: number, reader?: Reader): Release {
+    const counted = Math.min(bytes, Math.ceil((this.#counted.limitBytes * shareOf(account)) / 2));
+    const connection = reader?.connection;
+    const count = (sign: number): void => {
+      this.#counted.add(account, sign * counted);
+      this.#usedBytes += sign * bytes;
+      if (connection) this.#byConnection.set(connection, (this.#byConnection.get(connection) ?? 0) + sign * counted);
+    };
+    const release = (): void => {
+      if (!this.#bodies.delete(body)) return;
+      count(-1);
       this.#wake();
     };
+    const body = { account, reader, release };
+    this.#bodies.add(body);
+    count(1);
+    return release;
+  }
+
+  /** The last limit, far above what waiting allows. The largest account loses its oldest unread answers. */
+  takeBack(): void {
+    while (this.#counted.totalBytes > 3 * this.limitBytes + 2 * this.borrowedBytes) {
+      const account = this.#counted.largest();
+      const oldest = [...this.#bodies].find((body) => body.account === account);
+      oldest?.reader?.disconnect();
+      oldest?.release();
+    }
   }
 
   /**
    * For an account without room. `onRoom` must take its bytes before it returns.
    * @param heldBytes the memory of the request meanwhile
    */
-  wait(account: number, heldBytes: number, onRoom: () => void): Release {
-    const queue = this.#queues.get(account) ?? new Set();
+  wait(account: number, heldBytes: number, onRoom: () => void, connection?: object): Release {
+    const queues = this.#queues.get(account) ?? new Map<object | undefined, Set<() => void>>();
+    const queue = queues.get(connection) ?? new Set();
     const leave = (): void => {
       if (!queue.delete(wake)) return;
-      if (queue.size === 0) this.#queues.delete(account);
+      if (queue.size === 0) queues.delete(connection);
+      if (queues.size === 0) this.#queues.delete(account);
       this.#waiting.add(account, -heldBytes);
     };
     const wake = (): void => {
       leave();
       onRoom();
     };
-    this.#queues.set(account, queue.add(wake));
+    this.#queues.set(account, queues.set(connection, queue.add(wake)));
     this.#waiting.add(account, heldBytes);
     return leave;
   }
 
   #wake(): void {
-    for (const [account, queue] of this.#queues) {
-      for (const wake of queue) {
+    for (const [account, queues] of this.#queues) {
+      for (const [connection, queue] of queues) {
         if (!this.hasRoom(account)) break;
-        wake();
+        for (const wake of queue) {
+          if (!this.hasRoom(account, connection)) break;
+          wake();
+        }
       }
     }
   }
@@ -105,29 +152,43 @@ function shareOf(account: number): number {
 }
 
 class Accounts {
-  readonly #limitBytes: number;
+  limitBytes: number;
+  totalBytes = 0;
   readonly #bytes = new Map<number, number>();
   /** At most its share of the limit for each account, whose last body can exceed that. */
   #countedBytes = 0;
 
   constructor(limitBytes: number) {
-    this.#limitBytes = limitBytes;
+    this.limitBytes = limitBytes;
   }
 
-  bytesOf(account: number): number {
-    return this.#bytes.get(account) ?? 0;
-  }
-
-  hasRoom(account: number): boolean {
+  /** @param twiceBytes a part of the account's bytes that counts twice */
+  hasRoom(account: number, twiceBytes = 0): boolean {
     const share = shareOf(account);
-    return this.bytesOf(account) * (1 - share) < (this.#limitBytes - this.#countedBytes) * share;
+    const bytes = this.#bytes.get(account) ?? 0;
+    return bytes * (1 - share) + twiceBytes < (this.limitBytes - this.#countedBytes) * share;
   }
 
   add(account: number, bytes: number): void {
-    const before = this.bytesOf(account);
-    const most = Math.ceil(this.#limitBytes * shareOf(account));
-    this.#countedBytes += Math.min(most, before + bytes) - Math.min(most, before);
+    const before = this.#bytes.get(account) ?? 0;
+    this.#countedBytes += this.#capped(account, before + bytes) - this.#capped(account, before);
+    this.totalBytes += bytes;
     if (before + bytes === 0) this.#bytes.delete(account);
     else this.#bytes.set(account, before + bytes);
+  }
+
+  resize(limitBytes: number): void {
+    this.limitBytes = limitBytes;
+    this.#countedBytes = 0;
+    for (const [account, bytes] of this.#bytes) this.#countedBytes += this.#capped(account, bytes);
+  }
+
+  /** Only while there is an account. */
+  largest(): number {
+    return [...this.#bytes].reduce((most, each) => (each[1] > most[1] ? each : most))[0];
+  }
+
+  #capped(account: number, bytes: number): number {
+    return Math.min(bytes, Math.ceil(this.limitBytes * shareOf(account)));
   }
 }

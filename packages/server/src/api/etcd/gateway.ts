@@ -108,9 +108,9 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   try {
     if (method.kind === 'unary') {
       const response = method.response.encode(await method.handle(onlyRequest(method, requests), call));
-      if (exchange.countAnswer(response.length, call))
-        await sendPieces(exchange, jsonOf(exchange, types.response, response));
-    } else await sendStream(exchange, method, types.response, responsesOf(method, requests, call));
+      exchange.countAnswer(response.length, call);
+      await sendPieces(exchange, jsonOf(exchange, types.response, response));
+    } else await sendStream(exchange, call, method, types.response, responsesOf(method, requests, call));
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
     sendStatus(exchange, error, method.kind !== 'unary');
@@ -172,18 +172,24 @@ function callOf({ request, response }: Exchange, path: string): ServerCall {
 /** Each response is a line in a chunk of its own: some clients parse chunks, not lines. */
 async function sendStream(
   exchange: Exchange,
+  call: ServerCall,
   method: Method,
   type: MessageType,
   responses: AsyncIterable<unknown> | Iterable<unknown>,
 ): Promise<void> {
   const { response } = exchange;
-  for await (const message of responses) {
+  // Apart from the loop, which would keep the last line.
+  const send = async (message: unknown): Promise<void> => {
     // As bytes, because the events of a revision may be too long for a string.
     const line = [Buffer.from('{"result":')];
     for await (const piece of jsonOf(exchange, type, method.response.encode(message))) line.push(Buffer.from(piece));
     if (exchange.isGone) return;
     if (!response.headersSent) exchange.begin(200, ['Content-Type', 'application/json']);
-    if (!response.write(Buffer.concat([...line, Buffer.from('}\n')]))) await drained(exchange);
+    if (!response.write(Buffer.concat([...line, Buffer.from('}\n')]))) await drained(exchange, call);
+  };
+  for await (const message of responses) {
+    await send(message);
+    if (exchange.isGone) return;
   }
   if (response.headersSent) response.end();
   else exchange.send(200, [], '');
@@ -198,7 +204,7 @@ async function sendPieces(exchange: Exchange, pieces: AsyncIterable<string>): Pr
       if (piece.length < LIST_CHUNK_CHARS) return exchange.sendJsonText(200, piece);
       exchange.begin(200, ['Content-Type', 'application/json']);
     }
-    if (!response.write(piece)) await drained(exchange, false);
+    if (!response.write(piece)) await drained(exchange);
   }
   response.end('\n');
 }

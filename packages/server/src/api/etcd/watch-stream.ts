@@ -9,13 +9,17 @@
  * Longer than 400 lines because progress depends on the state of all watches and of the output.
  */
 import { KvorumError } from '@kvorum/protocol';
+import type { AnswerRoom } from '../../service/answer-room.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
-import { eventBytes } from '../../service/watch/change.js';
+import { ignore } from '../../service/streams.js';
+import { batchBytes, eventBytes } from '../../service/watch/change.js';
 import { WATCH_BYTES_KEPT } from '../../service/watch/limits.js';
+import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
+import { GROWTH_MAX, type StreamReceiver, waitingWatch } from '../paced-streams.js';
 
 /**
  * The output has room for {@link WATCH_BYTES_KEPT} per watch, and each watch may add one more batch. Beyond this limit,
- * watches drop that batch and start again at their turn.
+ * or if the node has no room for it, a watch drops that batch and starts again at its turn.
  */
 export const OUTPUT_BYTES_MAX = 32 * 1024 * 1024;
 /** What a further watch of the same event adds. */
@@ -30,6 +34,7 @@ export interface WatchStreamDeps {
   readonly open: (options: WatchOptions) => Promise<Watch>;
   /** The newest revision on this node. */
   readonly revision: () => number;
+  readonly receiver?: StreamReceiver;
 }
 
 export type WatchStreamRequest =
@@ -60,6 +65,8 @@ interface Watcher {
   isAsked: boolean;
   /** The number of its last answer. Later events may join that, so that a slow client gets fewer and larger answers. */
   lastAnswer: number;
+  /** For the batch that it has dropped. */
+  reserved: { readonly room: AnswerRoom; readonly bytes: number; readonly wait: Promise<void> } | undefined;
 }
 
 /** A progress request that waits until all watches have reached `revision`. */
@@ -74,6 +81,9 @@ interface ProgressRound {
 class Output {
   readonly answers: WatchAnswer[] = [];
   bytes = 0;
+  /** The node's memory for it, until it is sent. */
+  readonly rooms: AnswerRoom[] = [];
+  roomBytes = SMALL_BODY_BYTES;
   #counted: Set<WatchEvent> | undefined;
   onTaken: (() => void) | undefined;
   #taken: Promise<void> | undefined;
@@ -82,6 +92,12 @@ class Output {
   get taken(): Promise<void> {
     this.#taken ??= new Promise((resolve) => (this.onTaken = resolve));
     return this.#taken;
+  }
+
+  /** What a batch would add, roughly. */
+  bytesFor(batch: WatchBatch): number {
+    const last = batch.events.at(-1);
+    return last === undefined || this.#counted?.has(last) === true ? 0 : batchBytes(batch);
   }
 
   /** What an event adds among several watches, which share its object. */
@@ -106,6 +122,7 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
   #output = new Output();
   /** The rest of the previous output, in reverse order. */
   #sending: WatchAnswer[] = [];
+  #sendingRooms: AnswerRoom[] = [];
   /** Answers are numbered from 1. */
   #lastAnswer = 0;
   /** No event joins an answer up to this one: it was taken, or progress for all watches follows it. */
@@ -131,8 +148,10 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
     while (this.#end === undefined) {
       const value = this.#sending.pop();
       if (value !== undefined) return { done: false, value };
+      for (const room of this.#sendingRooms) room.close();
       if (this.#output.answers.length === 0) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
       this.#sending = this.#output.answers.reverse();
+      this.#sendingRooms = this.#output.rooms;
       this.#lastClosedAnswer = this.#lastAnswer;
       this.#output.onTaken?.();
       this.#output = new Output();
@@ -156,6 +175,7 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
     this.#end ??= { failure: isPlain ? cause : new Error('the watch stream failed', { cause }) };
     this.#round = undefined;
     for (const watcher of this.#watchers.values()) this.#remove(watcher);
+    for (const room of [...this.#sendingRooms, ...this.#output.rooms]) room.close();
     this.#wakeReader?.();
   }
 
@@ -198,6 +218,7 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
       reported: before,
       isAsked: false,
       lastAnswer: 0,
+      reserved: undefined,
     };
     this.#watchers.set(id, watcher);
     this.#active.add(watcher);
@@ -251,31 +272,65 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
     this.#active.delete(watcher);
     this.#idle.delete(watcher);
     watcher.watch.close();
+    watcher.reserved?.room.close();
     this.#watchers.delete(watcher.id);
   }
 
   /** Reads a watch until it ends. */
   async #follow(watcher: Watcher): Promise<void> {
     while (watcher.isOpen) {
-      for await (const batch of watcher.watch.batches) {
-        if (this.#output.bytes > OUTPUT_BYTES_MAX) {
-          // A watch that was idle must not start again at its last event, which may be compacted.
-          const [first] = batch.events;
-          watcher.complete = Math.max(watcher.complete, first ? first.kv.modRevision - 1 : batch.revision);
-          break;
-        }
-        const held = this.#deliver(watcher, batch);
-        if (held !== undefined) await held;
-        if (this.#output.bytes > Math.min(this.#watchers.size * WATCH_BYTES_KEPT, OUTPUT_BYTES_MAX / 2))
-          await this.#output.taken;
-      }
+      const batches = watcher.watch.batches[Symbol.asyncIterator]();
+      // A variable in this function would keep the last batch.
+      while (await batches.next().then((next) => next.done !== true && this.#accept(watcher, next.value)));
       watcher.watch.close();
-      if (this.#output.bytes > 0) await this.#output.taken;
+      if (this.#output.bytes > OUTPUT_BYTES_MAX) await this.#output.taken;
       if (!watcher.isOpen) return;
       watcher.watch = await this.#open({ ...watcher.options, fromRevision: watcher.complete + 1 });
+      if (!watcher.isOpen) return watcher.watch.close();
       this.#checkProgress(watcher);
+      await watcher.reserved?.wait;
     }
-    watcher.watch.close();
+  }
+
+  /** Gives true when the next batch may be read, or false if it has dropped this one. */
+  #accept(watcher: Watcher, batch: WatchBatch): boolean | Promise<boolean> {
+    if (!watcher.isOpen || this.#output.bytes > OUTPUT_BYTES_MAX || !this.#takeRoom(watcher, batch)) {
+      // A watch that was idle must not start again at its last event, which may be compacted.
+      const [first] = batch.events;
+      watcher.complete = Math.max(watcher.complete, first ? first.kv.modRevision - 1 : batch.revision);
+      return false;
+    }
+    const paced = (): boolean | Promise<boolean> =>
+      this.#output.bytes <= Math.min(this.#watchers.size * WATCH_BYTES_KEPT, OUTPUT_BYTES_MAX / 2) ||
+      this.#output.taken.then(() => true);
+    return this.#deliver(watcher, batch)?.then(paced) ?? paced();
+  }
+
+  /** False if the watcher has to wait for its `reserved` room. */
+  #takeRoom(watcher: Watcher, batch: WatchBatch): boolean {
+    const output = this.#output;
+    const bytes = output.bytesFor(batch);
+    if (batch.events.length === 0) return true;
+    if (watcher.reserved !== undefined) {
+      const { room, bytes: roomBytes } = watcher.reserved;
+      watcher.reserved = undefined;
+      if (bytes > GROWTH_MAX * roomBytes) room.close();
+      else {
+        output.rooms.push(room);
+        output.roomBytes += roomBytes;
+        return true;
+      }
+    }
+    const room = output.bytes + bytes > output.roomBytes ? this.#deps.receiver?.openItemRoom() : undefined;
+    if (room === undefined) return true;
+    const roomBytes = Math.max(WATCH_BYTES_KEPT, output.bytes + bytes - output.roomBytes, bytes);
+    const wait = room.take(roomBytes, waitingWatch);
+    if (wait === undefined) {
+      output.rooms.push(room);
+      output.roomBytes += roomBytes;
+    } else watcher.reserved = { room, bytes: roomBytes, wait };
+    wait?.catch(ignore);
+    return wait === undefined;
   }
 
   /** Returns a promise if it holds events back. */

@@ -1,5 +1,4 @@
 /** etcd's service Watch: translates between its messages and a {@link WatchStream}. */
-import { Buffer } from 'node:buffer';
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { GrpcError, Status } from '@kvorum/grpc';
 import { type Init, keyAfter, keyBytesMax, KvorumError, prefixEnd } from '@kvorum/protocol';
@@ -34,45 +33,26 @@ export const watchRows = etcdService(watchMethods, { watch: { access: 'read', an
 async function* watch(
   requests: AsyncIterable<WatchRequest>,
   call: MethodCall,
-): AsyncGenerator<Init<WatchResponse> | Uint8Array> {
+): AsyncGenerator<Init<WatchResponse> | Uint8Array[]> {
   const long = new LongCall(call);
   const barrier = new SharedBarrier(requests);
   const stream = new WatchStream({
     open: (options) =>
       barrier.note(options, () => long.retryWithoutLeader(() => call.execute(operations.watch, '', options))),
     revision: () => call.info.position().revision,
+    receiver: call,
   });
   call.onClose(() => stream.close());
   try {
     for await (const answer of stream.answers(translated(requests, !wantsLeader(call), barrier))) {
-      if (answer.kind !== 'events') {
+      if (answer.kind !== 'events')
         yield { header: header(call, answer.revision), watchId: answer.id, ...fieldsOf(answer, call) };
-        continue;
-      }
-      // In protobuf, messages that follow each other are one message with the fields of all.
-      const { id, revision, events, mayFragment } = answer;
-      let parts: Uint8Array[] = [];
-      let bytes = 0;
-      let before = 0;
-      for (const event of events) {
-        const part = encodedEvent(event);
-        const isFragment = event.kv.modRevision === before;
-        const bytesMax = isFragment ? FRAGMENT_BYTES : WATCH_RESPONSE_BYTES;
-        if (bytes > 0 && bytes + part.length > bytesMax && (mayFragment || !isFragment)) {
-          yield Buffer.concat([
-            encodeWatchResponse({ header: header(call, before), watchId: id, fragment: isFragment }),
-            ...parts,
-          ]);
-          parts = [];
-          bytes = 0;
+      else {
+        for (const parts of messagesOf(answer, call)) {
+          if (parts.length > 0) yield parts;
+          else await new Promise<void>((resolve) => call.clock.defer(resolve));
         }
-        if (parts.push(part) % SLICE_EVENTS_MAX === 0) await new Promise<void>((resolve) => call.clock.defer(resolve));
-        bytes += part.length;
-        before = event.kv.modRevision;
       }
-      if (id !== 0n) parts.unshift(encodeWatchResponse({ watchId: id }));
-      parts.unshift(encodedHeader(header(call, revision)));
-      yield Buffer.concat(parts);
     }
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
@@ -80,6 +60,33 @@ async function* watch(
     // With another code, Go's client would also give up the watches that are still allowed.
     throw new GrpcError(Status.UNAVAILABLE, etcdStatus(error, call.server).message, { cause: error });
   }
+}
+
+/**
+ * Each as its parts: in protobuf, messages that follow each other are one message with the fields of all. An empty one
+ * asks for a pause. It takes the events out of the answer.
+ */
+function* messagesOf(answer: WatchAnswer & { readonly kind: 'events' }, call: MethodCall): Generator<Uint8Array[]> {
+  const { id, revision, events, mayFragment } = answer;
+  let parts: Uint8Array[] = [];
+  let bytes = 0;
+  let before = 0;
+  for (const event of events.splice(0)) {
+    const part = encodedEvent(event);
+    const isFragment = event.kv.modRevision === before;
+    const bytesMax = isFragment ? FRAGMENT_BYTES : WATCH_RESPONSE_BYTES;
+    if (bytes > 0 && bytes + part.length > bytesMax && (mayFragment || !isFragment)) {
+      yield [encodeWatchResponse({ header: header(call, before), watchId: id, fragment: isFragment }), ...parts];
+      parts = [];
+      bytes = 0;
+    }
+    if (parts.push(part) % SLICE_EVENTS_MAX === 0) yield [];
+    bytes += part.length;
+    before = event.kv.modRevision;
+  }
+  if (id !== 0n) parts.unshift(encodeWatchResponse({ watchId: id }));
+  parts.unshift(encodedHeader(header(call, revision)));
+  yield parts;
 }
 
 let lastHeader: { readonly fields: Init<ResponseHeader>; readonly bytes: Uint8Array } = {

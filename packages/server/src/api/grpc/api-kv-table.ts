@@ -4,6 +4,7 @@ import { TextDecoder } from 'node:util';
 import type { Init } from '@kvorum/protocol';
 import { kvMethods, type GetResponse } from '@kvorum/protocol/api/kv.js';
 import { operations } from '../../service/operations/operations.js';
+import { pacedList } from '../paced-streams.js';
 import { kvStatus } from './kv-errors.js';
 import { keyNotFound } from './kv-service-table.js';
 import { type MethodCall, serviceRows } from './method-row.js';
@@ -38,7 +39,7 @@ function ok(): { ok: boolean } {
 /** All rows with a text key. */
 async function* textRows(call: MethodCall): AsyncGenerator<Init<GetResponse>> {
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-  const { pages } = await call.execute(operations.list, '', {});
+  const { pages } = await pacedList(call, {}, (rest) => call.execute(operations.list, '', rest));
   for await (const page of pages) {
     for (const { key, value } of page) {
       const text = textOf(decoder, key);

@@ -46,8 +46,6 @@ export interface GrpcApiOptions {
 /** The services whose health is reported; the empty name means the whole server. */
 const services = new Set(['', ...methodTable.flatMap((row) => (row.kind === 'builtIn' ? [] : [row.service]))]);
 
-const writePaths = new Set(methodTable.flatMap(({ access, path }) => (access === 'write' ? path : [])));
-
 export class GrpcApi {
   /** Takes connections. */
   readonly server: GrpcServer;
@@ -116,16 +114,11 @@ export class GrpcApi {
 
   #takeMemory(kind: 'request' | 'response', bytes: number, call: CountedCall): Release | undefined {
     const { info, transfers } = this.#deps;
-    const { stream, path } = call;
+    if (kind === 'response') return transfers?.takeAnswer(call, bytes);
+    const { stream } = call;
     const refuse = (error: KvorumError): void => call.onError(kvStatus(error, info));
-    if (kind === 'request') {
-      const upload = { pause: () => stream.pause(), resume: () => stream.resume(), refuse };
-      return transfers?.takeUpload(call, 'grpc', bytes, upload);
-    }
-    const taken = transfers?.takeAnswer(call, bytes, writePaths.has(path));
-    if (typeof taken !== 'object') return taken;
-    refuse(taken);
-    return undefined;
+    const upload = { pause: () => stream.pause(), resume: () => stream.resume(), refuse };
+    return transfers?.takeUpload(call, 'grpc', bytes, upload);
   }
 
   #table(): ServiceTable {

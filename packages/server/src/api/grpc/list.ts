@@ -8,6 +8,7 @@ import type { CountRequest, CountResponse, GetResponse, ListRequest } from '@kvo
 import type { CountOptions, KeyValue, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
+import { pacedList } from '../paced-streams.js';
 import type { MethodCall } from './method-row.js';
 import { readOptions } from './requests.js';
 
@@ -18,16 +19,19 @@ const REVERSE_HEADER = 'kvorum-reverse';
 /** The same for `lifetimes`. */
 const LIFETIMES_HEADER = 'kvorum-lifetimes';
 
-/** Holds the last row back until it is known whether the limit truncated the list. */
+/** Holds the row at the limit back until it is known whether the limit truncated the list. */
 export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGenerator<Init<GetResponse>> {
   const options = listOptions(request);
-  const { revision, cursor, pages, nextKey } = await call.execute(operations.list, request.keyspace, options);
+  const open = (rest: ListOptions) => call.execute(operations.list, request.keyspace, rest);
+  const { revision, cursor, pages, nextKey } = await pacedList(call, options, open);
   call.server.sendMetadata(listHeaders(options, revision, cursor));
   let held: KeyValue | undefined;
+  let count = 0;
   for await (const page of pages) {
     for (const row of page) {
-      if (held !== undefined) yield rowResponse(held, revision, false);
-      held = row;
+      count += 1;
+      if (count === options.limit) held = row;
+      else yield rowResponse(row, revision, false);
     }
   }
   if (held !== undefined) yield rowResponse(held, revision, nextKey() !== undefined);

@@ -11,6 +11,7 @@ import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
+import type { StreamReceiver } from '../paced-streams.js';
 
 export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position' | 'noteEtcdCall'>;
 
@@ -26,7 +27,7 @@ export interface PortServices {
 }
 
 /** A running call, for the method that answers it. */
-export interface MethodCall {
+export interface MethodCall extends StreamReceiver {
   readonly info: ServedInfo;
   readonly server: ServerCall;
   readonly clock: Clock;
@@ -55,8 +56,8 @@ export interface MethodCall {
 /** How a service reports an error to its clients. */
 export type ErrorMapping = (error: KvorumError, info: ServedInfo, server?: ServerCall) => GrpcError;
 
-/** A message, or its encoded bytes. */
-type Reply<Response> = Init<Response> | Uint8Array;
+/** A message, or its encoded bytes. A list of their parts is emptied, so that an idle stream does not keep them. */
+type Reply<Response> = Init<Response> | Uint8Array | Uint8Array[];
 
 /** A method's function, by its kind. Streams are read only as fast as the other end takes their messages. */
 interface Answers<Request, Response> {

@@ -1,4 +1,5 @@
 /** Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans. */
+import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { bidi, type Codec, GrpcError, type Method, type ServerCall, serverStream, Status, unary } from '@kvorum/grpc';
 import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/protocol';
@@ -172,6 +173,10 @@ class ServedCall implements MethodCall, Receiver {
     else server.signal.addEventListener('abort', () => room.close());
     this.#room = room;
     return room;
+  }
+
+  openItemRoom(): AnswerRoom | undefined {
+    return this.transfers?.openItemRoom(this.server);
   }
 
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
@@ -360,7 +365,10 @@ function codecsOf(
       throw mapError(new KvorumError('INVALID_ARGUMENT', message, { mayHaveHappened: false }, cause), info);
     }
   };
-  const encode = (reply: Init<unknown>): Uint8Array => (reply instanceof Uint8Array ? reply : response.encode(reply));
+  const encode = (reply: Init<unknown> | Uint8Array[]): Uint8Array => {
+    if (Array.isArray(reply)) return Buffer.concat(reply.splice(0));
+    return reply instanceof Uint8Array ? reply : response.encode(reply);
+  };
   return [
     { ...request, decode },
     { ...response, encode },

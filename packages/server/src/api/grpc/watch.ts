@@ -6,17 +6,25 @@ import type { WatchRequest, WatchResponse } from '@kvorum/protocol/kvorum/v1/wat
 import type { WatchOptions } from '../../service/kv-service.js';
 import { createShortener } from '../../service/merged/cursor.js';
 import { operations } from '../../service/operations/operations.js';
+import { forget } from '../../service/watch/change.js';
+import { pacedWatch } from '../paced-streams.js';
 import type { MethodCall } from './method-row.js';
 import { responsesOf } from './watch-responses.js';
 
 /** The first response means that the watch has started. */
 export async function* watchKeys(request: WatchRequest, call: MethodCall): AsyncGenerator<Init<WatchResponse>> {
-  const watch = await call.execute(operations.watch, request.keyspace, optionsOf(request, call.server.connection));
+  const open = (options: WatchOptions) => call.execute(operations.watch, request.keyspace, options);
+  const watch = await pacedWatch(call, optionsOf(request, call.server.connection), open);
   call.onClose(watch.close);
   const shorten = createShortener();
   const historyId = watch.historyId ?? call.info.historyId();
   yield { revision: watch.fromRevision - 1, historyId, cursor: watch.cursor && shorten(watch.cursor) };
-  for await (const batch of watch.batches) yield* responsesOf(batch, shorten);
+  for await (const batch of watch.batches) {
+    for (const response of responsesOf(batch, shorten)) {
+      yield response;
+      forget(response.events);
+    }
+  }
 }
 
 function optionsOf(request: WatchRequest, connection: object): WatchOptions {

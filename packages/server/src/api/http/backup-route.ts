@@ -125,7 +125,7 @@ async function send(exchange: Exchange, { revision, bytesEstimate, chunks, close
           String(bytesEstimate),
         ]);
       }
-      if (!response.write(chunk)) await drained(exchange, false);
+      if (!response.write(chunk)) await drained(exchange);
     }
     response.end();
   } finally {

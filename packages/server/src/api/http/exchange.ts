@@ -15,7 +15,7 @@ import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
 import { defaultLimits, type RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
-import type { Transfers } from '../transfers.js';
+import type { ClientCall, Transfers } from '../transfers.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 import { blameCompression } from './request-headers.js';
@@ -179,27 +179,26 @@ export class Exchange implements Receiver {
     return this.#room;
   }
 
+  openItemRoom(): AnswerRoom | undefined {
+    return this.transfers?.openItemRoom(this);
+  }
+
   /**
-   * Counts a large answer, once, until it is sent. False if the request has failed for lack of memory.
+   * Counts a large answer, once, until it is sent.
    * @param call the one that has read it
    */
-  countAnswer(bytes: number, call: { readonly connection: object } = this): boolean {
+  countAnswer(bytes: number, call: ClientCall = this): void {
     const { transfers } = this;
-    if (bytes <= SMALL_BODY_BYTES || transfers === undefined || this.#isAnswerCounted || this.isGone) return true;
-    const taken = transfers.takeAnswer(call, bytes, this.#isWrite);
-    if (typeof taken === 'object') {
-      this.fail(taken);
-      return false;
-    }
+    if (bytes <= SMALL_BODY_BYTES || transfers === undefined || this.#isAnswerCounted || this.isGone) return;
     this.#isAnswerCounted = true;
-    this.response.on('close', taken);
+    this.response.on('close', transfers.takeAnswer(call, bytes));
     this.request.stream?.exemptFromLimit();
-    return true;
   }
 
   /** Sends a whole response. Takes over `headers`. */
   send(status: number, headers: HeaderList, body: Uint8Array | string): void {
-    if (this.isGone || (status < 300 && !this.countAnswer(body.length))) return;
+    if (this.isGone) return;
+    if (status < 300) this.countAnswer(body.length);
     const isUnread = hasUnreadBody(this.request);
     this.#status = status;
     if (status === 401) headers.push('WWW-Authenticate', isBrowser(this.request.headers) ? BEARER : BASIC_OR_BEARER);

@@ -19,7 +19,7 @@ import { findRoute, metricNameOf, refuseMethod, refusePath } from './routes.js';
 export type RequestHandler = (request: HttpRequest, response: HttpResponse, isContinueExpected: boolean) => void;
 
 /** Creates the function that answers requests. It never throws. */
-export function createRequestHandler(deps: RouteDeps, options: CompleteHttpOptions): RequestHandler {
+export function createRequestHandler(deps: RouteDeps, options: CompleteHttpOptions, turns: TurnTaking): RequestHandler {
   const serve = (exchange: Exchange): void => {
     try {
       dispatch(exchange, deps, options);
@@ -32,7 +32,6 @@ export function createRequestHandler(deps: RouteDeps, options: CompleteHttpOptio
     if (deps.tracer === undefined) serve(exchange);
     else traceRequest(deps.tracer, exchange, serve);
   };
-  const turns = new TurnTaking();
   return (request, response, isContinueExpected) => {
     // Created when its turn comes, because Node does not report a closed connection on a waiting response.
     if (request instanceof IncomingMessage)
@@ -122,9 +121,14 @@ function isOnPort({ ports, group }: Route, method: string | undefined, options: 
  * Runs pipelined requests of one connection in order: Node emits them at once, but a GET after a PUT must see it.
  * Connections without pipelining pay one map lookup.
  */
-class TurnTaking {
+export class TurnTaking {
   /** Waiting requests, by connection with a running one. */
   readonly #waiting = new Map<Socket, (() => void)[] | undefined>();
+
+  /** The connections that have a running request. */
+  get busy(): Iterable<Socket> {
+    return this.#waiting.keys();
+  }
 
   /** Runs `run` when all earlier requests of the connection are answered; never if the connection is closed by then. */
   take(socket: Socket, response: HttpResponse, run: () => void): void {

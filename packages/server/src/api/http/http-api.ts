@@ -8,11 +8,12 @@ import type { Shares } from '@kvorum/core/kv/shares.js';
 import type { OnRequest } from '@kvorum/grpc';
 import { waitUntil } from '../../env/wait-until.js';
 import { noChecks } from '../../service/guard.js';
+import { peerOf } from '../client-connection.js';
 import { splitPeer } from '../tracing/traced-ends.js';
 import { answerBadRequest, answerTooSlow } from './bad-request.js';
 import { isLongUpload } from './body.js';
 import type { HttpRequest, HttpResponse } from './exchange.js';
-import { createRequestHandler, type RequestHandler } from './handler.js';
+import { createRequestHandler, type RequestHandler, TurnTaking } from './handler.js';
 import { takeStream } from './http2-exchange.js';
 import { HEADER_BYTES_MAX } from './limits.js';
 import { LiveStreams } from './live-streams.js';
@@ -35,6 +36,7 @@ export class HttpApi {
   /** Gets connections as `connection` events. */
   readonly server: Server;
   readonly #handle: RequestHandler;
+  readonly #turns = new TurnTaking();
   /** By HTTP/2 connection. */
   readonly #sockets = new WeakMap<object, HttpRequest['socket']>();
   #closed: Promise<void> | undefined;
@@ -51,7 +53,7 @@ export class HttpApi {
       ready: new ReadyCheck(deps, options),
     };
     this.#options = options;
-    this.#handle = createRequestHandler(this.#deps, options);
+    this.#handle = createRequestHandler(this.#deps, options, this.#turns);
     this.server = this.#createServer();
   }
 
@@ -77,6 +79,11 @@ export class HttpApi {
 
   get shares(): Readonly<Record<'httpWatches' | 'dashboards', Shares>> {
     return { httpWatches: this.#deps.watches.shares, dashboards: this.#deps.live.shares };
+  }
+
+  /** The clients of HTTP/1 that have a running request. */
+  busyPeers(): string[] {
+    return [...this.#turns.busy].map(peerOf);
   }
 
   /** Starts the timeouts of connections. */

@@ -7,10 +7,12 @@ import { exportMarks } from '@kvorum/protocol/internal/export-marks.js';
 import type { Listing, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
+import { pacedList } from '../paced-streams.js';
 import { decodeCursor, encodeCursor } from './cursor.js';
 import type { Exchange } from './exchange.js';
 import { invalidWith } from './invalid.js';
 import { keyTooLarge, readOptions, readParameters } from './kv-routes.js';
+import { LIST_CHUNK_CHARS } from './limits.js';
 import { previewJson, rowJson } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
 import { parseBytes, parseFlag, parseLimit, parseText, type QueryOf } from './query.js';
@@ -69,7 +71,8 @@ async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): P
   const { start: from, end, limit, keys: keysOnly, reverse, lifetimes } = query;
   const options = { prefix, from, end, limit, keysOnly, reverse, lifetimes };
   const request = { ...readOptions(query), ...options, ...afterCursor(query, prefix) };
-  await sendListing(exchange, await exchange.execute(operations.list, request, query.timeout), query);
+  const open = (rest: ListOptions) => exchange.execute(operations.list, rest, query.timeout);
+  await sendListing(exchange, await pacedList(exchange, request, open, LIST_CHUNK_CHARS), query);
 }
 
 /** The options that continue a list at its cursor. */

@@ -27,7 +27,7 @@ export class PacedWriter {
   /** Sends the piece. Resolves when more can be added, or the client has disconnected. */
   async flush(): Promise<void> {
     const { response, clock } = this.#exchange;
-    if (this.#pending !== '' && !response.write(this.takeRest())) await drained(this.#exchange);
+    if (this.#pending !== '' && !response.write(this.takeRest())) await drained(this.#exchange, this.#exchange);
     if (clock.nowMs() - this.#sliceStartMs < LIST_SLICE_MS) return;
     await new Promise<void>((resolve) => clock.defer(resolve));
     this.resume();

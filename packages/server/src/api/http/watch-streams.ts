@@ -9,9 +9,10 @@ import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
 import type { Checks } from '../../service/guard.js';
 import { historyChanged } from '../../service/history-id.js';
-import type { Watch, WatchBatch, WatchOptions } from '../../service/kv-service.js';
+import type { WatchBatch, WatchOptions } from '../../service/kv-service.js';
 import { createShortener } from '../../service/merged/cursor.js';
 import { operations } from '../../service/operations/operations.js';
+import { type PacedWatch, pacedWatch } from '../paced-streams.js';
 import {
   EventTexts,
   eventStreamHeaders,
@@ -116,7 +117,7 @@ class WatchStream {
   readonly #exchange: Exchange;
   readonly #asked: Asked;
   readonly #writer: PacedWriter;
-  #watch: Watch | undefined;
+  #watch: PacedWatch | undefined;
   #failure: KvorumError | undefined;
   /** Something was sent since the last heartbeat. */
   #hasSent = true;
@@ -133,7 +134,8 @@ class WatchStream {
     try {
       if (resumption !== undefined && field === EVENT_ID)
         await checkWasSent(this.#exchange, options, resumption, timeoutMs);
-      const watch = await this.#exchange.execute(operations.watch, options, timeoutMs);
+      const open = (rest: WatchOptions) => this.#exchange.execute(operations.watch, rest, timeoutMs);
+      const watch = await pacedWatch(this.#exchange, options, open);
       this.#watch = watch;
       if (this.#exchange.isGone) return;
       const { fromRevision, cursor } = watch;
@@ -196,21 +198,26 @@ class WatchStream {
     this.#writer.add(RETRY_LINE + text);
   }
 
-  async #deliver(watch: Watch, textsOf: (batch: WatchBatch) => Iterable<string>): Promise<void> {
+  async #deliver(watch: PacedWatch, textsOf: (batch: WatchBatch) => Iterable<string>): Promise<void> {
     await this.#writer.flush();
     for await (const batch of watch.batches) {
-      this.#writer.resume();
-      for (const text of textsOf(batch)) {
-        if (!this.#writer.add(text)) continue;
-        await this.#writer.flush();
-        if (this.#isOver) break;
-      }
+      await this.#write(textsOf(batch));
       if (this.#isOver) break;
       this.#hasSent = true;
       await this.#writer.flush();
     }
     // The watch ends only if this stream stopped it, or the client left.
     this.fail(this.#failure ?? stopped());
+  }
+
+  /** Apart from `#deliver`, which would keep the last text. */
+  async #write(texts: Iterable<string>): Promise<void> {
+    this.#writer.resume();
+    for (const text of texts) {
+      if (!this.#writer.add(text)) continue;
+      await this.#writer.flush();
+      if (this.#isOver) return;
+    }
   }
 
   get #isOver(): boolean {

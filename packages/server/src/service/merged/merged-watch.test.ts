@@ -6,7 +6,7 @@ import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
 import type { WatchOptions } from '../kv-service.js';
 import { READ_AHEAD_BYTES_MAX, WATCHES_MAX } from '../watch/limits.js';
 import { openWatch } from '../watch/open-watch.js';
-import { createWatchTotals } from '../watch/watch-hub.js';
+import { WatchTotals } from '../watch/watch-memory.js';
 import { bytes, put, show, TestReader, WatchRig } from '../watch/testing/watch-rig.js';
 import type { Slots } from './cursor.js';
 import { mergedWatch } from './merged-watch.js';
@@ -18,7 +18,7 @@ const WIDTH = slotCount / SHARDS;
 async function setUp(roomBytes: number, options: WatchOptions = {}) {
   const rigs = Array.from({ length: SHARDS }, () => new WatchRig());
   const rigAt = (at: number): WatchRig => rigs[at] ?? assert.fail('no shard');
-  const watchTotals = { ...createWatchTotals(), keptBytes: READ_AHEAD_BYTES_MAX - roomBytes };
+  const watchTotals = Object.assign(new WatchTotals(), { keptBytes: READ_AHEAD_BYTES_MAX - roomBytes });
   const shards = {
     clock: rigAt(0).clock,
     keyspaceId: 1,

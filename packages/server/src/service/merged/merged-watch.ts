@@ -8,11 +8,12 @@
 import { KvorumError, slotOf } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import { halvesOf } from '../../registry/placement.js';
+import type { Holding } from '../../shard/lending.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../kv-service.js';
 import type { Untimed } from '../operation.js';
-import { eventBytes } from '../watch/change.js';
+import { batchBytes, forget } from '../watch/change.js';
 import { READ_AHEAD_BYTES_MAX } from '../watch/limits.js';
-import type { WatchTotals } from '../watch/watch-hub.js';
+import { takenBack, type WatchTotals, weights } from '../watch/watch-memory.js';
 import { Cursor, type Position, type Slots } from './cursor.js';
 import { errorOfShard, fromAllShards, ShardHasSplit, type Shards, startOf } from './shards.js';
 
@@ -55,14 +56,16 @@ export async function mergedWatch(
   };
   const { clock, keyspaceId, slots, owner, watchTotals: totals } = shards;
   // All at once: watches that start together would each get some of their shards, and all fail.
-  if (!totals.watches.hasRoom(owner, slots.length)) throw tooManyWatches(totals.watches.limit, slots.length);
-  totals.watches.add(owner?.id, slots.length);
+  const reserved = weightOf(slots.length);
+  const limit = totals.limitFor(owner, slots.length, reserved + slots.length * weights.part);
+  if (limit !== undefined) throw tooManyWatches(limit, slots.length);
+  totals.add(owner?.id, slots.length, reserved);
   let parts: Part[];
   try {
     parts = await fromAllShards(slots, (own, at) => open(own, start?.[at]), closePart);
-    totals.watches.add(owner?.id, parts.length);
+    totals.add(owner?.id, parts.length, weightOf(parts.length));
   } finally {
-    totals.watches.add(owner?.id, -slots.length);
+    totals.add(owner?.id, -slots.length, -reserved);
   }
   const first = cursorOf(keyspaceId, parts);
   const merger = new Merger({ clock, totals, ownerId: owner?.id, keyspaceId, open }, parts, first);
@@ -112,6 +115,12 @@ class Merger {
     this.#deps = deps;
     this.#parts = parts;
     this.#cursor = cursor;
+    deps.totals.memory.holders.add(this);
+  }
+
+  holdings(): Iterable<Holding> {
+    const weight = weightOf(this.#parts.length);
+    return [{ kind: 'mergedWatch', owner: this.#deps.ownerId, weight, end: () => this.#stop(takenBack()) }];
   }
 
   async *batches(): AsyncGenerator<WatchBatch> {
@@ -147,7 +156,9 @@ class Merger {
     this.#timer?.cancel();
     this.#ready.clear();
     this.#count(-this.#readyBytes);
-    this.#deps.totals.watches.add(this.#deps.ownerId, -this.#parts.length);
+    const { totals, ownerId } = this.#deps;
+    totals.add(ownerId, -this.#parts.length, -weightOf(this.#parts.length));
+    totals.memory.holders.delete(this);
     for (const { watch } of this.#parts) watch.close();
     this.#wake?.();
   }
@@ -173,7 +184,7 @@ class Merger {
     const { keyspaceId, open, ownerId, totals } = this.#deps;
     const halves = await fromAllShards(halvesOf(part.slots), (half) => open(half, part.position), closePart);
     if (this.#end !== undefined) return halves.forEach(closePart);
-    totals.watches.add(ownerId, halves.length - 1);
+    totals.add(ownerId, halves.length - 1, (halves.length - 1) * weights.part);
     this.#parts.splice(part.at, 1, ...halves);
     this.#cursor = cursorOf(keyspaceId, this.#parts);
     if (part === this.#rereading) this.#rereading = undefined;
@@ -185,7 +196,7 @@ class Merger {
 
   /** The reader never waits for room, so that slow readers cannot stop others. */
   #keep(part: Part, batch: WatchBatch): void {
-    const bytes = bytesOf(batch);
+    const bytes = batchBytes(batch);
     const isNext = this.#ready.size === 0 || part === this.#fragmented || part === this.#rereading;
     // A part that skips events it has delivered would have to skip them again.
     const isNeeded = isNext || part.repeated > 0 || bytes === 0;
@@ -222,10 +233,11 @@ class Merger {
         continue;
       }
       if (part === this.#rereading) this.#rereading = undefined;
-      this.#count(-bytesOf(given));
+      this.#count(-batchBytes(given));
       const isLastAnswer = this.#asked.delete(part) && this.#asked.size === 0;
       const wasFragmented = this.#fragmented !== undefined;
       const batch = this.#advance(part, given);
+      forget(given.events);
       if (batch.isFragment || batch.events.length === 0)
         this.#timer ??= this.#deps.clock.setTimer(REPORT_MS, this.#onTimer);
       this.#fragmented = batch.isFragment ? part : undefined;
@@ -291,6 +303,6 @@ function tooManyWatches(limit: number, shards: number): KvorumError {
   return new KvorumError('TOO_MANY_REQUESTS', message);
 }
 
-function bytesOf({ events }: WatchBatch): number {
-  return events.reduce((sum, event) => sum + eventBytes(event), 0);
+function weightOf(parts: number): number {
+  return weights.usual + parts * weights.part;
 }

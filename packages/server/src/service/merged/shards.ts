@@ -4,7 +4,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import { halvesOf } from '../../registry/placement.js';
 import { refusedWith } from '../refused.js';
-import type { WatchTotals } from '../watch/watch-hub.js';
+import type { WatchTotals } from '../watch/watch-memory.js';
 import { type Position, positionsIn, type Slots } from './cursor.js';
 
 export interface Shards<Request, Result> {

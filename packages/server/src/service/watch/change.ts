@@ -2,7 +2,7 @@
 import type { HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
-import type { WatchEvent } from '../kv-service.js';
+import type { WatchBatch, WatchEvent } from '../kv-service.js';
 import { copyRow } from '../shard-reader.js';
 
 /** Approximate memory of an event besides its keys and values. */
@@ -45,4 +45,13 @@ export class Change {
 export function eventBytes({ kv, prevKv }: WatchEvent): number {
   const previous = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length;
   return EVENT_OVERHEAD_BYTES + kv.key.length + kv.value.length + previous;
+}
+
+export function batchBytes({ events }: Pick<WatchBatch, 'events'>): number {
+  return events.reduce((sum, event) => sum + eventBytes(event), 0);
+}
+
+/** Empties a list that was sent. Generators keep their last item while they wait, which an idle watch does for ever. */
+export function forget(sent: readonly unknown[] | undefined): void {
+  if (Array.isArray(sent)) sent.length = 0;
 }

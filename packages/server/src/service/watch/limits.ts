@@ -21,11 +21,3 @@ export const WATCH_PROGRESS_MS = 10_000;
  * changes. Those with `waitsForLeader` end only in the second case.
  */
 export const WATCH_LEADERLESS_MS = 5_000;
-
-/** The copies of a key of this size take as much memory as a large watch. */
-const KEY_BYTES_PER_WATCH = 4_096;
-
-/** As how many watches one counts. `largeWeight` is that of `WatchTotals`. */
-export function weightOf(largeWeight: number, isLarge: boolean, keyBytes: number): number {
-  return (isLarge ? largeWeight : 1) + Math.floor((largeWeight * keyBytes) / KEY_BYTES_PER_WATCH);
-}

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Shares } from '@kvorum/core/kv/shares.js';
 import { encodeCompact, encodeDelete, RANGE_END_OPEN } from '@kvorum/core/kv/command.js';
 import type { WatchOptions } from '../kv-service.js';
 import {
@@ -12,6 +11,7 @@ import {
   WATCH_LEADERLESS_MS,
   WATCH_PROGRESS_MS,
 } from './limits.js';
+import { WatchTotals } from './watch-memory.js';
 import { SLICE_NOTIFICATIONS_MAX } from './watch-hub.js';
 import { bytes, put, readAll, show, WatchRig } from './testing/watch-rig.js';
 
@@ -341,7 +341,7 @@ test('watches of one node: the limit and one more', () => {
 
 test('the shards of a node share the limits of watches and of their memory', async () => {
   const others = { watches: WATCHES_MAX - 1, keptBytes: WATCHES_BYTES_KEPT };
-  const totals = { largeWeight: 1, ...others, keptBytesMax: WATCHES_BYTES_KEPT, watches: new Shares(WATCHES_MAX) };
+  const totals = Object.assign(new WatchTotals(), { keptBytes: others.keptBytes });
   totals.watches.add(undefined, others.watches);
   const [one, two] = [new WatchRig(totals), new WatchRig(totals)];
   const reader = one.open();

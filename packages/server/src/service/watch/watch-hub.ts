@@ -16,24 +16,18 @@ import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { HistoryOptions, HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Pin } from '@kvorum/core/kv/read-types.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
-import { Shares } from '@kvorum/core/kv/shares.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
 import { HELD_MS_MAX } from '../../compaction/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
+import type { Holding } from '../../shard/lending.js';
 import { definite } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
 import type { WatchBatch } from '../kv-service.js';
 import { damageError, failureError } from '../public-errors.js';
 import { Change } from './change.js';
-import {
-  WATCHES_BYTES_KEPT,
-  WATCHES_MAX,
-  WATCHES_PER_CONNECTION_MAX,
-  WATCH_LEADERLESS_MS,
-  WATCH_PROGRESS_MS,
-  weightOf,
-} from './limits.js';
+import { WATCHES_MAX, WATCHES_PER_CONNECTION_MAX, WATCH_LEADERLESS_MS, WATCH_PROGRESS_MS } from './limits.js';
+import { takenBack, WatchTotals, weightOf } from './watch-memory.js';
 import { Watcher, type WatcherOptions } from './watcher.js';
 import { keyBytesOf, WatcherIndex } from './watcher-index.js';
 
@@ -60,29 +54,8 @@ export interface WatchHubDeps {
   readonly clock: Clock;
   /** Default: this hub is the only one. */
   readonly watchTotals?: WatchTotals | undefined;
-  /** Its watches come through the router, which makes them large. */
+  /** Its watches come through the router, which marks those that have their stream on this node as large. */
   readonly isPlaced?: boolean | undefined;
-}
-
-/** What all hubs of a node have together, because the limits are per node. */
-export interface WatchTotals {
-  readonly watches: Shares;
-  /** As how many watches one of twice the usual size counts: 1 if there is memory for all to be so large. */
-  readonly largeWeight: number;
-  /** Of events that readers have not taken. */
-  keptBytes: number;
-  readonly keptBytesMax: number;
-}
-
-export function createWatchTotals(
-  { watchesMax, buffer } = { watchesMax: Number.POSITIVE_INFINITY, buffer: WATCHES_BYTES_KEPT },
-): WatchTotals {
-  return {
-    watches: new Shares(Math.min(WATCHES_MAX, watchesMax)),
-    largeWeight: watchesMax < 2 * WATCHES_MAX ? 2 : 1,
-    keptBytes: 0,
-    keptBytesMax: Math.min(WATCHES_BYTES_KEPT, buffer),
-  };
 }
 
 /** One per shard that is watched. */
@@ -120,7 +93,7 @@ export class WatchHub {
 
   constructor(deps: WatchHubDeps) {
     this.#deps = deps;
-    this.#totals = deps.watchTotals ?? createWatchTotals();
+    this.#totals = deps.watchTotals ?? new WatchTotals();
   }
 
   /** Bytes of events kept for readers that have not taken them, in all hubs of the node. */
@@ -217,6 +190,15 @@ export class WatchHub {
   /** Ends a watch. */
   remove(watcher: Watcher): void {
     this.#endWatch(watcher, undefined);
+  }
+
+  /** For a node that takes memory back. */
+  *holdings(): Iterable<Holding> {
+    const failure = takenBack();
+    for (const watcher of this.#watchers) {
+      const end = (): void => this.#endWatch(watcher, failure);
+      yield { kind: 'watch', owner: watcher.options.owner?.id, weight: this.#weightOf(watcher.options), end };
+    }
   }
 
   /** Ends all watches: the node or its replica has stopped serving. */
@@ -444,18 +426,20 @@ export class WatchHub {
   }
 
   #weightOf({ keys, isLarge }: WatcherOptions): number {
-    return weightOf(this.#totals.largeWeight, isLarge || this.#deps.isPlaced === true, keyBytesOf(keys));
+    return weightOf(isLarge ? 'large' : this.#deps.isPlaced === true ? 'part' : 'usual', keyBytesOf(keys));
   }
 
   #checkRoom(options: WatcherOptions): void {
     const { connection, owner } = options;
     const weight = this.#weightOf(options);
-    const isFull = !this.#totals.watches.hasRoom(owner, weight);
+    const limit = this.#totals.limitFor(owner, 1, weight);
     const ofConnection = connection === undefined ? 0 : (this.#perConnection.get(connection) ?? 0);
-    if (!isFull && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
-    const where = isFull
-      ? `this node; allowed: ${this.#totals.watches.limit}${weight > 1 ? `, and this one counts as ${weight}` : ''}`
-      : `one connection; allowed: ${WATCHES_PER_CONNECTION_MAX}`;
+    if (limit === undefined && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
+    const counted = weight > 1 && limit !== WATCHES_MAX ? `, and this one counts as ${weight}` : '';
+    const where =
+      limit === undefined
+        ? `one connection; allowed: ${WATCHES_PER_CONNECTION_MAX}`
+        : `this node; allowed: ${limit}${counted}`;
     throw new KvorumError('TOO_MANY_REQUESTS', `too many watches on ${where}`);
   }
 
@@ -463,6 +447,7 @@ export class WatchHub {
     this.#position = { main: machine.currentRevision + 1, sub: 0 };
     this.#isUpToDate = true;
     this.#movePin(machine);
+    this.#totals.memory.holders.add(this);
     this.#inTouchAtMs = this.#deps.clock.nowMs();
     this.#touchTimer = this.#deps.clock.setInterval(WATCH_LEADERLESS_MS / 5, () => this.#checkTouch());
     this.#stopListening = this.#deps.shard.onChange(() => this.#changed());
@@ -470,7 +455,7 @@ export class WatchHub {
 
   #add(watcher: Watcher): void {
     this.#watchers.add(watcher);
-    this.#totals.watches.add(watcher.options.owner?.id, this.#weightOf(watcher.options));
+    this.#totals.add(watcher.options.owner?.id, 1, this.#weightOf(watcher.options));
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
@@ -479,7 +464,7 @@ export class WatchHub {
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {
     if (!this.#watchers.delete(watcher)) return;
-    this.#totals.watches.add(watcher.options.owner?.id, -this.#weightOf(watcher.options));
+    this.#totals.add(watcher.options.owner?.id, -1, -this.#weightOf(watcher.options));
     const { connection } = watcher.options;
     if (connection !== undefined) {
       const left = (this.#perConnection.get(connection) ?? 1) - 1;
@@ -491,6 +476,7 @@ export class WatchHub {
     this.#toNotify.delete(watcher);
     this.#counted(watcher, () => watcher.end(failure));
     if (this.#watchers.size > 0) return;
+    this.#totals.memory.holders.delete(this);
     this.#pin?.release();
     this.#stopListening?.();
     this.#touchTimer?.cancel();

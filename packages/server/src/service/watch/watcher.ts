@@ -8,7 +8,7 @@ import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../kv-service.js';
-import { eventBytes } from './change.js';
+import { batchBytes, eventBytes } from './change.js';
 import { WATCH_BYTES_KEPT, WATCH_EVENTS_KEPT } from './limits.js';
 import type { WatchedKeys } from './watcher-index.js';
 
@@ -162,7 +162,7 @@ export class Watcher {
     const events = count === this.#events.length ? this.#events : this.#events.slice(0, count);
     this.#events = this.#events.slice(count);
     this.#subs = this.#subs.slice(count);
-    this.#bytesNow = this.#events.reduce((bytes, event) => bytes + eventBytes(event), 0);
+    this.#bytesNow = batchBytes({ events: this.#events });
     return this.#batchOf(complete, events, isFragment);
   }
 

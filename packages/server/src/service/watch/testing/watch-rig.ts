@@ -10,7 +10,8 @@ import { ManualClock } from '../../../env/testing/manual-clock.js';
 import type { FailureReason } from '../../../shard/outcome.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../../kv-service.js';
 import { openWatch } from '../open-watch.js';
-import { WatchHub, type WatchTotals } from '../watch-hub.js';
+import { WatchHub } from '../watch-hub.js';
+import type { WatchTotals } from '../watch-memory.js';
 
 const machineOptions = { ringBytesMax: 2 << 20, sliceKeysMax: 50 };
 

@@ -1,0 +1,188 @@
+/**
+ * Lists and watches whose large items wait for memory. An item that finds no room is dropped, and the stream starts
+ * again at that item. So it keeps only its position while it waits.
+ */
+import { keyAfter } from '@kvorum/protocol';
+import type { AnswerRoom } from '../service/answer-room.js';
+import { historyChanged } from '../service/history-id.js';
+import type { KeyValue, Listing, ListOptions, Watch, WatchBatch, WatchOptions } from '../service/kv-service.js';
+import { ignore } from '../service/streams.js';
+import { batchBytes, forget } from '../service/watch/change.js';
+import { SMALL_BODY_BYTES } from '../shard/transfer-pool.js';
+
+/** The call of a stream. */
+export interface StreamReceiver {
+  /** The room for one item. Undefined if there is no limit. */
+  openItemRoom(): AnswerRoom | undefined;
+}
+
+/** A watch holds nothing meanwhile, and its client expects no answer at a certain time. */
+export const waitingWatch = { bytes: 0, isWritten: true };
+/** An item that is read again can have grown. Up to this multiple, the room that it has waited for is enough. */
+export const GROWTH_MAX = 2;
+/** What a row takes besides its key and value. */
+const ROW_BYTES = 100;
+
+export type PacedWatch = Omit<Watch, 'requestProgress' | 'state'>;
+type OpenWatch = (options: WatchOptions) => Promise<Watch>;
+
+/** A batch and its room last until the reader asks for the next. */
+export async function pacedWatch(
+  receiver: StreamReceiver,
+  options: WatchOptions,
+  open: OpenWatch,
+): Promise<PacedWatch> {
+  const watch = await open(options);
+  const batches = new PacedBatches(receiver, options, open, watch);
+  return { ...watch, batches, close: () => batches.close() };
+}
+
+/** Not a generator, which would make an idle watch much larger, and keep a batch that it has dropped. */
+class PacedBatches implements AsyncIterableIterator<WatchBatch> {
+  readonly #receiver: StreamReceiver;
+  readonly #options: WatchOptions;
+  readonly #open: OpenWatch;
+  #watch: Watch;
+  #batches: AsyncIterator<WatchBatch>;
+  /** Of a watch of several slots, after its last batch. */
+  #cursor: string | undefined;
+  /** The reader has a part of a revision. Its rest cannot be read again alone, so it keeps the room. */
+  #isInRevision = false;
+  #lastEvents: WatchBatch['events'] | undefined;
+  #room: AnswerRoom | undefined;
+  /** What the room was taken for, and the reader has not got yet. Batches of other shards can come first. */
+  #dueBytes = 0;
+  #isClosed = false;
+
+  constructor(receiver: StreamReceiver, options: WatchOptions, open: OpenWatch, watch: Watch) {
+    this.#receiver = receiver;
+    this.#options = options;
+    this.#open = open;
+    this.#watch = watch;
+    this.#batches = watch.batches[Symbol.asyncIterator]();
+    this.#cursor = watch.cursor;
+  }
+
+  next(): Promise<IteratorResult<WatchBatch>> {
+    forget(this.#lastEvents);
+    if (this.#dueBytes <= 0 && !this.#isInRevision) this.#room?.close();
+    return this.#batches.next().then((next) => (next.done === true ? next : this.#pass(next.value)));
+  }
+
+  return(): Promise<IteratorResult<WatchBatch>> {
+    this.close();
+    return this.#batches.return?.() ?? Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#room?.close();
+    this.#watch.close();
+  }
+
+  #pass(batch: WatchBatch): IteratorResult<WatchBatch> | Promise<IteratorResult<WatchBatch>> {
+    const bytes = batchBytes(batch);
+    if (!this.#isInRevision && !this.#isClosed && bytes > Math.max(SMALL_BODY_BYTES, GROWTH_MAX * this.#dueBytes)) {
+      this.#room?.close();
+      this.#room = this.#receiver.openItemRoom();
+      this.#dueBytes = bytes;
+      const wait = this.#room?.take(bytes, waitingWatch);
+      if (wait !== undefined) return this.#readAgain(batch.events[0]?.kv.modRevision, wait);
+    }
+    this.#dueBytes = Math.max(0, this.#dueBytes - bytes);
+    this.#isInRevision = batch.isFragment;
+    this.#cursor = batch.cursor;
+    this.#lastEvents = batch.events;
+    return { done: false, value: batch };
+  }
+
+  /** The new watch is opened at once, so that compaction waits for it. */
+  async #readAgain(revision: number | undefined, wait: Promise<void>): Promise<IteratorResult<WatchBatch>> {
+    const { historyId } = this.#watch;
+    const cursor = this.#cursor;
+    this.#watch.close();
+    this.#batches.return?.().catch(ignore);
+    const position = { cursor, fromRevision: cursor === undefined ? revision : undefined };
+    const opened = this.#open({ ...this.#options, ...position }).then((watch) => {
+      this.#watch = watch;
+      this.#batches = watch.batches[Symbol.asyncIterator]();
+      if (this.#isClosed) watch.close();
+      if (watch.historyId !== historyId) throw historyChanged('the keyspace was replaced');
+    });
+    try {
+      await Promise.all([opened, wait]);
+    } catch (error) {
+      if (this.#isClosed) return { done: true, value: undefined };
+      this.close();
+      throw error;
+    }
+    return this.next();
+  }
+}
+
+/**
+ * A page counts its largest row, and the smaller ones only as far as the caller sends them together.
+ * @param chunkBytes how much it sends together
+ */
+export async function pacedList(
+  receiver: StreamReceiver,
+  options: ListOptions,
+  open: (options: ListOptions) => Promise<Listing>,
+  chunkBytes = 0,
+): Promise<Listing> {
+  let listing = await open(options);
+  const { revision, cursor } = listing;
+  let left = options.limit ?? 0;
+  let room: AnswerRoom | undefined;
+  /** Of a page that was dropped. */
+  let dropped: { readonly key: Uint8Array; readonly wait: Promise<void> } | undefined;
+  // A generator of its own, which keeps no page after its end.
+  async function* untilDropped(): AsyncGenerator<readonly KeyValue[]> {
+    for await (const page of listing.pages) {
+      const [first] = page;
+      const bytes = pageBytes(page, chunkBytes);
+      if (dropped === undefined) room?.close();
+      if (dropped === undefined && first !== undefined && bytes > SMALL_BODY_BYTES) {
+        room = receiver.openItemRoom();
+        const wait = room?.take(bytes, { bytes: first.key.length, isWritten: false });
+        wait?.catch(ignore);
+        if (wait !== undefined) return void (dropped = { key: new Uint8Array(first.key), wait });
+      }
+      dropped = undefined;
+      if (left > 0) left -= page.length;
+      yield page;
+    }
+    dropped = undefined;
+  }
+  async function* pages(): AsyncGenerator<readonly KeyValue[]> {
+    try {
+      for (yield* untilDropped(); dropped !== undefined; yield* untilDropped()) {
+        const { key, wait } = dropped;
+        await wait;
+        const rest = options.reverse === true ? { end: keyAfter(key) } : { from: key };
+        listing = await open({
+          ...options,
+          ...rest,
+          ...(cursor === undefined ? { revision } : { cursor }),
+          limit: left,
+        });
+      }
+    } finally {
+      room?.close();
+    }
+  }
+  return { ...listing, pages: pages(), nextKey: () => listing.nextKey() };
+}
+
+function pageBytes(page: readonly KeyValue[], chunkBytes: number): number {
+  let [all, largest] = [0, 0];
+  for (const { key, value } of page) {
+    all += ROW_BYTES + key.length + value.length;
+    largest = Math.max(largest, key.length + value.length);
+  }
+  return Math.min(all, largest + chunkBytes);
+}
