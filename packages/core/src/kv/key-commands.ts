@@ -23,11 +23,11 @@ import {
 } from './command.js';
 import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
-import { LIFETIMES_LEVEL } from './feature-level.js';
+import { LIFETIMES_LEVEL, WORKERS_RESERVE_LEVEL } from './feature-level.js';
 import { isForeignLease, namesForeignLease } from './lease-commands.js';
 import type { Outcome, WriteOutcome } from './outcome.js';
 import { bodyStartOf } from './owners.js';
-import { roomOfPut, roomOfTransaction } from './room.js';
+import { isLook, roomOfPut, roomOfTransaction } from './room.js';
 import { leaseOf } from './row-reader.js';
 import { runOnce, type WriteResult } from './session-commands.js';
 import type { Transaction } from './transaction.js';
@@ -118,6 +118,7 @@ function runPut(execution: Execution): WriteResult {
     const { quota } = execution;
     const refusal = quota.refusal(
       quota.growth(isKnown, fields.keyEnd - fields.keyStart, fields.restEnd - fields.restStart, lease),
+      state.featureLevel >= WORKERS_RESERVE_LEVEL && isLook(fields) ? 'worker' : 'none',
     );
     if (refusal !== undefined) return refusal;
   }

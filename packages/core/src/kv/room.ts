@@ -2,11 +2,12 @@
  * What passes when a disk, the memory or a quota is full. What frees room always does. The workers of a queue must write
  * in order to empty it, so they have a reserve. They are known by their keys, because released clients do not mark them.
  *
- * The state machine checks quotas with {@link roomOfTransaction}, so a change of it needs a new feature level.
+ * The state machine checks quotas with these rules, so a change of them needs a new feature level.
  */
 import { byteAt, readU32 } from '../base/bytes.js';
 import { SLASH } from './claims/claim.js';
 import { FLAG_LEASE, FLAG_SESSION, FLAG_TTL, SESSION_STAMP_BYTES } from './command.js';
+import type { CommandFields } from './command-fields.js';
 import { bodyStartOf } from './owners.js';
 import { hasOperation, type Operation, storesData, type Transaction } from './transaction.js';
 
@@ -28,12 +29,22 @@ export function roomOfTransaction(transaction: Transaction): RoomNeeded {
 export function roomOfPut(command: Uint8Array): RoomNeeded {
   if (!endsAt(command, command.length, LOOK_KEY_END)) return 'room';
   const flags = byteAt(command, 1);
-  if ((flags & ~FLAG_SESSION) !== FLAG_TTL && (flags & ~FLAG_SESSION) !== FLAG_LEASE) return 'room';
+  if (!isPassing(flags)) return 'room';
   const at = bodyStartOf(command) + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES) + 8;
   return at + 4 + readU32(command, at) === command.length ? 'reserve' : 'room';
 }
 
-/** Likewise. */
+/** The same as `reserve` from {@link roomOfPut}, for a put that is decoded. */
+export function isLook({ bytes, flags, keyEnd, restStart, restEnd }: CommandFields): boolean {
+  return restStart === restEnd && isPassing(flags) && endsAt(bytes, keyEnd, LOOK_KEY_END);
+}
+
+/** Whether a put has a ttl or a lease, and no condition. */
+function isPassing(flags: number): boolean {
+  return (flags & ~FLAG_SESSION) === FLAG_TTL || (flags & ~FLAG_SESSION) === FLAG_LEASE;
+}
+
+/** Of a valid command of that type. */
 export function roomOfGrant(command: Uint8Array): RoomNeeded {
   return readU32(command, bodyStartOf(command) + 4) >>> 20 === WORKER_LEASE_BITS ? 'reserve' : 'lease';
 }

@@ -250,6 +250,11 @@ for (const [level, forClaims, forWorkers] of [
     assertAt(0);
     while (shard.apply(txn(claim(63)))?.kind === 'transaction');
     assertAt(forClaims);
+    const look = (value: string) => commands.encodePut(bytes('queues/q/look/now'), bytes(value), { ttlMs: 1 });
+    assert.deepEqual(
+      ['x', ''].map((value) => shard.apply(look(value))?.kind),
+      ['overQuota', level === 5 ? 'overQuota' : 'put'],
+    );
     fill((at) => `queues/q/dead/${at}`);
     assertAt(Math.max(forClaims, forWorkers));
     shard.apply(commands.encodeRevokeLease(1n), grant);
