@@ -1,4 +1,4 @@
-/** The memory of all watches of a node, in units of one usual watch. docs/performance.md has the measured sizes. */
+/** The memory of all watches of a node, in units of one usual watch. The weights are measured sizes on the heap. */
 import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import { Shares } from '@kvorum/core/kv/shares.js';
 import { KvorumError } from '@kvorum/protocol';
