@@ -111,7 +111,11 @@ export class Holder {
       );
       const { succeeded, revision } = answer;
       const results: readonly unknown[] = answer.results;
-      if (!succeeded) return { holds: [], pausedAt: results[0] === undefined ? undefined : revision };
+      if (!succeeded) {
+        // A claim that follows this one fails too, and so on, so the next one must not depend on any.
+        this.#contendedUntil = this.#claims + 1;
+        return { holds: [], pausedAt: results[0] === undefined ? undefined : revision };
+      }
       const [options, { keys, areNeighbours }] = results.slice(-2) as [TxnRows, ClaimResult];
       const jobs = keys.map(({ row, tries }) => ({
         keys: keysOf(prefix, row.keyText().slice(range.prefix.length)),

@@ -59,6 +59,33 @@ for (const level of [4, 5]) {
     assert.deepEqual([started, (await queue.counts()).active], [numbers(CALLERS), CALLERS]);
   });
 
+  test(`level ${level}: a worker goes on after its later take has reached the server first`, async (t) => {
+    const { tap, queue } = await setUp(t, level);
+    const second = new Deferred<void>();
+    const third = new Deferred<void>();
+    const stop = new AbortController();
+    const onRequest = inTurn(
+      () => second.promise,
+      () => undefined,
+      () => third.resolve(),
+    );
+    const onAnswer = inTurn(() => {
+      second.resolve();
+      return third.promise;
+    });
+    // Answers come one at a time, as over a slow network, so a take is always on its way.
+    let line: Promise<unknown> = Promise.resolve();
+    tap.onRequest = (method) => (txnsOf(tap) > 100 ? stop.abort() : onRequest(method));
+    tap.onAnswer = async (method) => {
+      await onAnswer(method);
+      line = line.then(() => kv.get('any'));
+      await line;
+    };
+    let done = 0;
+    await queue.work(() => ++done === 200 && stop.abort(), { concurrency: 32, signal: stop.signal });
+    assert.equal(done, 200);
+  });
+
   test(`level ${level}: another worker gets a job of the earlier take`, async (t) => {
     const { tap, started, takeAll } = await setUp(t, level);
     let other: Promise<unknown> | undefined;
