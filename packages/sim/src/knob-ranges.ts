@@ -1,9 +1,10 @@
 /** Allowed values for fixed knobs: those with which a cluster can start and a run can end. */
 import type { Knobs } from './knobs.js';
 import { foundings, gossipPresets, wantedVotersDrawn } from './membership/draw-founding.js';
+import { shortages } from './room/room-knobs.js';
 
 /** Knobs that can be any number in a range. */
-type NumberKnob = { [Name in keyof Knobs]: number extends Knobs[Name] ? Name : never }[keyof Knobs];
+type NumberKnob = { [Name in keyof Knobs]-?: number extends Knobs[Name] ? Name : never }[keyof Knobs];
 
 interface Range {
   readonly min: number;
@@ -47,6 +48,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   recipePrograms: whole(0, 20),
   rightsEveryMs: whole(0, MINUTES_MS),
   operatorActions: whole(0, 10_000),
+  fillings: whole(0, 100),
   queueWorkers: whole(0, 32),
   claimingPrograms: whole(0, 32),
   replacements: whole(0, 100),
@@ -79,6 +81,7 @@ const choices: ReadonlyMap<string, readonly (string | number)[]> = new Map<strin
   ['founding', foundings],
   ['gossipPreset', gossipPresets],
   ['wantedVoters', wantedVotersDrawn],
+  ['shortage', shortages],
   ['shards', [0, 1, 2, 4, 8]],
   ['targetShards', [0, 2, 4, 8, 16]],
 ]);

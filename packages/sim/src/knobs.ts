@@ -14,6 +14,7 @@ import {
   nodesMinOf,
   STATIC_FOUNDING,
 } from './membership/draw-founding.js';
+import type { Shortage } from './room/room-knobs.js';
 import { chance, integerIn, pick, shuffled, spread, stream } from './world/chance.js';
 
 /** Every kind of fault. */
@@ -147,6 +148,10 @@ export interface Knobs extends FoundingKnobs {
   readonly queueWorkers: number;
   /** If above 0, a keyspace splits into this many shards: under the operator, or else in a run of its own. Never drawn. */
   readonly targetShards: 0 | 2 | 4 | 8 | 16;
+  /** If above 0, the run is of another kind: its operator fills memory, a quota or a cache this often. Never drawn. */
+  readonly fillings?: number;
+  /** What the operator fills each time; if absent, the seed chooses. */
+  readonly shortage?: Shortage;
   /** How many of the programs with recipes let the server choose their jobs. Never drawn. */
   readonly claimingPrograms: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */

@@ -8,6 +8,7 @@ import { queueKnobs } from './queues/queue-knobs.js';
 import { QueueRun } from './queues/queue-run.js';
 import { restoreKnobs } from './restores/restore-knobs.js';
 import { RestoreRun } from './restores/restore-run.js';
+import { roomKnobs } from './room/room-knobs.js';
 import type { RunOptions, RunReport } from './run-report.js';
 import { Simulation } from './simulation.js';
 import { splitKnobs } from './splits/split-knobs.js';
@@ -31,6 +32,7 @@ export const runKinds = [
   // The seed's remainders by 2 and 5 choose the incident of the last split, so one in five would always get the same.
   { name: 'splits', knobs: splitKnobs, seeds: { oneIn: 3, remainder: 2 }, Run: SplitRun },
   { name: 'operator', knobs: operatorKnobs, seeds: { oneIn: 5, remainder: 3 }, Run: OperatorRun },
+  { name: 'room', knobs: roomKnobs, seeds: { oneIn: 5, remainder: 1 }, Run: OperatorRun },
 ] as const satisfies readonly RunKind[];
 
 type KnownKind = (typeof runKinds)[number];

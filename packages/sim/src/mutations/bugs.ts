@@ -11,6 +11,7 @@ import { operatorBugs } from './operator-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
 import { rightsBugs } from './rights-bugs.js';
+import { roomBugs } from './room-bugs.js';
 import { splitBugs } from './split-bugs.js';
 import { timeBugs } from './time-bugs.js';
 import { transactionBugs } from './transaction-bugs.js';
@@ -395,4 +396,5 @@ export const bugs = {
   ...rightsBugs,
   ...operatorBugs,
   ...splitBugs,
+  ...roomBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

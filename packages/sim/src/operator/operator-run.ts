@@ -10,6 +10,7 @@ import { ShardObserver } from '../keyspaces/shard-observer.js';
 import { unplaced } from '../keyspaces/unplaced.js';
 import type { Knobs } from '../knobs.js';
 import { type AtNode, NodeCalls } from '../rights/node-calls.js';
+import { runFillings } from '../room/fillings.js';
 import type { RunOptions, RunReport, Violate } from '../run-report.js';
 import { Script } from '../script.js';
 import { type ClusterEvents, SimCluster } from '../sim-cluster.js';
@@ -66,7 +67,7 @@ export class OperatorRun {
 
   async run(): Promise<RunReport> {
     const script = this.#script;
-    const limitMs = (this.#knobs.operatorActions + 4) * WAIT_MS_MAX;
+    const limitMs = (this.#knobs.operatorActions + 4 * (this.#knobs.fillings ?? 0) + 4) * WAIT_MS_MAX;
     await script.runBeside(() => this.#steps(), limitMs, 'the signals allow too few actions');
     this.#calls.isStopped = true;
     this.#cluster.abandon();
@@ -81,6 +82,7 @@ export class OperatorRun {
     const writes = this.#writes;
     await this.#begin();
     void writes.keepWriting(stream(this.#seed, 'writes'), this.#knobs.thinkMs);
+    await this.#fill();
     await Promise.all([this.#operator.run(), this.#split()]);
     await this.#signals.reach('the cluster settles', () => this.#unsettled());
     const onLost = (message: string): void => this.#violate('acknowledged writes', message);
@@ -108,6 +110,13 @@ export class OperatorRun {
     if (this.#layout.hasRights) await this.#repeat('liveness', 'enable', ({ rights }) => rights.enable(enabling));
   }
 
+  #fill(): Promise<void> {
+    const [cluster, script, calls, signals] = [this.#cluster, this.#script, this.#calls, this.#signals];
+    const deps = { cluster, script, calls, signals, counts: this.#counts, faults: this.#faults };
+    const settle = () => signals.reach('the cluster settles', () => this.#unsettled());
+    return runFillings({ ...deps, random: stream(this.#seed, 'fillings') }, this.#knobs, settle);
+  }
+
   /** Doubles the shards now and then, whatever the operator does. */
   async #split(): Promise<void> {
     const random = stream(this.#seed, 'splits');
@@ -133,7 +142,7 @@ export class OperatorRun {
     if (why !== undefined) return why;
     const health = await this.#signals.health();
     const { keyspaces, voters } = this.#layout;
-    const fewest = Math.min(...keyspaces.map(({ replicas }) => replicas), ...(voters === 'auto' ? [] : [voters]));
+    const fewest = Math.min(...keyspaces.map(({ replicas }) => replicas), voters === 'auto' ? members.length : voters);
     const due = Math.floor((fewest - 1) / 2);
     if (health === undefined) return 'health gives no answer';
     if (warningsOf(health).length === 0 && health.toleratedFailures === due) return undefined;

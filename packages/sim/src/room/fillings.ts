@@ -1,0 +1,232 @@
+/**
+ * The operator fills memory, a quota or a cache, and then does what `health` advises. Writes must resume, all nodes must
+ * become ready, and history must stay wherever giving it up would not help.
+ */
+import type { Knobs } from '../knobs.js';
+import type { AtNode } from '../rights/node-calls.js';
+import { chance, integerIn, pick, shuffled, spread } from '../world/chance.js';
+import { Backlog, QUEUES } from './backlog.js';
+import { DATA_BYTES, Filling, type FillingDeps } from './filling.js';
+import { JUNK, Keys } from './keys.js';
+import { KIB, MIB, type Shortage, shortages } from './room-knobs.js';
+
+/** About this many steps fill the memory for keys, or a quota. */
+const STEPS = 30;
+/** A node may reach 150 % of the memory for keys, and the last step comes on top. */
+const MEMORY_SHARE_MAX = 1.7;
+/** A leader looks at its history every second. */
+const COMPACTS_WITHIN_MS = 3_000;
+const PAUSES_WITHIN_MS = 3_000;
+const START_WORKERS = 'start its workers';
+
+/** Each resolves with the keys that must still be there. */
+const plans: Record<Shortage, (filling: Filling) => Promise<Keys | undefined>> = {
+  keys: (filling) => fillMemory(filling, pick(filling.deps.random, [2, 3, 4])),
+  'small node': (filling) => fillMemory(filling, 1),
+  backlog: fillMemoryWithJobs,
+  quota: fillQuota,
+  'backlog at a quota': (filling) => fillQuotaWithJobs(filling, 0),
+  'dead letters': (filling) => fillQuotaWithJobs(filling, pick(filling.deps.random, [0.5, 1])),
+  cache: fillCache,
+  'large delete': deleteByMistake,
+};
+
+export async function runFillings(deps: FillingDeps, knobs: Knobs, settle: () => Promise<void>): Promise<void> {
+  const { cluster, faults, random } = deps;
+  const left: Shortage[] = [];
+  for (let number = 1; number <= (knobs.fillings ?? 0); number += 1) {
+    if (left.length === 0) left.push(...shuffled(random, shortages));
+    const shortage = knobs.shortage ?? left.pop() ?? 'keys';
+    const filling = new Filling(deps, `filled-${number}`);
+    cluster.log.add('--', `the operator begins a filling: ${shortage}`);
+    const keys = await plans[shortage](filling);
+    await filling.calm();
+    await expectRecovery(filling);
+    await settle();
+    await keys?.check();
+    await filling.end();
+    faults.add(`filling: ${shortage}`);
+  }
+}
+
+/** Where a majority has room, nothing is refused, so the keys grow far beyond the memory of the others. */
+async function fillMemory(filling: Filling, smallNodes: number): Promise<Keys> {
+  const { cluster, counts, random, script, signals } = filling.deps;
+  const largeNodes = cluster.machines.length - smallNodes;
+  await limitMemory(filling, smallNodes);
+  const keys = longKeys(filling);
+  const expectHistory = await writeHistory(filling);
+  filling.disturb(5_000);
+  if (largeNodes >= 2) {
+    // A full leader refuses writes until it has handed over.
+    const step = async () => ((await filling.untilRefused(1, keys.step)) ? 'most voters have room' : undefined);
+    for (let left = STEPS * spread(random, 1.5, 3); left > 0; left -= 1) await signals.reach('shards serve', step);
+    counts.add('fillings beyond the memory of a minority');
+  } else if (!(await filling.untilRefused(3 * STEPS, keys.step))) script.end('limits hold', 'no key is refused');
+  await expectHistory('no key was deleted, so that freed no memory');
+  await expectMemoryKept(filling);
+  // A node that has given its replicas away has nothing to warn of.
+  if (largeNodes < 3 || filling.keyspace === 'default') await freeMemory(filling);
+  else await filling.setMemory([]);
+  return keys;
+}
+
+/** Other keys take the memory up to the warning. The workers alone must end the refusal. */
+async function fillMemoryWithJobs(filling: Filling): Promise<Keys> {
+  const { cluster, random, script, signals } = filling.deps;
+  await limitMemory(filling, cluster.machines.length - integerIn(random, 0, 1));
+  const keys = longKeys(filling);
+  const backlog = new Backlog(filling, {
+    nameBytes: 4 * KIB,
+    valueBytes: 10,
+    jobs: 16,
+    failing: pick(random, [0, 0.05]),
+  });
+  const isWarned = async () => (await signals.health())?.warnings.some((text) => text.includes('memory')) === true;
+  while (!(await isWarned())) await filling.untilRefused(1, keys.step);
+  filling.disturb(5_000);
+  if (!(await filling.untilRefused(10 * STEPS, backlog.step))) script.end('limits hold', 'no job is refused');
+  await filling.expectAdvice(START_WORKERS, 'kvorum del');
+  await backlog.work();
+  await expectMemoryKept(filling);
+  await expectRecovery(filling);
+  await filling.setMemory([]);
+  return keys;
+}
+
+async function fillQuota(filling: Filling): Promise<Keys> {
+  const maxBytes = await limitSize(filling, 'refuse');
+  const keys = new Keys(filling, { keyBytes: 20, valueBytes: Math.ceil(maxBytes / STEPS / 4), keys: 4 });
+  await filling.untilRefused(2 * STEPS, keys.step);
+  await expectSize(filling, 'bytes', maxBytes);
+  await freeQuota(filling, maxBytes, JUNK);
+  return keys;
+}
+
+async function fillQuotaWithJobs(filling: Filling, failing: number): Promise<undefined> {
+  const maxBytes = await limitSize(filling, 'refuse');
+  const valueBytes = Math.round(spread(filling.deps.random, maxBytes / 1000, maxBytes / 100));
+  const backlog = new Backlog(filling, { nameBytes: 0, valueBytes, jobs: 32, failing });
+  await filling.untilRefused(2 * STEPS, backlog.step);
+  await expectSize(filling, 'bytes', maxBytes);
+  await filling.expectAdvice(START_WORKERS, 'delete keys');
+  await backlog.work();
+  if (failing > 0) await freeQuota(filling, maxBytes, QUEUES, false);
+}
+
+/** A cache needs the operator only to split: one half may be larger than its part of the quota. */
+async function fillCache(filling: Filling): Promise<Keys> {
+  const maxBytes = await limitSize(filling, 'evict');
+  const keys = new Keys(filling, { keyBytes: 20, valueBytes: maxBytes / 64, keys: 8, options: { ttl: '1h' } });
+  if (await filling.untilRefused(STEPS, keys.step)) filling.deps.script.end('caches make room', 'a write is refused');
+  await expectSize(filling, 'bytes', maxBytes);
+  await expectSize(filling, 'historyBytes', maxBytes / 4);
+  await filling.calm();
+  await filling.atNode('raise', async ({ node: { cluster } }) => {
+    const { movesLeft } = await cluster.keyspaces.describe(filling.keyspace);
+    if (movesLeft > 0) await cluster.keyspaces.alter(filling.keyspace, { maxBytes: 2 * maxBytes });
+  });
+  return keys;
+}
+
+/** The keys are larger than `history-bytes`. */
+async function deleteByMistake(filling: Filling): Promise<undefined> {
+  const setLimit = (historyBytes: string) =>
+    filling.atNode('set history-bytes for', ({ node }) => node.cluster.changeSettings({ historyBytes }));
+  await filling.setMemory([]);
+  await filling.create({});
+  await setLimit('1MiB');
+  const expectHistory = await writeHistory(filling);
+  filling.disturb(5_000);
+  await filling.untilRefused(10, new Keys(filling, { keyBytes: 20, valueBytes: 32 * KIB, keys: 8 }).step);
+  await filling.sleep(spread(filling.deps.random, 1_500, 3_000));
+  await filling.deleteKeys('{');
+  await expectHistory('it is the only copy of keys that were just deleted');
+  await filling.compact();
+  await expectSize(filling, 'historyBytes', KIB);
+  await setLimit('64MiB');
+}
+
+async function limitMemory(filling: Filling, smallNodes: number): Promise<void> {
+  const { cluster, random } = filling.deps;
+  await filling.setMemory(shuffled(random, cluster.machines).slice(0, smallNodes));
+  await filling.create();
+}
+
+/** Resolves with the quota. */
+async function limitSize(filling: Filling, whenFull: 'refuse' | 'evict'): Promise<number> {
+  const maxBytes = pick(filling.deps.random, [128 * KIB, 256 * KIB, MIB]);
+  await filling.create({ maxBytes, whenFull });
+  filling.disturb(4_000);
+  return maxBytes;
+}
+
+/** A long key counts about 1.3 times its length. */
+function longKeys(filling: Filling): Keys {
+  const keys = pick(filling.deps.random, [6, 12, 24]);
+  return new Keys(filling, { keyBytes: Math.round(DATA_BYTES / 1.3 / STEPS / keys), valueBytes: 1, keys });
+}
+
+/** Either of the remedies that `health` names. */
+async function freeMemory(filling: Filling): Promise<void> {
+  const flag = filling.keyspace === 'default' ? '' : ` --keyspace ${filling.keyspace}`;
+  await filling.expectAdvice('memoryBytes', `kvorum del PREFIX --prefix${flag} && kvorum compact${flag}`);
+  if (chance(filling.deps.random, 0.25)) return filling.setMemory([]);
+  await filling.deleteKeys(JUNK);
+  await filling.compact();
+}
+
+async function freeQuota(filling: Filling, maxBytes: number, prefix: string, isFull = true): Promise<void> {
+  const { keyspace } = filling;
+  if (isFull) await filling.expectAdvice('delete keys', `kvorum keyspace alter ${keyspace} --max-bytes`);
+  if (chance(filling.deps.random, 0.5)) await filling.deleteKeys(prefix);
+  else await filling.atNode('raise', ({ node }) => node.cluster.keyspaces.alter(keyspace, { maxBytes: 32 * maxBytes }));
+}
+
+/** Overwrites a key. The result ends the run if the old value can no longer be read. */
+async function writeHistory(filling: Filling): Promise<(why: string) => Promise<void>> {
+  const write = () => filling.repeat('shards serve', 'put', (kv) => kv.set('{old}', ''));
+  const { revision } = await write();
+  await write();
+  return async (why) => {
+    await filling.sleep(COMPACTS_WITHIN_MS);
+    await filling.deps.signals.reach('shards serve', async () => {
+      const { code, problem } = await filling.call('read history', (kv) => kv.get('{old}', { revision }));
+      if (code === 'COMPACTED') filling.deps.script.end('history is kept', `revision ${revision} is gone, but ${why}`);
+      return problem;
+    });
+  };
+}
+
+async function expectRecovery(filling: Filling): Promise<void> {
+  const { cluster, signals } = filling.deps;
+  // These tags are in all four quarters of the slots.
+  for (const key of ['{a}', '{b}', '{c}', '{d}']) await filling.repeat('writes resume', 'put', (kv) => kv.set(key, ''));
+  await signals.reach('nodes become ready', () => signals.whyNotReady(cluster.machines));
+}
+
+/** A node counts its memory once per tick, in which a simulated replica can catch up with any amount. Then it must pause. */
+async function expectMemoryKept({ deps: { calls, signals } }: Filling): Promise<void> {
+  const excess = async ({ node }: AtNode): Promise<string | undefined> => {
+    const text = await node.metricsText();
+    const bytesOf = (name: string) => Number(new RegExp(`memory_${name}_bytes{part="data"} (\\d+)`).exec(text)?.[1]);
+    const [used, limit, { nodeId, warnings }] = [bytesOf('used'), bytesOf('limit'), node.status()];
+    const isKept = used <= MEMORY_SHARE_MAX * limit || warnings.some((warning) => warning.includes('has paused'));
+    return isKept ? undefined : `node ${nodeId} uses ${used} of ${limit} bytes, and has paused no replica`;
+  };
+  for (const machine of calls.up.filter(({ moreOptions }) => moreOptions.memoryBytes !== undefined))
+    await signals.reach(
+      'limits hold',
+      async () => (await calls.call('metrics', excess, machine)).value,
+      PAUSES_WITHIN_MS,
+    );
+}
+
+function expectSize({ deps, keyspace }: Filling, field: 'bytes' | 'historyBytes', bytesMax: number): Promise<void> {
+  return deps.signals.reach('limits hold', async () => {
+    const { value, problem } = await deps.calls.call('describe', ({ node }) =>
+      node.cluster.keyspaces.describe(keyspace),
+    );
+    return value === undefined || value[field] <= bytesMax ? problem : `${field} is ${value[field]}, above ${bytesMax}`;
+  });
+}
