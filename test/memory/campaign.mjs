@@ -13,8 +13,9 @@ const REPORT_MS = 15_000;
 /** Resolves with whether all went well. */
 export async function runCampaign({ seconds, areKeysLast }, onStarted) {
   const cluster = new LimitedNodes();
-  let leaking;
-  const close = () => Promise.all([leaking?.terminate(), cluster.close()]);
+  let leaking = [];
+  const endLeaks = () => Promise.all(leaking.map((worker) => worker.terminate()));
+  const close = () => Promise.all([endLeaks(), cluster.close()]);
   onStarted(close);
   const problems = [];
   try {
@@ -24,16 +25,19 @@ export async function runCampaign({ seconds, areKeysLast }, onStarted) {
     await blog.untilWritten();
     const keysAfterMs = areKeysLast ? (seconds * 1_000) / 3 : 0;
     const workerData = { ports: cluster.nodes.map(({ port }) => port), token, keysAfterMs };
-    let counts;
-    leaking = new Worker(new URL('./leaking-program.mjs', import.meta.url), { workerData });
-    leaking.on('message', (sent) => (counts = sent)).on('error', (error) => problems.push(error.stack));
+    const counts = {};
+    leaking = [true, false].map((isWriter) =>
+      new Worker(new URL('./leaking-program.mjs', import.meta.url), { workerData: { ...workerData, isWriter } })
+        .on('message', (sent) => Object.assign(counts, sent))
+        .on('error', (error) => problems.push(error.stack)),
+    );
     for (let leftMs = seconds * 1_000; leftMs > 0 && cluster.deaths.length === 0; leftMs -= REPORT_MS) {
       await blog.readDuring(sleep(Math.min(leftMs, REPORT_MS)));
       console.log(`shop: ${JSON.stringify(counts)}; reads of blog: ${blog.reads}; peak: ${cluster.peak.own} MiB`);
     }
     assert.equal(cluster.deaths.length, 0, 'nodes have died');
     await blog.readDuring(typePrinted(cluster, /token revoke/));
-    await leaking.terminate();
+    await endLeaks();
     console.log('restarting the full nodes');
     await cluster.restart();
     await blog.readDuring(typePrinted(cluster, /del|compact|lease revoke/).then(() => blog.untilWritten()));

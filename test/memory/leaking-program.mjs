@@ -1,6 +1,6 @@
 /**
- * A program of the user `shop` that frees nothing, and goes on after every refusal. It runs in a thread of its own, so
- * that it does not delay the reads that the test judges.
+ * A program of the user `shop` that frees nothing, and goes on after every refusal. Its writes run in one thread, and
+ * the rest in another, so that they delay neither each other nor the reads that the test judges.
  */
 import { connect as connectSocket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,21 +8,17 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { connect } from '../../packages/client/dist/index.js';
 import { HttpClient } from '../crash/lib/http-client.mjs';
 
-/** Above what a small node allows. They keep this program alive if a node allows everything. */
-const SOCKETS_MAX = 18_000;
-const WATCHES_MAX = 90_000;
+/** Far above what small nodes can count on. They keep this program alive if a node allows everything. */
+const SOCKETS_MAX = 12_000;
+const WATCHES_MAX = 60_000;
 
-const { ports, token, keysAfterMs } = workerData;
+const { ports, token, keysAfterMs, isWriter } = workerData;
 const addresses = ports.map((port) => `127.0.0.1:${port}`);
 const authorization = `Bearer ${token}`;
-const counts = { keys: 0, leases: 0, watches: 0, sockets: 0 };
+const counts = isWriter ? { keys: 0, leases: 0 } : { watches: 0, sockets: 0 };
 const http = new HttpClient();
 const mostOfValue = Buffer.alloc(1_300_000);
 const ignore = () => undefined;
-
-const writer = await connect(addresses, { token });
-const watchers = await Promise.all(addresses.map((address) => connect(address, { token })));
-await writer.set('shop/large', mostOfValue);
 
 /** Runs `step` this many times at once, again and again. */
 async function repeat(times, pauseMs, step) {
@@ -42,27 +38,41 @@ function request(number, line, header = '') {
   return socket;
 }
 
-void repeat(300, 100, async (number) => {
-  if (counts.watches >= WATCHES_MAX) return;
-  const watch = watchers[number % watchers.length].watch({ key: `shop/watched/${number}` });
-  watch[Symbol.asyncIterator]().next().catch(ignore);
-  counts.watches += 1;
-  if (await Promise.race([watch.started().then(() => true, ignore), sleep(5_000)])) return;
-  counts.watches -= 1;
-  await watch.close();
-});
-void repeat(30, 200, (number) => request(number, 'GET /kv/shop/none')?.resume());
-void repeat(1, 200, (number) => request(number, 'GET /kv/shop/large'));
-void repeat(3, 200, (number) =>
-  request(number, 'PUT /kv/shop/slow', 'Content-Length: 1400000\r\n')?.resume().write(mostOfValue),
-);
+async function leakClients() {
+  const watchers = await Promise.all(addresses.map((address) => connect(address, { token })));
+  void repeat(300, 100, async (number) => {
+    if (counts.watches >= WATCHES_MAX) return;
+    const watch = watchers[number % watchers.length].watch({ key: `shop/watched/${number}` });
+    watch[Symbol.asyncIterator]().next().catch(ignore);
+    counts.watches += 1;
+    if (await Promise.race([watch.started().then(() => true, ignore), sleep(5_000)])) return;
+    counts.watches -= 1;
+    await watch.close();
+  });
+  void repeat(30, 200, (number) => request(number, 'GET /kv/shop/none')?.resume());
+  void repeat(1, 200, (number) => request(number, 'GET /kv/shop/large'));
+  void repeat(3, 200, (number) =>
+    request(number, 'PUT /kv/shop/slow', 'Content-Length: 1400000\r\n')?.resume().write(mostOfValue),
+  );
+}
+
+async function leakKeys() {
+  const writer = await connect(addresses, { token });
+  await writer.set('shop/large', mostOfValue);
+  await sleep(keysAfterMs);
+  void repeat(200, 20, async (number) => {
+    await writer.set(`shop/${number}`.padEnd(number % 2 === 0 ? 8_000 : 20, 'x'), '1');
+    counts.keys += 1;
+  });
+  void repeat(20, 100, async () => {
+    const { status } = await http.send(ports[0], {
+      method: 'POST',
+      path: '/leases?ttl=1h',
+      headers: { authorization },
+    });
+    if (status < 300) counts.leases += 1;
+  });
+}
+
 setInterval(() => parentPort.postMessage(counts), 1_000);
-await sleep(keysAfterMs);
-void repeat(200, 20, async (number) => {
-  await writer.set(`shop/${number}`.padEnd(number % 2 === 0 ? 8_000 : 20, 'x'), '1');
-  counts.keys += 1;
-});
-void repeat(20, 100, async () => {
-  const { status } = await http.send(ports[0], { method: 'POST', path: '/leases?ttl=1h', headers: { authorization } });
-  if (status < 300) counts.leases += 1;
-});
+await (isWriter ? leakKeys() : leakClients());
