@@ -8,10 +8,15 @@ import { runInNewContext } from 'node:vm';
 import { encodeWatchRequest as encodeEtcdWatch } from '@kvorum/protocol/etcd/watch.js';
 import { encodeGetRequest, encodeListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { encodeWatchRequest } from '@kvorum/protocol/kvorum/v1/watch.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { actingAs } from '../rights/testing/closed-node.js';
+import { AnswerRoom } from '../service/answer-room.js';
+import type { KeyValue } from '../service/kv-service.js';
 import { operations } from '../service/operations/operations.js';
+import { TransferPool } from '../shard/transfer-pool.js';
 import { startCluster } from '../testing/cluster.js';
+import { pacedList } from './paced-streams.js';
 
 const MIB = 1024 * 1024;
 const READERS = 16;
@@ -134,6 +139,46 @@ test('large changes and rows wait for the readers before them, and each comes on
       await untilUsed(t, node, (bytes) => bytes === 0);
     });
   }
+});
+
+test('a list keeps no value while it waits, and its revision outlasts a compaction', async (t) => {
+  const node = await smallNodes(t);
+  for (const keyspace of ['', 'plain', 'sharded']) {
+    const execute = actingAs(node, 'local', keyspace);
+    await write(node, keyspace);
+    const pool = new TransferPool(MIB);
+    const payer = { account: 1, disconnect: () => assert.fail() };
+    const openItemRoom = () => new AnswerRoom(pool, new TransferPool(1), payer, new ManualClock());
+    const { pages } = await pacedList({ openItemRoom }, { prefix }, (rest) => execute(operations.list, rest));
+    const reader = pages[Symbol.asyncIterator]();
+    const rows: KeyValue[] = [];
+    const lengths: number[] = [];
+    for (;;) {
+      const unread = [pool.take(1, MIB), pool.take(1, MIB)];
+      const state = { hasPage: false };
+      const next = reader.next().finally(() => (state.hasPage = true));
+      while (!pool.hasWaiters && !state.hasPage) await pause(5, undefined, { signal: t.signal });
+      assert.ok(rows.every(({ value }) => value.length < MIB));
+      const { revision } = await execute(operations.put, { key: Buffer.from('k4'), value: prefix, options: {} });
+      if (keyspace === '') await node.kv.compact(revision);
+      for (const release of unread) release();
+      const page = await next;
+      if (page.done === true) break;
+      rows.push(...page.value);
+      lengths.push(...page.value.map(({ value }) => value.length));
+    }
+    assert.deepEqual(lengths, [MIB, 10, MIB, 10, MIB, 10], keyspace);
+  }
+});
+
+test('a watch that is only forwarded counts on the node of its client', async (t) => {
+  const execute = actingAs(await smallNodes(t), 'local', 'plain');
+  const open = () => execute(operations.watch, { key: prefix, fromRevision: 1 });
+  const first = await open();
+  for (let count = 1; count < 546 / 1.5; count += 1) await open();
+  await assert.rejects(open(), /too many watches on this node; allowed: 546/);
+  first.close();
+  await open();
 });
 
 test('an idle watch does not keep its last change', { timeout: 240_000 }, async (t) => {

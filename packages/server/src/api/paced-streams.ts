@@ -2,6 +2,7 @@
  * Lists and watches whose large items wait for memory. An item that finds no room is dropped, and the stream starts
  * again at that item. So it keeps only its position while it waits.
  */
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { AnswerRoom } from '../service/answer-room.js';
 import { historyChanged } from '../service/history-id.js';
@@ -17,7 +18,7 @@ export interface StreamReceiver {
 }
 
 /** A watch holds nothing meanwhile, and its client expects no answer at a certain time. */
-export const waitingWatch = { bytes: 0, isWritten: true };
+export const waitingWatch = { bytes: undefined, isWritten: true };
 /** An item that is read again can have grown. Up to this multiple, the room that it has waited for is enough. */
 export const GROWTH_MAX = 2;
 /** What a row takes besides its key and value. */
@@ -125,7 +126,7 @@ class PacedBatches implements AsyncIterableIterator<WatchBatch> {
 }
 
 /**
- * A page counts its largest row, and the smaller ones only as far as the caller sends them together.
+ * A page lasts until the reader asks for the next. It counts its largest row, and the smaller ones only as far as the caller sends them together.
  * @param chunkBytes how much it sends together
  */
 export async function pacedList(
@@ -138,31 +139,24 @@ export async function pacedList(
   const { revision, cursor } = listing;
   let left = options.limit ?? 0;
   let room: AnswerRoom | undefined;
-  /** Of a page that was dropped. */
-  let dropped: { readonly key: Uint8Array; readonly wait: Promise<void> } | undefined;
-  // A generator of its own, which keeps no page after its end.
-  async function* untilDropped(): AsyncGenerator<readonly KeyValue[]> {
-    for await (const page of listing.pages) {
-      const [first] = page;
-      const bytes = pageBytes(page, chunkBytes);
-      if (dropped === undefined) room?.close();
-      if (dropped === undefined && first !== undefined && bytes > SMALL_BODY_BYTES) {
-        room = receiver.openItemRoom();
-        const wait = room?.take(bytes, { bytes: first.key.length, isWritten: false });
-        wait?.catch(ignore);
-        if (wait !== undefined) return void (dropped = { key: new Uint8Array(first.key), wait });
-      }
-      dropped = undefined;
-      if (left > 0) left -= page.length;
-      yield page;
-    }
-    dropped = undefined;
-  }
   async function* pages(): AsyncGenerator<readonly KeyValue[]> {
+    let source = listing.pages[Symbol.asyncIterator]();
     try {
-      for (yield* untilDropped(); dropped !== undefined; yield* untilDropped()) {
-        const { key, wait } = dropped;
-        await wait;
+      for (let hasWaited = false, next = await source.next(); next.done !== true; next = await source.next()) {
+        const page = next.value;
+        const bytes = pageBytes(page, chunkBytes);
+        const key: Uint8Array | undefined = bytes > SMALL_BODY_BYTES && !hasWaited ? page[0]?.key : undefined;
+        if (!hasWaited) room?.close();
+        if (key !== undefined) room = receiver.openItemRoom();
+        const wait: Promise<void> | undefined = key && room?.take(bytes, { bytes: key.length, isWritten: false });
+        hasWaited = wait !== undefined;
+        if (!hasWaited && left > 0) left -= page.length;
+        if (!hasWaited) yield page;
+        if (bytes > SMALL_BODY_BYTES) page.forEach(forgetValue);
+        if (key === undefined || wait === undefined) continue;
+        forget(page);
+        // The old list keeps its revision readable. One of several shards would also keep a page of each.
+        await Promise.all([wait, cursor === undefined || source.return?.()]);
         const rest = options.reverse === true ? { end: keyAfter(key) } : { from: key };
         listing = await open({
           ...options,
@@ -170,12 +164,20 @@ export async function pacedList(
           ...(cursor === undefined ? { revision } : { cursor }),
           limit: left,
         });
+        source.return?.().catch(ignore);
+        source = listing.pages[Symbol.asyncIterator]();
       }
     } finally {
       room?.close();
+      await source.return?.();
     }
   }
   return { ...listing, pages: pages(), nextKey: () => listing.nextKey() };
+}
+
+/** For a row that was sent. The generators of a list keep their last one while the list waits. */
+export function forgetValue(row: { value?: unknown }): void {
+  row.value = EMPTY_BYTES;
 }
 
 function pageBytes(page: readonly KeyValue[], chunkBytes: number): number {

@@ -2,7 +2,10 @@
  * A stream that goes on at another replica when its own fails: a list at its revision, a watch after its last event. A
  * backup fails instead. Each item is asked for, so a slow reader costs the replica only a cursor.
  */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
+import { KvorumError } from '@kvorum/protocol';
 import type { RoutedSource, Source } from '../service/streams.js';
+import { takenBack, type WatchTotals, weights } from '../service/watch/watch-memory.js';
 import { failureOf, ReplicaFailure } from './replica-failure.js';
 
 export interface RoutedStreamDeps {
@@ -23,6 +26,8 @@ export class RoutedStream implements RoutedSource<unknown, unknown, unknown> {
   #source: Source | undefined;
   #isProgressAsked = false;
   #isClosed = false;
+  #isTakenBack = false;
+  #uncount: (() => void) | undefined;
   /** Wakes a reader that waits for the next replica. */
   #onClosed: (() => void) | undefined;
 
@@ -37,12 +42,31 @@ export class RoutedStream implements RoutedSource<unknown, unknown, unknown> {
     return this.#deps.shard;
   }
 
+  /** Counts what a watch takes besides its part on the replica. Without room, it closes the stream and throws. */
+  countAsWatch(totals: WatchTotals, owner: CommandCaller | undefined): void {
+    const weight = weights.large - weights.part;
+    const limit = totals.limitFor(owner, 0, weight);
+    if (limit !== undefined) {
+      this.close();
+      throw new KvorumError('TOO_MANY_REQUESTS', `too many watches on this node; allowed: ${limit}`);
+    }
+    const end = (): void => {
+      this.#isTakenBack = true;
+      this.close();
+    };
+    const holder = { holdings: () => [{ kind: 'routedWatch', owner: owner?.id, weight, end } as const] };
+    totals.add(owner?.id, 0, weight);
+    totals.memory.holders.add(holder);
+    this.#uncount = () => totals.memory.holders.delete(holder) && totals.add(owner?.id, 0, -weight);
+  }
+
   async *items(rest?: () => unknown): AsyncGenerator {
     try {
       for (let item = await this.#next(rest); item !== undefined; item = await this.#next(rest)) {
         this.#isProgressAsked = false;
         yield item;
       }
+      if (this.#isTakenBack) throw takenBack();
     } finally {
       this.close();
     }
@@ -61,6 +85,7 @@ export class RoutedStream implements RoutedSource<unknown, unknown, unknown> {
   readonly close = (): void => {
     this.#isClosed = true;
     this.release();
+    this.#uncount?.();
     this.#onClosed?.();
   };
 

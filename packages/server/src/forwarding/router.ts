@@ -352,8 +352,7 @@ export class Router {
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
     if (nodeId === replicas.nodeId) {
       const request = original ?? withBudget(operation, decode(encoded), budget);
-      const local = routed.slots === undefined ? operation.streaming?.local?.(request) : undefined;
-      return replicas.run(shard, operation, local ?? request, timeoutMs, owner, routed.receiver);
+      return replicas.run(shard, operation, request, timeoutMs, owner, routed.receiver);
     }
     metrics.forwardedRequests += 1;
     const result = this.#holders
@@ -392,11 +391,10 @@ export class Router {
       const problem = `the stream of keyspace ${JSON.stringify(keyspace)} broke off (node ${nodeId}: ${message})`;
       return new KvorumError('UNAVAILABLE', `${problem}; try again`, { leader: undefined });
     };
-    return streaming.join(
-      new RoutedStream({ keyspaceId, shard, open, errorOf }, first),
-      decode(routed.encoded),
-      original,
-    );
+    const stream = new RoutedStream({ keyspaceId, shard, open, errorOf }, first);
+    // The parts of a merged watch are counted with that.
+    if (operation.name === operations.watch.name && slots === undefined) stream.countAsWatch(this.watchTotals, owner);
+    return streaming.join(stream, decode(routed.encoded), original);
   }
 
   async #describe(routed: Routed): Promise<KeyspaceView> {

@@ -32,8 +32,8 @@ export interface Receiver {
 }
 
 export interface WaitingRequest {
-  /** Its keys and values. */
-  readonly bytes: number;
+  /** Its keys and values. Undefined if its memory is counted elsewhere. */
+  readonly bytes: number | undefined;
   /** It has happened, so it may wait however many do. */
   readonly isWritten: boolean;
 }
@@ -109,7 +109,8 @@ export class AnswerRoom {
       return undefined;
     }
     if (!request.isWritten && !this.mayWait) return Promise.reject(noRoomForAnswer());
-    const leave = this.#pool.wait(account, REQUEST_BYTES + request.bytes, () => this.#hold(), connection);
+    const heldBytes = request.bytes === undefined ? 0 : REQUEST_BYTES + request.bytes;
+    const leave = this.#pool.wait(account, heldBytes, () => this.#hold(), connection);
     return this.#wait(request, leave);
   }
 

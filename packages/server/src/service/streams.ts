@@ -45,8 +45,6 @@ export type Gate = <Item>(items: AsyncIterable<Item>, watch?: Pick<Kv.Watch, 'cl
 export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The request without what cannot leave this node. Default: all of it. */
   portable?(request: Request): Request;
-  /** The request for a replica on the caller's node, unless it is a part of a merged one. Default: the portable one. */
-  local?(request: Request): Request;
   /** The same result, with its items behind the gate. */
   guarded(result: Result, gate: Gate): Result;
   /** On the replica's node. */
@@ -114,9 +112,8 @@ interface WatchPiece extends Kv.WatchBatch {
 }
 
 export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
-  // Earlier versions refuse `isLarge`.
+  // Earlier versions refuse `isLarge`, and the router counts the stream.
   portable: ({ isLarge: _isLarge, ...options }) => ({ ...options, connection: undefined }),
-  local: (options) => ({ ...options, isLarge: true }),
   guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch) }),
   split: (watch) => new WatchSource(watch),
   join(source, options, { connection }) {

@@ -97,6 +97,7 @@ test('waits count as watches, and leave nothing behind however they end', async 
   const endings: ((rig: Rig, waits: ReturnType<Rig['open']>) => unknown)[] = [
     (rig) => rig.clock.advance(1_000),
     (rig) => rig.waits.close(),
+    (rig) => [...rig.totals.memory.holdings()].map((holding) => holding.end()),
     (rig) => Object.assign(rig, { isInTouch: false }),
     (rig) => Object.assign(rig, { term: 2 }).write('other'),
     (rig) => Object.assign(rig, { machine: new Rig().machine }),

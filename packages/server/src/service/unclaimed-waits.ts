@@ -9,6 +9,7 @@ import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError, waitUnclaimedMsMax } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
+import type { Holding } from '../shard/lending.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { UnclaimedWait } from './kv-service.js';
 import { type WatchTotals, weightOf } from './watch/watch-memory.js';
@@ -79,6 +80,7 @@ export class UnclaimedWaits {
         `too many watches and waiting workers on this node; allowed: ${limit}`,
       );
     watches.add(owner?.id, 1, weightOfRange(range));
+    watches.memory.holders.add(this);
     this.#basis ??= {
       machine,
       term: machine.appliedTerm,
@@ -97,6 +99,14 @@ export class UnclaimedWaits {
   /** Ends all waits. Their callers ask again, and then learn whether this replica still serves. */
   close(): void {
     for (const waiter of this.#waiters) this.#end(waiter, false);
+  }
+
+  /** For a node that takes memory back. */
+  *holdings(): Iterable<Holding> {
+    for (const waiter of this.#waiters) {
+      const end = (): void => this.#end(waiter, false);
+      yield { kind: 'watch', owner: waiter.ownerId, weight: weightOfRange(waiter.group.range), end };
+    }
   }
 
   #groupOf(machine: StateMachine, range: ClaimRange): Group {
@@ -193,6 +203,7 @@ export class UnclaimedWaits {
     this.#groups.delete(group.id);
     this.#due.delete(group);
     if (this.#waiters.size > 0) return;
+    this.#deps.watches.memory.holders.delete(this);
     this.#basis?.timer.cancel();
     this.#basis = undefined;
   }

@@ -11,8 +11,8 @@ const RESIDENT_PER_HEAP_BYTE = 1.25;
 /** With more live objects than this, V8 does little else than collect garbage. */
 const HEAP_SHARE_MAX = 0.8;
 
-/** What is ended first. A watch of several shards goes before its parts, which would each end a whole one. */
-const ranks = { idleConnection: 0, mergedWatch: 1, watch: 2, connection: 3 } as const;
+/** What is ended first. A watch of another keyspace goes before its parts on replicas, which would each end a whole one. */
+const ranks = { idleConnection: 0, routedWatch: 1, watch: 2, connection: 3 } as const;
 
 /** A watch or a connection. */
 export interface Holding {

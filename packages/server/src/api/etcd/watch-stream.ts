@@ -238,9 +238,9 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
   }
 
   /** Fragments are cut from whole revisions, because those of two watches must not alternate. */
-  #open(options: WatchOptions): Promise<Watch> {
+  #open(options: WatchOptions, watcher?: Watcher): Promise<Watch> {
     // The first watch also counts for the stream.
-    const isLarge = this.#watchers.size === 0;
+    const isLarge = this.#watchers.size === 0 || this.#watchers.values().next().value === watcher;
     return this.#deps.open({ ...options, fragment: false, resumesAtLastEvent: true, isLarge });
   }
 
@@ -285,7 +285,7 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
       watcher.watch.close();
       if (this.#output.bytes > OUTPUT_BYTES_MAX) await this.#output.taken;
       if (!watcher.isOpen) return;
-      watcher.watch = await this.#open({ ...watcher.options, fromRevision: watcher.complete + 1 });
+      watcher.watch = await this.#open({ ...watcher.options, fromRevision: watcher.complete + 1 }, watcher);
       if (!watcher.isOpen) return watcher.watch.close();
       this.#checkProgress(watcher);
       await watcher.reserved?.wait;
@@ -321,7 +321,9 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
         return true;
       }
     }
-    const room = output.bytes + bytes > output.roomBytes ? this.#deps.receiver?.openItemRoom() : undefined;
+    // Events that a round holds back could keep the room that the round's other watches wait for.
+    const needsRoom = output.bytes + bytes > output.roomBytes && this.#round?.held === undefined;
+    const room = needsRoom ? this.#deps.receiver?.openItemRoom() : undefined;
     if (room === undefined) return true;
     const roomBytes = Math.max(WATCH_BYTES_KEPT, output.bytes + bytes - output.roomBytes, bytes);
     const wait = room.take(roomBytes, waitingWatch);

@@ -4,7 +4,7 @@ import { TextDecoder } from 'node:util';
 import type { Init } from '@kvorum/protocol';
 import { kvMethods, type GetResponse } from '@kvorum/protocol/api/kv.js';
 import { operations } from '../../service/operations/operations.js';
-import { pacedList } from '../paced-streams.js';
+import { forgetValue, pacedList } from '../paced-streams.js';
 import { kvStatus } from './kv-errors.js';
 import { keyNotFound } from './kv-service-table.js';
 import { type MethodCall, serviceRows } from './method-row.js';
@@ -41,9 +41,12 @@ async function* textRows(call: MethodCall): AsyncGenerator<Init<GetResponse>> {
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   const { pages } = await pacedList(call, {}, (rest) => call.execute(operations.list, '', rest));
   for await (const page of pages) {
-    for (const { key, value } of page) {
-      const text = textOf(decoder, key);
-      if (text !== undefined) yield { key: text, value };
+    for (const row of page) {
+      const key = textOf(decoder, row.key);
+      if (key === undefined) continue;
+      const response = { key, value: row.value };
+      yield response;
+      forgetValue(response);
     }
   }
 }

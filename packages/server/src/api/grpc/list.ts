@@ -8,7 +8,7 @@ import type { CountRequest, CountResponse, GetResponse, ListRequest } from '@kvo
 import type { CountOptions, KeyValue, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
-import { pacedList } from '../paced-streams.js';
+import { forgetValue, pacedList } from '../paced-streams.js';
 import type { MethodCall } from './method-row.js';
 import { readOptions } from './requests.js';
 
@@ -25,16 +25,20 @@ export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGe
   const open = (rest: ListOptions) => call.execute(operations.list, request.keyspace, rest);
   const { revision, cursor, pages, nextKey } = await pacedList(call, options, open);
   call.server.sendMetadata(listHeaders(options, revision, cursor));
-  let held: KeyValue | undefined;
+  let held: Init<GetResponse> | undefined;
   let count = 0;
   for await (const page of pages) {
     for (const row of page) {
       count += 1;
-      if (count === options.limit) held = row;
-      else yield rowResponse(row, revision, false);
+      const response = rowResponse(row, revision, false);
+      if (count === options.limit) held = response;
+      else {
+        yield response;
+        forgetValue(response);
+      }
     }
   }
-  if (held !== undefined) yield rowResponse(held, revision, nextKey() !== undefined);
+  if (held !== undefined) yield { ...held, more: nextKey() !== undefined };
 }
 
 /** Field by field: a spread makes an object that is slow to build and to encode. */

@@ -115,8 +115,8 @@ async function* pagesOf(
       yield page;
       [page, bytes] = [[], 0];
     }
-    isComplete = queue.firstKey === undefined;
     if (page.length > 0) yield page;
+    isComplete = queue.firstKey === undefined;
   } finally {
     for (const part of parts) part.close(isComplete);
   }

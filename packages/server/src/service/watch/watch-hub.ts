@@ -54,7 +54,7 @@ export interface WatchHubDeps {
   readonly clock: Clock;
   /** Default: this hub is the only one. */
   readonly watchTotals?: WatchTotals | undefined;
-  /** Its watches come through the router, which marks those that have their stream on this node as large. */
+  /** Its watches come through the router, which counts their streams. */
   readonly isPlaced?: boolean | undefined;
 }
 

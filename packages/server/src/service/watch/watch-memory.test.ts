@@ -21,7 +21,7 @@ test('large watches and long keys count for more memory, but as one watch', () =
 });
 
 for (const [shards, count, message] of [
-  [undefined, 273, /too many watches on this node; allowed: 546, and this one counts as 2/],
+  [undefined, 273, /too many watches on this node; allowed: 546$/],
   [4, 109, /too many watches on this node; allowed: 546, and this one counts once for each of its 4 shards/],
 ] as const) {
   test(`a node with nothing to lend holds ${count} watches of a keyspace with ${shards ?? 'no'} shards`, async (t) => {
