@@ -25,10 +25,11 @@ export async function runCampaign({ seconds, areKeysLast }, onStarted) {
     await blog.untilWritten();
     const keysAfterMs = areKeysLast ? (seconds * 1_000) / 3 : 0;
     const workerData = { ports: cluster.nodes.map(({ port }) => port), token, keysAfterMs };
-    const counts = {};
-    leaking = [true, false].map((isWriter) =>
-      new Worker(new URL('./leaking-program.mjs', import.meta.url), { workerData: { ...workerData, isWriter } })
-        .on('message', (sent) => Object.assign(counts, sent))
+    // One thread writes, and each of the others leaks the clients of one node.
+    const counts = [];
+    leaking = [undefined, ...workerData.ports].map((leakPort, at) =>
+      new Worker(new URL('./leaking-program.mjs', import.meta.url), { workerData: { ...workerData, leakPort } })
+        .on('message', (sent) => (counts[at] = sent))
         .on('error', (error) => problems.push(error.stack)),
     );
     for (let leftMs = seconds * 1_000; leftMs > 0 && cluster.deaths.length === 0; leftMs -= REPORT_MS) {

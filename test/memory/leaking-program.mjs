@@ -1,6 +1,6 @@
 /**
- * A program of the user `shop` that frees nothing, and goes on after every refusal. Its writes run in one thread, and
- * the rest in another, so that they delay neither each other nor the reads that the test judges.
+ * A program of the user `shop` that frees nothing, and goes on after every refusal. It has several threads, because
+ * one cannot keep up with all its watches, and so that it does not delay the reads that the test judges.
  */
 import { connect as connectSocket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,11 +8,12 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { connect } from '../../packages/client/dist/index.js';
 import { HttpClient } from '../crash/lib/http-client.mjs';
 
-/** Far above what small nodes can count on. They keep this program alive if a node allows everything. */
-const SOCKETS_MAX = 12_000;
-const WATCHES_MAX = 60_000;
+/** For each node, far above what it can count on. They keep this program alive if a node allows everything. */
+const SOCKETS_MAX = 4_000;
+const WATCHES_MAX = 20_000;
 
-const { ports, token, keysAfterMs, isWriter } = workerData;
+const { ports, token, keysAfterMs, leakPort } = workerData;
+const isWriter = leakPort === undefined;
 const addresses = ports.map((port) => `127.0.0.1:${port}`);
 const authorization = `Bearer ${token}`;
 const counts = isWriter ? { keys: 0, leases: 0 } : { watches: 0, sockets: 0 };
@@ -28,9 +29,9 @@ async function repeat(times, pauseMs, step) {
   }
 }
 
-function request(number, line, header = '') {
+function request(line, header = '') {
   if (counts.sockets >= SOCKETS_MAX) return undefined;
-  const socket = connectSocket(ports[number % ports.length], '127.0.0.1');
+  const socket = connectSocket(leakPort, '127.0.0.1');
   counts.sockets += 1;
   socket.on('error', ignore).on('close', () => (counts.sockets -= 1));
   socket.setTimeout(70_000, () => socket.destroy());
@@ -39,21 +40,19 @@ function request(number, line, header = '') {
 }
 
 async function leakClients() {
-  const watchers = await Promise.all(addresses.map((address) => connect(address, { token })));
-  void repeat(300, 100, async (number) => {
+  const watcher = await connect(`127.0.0.1:${leakPort}`, { token });
+  void repeat(100, 100, async (number) => {
     if (counts.watches >= WATCHES_MAX) return;
-    const watch = watchers[number % watchers.length].watch({ key: `shop/watched/${number}` });
+    const watch = watcher.watch({ key: `shop/watched/${number}` });
     watch[Symbol.asyncIterator]().next().catch(ignore);
     counts.watches += 1;
     if (await Promise.race([watch.started().then(() => true, ignore), sleep(5_000)])) return;
     counts.watches -= 1;
     await watch.close();
   });
-  void repeat(30, 200, (number) => request(number, 'GET /kv/shop/none')?.resume());
-  void repeat(1, 200, (number) => request(number, 'GET /kv/shop/large'));
-  void repeat(3, 200, (number) =>
-    request(number, 'PUT /kv/shop/slow', 'Content-Length: 1400000\r\n')?.resume().write(mostOfValue),
-  );
+  void repeat(10, 200, () => request('GET /kv/shop/none')?.resume());
+  void repeat(1, 600, () => request('GET /kv/shop/large'));
+  void repeat(1, 200, () => request('PUT /kv/shop/slow', 'Content-Length: 1400000\r\n')?.resume().write(mostOfValue));
 }
 
 async function leakKeys() {
