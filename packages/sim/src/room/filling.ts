@@ -145,18 +145,21 @@ export class Filling {
     return this.repeat('room can be freed', `delete ${prefix}`, (kv) => kv.deletePrefix(prefix));
   }
 
-  /** As `kvorum compact` does it. */
-  compact(): Promise<void> {
+  /** As `kvorum compact` does it. False if a list or a watch has kept some of the history. */
+  async compact(): Promise<boolean> {
+    let isComplete = true;
     const compact = async ({ node }: AtNode): Promise<void> => {
       const kv = node.keyspace(this.keyspace);
       const { cursor, revision, pages } = await kv.list({ end: Uint8Array.of(0, 0) });
       for await (const _ of pages);
-      await kv.compact(this.#shards > 0 ? (cursor ?? '') : revision);
+      const done = await kv.compact(this.#shards > 0 ? (cursor ?? '') : revision);
+      isComplete = this.#shards > 0 ? done.cursor === cursor : done.compactRevision >= revision;
     };
-    return this.deps.signals.reach('room can be freed', async () => {
+    await this.deps.signals.reach('room can be freed', async () => {
       const { code, problem } = await this.deps.calls.call('compact', compact);
       return code === 'COMPACTED' ? undefined : problem;
     });
+    return isComplete;
   }
 
   /** Runs a call in the program's process. Never rejects. */

@@ -2,6 +2,7 @@
  * The operator fills memory, a quota or a cache, and then does what `health` advises. Writes must resume, all nodes must
  * become ready, and history must stay wherever giving it up would not help.
  */
+import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import type { Knobs } from '../knobs.js';
 import type { AtNode } from '../rights/node-calls.js';
 import { chance, integerIn, pick, shuffled, spread } from '../world/chance.js';
@@ -17,6 +18,7 @@ const MEMORY_SHARE_MAX = 1.7;
 /** A leader looks at its history every second. */
 const COMPACTS_WITHIN_MS = 3_000;
 const PAUSES_WITHIN_MS = 3_000;
+const COMPACT_AGAIN_MS = 60_000;
 const START_WORKERS = 'start its workers';
 
 /** Each resolves with the keys that must still be there. */
@@ -173,7 +175,9 @@ async function freeMemory(filling: Filling): Promise<void> {
   await filling.expectAdvice('memoryBytes', `kvorum del PREFIX --prefix${flag} && kvorum compact${flag}`);
   if (chance(filling.deps.random, 0.25)) return filling.setMemory([]);
   await filling.deleteKeys(JUNK);
-  await filling.compact();
+  // The command says to try again later. A delete that timed out leaves a list that holds its revision.
+  for (let waitedMs = 0; !(await filling.compact()) && waitedMs <= HELD_MS_MAX; waitedMs += COMPACT_AGAIN_MS)
+    await filling.sleep(COMPACT_AGAIN_MS);
 }
 
 async function freeQuota(filling: Filling, maxBytes: number, prefix: string, isFull = true): Promise<void> {
