@@ -96,7 +96,7 @@ function createPassword(story) {
 
 /** Exit code 1 is expected, because clients have no TLS. */
 function health(story) {
-  return story.until(`${KVORUM} health || true`, (output) => output.includes('rights are on'));
+  return story.until(`${KVORUM} health || true`, (output) => output.includes('NO_TLS'));
 }
 
 /** The setting of the running cluster. The chart must remember the same for its next job. */

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { errorTable } from '@kvorum/protocol';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import type { Command } from 'commander';
+import { warningTable } from '@kvorum/server/internal/env/warnings.js';
 import { allCommands, readCommandTree } from './completion/command-tree.js';
 import { settingRows } from './config/setting-rows.js';
 import { exitCodes } from './exit-codes.js';
@@ -64,7 +65,15 @@ async function errorRows(): Promise<string> {
   return ['| code | meaning | retry | what to do |', '|---|---|---|---|', ...rows.sort()].join('\n');
 }
 
+function warningRows(): string {
+  const rows = Object.entries(warningTable).map(
+    ([code, [meaning, advice, ownAlert]]) => `| \`${code}\` | ${meaning} | ${advice} | ${ownAlert ?? ''} |`,
+  );
+  return ['| code | meaning | what to do | own alert |', '|---|---|---|---|', ...rows.sort()].join('\n');
+}
+
 for (const [file, name, table] of [
+  ['operations.md', 'warnings', warningRows()],
   ['errors.md', 'errors', await errorRows()],
   ['configuration.md', 'options', optionLists()],
   ['cli.md', 'exit-codes', exitTable()],

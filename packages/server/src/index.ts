@@ -36,6 +36,7 @@ export type { ClusterSettings } from './registry/settings.js';
 export type { NodeRow, NodeState, RemovedRow } from './registry/registry.js';
 export { dedicateHeap } from './env/dedicated-heap.js';
 export type { Log, LogFields } from './env/env.js';
+export type { Warning } from './env/warnings.js';
 export type { KvorumNode, NodeListOptions } from './node/kvorum-node.js';
 export { type StartOptions, startNode } from './node/start.js';
 export { NodeFailedError, type NodeFailureKind } from './node/errors.js';

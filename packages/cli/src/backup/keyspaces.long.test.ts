@@ -8,6 +8,7 @@ import { type KvorumNode, type StartOptions, startNode } from '@kvorum/server';
 import { copyCrashImage } from '@kvorum/server/internal/testing/crash-image.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { messagesOf } from '@kvorum/server/internal/testing/warnings.js';
 import { run } from '../testing/run.js';
 
 const options = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, heartbeatMs: 20, electionTimeoutMs: 500 } as const;
@@ -106,11 +107,11 @@ test('a scheduled backup is reported while overdue, and its restore has every ke
   for (const name of names) await fill(source, name, 0, 20);
   await type(`user add ada --new-password-file ${rootPasswordFile}`, 0, asRoot);
   const users = await type('user list', 0, asRoot);
-  assert.match((await source.cluster.health()).warnings.join(), /backup is overdue \(this node has none\): .*ENOTDIR/);
+  assert.match(messagesOf(await source.cluster.health(), 'BACKUP_OVERDUE'), /\(this node has none\): .*ENOTDIR/);
   assert.match(await source.metricsText(), /^kvorum_backup_overdue 1$/m);
   await rm(backupDir);
   while (!/^kvorum_backup_overdue 0$/m.test(await source.metricsText())) await pause(20, 0, { signal: t.signal });
-  assert.doesNotMatch((await source.cluster.health()).warnings.join(), /backup/);
+  assert.equal(messagesOf(await source.cluster.health(), 'BACKUP_OVERDUE'), '');
   await source.close();
   const file = join(backupDir, (await readdir(backupDir)).sort()[0] ?? assert.fail());
   assert.deepEqual([(await stat(backupDir)).mode & 0o777, (await stat(file)).mode & 0o777], [0o700, 0o600]);

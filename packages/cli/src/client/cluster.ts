@@ -70,6 +70,7 @@ const clusterHealth = z.object({
   toleratedFailures: z.number(),
   nodes: z.array(nodeHealth),
   warnings: z.array(z.string()),
+  problems: z.array(z.object({ code: z.string() })).default([]),
   suggestions: z.array(z.string()).default([]),
   keyspaces: z.array(keyspaceInfo).default([]),
 });

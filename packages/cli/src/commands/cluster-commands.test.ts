@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { fakeHealth, fakeMember } from '@kvorum/server/internal/membership/testing/fake-cluster-service.js';
 import { startTestApi, type TestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
+import { warn, warningFields } from '@kvorum/server/internal/env/warnings.js';
 import { exitCodes } from '../exit-codes.js';
 import { startFrozenEndpoint } from '../testing/frozen-endpoint.js';
 import { type Ran, run } from '../testing/run.js';
@@ -104,9 +105,11 @@ test('health: a table, then warnings; exit code 1 if something needs attention',
     }),
     fakeHealth(3, { error: 'no answer within 2000 ms', lagEntries: undefined, syncMs: undefined }),
   ];
-  const warnings = ['node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it'];
+  const warnings = warningFields(
+    warn('NODE_DOWN', 'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it'),
+  );
   const summary = 'The cluster works, but needs attention. If one more voter fails, the cluster goes down.';
-  api.cluster.report = { ...api.cluster.report, status: 'degraded', summary, toleratedFailures: 0, nodes, warnings };
+  api.cluster.report = { ...api.cluster.report, status: 'degraded', summary, toleratedFailures: 0, nodes, ...warnings };
   const degraded = await ask(api, 'health', '--timeout', '2000');
   assert.deepEqual(api.cluster.asked.at(-1), ['health', 2000]);
   assert.equal(degraded.code, exitCodes.failed.code);
@@ -120,6 +123,8 @@ test('health: a table, then warnings; exit code 1 if something needs attention',
 ${summary}
 
 - node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it
+
+Codes: NODE_DOWN
 `,
   );
   assert.equal(degraded.err, 'kvorum: the cluster is not healthy: see above\n');

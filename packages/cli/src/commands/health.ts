@@ -10,7 +10,7 @@ import { addClientFlags, type ClientFlags } from './client-flags.js';
 const EXAMPLES = `
 Examples:
   kvorum health
-  kvorum health --endpoint 10.0.0.1:2379 --json | jq -r '.warnings[]'
+  kvorum health --endpoint 10.0.0.1:2379 --json | jq -r '.problems[].code'
   until kvorum health; do sleep 1; done`;
 
 export function healthCommand(terminal: Terminal): Command {
@@ -46,6 +46,7 @@ const columns: readonly (readonly [title: string, cellOf: (node: SeenNode) => st
 
 export function describeHealth(health: SeenHealth): readonly string[] {
   const { summary, toleratedFailures, nodes, warnings, suggestions } = health;
+  const codes = [...new Set(health.problems.map(({ code }) => code))];
   const moves = health.keyspaces.reduce((sum, { movesLeft }) => sum + movesLeft, 0);
   const filled = columns.filter(([, cellOf]) => nodes.some((node) => cellOf(node) !== undefined));
   const rows = nodes.map((node) => filled.map(([, cellOf]) => cellOf(node) ?? '-'));
@@ -58,6 +59,7 @@ export function describeHealth(health: SeenHealth): readonly string[] {
     summary || `Voters that can still fail: ${toleratedFailures}`,
     ...(moves === 0 ? [] : [`Moves and splits left: ${moves}. To see the progress: kvorum rebalance`]),
     ...(warnings.length === 0 ? [] : ['', ...warnings.map((warning) => `- ${warning}`)]),
+    ...(codes.length === 0 ? [] : ['', `Codes: ${codes.join(', ')}`]),
     ...(suggestions.length === 0 ? [] : ['', ...suggestions.map((suggestion) => `suggestion: ${suggestion}`)]),
   ];
 }

@@ -105,6 +105,7 @@ class FakeNode implements NodeHandle {
       state: 'running',
       isReady: true,
       warnings: [],
+      problems: [],
       shards: [{ shard: 1, keyspace: 'default', role, leader, term: leader, ...indexes }],
       members: [],
     };

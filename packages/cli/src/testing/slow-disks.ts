@@ -3,7 +3,5 @@
  * machine and lasts for minutes, so tests with real disks accept it in place of a healthy cluster.
  */
 export function hasOnlySlowDisks(output: string): boolean {
-  const warnings = output.match(/^- .*/gm);
-  if (warnings === null || !/^The cluster works, but needs attention\./m.test(output)) return false;
-  return warnings.every((warning) => warning.startsWith('- slow disk on node '));
+  return /^Codes: SLOW_DISK$/m.test(output);
 }

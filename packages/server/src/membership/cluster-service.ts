@@ -4,6 +4,7 @@
  *
  * Types only.
  */
+import type { Warning } from '../env/warnings.js';
 import type { Timeout } from '../options/timeout.js';
 import type { GossipKeyService } from './gossip-keys/gossip-key-service.js';
 import type { KeyspaceInfo, KeyspaceService } from './keyspace-service.js';
@@ -58,6 +59,8 @@ export interface NodeHealth {
   readonly gossipHealthScore: number | undefined;
   /** The problems that the node itself reports. */
   readonly warnings: readonly string[];
+  /** The same as `warnings`, each with its code. */
+  readonly problems: readonly Warning[];
   /** Why it did not answer. */
   readonly error: string | undefined;
 }
@@ -130,6 +133,8 @@ export interface ClusterHealth {
   readonly isRebalancePaused: boolean;
   /** Problems, each as a sentence with what to do. */
   readonly warnings: readonly string[];
+  /** The same as `warnings`, each with its code. */
+  readonly problems: readonly Warning[];
   /** Possible improvements, though nothing is wrong. */
   readonly suggestions: readonly string[];
 }

@@ -118,7 +118,13 @@ test('new files are used once they match; until then the old ones stay, and one 
   for (const _ of [1, 2]) await certificates.reload();
   assert.deepEqual([taken, certificates.material.cert, lines.length], [[], first.cert, 1]);
   assert.match(lines[0] ?? '', /the old ones stay.*the key does not match/);
-  assert.match(certificates.warnings().join(), /^the peer port still uses its old certificates/);
+  assert.match(
+    certificates
+      .warnings()
+      .map(({ message }) => message)
+      .join(),
+    /^the peer port still uses its old certificates/,
+  );
 
   files['n.key'] = second.key;
   await certificates.reload();
@@ -164,7 +170,13 @@ test('new certificates that a port rejects are reported and change nothing', asy
     lines.join(),
     /the old ones stay.*TLS could not be set up with this certificate; to inspect it: kvorum certs show FILE/,
   );
-  assert.match(certificates.warnings().join(), /^the peer port still uses its old certificates/);
+  assert.match(
+    certificates
+      .warnings()
+      .map(({ message }) => message)
+      .join(),
+    /^the peer port still uses its old certificates/,
+  );
 });
 
 test('a warning appears if no client can connect', async () => {
@@ -172,7 +184,13 @@ test('a warning appears if no client can connect', async () => {
   const files = { ...filesOf(first), 'ca.crt': ended.cert };
   const warning =
     /^the client port refuses all clients, because every CA certificate in ca.crt \(peerTlsCa\) has expired/;
-  assert.match((await world(files, 'client').open()).warnings().join(), warning);
+  assert.match(
+    (await world(files, 'client').open())
+      .warnings()
+      .map(({ message }) => message)
+      .join(),
+    warning,
+  );
   files['ca.crt'] += authority.cert;
   assert.deepEqual((await world(files, 'client').open()).warnings(), []);
 });
@@ -195,6 +213,12 @@ test('a warning appears if a certificate has expired, or expires within 14 days'
   ];
   for (const [daysLeft, warning] of rows) {
     clock.now = certificates.expiresMs - daysLeft * dayMs;
-    assert.match(certificates.warnings().join(), warning);
+    assert.match(
+      certificates
+        .warnings()
+        .map(({ message }) => message)
+        .join(),
+      warning,
+    );
   }
 });

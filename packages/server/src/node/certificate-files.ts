@@ -5,6 +5,7 @@
 import { systemWords } from '@kvorum/protocol';
 import { TlsError } from '@kvorum/grpc';
 import { type PemPart, readPem } from '@kvorum/grpc/internal/node/read-pem.js';
+import { type Warning, warn } from '../env/warnings.js';
 import type { Env, Log } from '../env/env.js';
 import { CertificateError, type CertificateFacts, type PeerRules, type Tls, type TlsMaterial } from '../env/tls.js';
 
@@ -149,12 +150,15 @@ export class CertificateFiles {
   }
 
   /** What needs attention, each as a sentence with what to do. */
-  warnings(): readonly string[] {
+  warnings(): readonly Warning[] {
     const { port } = this;
-    const warnings: string[] = [];
+    const warnings: Warning[] = [];
     if (this.#problem !== undefined) {
       warnings.push(
-        `the ${port} port still uses its old certificates, because the new ones are invalid: ${this.#problem}`,
+        ...warn(
+          'CERTIFICATE_INVALID',
+          `the ${port} port still uses its old certificates, because the new ones are invalid: ${this.#problem}`,
+        ),
       );
     }
     const nowMs = this.#deps.clock.wallMs();
@@ -163,21 +167,32 @@ export class CertificateFiles {
     if (port === 'client' && ca !== undefined && authoritiesExpireMs <= nowMs) {
       const when = dateOf(authoritiesExpireMs);
       warnings.push(
-        `the client port refuses all clients, because every CA certificate in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`,
+        ...warn(
+          'CERTIFICATE_INVALID',
+          `the client port refuses all clients, because every CA certificate in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`,
+        ),
       );
     }
     const refusers = port === 'peer' ? 'other nodes refuse it' : 'clients refuse it';
     if (nowMs < beginsMs) {
       const when = new Date(beginsMs).toISOString();
       warnings.push(
-        `the certificate of the ${port} port is not valid before ${when}, so ${refusers}: check the clocks`,
+        ...warn(
+          'CERTIFICATE_INVALID',
+          `the certificate of the ${port} port is not valid before ${when}, so ${refusers}: check the clocks`,
+        ),
       );
     }
     if (expiresMs - nowMs < EXPIRY_WARNING_MS) {
       const { option, path } = this.#options.files.cert;
       const when = dateOf(expiresMs);
       const state = nowMs < expiresMs ? `expires on ${when}` : `expired on ${when}, so ${refusers}`;
-      warnings.push(`the certificate of the ${port} port ${state}: put a new certificate into ${path} (${option})`);
+      warnings.push(
+        ...warn(
+          'CERTIFICATE_EXPIRES',
+          `the certificate of the ${port} port ${state}: put a new certificate into ${path} (${option})`,
+        ),
+      );
     }
     return warnings;
   }

@@ -28,7 +28,9 @@ export async function checkFiles(options: ResolvedNodeOptions): Promise<FilesChe
     if (!(error instanceof OptionError)) throw error;
     problems.push(...error.problems);
   };
-  warnings.push(...((await NodeSecurity.open(env, options).catch(note))?.warnings() ?? []));
+  warnings.push(
+    ...((await NodeSecurity.open(env, options).catch(note))?.warnings() ?? []).map(({ message }) => message),
+  );
   if (options.rootPasswordFile !== undefined) await readRootPassword(env, options.rootPasswordFile).catch(note);
   if (options.storage === 'disk') warnings.push(...(await accessWarnings(env.disk, options.dataDir)));
   if (options.gossipAddress === undefined) return { problems, warnings };

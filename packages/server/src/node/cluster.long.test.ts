@@ -26,12 +26,10 @@ test('nodes of a real cluster report their health to each other, and transfer le
 
   const gone = leader.status().nodeId;
   await cluster.stop(gone);
-  const { status, toleratedFailures, warnings } = await asked.cluster.health();
+  const { status, toleratedFailures, problems } = await asked.cluster.health();
   assert.deepEqual([status, toleratedFailures], ['degraded', 0]);
   // A busy machine may also report slow disks.
-  const expectedText = new RegExp(`^node ${gone} \\(127\\.0\\.0\\.1:\\d+\\) does not answer \\(connection refused\\)`);
-  assert.ok(
-    warnings.some((warning) => expectedText.test(warning)),
-    warnings.join('\n'),
-  );
+  const down = problems.find(({ code }) => code === 'NODE_DOWN');
+  assert.equal(down?.nodeId, gone);
+  assert.match(down.message, /\(connection refused\)/);
 });

@@ -1,6 +1,7 @@
 /** What a running node reports: its status, whether it is ready, its health, its metrics. */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
+import { type Warning, warn, warningFields } from '../env/warnings.js';
 import { passBarrier } from '../shard/shard-requests.js';
 import { voterSpaceWarnings } from '../cluster/health/voter-space.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
@@ -107,7 +108,7 @@ export class RunningNodeInfo implements NodeInfo {
       version,
       state: lifecycle.state,
       isReady: this.isReady(),
-      warnings: this.#warnings('status', members),
+      ...warningFields(this.#warnings('status', members)),
       shards: this.#replicas().map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
       members,
       clientAddress: ports.clientAddress,
@@ -137,7 +138,7 @@ export class RunningNodeInfo implements NodeInfo {
       hasReserve: isNodeFull(this.#deps) ? hasReserve(this.#deps) : undefined,
       shortage: this.#deps.storage.nodeLog.isNoSpace || options.storage === 'memory' ? undefined : budget.shortage,
       dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
-      warnings: this.#warnings('health', members),
+      ...warningFields(this.#warnings('health', members)),
       ...(withReplicas ? this.#replicaReports() : {}),
     };
   }
@@ -274,7 +275,7 @@ export class RunningNodeInfo implements NodeInfo {
    * Problems, each as a sentence with what to do. A health report leaves out those of the whole cluster, such as
    * missing nodes: the node that collects the reports finds them, and names them once.
    */
-  #warnings(reader: 'status' | 'health', members: readonly MemberStatus[]): readonly string[] {
+  #warnings(reader: 'status' | 'health', members: readonly MemberStatus[]): readonly Warning[] {
     const { defaultShard, served, lifecycle, membership, security, storage } = this.#deps;
     const { leader } = defaultShard.replica;
     // What is the same on all replicas of a shard, only its leader reports.
@@ -286,29 +287,47 @@ export class RunningNodeInfo implements NodeInfo {
       storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined ? noSpaceWarning(led) : undefined;
     const rights = this.#deps.rights.local();
     return [
-      isHealth ? membership.readRefusal()?.message : undefined,
-      ...this.#corruptionWarnings(),
-      this.#deps.replicas.lostWritesWarning(),
-      oldCopiesWarning(this.#deps.data.directory.oldData, membership.registry.local().placement, this.#shownDataDir()),
-      ...served.all.map(({ name, replica }) => damagedValuesWarning(name, replica.guard.damagedRevisions)),
-      ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
+      ...warn('TWO_CLUSTERS', membership.readRefusal()?.message),
+      ...this.#corruptionWarnings().flatMap((message) => warn('REPLICA_CORRUPT', message)),
+      ...warn('WRITES_LOST', this.#deps.replicas.lostWritesWarning()),
+      ...warn(
+        'ONLY_COPY',
+        oldCopiesWarning(
+          this.#deps.data.directory.oldData,
+          membership.registry.local().placement,
+          this.#shownDataDir(),
+        ),
+      ),
+      ...served.all.flatMap(({ name, replica }) =>
+        warn('VALUES_DAMAGED', damagedValuesWarning(name, replica.guard.damagedRevisions)),
+      ),
+      ...(isHealth ? [] : [...this.#notReadyWarning(), ...statusWarnings(lifecycle.state, members, leader)]),
       // Without a leader, nothing can catch up, and other warnings say why.
-      leader === undefined ? undefined : this.#waitReason(),
-      undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) }))),
+      ...(leader === undefined
+        ? []
+        : warn(this.#deps.catchUp.refusal() ? 'CATCHING_UP' : 'AWAITING_REPAIR', this.#waitReason())),
+      ...warn('REPLICAS_DIFFER', undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) })))),
       ...disks,
-      ownDisk,
-      memoryWarning(this.#deps.budget, served.all, rights),
+      ...warn('DISK_FULL', ownDisk),
+      ...memoryWarning(this.#deps.budget, served.all, rights),
       ...this.#deps.diskGuard.warnings(),
-      ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
-      isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : undefined,
+      ...(isHealth ? membership.gossipKeys.warnings().flatMap((text) => warn('GOSSIP_KEY_MISSING', text)) : []),
+      ...warn('NO_TLS', isHealth ? this.#deps.rights.warning() : undefined),
+      ...(isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : []),
       ...security.warnings(),
-      this.#deps.backupSchedule?.warning(),
+      ...(this.#deps.backupSchedule?.warnings() ?? []),
       ...fullShardWarnings(
         led.map(({ name, replica }) => ({ name, machine: replica.machine })),
         rights,
       ),
       ...nearlyFullWarnings(this.#usage(), rights),
-    ].filter((warning) => warning !== undefined);
+    ];
+  }
+
+  #notReadyWarning(): readonly Warning[] {
+    const { membership } = this.#deps;
+    if (membership.readRefusal() !== undefined) return [];
+    return warn(membership.writeRefusal() ? 'CLUSTER_FORMING' : 'NODE_STARTING', membership.readyRefusal()?.message);
   }
 
   #usage(): Usage {

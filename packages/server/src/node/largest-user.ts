@@ -1,12 +1,19 @@
 /** The end of a warning about a limit: who has most of it, and the commands with which root frees that. Pure. */
 import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import type { Shares } from '@kvorum/core/kv/shares.js';
+import { type Warning, type WarningCode, warn } from '../env/warnings.js';
 import { shellWord } from '../options/shell-word.js';
 import { nameWord } from '../rights/names.js';
 import { isRoot, type Rights, type User } from '../rights/rights.js';
 import { ownerName } from '../service/owner.js';
 
 const TOKENS_NAMED_MAX = 5;
+
+/** @param largest from {@link largestUser}; the ops port does not show it */
+export function warnWithUser(code: WarningCode, message: string, largest = ''): readonly Warning[] {
+  if (largest === '') return warn(code, message);
+  return warn(code, message + largest, { openMessage: `${message}. To see the largest user: kvorum health` });
+}
 
 /**
  * Empty while rights are off.

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { Shares } from '@kvorum/core/kv/shares.js';
+import { messagesOf } from '../testing/warnings.js';
 import { NO_RIGHTS } from '../rights/rights.js';
 import { waitFor } from '../testing/cluster.js';
 import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
@@ -17,7 +18,9 @@ test('each resource is reported from nine tenths of its limit on', () => {
     assert.deepEqual(nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS), []);
     shares.add(undefined, 1);
     assert.match(
-      nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS).join('\n'),
+      nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS)
+        .map(({ message }) => message)
+        .join('\n'),
       new RegExp(`^${count} of \\d+ .* in use\\. [^\n]+$`),
     );
   }
@@ -28,7 +31,10 @@ test('shards are reported from nine tenths of a limit on, in one sentence for ea
     name,
     machine: { sessionCount, leaseCount, leaseShares: new Shares(1_000_000) },
   });
-  const said = (...shards: ReturnType<typeof shard>[]) => fullShardWarnings(shards, NO_RIGHTS).join('\n');
+  const said = (...shards: ReturnType<typeof shard>[]) =>
+    fullShardWarnings(shards, NO_RIGHTS)
+      .map(({ message }) => message)
+      .join('\n');
   assert.equal(said(shard('default', 8_999, 899_999), shard('a', 8_999, 899_999)), '');
   assert.match(said(shard('default', 9_000, 0)), /^9000 of 10000 client sessions are in use\. .*$/);
   assert.match(said(shard('default', 0, 900_000)), /^900000 of 1000000 leases are in use\. .* lease ls$/);
@@ -45,7 +51,7 @@ test('sessions that nobody closes never block a new client, and health reports t
   for (let opened = 0; opened < SESSIONS_MAX; opened += 1_000)
     await Promise.all(Array.from({ length: 1_000 }, () => node.kv.openSession()));
   await assert.rejects(node.kv.keepSession(first.id), { code: 'SESSION_EXPIRED' });
-  assert.match((await node.cluster.health()).warnings.join('\n'), /10000 of 10000 client sessions are in use/);
+  assert.match(messagesOf(await node.cluster.health(), 'MANY_SESSIONS'), /10000 of 10000/);
 });
 
 test('health counts connections and dashboards while they are open', async (t) => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
+import { messagesOf } from '../testing/warnings.js';
 import { type Disk, DiskError } from '../env/disk.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -279,7 +280,7 @@ test('a new cluster does not start before all nodes have connected', async () =>
       return true;
     });
     assert.equal(alone.status().state, 'forming');
-    assert.match(alone.status().warnings.join(), /still missing: node 2/);
+    assert.match(messagesOf(alone.status(), 'CLUSTER_FORMING'), /node 2/);
     assert.deepEqual(
       alone.status().shards.map(({ term }) => term),
       [0, 0],

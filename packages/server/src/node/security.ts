@@ -2,6 +2,7 @@
  * Certificates of a node: opened before anything listens or connects, closed after everything else. The peer port and
  * all connections to peers get their network from here.
  */
+import type { Warning } from '../env/warnings.js';
 import {
   CertificateFileError,
   CertificateFiles,
@@ -55,12 +56,12 @@ export class NodeSecurity {
   /** Logs warnings, and from now on reads the files again regularly. */
   start(): void {
     if (this.#all.length === 0) return;
-    for (const warning of this.warnings()) this.env.log.warn(warning);
+    for (const { message } of this.warnings()) this.env.log.warn(message);
     this.#timer ??= this.env.clock.setInterval(CERTIFICATE_RELOAD_MS, () => this.#reload(), CERTIFICATE_RELOAD_MS / 10);
   }
 
   /** Warnings, each as a sentence with what to do. */
-  warnings(): readonly string[] {
+  warnings(): readonly Warning[] {
     return this.#all.flatMap((files) => files.warnings());
   }
 

@@ -1,7 +1,8 @@
 /** Builds a node's status from its parts. Pure. */
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
-import { waitingToStart } from '../cluster/health/diagnose.js';
+import { type Warning, warn } from '../env/warnings.js';
+import { waitingToStart } from '../cluster/health/node-warnings.js';
 import { inKeyspaces, START_WORKERS } from '../cluster/health/words.js';
 import type { ReplicaReport } from '../membership/calls/call-table.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -78,19 +79,14 @@ export function statusWarnings(
   state: NodeStatus['state'],
   members: readonly MemberStatus[],
   leader: number | undefined,
-): readonly string[] {
-  const away = awayWarning(members);
-  const warnings: string[] = [];
-  if (state === 'forming') warnings.push(formingWarning(members));
-  else if (away !== undefined) warnings.push(away);
-  if (state === 'running' && leader === undefined) {
-    warnings.push(
-      members.length === 1
-        ? 'no leader: the only node is not serving; if this lasts more than a moment, see its log'
-        : `no leader: an election needs ${Math.floor(members.length / 2) + 1} of the ${members.length} nodes to be running and connected`,
-    );
-  }
-  return warnings;
+): readonly Warning[] {
+  if (state === 'forming') return warn('CLUSTER_FORMING', formingWarning(members));
+  const noLeader =
+    members.length === 1
+      ? 'no leader: the only node is not serving; if this lasts more than a moment, see its log'
+      : `no leader: an election needs ${Math.floor(members.length / 2) + 1} of the ${members.length} nodes to be running and connected`;
+  const isLeaderless = state === 'running' && leader === undefined;
+  return [...warn('NODE_DOWN', awayWarning(members)), ...warn('NO_LEADER', isLeaderless ? noLeader : undefined)];
 }
 
 /** What a new cluster of fixed peers waits for. */

@@ -3,6 +3,7 @@
  * answer, `/readyz` says what the node waits for, and every other request gets an error that can be retried.
  */
 import { KvorumError } from '@kvorum/protocol';
+import { warn, warningFields } from '../env/warnings.js';
 import { ClientPort } from '../api/client-port.js';
 import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
@@ -42,11 +43,12 @@ export async function openWaitingPorts(
   const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options), strictHealth: options.strictHealth };
   const startMs = clock.nowMs();
   let text = 'this node has not joined a cluster yet, and will look for one in a moment';
+  let hasJoined = false;
   const refusal = (): KvorumError => new KvorumError('UNAVAILABLE', text, { mayHaveHappened: false });
   const refuse = (): Promise<never> => Promise.reject(refusal());
   const status = (): NodeStatus => ({
     ...noNode,
-    warnings: [text],
+    ...warningFields(warn(hasJoined ? 'NODE_STARTING' : 'NO_CLUSTER', text)),
     clientAddress: clientAddress && formatAddress(clientAddress),
     storage: options.storage,
     uptimeMs: Math.round(clock.nowMs() - startMs),
@@ -97,6 +99,7 @@ export async function openWaitingPorts(
       text = `this node has not joined a cluster yet; its status: ${reason}`;
     },
     joined: () => {
+      hasJoined = true;
       text = 'this node is still starting; try again in a moment';
     },
     close,

@@ -122,11 +122,11 @@ test('a failed backup deletes nothing, leaves nothing, is reported, and is tried
     const { rest } = rig;
     const schedule = await rig.start({ backupKeep: 1 });
     cause(rig);
-    assert.deepEqual([await rig.after(10), schedule.warning()], ['1', OVERDUE + problem]);
+    assert.deepEqual([await rig.after(10), schedule.warnings()[0]?.message], ['1', OVERDUE + problem]);
     assert.equal(schedule.metrics().isOverdue, true);
     rig.rest = rest;
     rig.disk.capacityBytes += 1;
-    assert.deepEqual([await rig.after(1), schedule.warning()], ['2', undefined]);
+    assert.deepEqual([await rig.after(1), schedule.warnings()[0]?.message], ['2', undefined]);
   }
 });
 
@@ -162,9 +162,9 @@ test('a backup that waits is overdue only after a while', async () => {
     const schedule = await rig.start();
     cause(rig);
     await rig.after(19);
-    assert.equal(schedule.warning(), undefined);
+    assert.equal(schedule.warnings()[0]?.message, undefined);
     await rig.after(1);
-    assert.ok(schedule.warning()?.startsWith(OVERDUE));
+    assert.ok(schedule.warnings()[0]?.message?.startsWith(OVERDUE));
   }
 });
 
@@ -173,8 +173,8 @@ test('old files that cannot be deleted are reported, and backups go on', async (
   const schedule = await rig.start({ backupKeep: 1 });
   rig.disk.faults.fail({ operation: 'remove', path: '-1.backup' }, 'EPERM');
   assert.equal(await rig.after(10), '1 2');
-  assert.match(schedule.warning() ?? '', /^old backups cannot be deleted: remove failed with EPERM/);
-  assert.deepEqual([await rig.after(10), schedule.warning()], ['3', undefined]);
+  assert.match(schedule.warnings()[0]?.message ?? '', /^old backups cannot be deleted: remove failed with EPERM/);
+  assert.deepEqual([await rig.after(10), schedule.warnings()[0]?.message], ['3', undefined]);
 });
 
 test('a stop deletes the unfinished backup', async () => {

@@ -2,6 +2,7 @@
  * Writes a backup into `backupDir` whenever this node's newest one there is `backupEvery` old. The files are the only
  * record of that, so a restart neither skips nor repeats a backup. No failure here stops the node.
  */
+import { type Warning, warn } from '../env/warnings.js';
 import { DiskError } from '../env/disk.js';
 import type { Clock, Log, Timer } from '../env/env.js';
 import type { BackupMetrics } from '../env/node-metrics.js';
@@ -66,14 +67,15 @@ export class BackupSchedule {
   }
 
   /** Without paths, because the ops port shows it to everybody. */
-  warning(): string | undefined {
-    if (!this.#isOverdue()) return this.#deleteProblem && `old backups cannot be deleted: ${this.#deleteProblem}`;
+  warnings(): readonly Warning[] {
+    if (!this.#isOverdue())
+      return warn('BACKUP_NOT_DELETED', this.#deleteProblem && `old backups cannot be deleted: ${this.#deleteProblem}`);
     const time = this.#newest && new Date(this.#newest.wallMs).toISOString().replace(/\.\d+/, '');
     const last = time === undefined ? 'this node has none' : `the last one is from ${time}`;
     const waiting = this.#deps.isReady()
       ? 'it has not ended yet; if this lasts, check the disk of backupDir, and whether another backup hangs'
       : 'it begins when this node is ready';
-    return `the scheduled backup is overdue (${last}): ${this.#problem ?? waiting}`;
+    return warn('BACKUP_OVERDUE', `the scheduled backup is overdue (${last}): ${this.#problem ?? waiting}`);
   }
 
   #isOverdue(): boolean {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { messagesOf } from '../testing/warnings.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { startNode } from '../node/start.js';
@@ -21,7 +22,7 @@ test('health warns of a token, which then ends with its watches and cookies, and
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
     });
   const tokens = async (body?: object) => JSON.parse(await (await ask('/auth/tokens', root, body)).text());
-  const warnings = async () => (await node.cluster.health()).warnings.filter((text) => text.includes('token')).join();
+  const warnings = async () => messagesOf(await node.cluster.health(), 'TOKEN_EXPIRES');
   await ask('/auth/enable', {}, { password: 'secret' });
   for (const ttl of ['90', '0s', '-1d', 5]) assert.equal((await tokens({ name: 'ci', ttl })).error.field, 'ttl');
   const { token, expiresAt } = await tokens({ name: 'ci', ttl: '3h' });

@@ -1,4 +1,5 @@
 /** Named tokens with a time to live. Each node ends them by its own wall clock, so that needs no quorum. Pure. */
+import { type Warning, warn } from '../env/warnings.js';
 import { shellWord } from '../options/shell-word.js';
 import type { NamedToken, Rights } from './rights.js';
 
@@ -22,14 +23,15 @@ export function nextExpiryMs({ tokens }: Rights): number {
 }
 
 /** For `health`: about tokens in the last third of their life, and at most 14 days before their end. */
-export function expiryWarning({ tokens, usersById }: Rights, wallMs: number): string | undefined {
+export function expiryWarning({ tokens, usersById }: Rights, wallMs: number): readonly Warning[] {
   const isEnding = ({ createdMs, expiresAtMs = 0 }: NamedToken): boolean =>
     wallMs < expiresAtMs && expiresAtMs - wallMs <= Math.min(WARNING_MS_MAX, (expiresAtMs - createdMs) / 3);
   const ending = [...tokens.values()].filter(isEnding).sort((a, b) => (a.expiresAtMs ?? 0) - (b.expiresAtMs ?? 0));
   const [first] = ending;
-  if (first === undefined) return undefined;
+  if (first === undefined) return [];
   const user = usersById.get(first.userId)?.name ?? '';
   const time = new Date(first.expiresAtMs ?? 0).toISOString().replace(/\.\d+Z$/, 'Z');
   const more = ending.length === 1 ? '' : `, and ${ending.length - 1} more soon (kvorum token list)`;
-  return `the token ${first.name} of ${user} expires at ${time}${more}. Give its programs a new one (kvorum token create NAME --for ${shellWord(user)} --ttl TIME), then run: kvorum token revoke ${first.name} --for ${shellWord(user)}`;
+  const message = `the token ${first.name} of ${user} expires at ${time}${more}. Give its programs a new one (kvorum token create NAME --for ${shellWord(user)} --ttl TIME), then run: kvorum token revoke ${first.name} --for ${shellWord(user)}`;
+  return warn('TOKEN_EXPIRES', message, { openMessage: 'a token expires soon; to see which: kvorum health' });
 }

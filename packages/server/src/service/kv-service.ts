@@ -12,6 +12,7 @@ import type {
   PutOperation,
 } from '@kvorum/core/kv/transaction.js';
 import type { KvorumError } from '@kvorum/protocol';
+import type { Warning } from '../env/warnings.js';
 import type { createKv } from './kv-facade.js';
 
 /**
@@ -494,6 +495,8 @@ export interface NodeStatus {
   readonly isReady: boolean;
   /** Why it is not ready, or what needs attention, in words with what to do. */
   readonly warnings: readonly string[];
+  /** The same as `warnings`, each with its code. */
+  readonly problems: readonly Warning[];
   /** The replicas on this node. */
   readonly shards: readonly ShardStatus[];
   /** The nodes that it knows, including itself. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { hasWarning } from '../env/warnings.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
@@ -28,7 +29,11 @@ test('the leader refuses puts while too few voters have disk space, names the fu
 
     await until(async () => (await warningsOf(leader)) === '');
     full.add(second.status().nodeId);
-    await until(async () => /disk is almost full/.test(await warningsOf(second)));
+    await until(async () =>
+      (await leader.cluster.health()).nodes.some(
+        (node) => node.nodeId === second.status().nodeId && hasWarning(node, 'DISK_FULL'),
+      ),
+    );
     for (let key = 0; key < 8; key += 1) await leader.put(`key-${key}`, value);
     assert.equal(await warningsOf(leader), '', 'one full follower of three stops nothing');
 

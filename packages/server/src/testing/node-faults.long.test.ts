@@ -107,7 +107,7 @@ test('with a full disk, puts return NO_SPACE before anything fails, deletes and 
 });
 
 function noSpaceOf(node: KvorumNode): string | undefined {
-  return node.status().warnings.find((warning) => /the disk is almost full/.test(warning));
+  return node.status().problems.find(({ code }) => code === 'DISK_FULL')?.message;
 }
 
 test('a damaged log prevents the start, and nothing on disk changes', async () => {

@@ -5,6 +5,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { NodeStatus } from '../service/kv-service.js';
+import { hasWarning, type WarningCode } from '../env/warnings.js';
+import { messagesOf } from './warnings.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { advise } from '../recovery/advice.js';
 import { planRecovery } from '../recovery/recover.js';
@@ -25,6 +28,8 @@ const options = {
 };
 
 /** Begins with three nodes that hold the shard of one keyspace. A node's id is the number of its machine. */
+const isFull = (status: NodeStatus): boolean => hasWarning(status, 'DISK_FULL') || hasWarning(status, 'WRITES_REFUSED');
+
 class Rig extends JoiningWorld {
   keyspace = 'default';
   shard = DEFAULT_SHARD;
@@ -97,7 +102,7 @@ class Rig extends JoiningWorld {
 
   async leaveFree(id: number, bytes: number): Promise<void> {
     await this.setFree(id, bytes);
-    await this.until(() => /almost full/.test(this.node(id).status().warnings.join()), 'a full disk');
+    await this.until(() => isFull(this.node(id).status()), 'a full disk');
   }
 
   /** The node misses so much that its snapshot takes longer than two grace times. */
@@ -109,8 +114,10 @@ class Rig extends JoiningWorld {
     await this.join(id);
   }
 
-  async warnings(): Promise<string> {
-    return (await this.drive(this.node(this.roles[0]).cluster.health())).warnings.join('\n');
+  /** All of them without a code. */
+  async warnings(code?: WarningCode): Promise<string> {
+    const health = await this.drive(this.node(this.roles[0]).cluster.health());
+    return code === undefined ? health.warnings.join('\n') : messagesOf(health, code);
   }
 
   /** How warnings name the keyspace. */
@@ -132,7 +139,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     await rig.pass(3 * DEAD_NODE_GRACE_MS);
     assert.deepEqual([rig.voters, rig.replica(right).raw.confState().learners], [[1, 2, 3], [4]]);
     assert.equal(rig.alarms.filter((line) => line.includes('different data')).length, 1);
-    assert.match(await rig.warnings(), new RegExp(`the nodes have different data${rig.named}, and no majority agrees`));
+    assert.match(await rig.warnings('REPLICAS_DIFFER'), new RegExp(`data${rig.named},`));
 
     await rig.join(away);
     await rig.until(() => rig.voters.length > 0 && rig.roles[0] !== leader, 'another leader');
@@ -187,7 +194,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     assert.deepEqual([rig.voters, await rig.warnings()], [[1, 2, 3], '']);
     rig.machine(3).kill();
     await rig.untilVoters(1, 2, 4);
-    assert.match(await rig.warnings(), new RegExp(`node 4 .* votes in .*${rig.keyspace}.*, but has storage: memory`));
+    assert.match(await rig.warnings('VOTER_IN_MEMORY'), new RegExp(`node 4 .*${rig.keyspace}`));
     await rig.join(5);
     await rig.untilVoters(1, 2, 5);
     assert.equal(rig.voters.length, 3);
@@ -225,7 +232,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     for (let round = 0; round < 4; round += 1) await rig.put(1, MIB / 2);
     assert.equal(rig.replica(full).machine?.keyCount, 0);
     assert.equal(rig.node(full).status().isReady, false);
-    assert.match(await rig.warnings(), /has paused \d replicas? for lack of disk space/);
+    assert.match(await rig.warnings('REPLICA_PAUSED'), /disk space/);
     assert.equal((await rig.drive(rig.node(other).cluster.canStop({ nodes: [other] }))).canStop, false);
     const written = rig.drive(rig.node(full).keyspace(rig.keyspace).put(Buffer.from('key-0'), new Uint8Array(1)));
     if (rig.keyspace === 'default') await assert.rejects(written, { code: 'UNAVAILABLE', message: /has paused/ });
@@ -277,7 +284,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     const [, behind] = rig.roles;
     await rig.setFree(behind, 8.2 * MIB);
     await rig.restartBehind(behind);
-    await rig.until(() => /no room for a copy/.test(rig.node(behind).status().warnings.join()), 'a refusal');
+    await rig.until(() => hasWarning(rig.node(behind).status(), 'NO_ROOM_FOR_COPY'), 'a refusal');
     await rig.setFree(behind, 20 * MIB);
     await rig.until(() => rig.replica(behind).machine?.keyCount === 100, 'the snapshot');
   },
@@ -290,7 +297,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
       },
       { code: 'NO_SPACE' },
     );
-    assert.match(await rig.warnings(), new RegExp(`the cluster refuses writes${rig.named}, because the disks of node`));
+    assert.match(await rig.warnings('WRITES_REFUSED'), new RegExp(`writes${rig.named}, because the disks of node`));
   },
 
   async 'health says that sessions run out'(rig) {
@@ -370,7 +377,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
       await rig.leaveFree(9, 3 * MIB);
       await assert.rejects(rig.drive(node.restoreKeyspace(rig.keyspace, read())), /disk/);
       machine.disk.capacityBytes = capacityBytes;
-      await rig.until(() => !/almost full/.test(node.status().warnings.join()), 'room');
+      await rig.until(() => !isFull(node.status()), 'room');
       await rig.drive(node.restoreKeyspace(rig.keyspace, read()));
     }
     await rig.pass(2_000);
@@ -449,7 +456,7 @@ test('a move that does not fit stores nothing, waits longer each time, and goes 
   const [first = 0, second = 0, third = 0] = timesMs;
   assert.ok(third - second > 1.5 * (second - first), timesMs.join());
   await rig.pass(2_000);
-  assert.match(await rig.warnings(), /node 4 .*no room for a copy of a shard of keyspace placed \(2 MiB\); free 1 MiB/);
+  assert.match(await rig.warnings('NO_ROOM_FOR_COPY'), /node 4 .* placed \(2 MiB\); free 1 MiB/);
   assert.equal((await rig.drive(keyspaces.describe('placed'))).movesLeft, 0);
   assert.ok(!rig.lines.some((line) => line.includes('copied a keyspace')));
   await rig.setFree(4, 20 * MIB);
@@ -467,5 +474,5 @@ test('a repair goes to another node if the planned one has no room', async (t) =
   await rig.join(5);
   rig.machine(3).kill();
   await rig.untilVoters(1, 2, 5);
-  assert.match(await rig.warnings(), /node 4 .*no room for a copy/);
+  assert.match(await rig.warnings('NO_ROOM_FOR_COPY'), /node 4 /);
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { messagesOf } from './warnings.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
@@ -87,12 +88,8 @@ async function isStopped(node: KvorumNode): Promise<void> {
   await assert.rejects(node.list(), { code: 'CORRUPT' });
   await assert.rejects(node.kv.backup({ consistency: 'serializable' }), { code: 'CORRUPT' });
   await assert.rejects(node.ready(), { code: 'CORRUPT' });
-  const { isReady, warnings } = node.status();
-  assert.equal(isReady, false);
-  assert.ok(
-    warnings.some((warning) => /has stopped serving the keyspace "default": .* corrupt/.test(warning)),
-    warnings.join(),
-  );
+  assert.equal(node.status().isReady, false);
+  assert.match(messagesOf(node.status(), 'REPLICA_CORRUPT'), /"default"/);
   assert.match(await node.metricsText(), /kvorum_shard_corrupt\{shard="1",keyspace="default"\} 1/);
 }
 
@@ -181,7 +178,7 @@ test('if all replicas differ, nobody is known to be right, and all stop', async 
     await putSoon(nodeOf(cluster, 1), 'told wrong');
     for (const id of [1, 2, 3]) await isStopped(nodeOf(cluster, id));
     assert.match(defaultShardOf(nodeOf(cluster, 1)).corruption ?? '', /no majority agrees/);
-    const warnings = nodeOf(cluster, 1).status().warnings.join();
+    const warnings = messagesOf(nodeOf(cluster, 1).status(), 'REPLICA_CORRUPT');
     assert.match(warnings, /cannot be repaired automatically/);
     assert.doesNotMatch(warnings, /is repaired automatically/);
   });

@@ -1,5 +1,6 @@
 /** An operator who knows only the public signals, and acts as soon as the last action is visible and a signal allows it. */
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import type { NodeCalls } from '../rights/node-calls.js';
@@ -132,8 +133,9 @@ export class Operator {
     this.#trustsReady = false;
     machine.leaveFree(Math.round(RESERVE_BYTES * spread(random, 0.05, 0.9)));
     await signals.reach('a full disk is reported', async () => {
-      const { warnings = [] } = (await signals.health())?.nodes.find(({ nodeId }) => nodeId === machine.nodeId) ?? {};
-      return warnings.some((text) => text.includes('full')) ? undefined : `health says nothing of ${machine.name}`;
+      const own = (await signals.health())?.nodes.find(({ nodeId }) => nodeId === machine.nodeId);
+      const isNamed = hasWarning(own, 'DISK_FULL') || hasWarning(own, 'WRITES_REFUSED');
+      return isNamed ? undefined : `health says nothing of ${machine.name}`;
     });
     await checkServing();
     return true;

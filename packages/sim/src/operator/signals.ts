@@ -14,8 +14,8 @@ const PROBE_TIMEOUT_MS = 1_000;
 type Missing = () => Promise<string | undefined> | string | undefined;
 
 /** The simulated network has no TLS, of which a cluster with rights warns. */
-export function warningsOf({ warnings }: ClusterHealth): readonly string[] {
-  return warnings.filter((warning) => !warning.includes('peerTlsCert'));
+export function warningsOf({ problems }: ClusterHealth): readonly string[] {
+  return problems.flatMap(({ code, message }) => (code === 'NO_TLS' ? [] : message));
 }
 
 export class Signals {

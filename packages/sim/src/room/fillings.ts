@@ -3,6 +3,7 @@
  * become ready, and history must stay wherever giving it up would not help.
  */
 import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
+import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import type { Knobs } from '../knobs.js';
 import type { AtNode } from '../rights/node-calls.js';
 import { chance, integerIn, pick, shuffled, spread } from '../world/chance.js';
@@ -84,7 +85,8 @@ async function fillMemoryWithJobs(filling: Filling): Promise<Keys> {
     jobs: 16,
     failing: pick(random, [0, 0.05]),
   });
-  const isWarned = async () => (await signals.health())?.warnings.some((text) => text.includes('memory')) === true;
+  const isWarned = async () =>
+    (await signals.health())?.problems.some(({ code }) => code.startsWith('MEMORY_')) === true;
   while (!(await isWarned())) await filling.untilRefused(1, keys.step);
   filling.disturb(5_000);
   if (!(await filling.untilRefused(10 * STEPS, backlog.step))) script.end('limits hold', 'no job is refused');
@@ -214,8 +216,8 @@ async function expectMemoryKept({ deps: { calls, signals } }: Filling): Promise<
   const excess = async ({ node }: AtNode): Promise<string | undefined> => {
     const text = await node.metricsText();
     const bytesOf = (name: string) => Number(new RegExp(`memory_${name}_bytes{part="data"} (\\d+)`).exec(text)?.[1]);
-    const [used, limit, { nodeId, warnings }] = [bytesOf('used'), bytesOf('limit'), node.status()];
-    const isKept = used <= MEMORY_SHARE_MAX * limit || warnings.some((warning) => warning.includes('has paused'));
+    const [used, limit, { nodeId }] = [bytesOf('used'), bytesOf('limit'), node.status()];
+    const isKept = used <= MEMORY_SHARE_MAX * limit || hasWarning(node.status(), 'REPLICA_PAUSED');
     return isKept ? undefined : `node ${nodeId} uses ${used} of ${limit} bytes, and has paused no replica`;
   };
   for (const machine of calls.up.filter(({ moreOptions }) => moreOptions.memoryBytes !== undefined))

@@ -1,16 +1,16 @@
-/**
- * Warnings as the ops port shows them. It needs no credentials, so it names no users or tokens. Other nodes send their
- * warnings as text, so this matches the words of `largestUser` and `expiryWarning`.
- */
+/** Warnings as the ops port shows them. It needs no credentials, so it names no users or tokens. */
+import { type Warning, warningFields } from '../../env/warnings.js';
 import type { ClusterHealth } from '../../membership/cluster-service.js';
 
-export function withoutNames<Report extends { readonly warnings: readonly string[] }>(report: Report): Report {
-  const warnings = report.warnings.map((warning) =>
-    warning
-      .replace(/The largest user is .*/, 'To see the largest user: kvorum health')
-      .replace(/the token \S+ of \S+ expires at .*/, 'a token expires soon; to see which: kvorum health'),
-  );
-  return { ...report, warnings };
+/** Older nodes do not say which of their warnings have names. */
+const OF_OLD_NODE = 'a node with an older version reports a problem; to see it: kvorum health';
+
+export function withoutNames<Report extends { readonly problems: readonly Warning[] }>(report: Report): Report {
+  const problems = report.problems.map(({ openMessage, ...problem }) => ({
+    ...problem,
+    message: problem.code === 'UNKNOWN' ? OF_OLD_NODE : (openMessage ?? problem.message),
+  }));
+  return { ...report, ...warningFields(problems) };
 }
 
 export function healthWithoutNames(health: ClusterHealth): ClusterHealth {

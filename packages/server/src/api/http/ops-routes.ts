@@ -2,6 +2,7 @@
  * Routes for operators and their tools: `/livez /readyz /health /version /metrics`. All but `/readyz` work without a
  * quorum. Unknown query parameters are ignored, because probes and scrapers add them.
  */
+import { warn, warningFields } from '../../env/warnings.js';
 import { isEarly } from '../../rights/caller.js';
 import process from 'node:process';
 import { KvorumError } from '@kvorum/protocol';
@@ -93,12 +94,12 @@ function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): obj
     return deps.guard.refusal(exchange.caller, 'backup') === undefined ? status : { ...status, shards };
   // Its cluster may have no users at all, so it says as much as before it joined.
   if (!deps.guard.isKnown && !isForeignPage(exchange.request, deps.hostNames))
-    return { ...status, warnings: [rightsUnknown().message], shards: [], members: [] };
+    return { ...status, ...warningFields(warn('NODE_STARTING', rightsUnknown().message)), shards: [], members: [] };
   if (!mayKnow(exchange, deps, 'user')) return {};
   const own = shards
     .filter(({ keyspace }) => keyspace === DEFAULT_KEYSPACE)
     .map(({ keys: _keys, liveBytes: _live, historyBytes: _history, ...rest }) => rest);
-  return { ...status, warnings: [], shards: own };
+  return { ...status, ...warningFields([]), shards: own };
 }
 
 function opsRoute(path: string, access: Access, serve: Route['serve']): Route {

@@ -343,8 +343,18 @@ test('a node that does not answer is reported with the reason, and the lag is re
     syncMs: { p50: 1, p99: 3 },
     gossipHealthScore: 0,
     warnings: [],
+    problems: [],
     error: undefined,
   });
   assert.deepEqual([second?.isReady, second?.role, second?.error], [false, 'unknown', 'no answer within 2000 ms']);
   assert.equal(third?.error, 'not asked');
+});
+
+test("a node's own warnings keep their codes, and those of an older node get one", () => {
+  const problems = [{ code: 'DISK_FULL', message: 'full' }];
+  const answers = [leads, well({ warnings: ['full'], problems }), well({ warnings: ['old'] })];
+  assert.deepEqual(diagnose(view(three), new Map(answers.map((answer, at) => [at + 1, answer]))).problems, [
+    { code: 'DISK_FULL', message: 'node 2 (10.0.0.2:2380): full', nodeId: 2 },
+    { code: 'UNKNOWN', message: 'node 3 (10.0.0.3:2380): old', nodeId: 3 },
+  ]);
 });

@@ -1,9 +1,5 @@
-/**
- * Health warnings for the cluster, from what one node sees and what the others report. Pure. Every sentence says what
- * to do, and no problem is reported twice: consequences of a missing quorum are left out.
- */
-import { shellWord } from '../../options/shell-word.js';
-import { oddUpTo } from '../../options/voters.js';
+/** The health of the cluster, from what one node sees and what the others report. Pure. */
+import { type Warning, warn, warningFields } from '../../env/warnings.js';
 import type {
   ClusterHealth,
   ClusterMember,
@@ -11,13 +7,12 @@ import type {
   KeyspacesHealth,
   NodeHealth,
 } from '../../membership/cluster-service.js';
-import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { isPlaced, SYSTEM_SHARD } from '../../registry/placement.js';
 import { summaryOf, zoneSummary } from './health-summary.js';
-import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
+import type { NodeStats } from '../../membership/calls/call-table.js';
 import { keyspaceWarnings } from './keyspace-warnings.js';
 import { hasMajority, neededZones, type ShardVotes, survivalOf } from './survival.js';
-import { counted, listed, nameOf } from './words.js';
+import { type Absence, isAway, isSpare, nodeWarnings, type Situation } from './node-warnings.js';
 import { memoryWarnings } from './memory-warnings.js';
 
 /** A node's answer, or why there is none. */
@@ -28,47 +23,10 @@ export type NodeAnswer =
       readonly absence?: Absence;
     };
 
-/**
- * `starting`: it will answer. `gone`: another node runs at its address, so it never will. `stopped`: its machine
- * refuses the connection. `unheard`: no answer at all, as in a network partition.
- */
-type Absence = 'starting' | 'gone' | 'stopped' | 'unheard';
-
 /** A disk is slow if 1 of 100 syncs takes longer, in milliseconds. */
 const SLOW_SYNC_MS = 100;
 /** With fewer syncs, the percentile is not reliable. */
 const SYNCS_MIN = 200;
-/** Entries behind the leader that cause a warning. */
-const LAGGING_ENTRIES = 10_000;
-/**
- * A learner can replace a voter if it is at most this far behind. The stats of different nodes are from slightly
- * different moments.
- */
-const CAUGHT_UP_ENTRIES = 1_000;
-
-/** A member with its own report. */
-export interface Seen extends ClusterMember {
-  readonly health: NodeHealth;
-  readonly isDiskSlow: boolean;
-  readonly ring?: RingView | undefined;
-  readonly absence: Absence | undefined;
-  readonly dataDir?: string | undefined;
-}
-
-interface Situation {
-  readonly view: ClusterView;
-  readonly nodes: readonly Seen[];
-  readonly voters: readonly Seen[];
-  /** Voters that do not answer. */
-  readonly away: readonly Seen[];
-  /** Voters that are needed for a quorum. */
-  readonly quorum: number;
-  readonly hasLeader: boolean;
-  /** Learners that can replace a voter. */
-  readonly spares: readonly Seen[];
-  /** Nodes that a new cluster waits for; undefined once it has started. */
-  readonly awaited: readonly AwaitedNode[] | undefined;
-}
 
 interface ServingShards {
   readonly votes: readonly ShardVotes[];
@@ -94,15 +52,15 @@ export function diagnose(
   const hasDefault = alive >= quorum && hasLeader;
   const others = placed.keyspaces.filter(({ name }) => name !== 'default');
   const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
-  const warnings = [
-    ...rules.flatMap((rule) => rule(situation)),
-    ...(hasDefault && stoppedSystem !== undefined ? [systemWarning(stoppedSystem, areRightsOn)] : []),
+  const problems = [
+    ...nodeWarnings(situation),
+    ...(hasDefault && stoppedSystem !== undefined ? systemWarning(stoppedSystem, areRightsOn) : []),
     ...memoryWarnings(nodes, placed.keyspaces),
     ...keyspaceWarnings(others, holding, placed.isRebalancePaused, alive >= quorum),
   ];
   const active = others.filter(({ state }) => state === 'active');
   const health = {
-    status: hasDefault && !lacksRights ? (warnings.length === 0 ? 'ok' : 'degraded') : 'down',
+    status: hasDefault && !lacksRights ? (problems.length === 0 ? 'ok' : 'degraded') : 'down',
     toleratedFailures: survivalOf(votes.filter(({ shard }) => !isPlaced(shard))).toleratedFailures,
     nodes: nodes.map((node) => node.health),
   } as const;
@@ -111,7 +69,8 @@ export function diagnose(
   const ofNodes = summaryOf(health, voters.length, lacksRights ? [] : active);
   const showsZones = hasDefault && stopped.length === 0 && nodes.some(({ zone }) => zone !== '');
   const summary = showsZones ? `${ofNodes} ${zoneSummary(zones)}` : ofNodes;
-  return { ...health, toleratedFailures, toleratesZoneFailure: zones.length === 0, summary, warnings, ...placed };
+  const tolerance = { toleratedFailures, toleratesZoneFailure: zones.length === 0 };
+  return { ...health, ...tolerance, summary, ...warningFields(problems), ...placed };
 }
 
 /** For a node whose registry may be old: shards that it does not know may tolerate no failure. */
@@ -121,13 +80,17 @@ export function withoutTolerance(diagnosis: Diagnosis): Diagnosis {
   if (diagnosis.status === 'down') return { ...diagnosis, ...tolerance };
   const summary = 'The cluster works, but this node cannot tell which failures it survives.';
   const warning = 'this node cannot read the current list of shards; try again in a moment, or ask another node';
-  return { ...diagnosis, ...tolerance, status: 'degraded', summary, warnings: [...diagnosis.warnings, warning] };
+  const problems = [...diagnosis.problems, ...warn('SHARDS_UNKNOWN', warning)];
+  return { ...diagnosis, ...tolerance, status: 'degraded', summary, ...warningFields(problems) };
 }
 
 /** Its voters are usually those of `default`, whose warning then says it all. */
-function systemWarning({ voters }: ShardVotes, areRightsOn: boolean): string {
+function systemWarning({ voters }: ShardVotes, areRightsOn: boolean): readonly Warning[] {
   const effect = areRightsOn ? 'rights cannot be checked' : 'members and keyspaces cannot change';
-  return `no majority in the system shard, so ${effect}: start those of its voters that are down (node ids: ${voters.join(', ')})`;
+  return warn(
+    'NO_SYSTEM_QUORUM',
+    `no majority in the system shard, so ${effect}: start those of its voters that are down (node ids: ${voters.join(', ')})`,
+  );
 }
 
 function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Situation {
@@ -175,222 +138,13 @@ function healthOf(
 ): NodeHealth {
   if (answer === undefined || 'error' in answer) {
     const error = answer?.error ?? 'not asked';
-    const nothing = { lagEntries: undefined, syncMs: undefined, gossipHealthScore: undefined, warnings: [] };
+    const nothing = { lagEntries: undefined, syncMs: undefined, gossipHealthScore: undefined, ...warningFields([]) };
     return { nodeId, isReady: false, role: 'unknown', ...nothing, error };
   }
   const { isReady, appliedIndex, syncs, gossipHealthScore, warnings } = answer.stats;
+  const { problems = warnings.flatMap((message) => warn('UNKNOWN', message)) } = answer.stats;
   const role = membership === 'learner' ? 'learner' : answer.stats.role;
   const syncMs = syncs && { p50: syncs.p50, p99: syncs.p99 };
   const lagEntries = leader === undefined ? undefined : Math.max(0, leader.lastIndex - appliedIndex);
-  return { nodeId, isReady, role, lagEntries, syncMs, gossipHealthScore, warnings, error: undefined };
-}
-
-const AFTER_GRACE = 'after deadNodeGraceMs (10 minutes by default)';
-const ADD_NODE = 'start a node with --join and an empty data directory';
-
-type Rule = (situation: Situation) => readonly string[];
-
-const rules: readonly Rule[] = [
-  function newCluster({ nodes, awaited }) {
-    if (awaited === undefined) return [];
-    // Only one of two nodes connects to the other, and only that one may know the reason.
-    const known = [...awaited].sort((a, b) => a.obstacle.length - b.obstacle.length);
-    const obstacles = new Map(known.map(({ nodeId, obstacle }) => [nodeId, obstacle]));
-    const missing = nodes.flatMap((node) => {
-      const obstacle = obstacles.get(node.nodeId);
-      return obstacle === undefined ? [] : [`${nameOf(node)}${obstacle === '' ? '' : `, ${obstacle}`}`];
-    });
-    return [waitingToStart(missing.join('; '))];
-  },
-  function quorum({ nodes, voters, away, quorum, awaited }) {
-    const alive = voters.length - away.length;
-    if (alive >= quorum || awaited !== undefined) return [];
-    if (voters.length === 0)
-      return ['the node that answered has no copy of the data yet: wait, or ask another node (--endpoint)'];
-    const answer = alive === 1 ? 'answers' : 'answer';
-    const missing = away.filter(({ absence }) => absence !== 'starting' && absence !== 'gone').map(nameOf);
-    const start = missing.length === 0 ? '' : ` Start ${listed(missing, 'or')}.`;
-    return [
-      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
-    ];
-  },
-  function awayNodes({ nodes, voters, away, quorum, spares, awaited }) {
-    if (awaited !== undefined) return [];
-    const isQuorumLost = voters.length - away.length < quorum;
-    return nodes.filter(isAway).flatMap((node) => {
-      if (node.absence === 'starting') return [`${nameOf(node)} is starting: wait a moment`];
-      if (node.state === 'lost') return [];
-      if (node.absence === 'gone') {
-        const advice = isQuorumLost ? 'Without a quorum, it cannot be replaced or removed' : wayOut(node, nodes);
-        return [`${nameOf(node)} is gone: ${node.health.error}. ${advice}`];
-      }
-      if (isQuorumLost && node.membership === 'voter') return [];
-      const what = `${nameOf(node)} does not answer (${node.health.error})`;
-      // Gossip needs a moment to notice that a process has ended; its machine knows at once.
-      if (node.gossip === 'alive' && node.absence !== 'stopped') {
-        const advice =
-          node.absence === 'unheard'
-            ? `check the network between node ${node.nodeId} and the node that you asked`
-            : `wait a moment, then read the log of node ${node.nodeId}`;
-        return [`${what}, but gossip says that it is alive: ${advice}`];
-      }
-      if (node.membership !== 'voter') {
-        return [`${what}: start it, or remove it with kvorum remove ${node.nodeId}`];
-      }
-      const [spare] = spares;
-      const pinned = nodes.find(({ pin, state, health }) => {
-        return pin === 'learner' && state === 'active' && health.error === undefined;
-      });
-      if (spare !== undefined)
-        return [`${what}: start it. If it stays down, ${nameOf(spare)} becomes a voter in its place ${AFTER_GRACE}`];
-      return pinned === undefined
-        ? [`${what}, and no learner can replace it: start it, ${newNode(node)}`]
-        : [
-            `${what}: start it. The learner, ${nameOf(pinned)}, is pinned in that role and does not take over by itself; to make it a voter: kvorum promote ${pinned.nodeId}`,
-          ];
-    });
-  },
-  function lostAndLeaving({ nodes, spares }) {
-    if (spares.length > 0) return [];
-    return nodes.flatMap((node) => {
-      if (node.state === 'active' || node.membership !== 'voter') return [];
-      const what = node.state === 'lost' ? 'has lost its data and does not vote' : 'is leaving';
-      return [`${nameOf(node)} ${what}, and no learner can replace it: ${ADD_NODE}`];
-    });
-  },
-  function voterCount({ view: { wantedVoters }, nodes, voters }) {
-    const count = voters.length;
-    if (count === 0) return [];
-    const learners = nodes.filter((node) => node.membership !== 'voter' && node.state === 'active' && !isAway(node));
-    const candidates = learners.filter(({ pin }) => pin !== 'learner').length;
-    if (count < wantedVoters) {
-      const missing = wantedVoters - count - candidates;
-      const what = `the cluster should have ${wantedVoters} voters, but has ${count}`;
-      if (missing <= 0) {
-        const who = candidates === 1 ? '1 learner will become a voter' : `${candidates} learners will become voters`;
-        return [`${what}: ${who} after catching up; there is nothing to do`];
-      }
-      return [
-        `${what}${candidates > 0 ? `, and only ${counted(candidates, 'learner')} to promote` : ''}: start ${counted(missing, 'more node')} with --join, or lower the number of voters with kvorum members --voters ${oddUpTo(count)}`,
-      ];
-    }
-    if (count % 2 === 1) return [];
-    return [
-      `a cluster of ${count} voters survives no more failures than a cluster of ${count - 1}: use an odd number of voters`,
-    ];
-  },
-  function ownWarnings({ nodes }) {
-    return nodes.flatMap((node) => node.health.warnings.map((warning) => `${nameOf(node)}: ${warning}`));
-  },
-  // After the nodes' own warnings, which may name the cause.
-  function leader({ voters, away, quorum, hasLeader, awaited }) {
-    if (hasLeader || awaited !== undefined || voters.length - away.length < quorum) return [];
-    const advice =
-      voters.length > 1
-        ? 'check that the voters reach each other on their peer ports'
-        : `read the log of ${listed(voters.map(nameOf), 'and')}`;
-    return [`no leader: an election usually takes a second or two. If there is still no leader after that, ${advice}`];
-  },
-  function slowDisks({ nodes }) {
-    return nodes.flatMap((node) => {
-      if (!node.isDiskSlow) return [];
-      const { p99 = 0 } = node.health.syncMs ?? {};
-      const what = `slow disk on ${nameOf(node)}: 1% of its log syncs take ${Math.round(p99)} ms or more`;
-      return [`${what}. Use a faster disk for the data directory, or a disk that no other program uses`];
-    });
-  },
-  function lagging({ nodes }) {
-    return nodes.flatMap((node) => {
-      const { lagEntries = 0 } = node.health;
-      if (lagEntries <= LAGGING_ENTRIES) return [];
-      const entries = lagEntries.toLocaleString('en-US');
-      return [
-        `${nameOf(node)} is ${entries} entries behind the leader. If the node does not catch up, check its disk, CPU and network`,
-      ];
-    });
-  },
-  function gossipDisagrees({ nodes }) {
-    return nodes.flatMap((node) => {
-      if (isAway(node) || (node.gossip !== 'dead' && node.gossip !== 'suspect')) return [];
-      const taken = node.gossip === 'dead' ? 'says that it is dead' : 'suspects that it is dead';
-      return [
-        `${nameOf(node)} answers, but gossip ${taken}: check that its gossip port is open for UDP and TCP, and that gossipProtocol is the same on all nodes`,
-      ];
-    });
-  },
-  function gossipKeysDiffer({ nodes }) {
-    const rings = nodes.flatMap((node) => (node.ring === undefined ? [] : [{ node, ring: node.ring }]));
-    const newest = rings.find(({ ring }) => !rings.some((other) => isNewerRing(other.ring, ring)));
-    return rings.flatMap(({ node, ring }) => {
-      if (newest === undefined || isSameRing(ring, newest.ring)) return [];
-      const what = `${nameOf(node)} and ${nameOf(newest.node)} have different gossip keys`;
-      return [
-        `${what}: a key change is still running, or was interrupted. Check with kvorum gossip-keys list. To finish an interrupted change, run its kvorum gossip-keys command again`,
-      ];
-    });
-  },
-];
-
-/** Says what a new cluster of fixed peers waits for; `missing` lists the nodes, each with its address and reason. */
-export function waitingToStart(missing: string): string {
-  const rest =
-    missing === ''
-      ? 'wait a moment'
-      : `still missing: ${missing}. Start the nodes that are down. If they are running, check that all nodes have the same option peers and matching peer TLS options, and check the network`;
-  return `the new cluster starts when all its nodes have connected once; ${rest}`;
-}
-
-/** Without gossip, no node can join, but a node of fixed peers that has lost its data returns as a new one. */
-function newNode({ gossip }: Seen): string {
-  return gossip === undefined
-    ? 'with an empty data directory if its data is lost'
-    : 'or start another node with --join';
-}
-
-/** Ends with a command that works as it is. */
-function howToRecover(survivors: readonly Seen[]): string {
-  const paths = new Set(survivors.flatMap(({ dataDir }) => dataDir ?? []));
-  const [first] = survivors;
-  if (paths.size === 0) {
-    const endpoint = first === undefined || first.clientAddress === '' ? '' : ` -e ${shellWord(first.clientAddress)}`;
-    return `save the keys that are in memory, to restore them into a new cluster: kvorum backup kvorum.backup --serializable${endpoint}`;
-  }
-  const names = listed(survivors.map(nameOf), 'and');
-  const where =
-    survivors.length === 1 ? 'on its machine' : 'with their data directories on one machine, each as a --data-dir,';
-  const flags = [...paths].map((path) => ` --data-dir ${shellWord(path)}`).join('');
-  return `stop ${names}. Then ${where} see what can be saved: kvorum recover --plan${flags}`;
-}
-
-/** What happens to a member that will never answer again. */
-function wayOut({ nodeId, membership }: Seen, nodes: readonly Seen[]): string {
-  const successor = nodes.find((node) => node.replaces === nodeId && node.pin !== 'learner' && !isAway(node));
-  if (successor !== undefined)
-    return `The cluster is replacing node ${nodeId}; kvorum rebalance shows the progress. If that has not begun after a minute: kvorum remove ${nodeId}`;
-  if (membership !== 'voter') return `Remove node ${nodeId} from the cluster: kvorum remove ${nodeId}`;
-  if (nodes.some(isSpare))
-    return `A learner takes the place of node ${nodeId} ${AFTER_GRACE}; to do that at once: kvorum remove ${nodeId}`;
-  const comes = nodes.find((node) => isFreeLearner(node) && !isAway(node));
-  if (comes !== undefined)
-    return `The cluster replaces node ${nodeId} with ${nameOf(comes)}, which has to catch up first; there is nothing to do`;
-  return `No learner can replace node ${nodeId}: ${ADD_NODE}`;
-}
-
-function isAway({ health }: Seen): boolean {
-  return health.error !== undefined;
-}
-
-/** Whether it is a learner that can replace a voter. */
-export function isSpare(member: ClusterMember & Pick<Seen, 'health'>): boolean {
-  const { error, lagEntries = Number.POSITIVE_INFINITY } = member.health;
-  return isFreeLearner(member) && error === undefined && lagEntries <= CAUGHT_UP_ENTRIES;
-}
-
-/** Whether it can become a voter once it has caught up. */
-export function isFreeLearner({
-  membership,
-  state,
-  pin,
-}: Pick<ClusterMember, 'membership' | 'state' | 'pin'>): boolean {
-  return membership === 'learner' && state === 'active' && pin !== 'learner';
+  return { nodeId, isReady, role, lagEntries, syncMs, gossipHealthScore, ...warningFields(problems), error: undefined };
 }

@@ -2,6 +2,7 @@
  * Health warnings about the keyspaces other than `default`. Pure. Keyspaces with the same problem share a sentence, so
  * that one dead node gives one line, however many replicas it holds.
  */
+import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import { oversizedShards } from '../keyspaces/split-view.js';
@@ -23,7 +24,7 @@ export function keyspaceWarnings(
   nodes: readonly HoldingNode[],
   isPaused: boolean,
   hasQuorum: boolean,
-): readonly string[] {
+): readonly Warning[] {
   // Without a quorum, recover --keyspace is refused, and the offline recovery covers all keyspaces.
   const advice = (some: readonly KeyspaceInfo[]) => (hasQuorum ? wayOut(some, nodes) : 'First restore the quorum');
   const inState = (wanted: KeyspaceInfo['state']) => keyspaces.filter(({ state }) => state === wanted);
@@ -37,23 +38,35 @@ export function keyspaceWarnings(
   const loading = restoring.filter(({ shards }) => shards.length > 0);
   const moving = isPaused ? up.filter(({ movesLeft }) => movesLeft > 0) : [];
   return [
-    ...bySlots.map((keyspace) => `${stoppedSlots(keyspace)}. ${advice([keyspace])}`),
-    ...about(byName, (names) => `no majority in ${names}, so reads and writes fail there. ${advice(byName)}`),
-    ...about(leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
-    ...nodes.flatMap((node) => missingOn(node, up, nodes)),
-    ...nodes.flatMap((node) => corruptOn(node, up)),
+    ...bySlots.flatMap((keyspace) => warn('KEYSPACE_DOWN', `${stoppedSlots(keyspace)}. ${advice([keyspace])}`)),
+    ...about(
+      'KEYSPACE_DOWN',
+      byName,
+      (names) => `no majority in ${names}, so reads and writes fail there. ${advice(byName)}`,
+    ),
+    ...about('NO_LEADER', leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
+    ...nodes.flatMap((node) => missingOn(node, up, nodes).map((own) => ({ ...own, nodeId: node.nodeId }))),
+    ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...tooFewNodes(up),
     ...nearQuota(up),
     ...blockedSplits(up),
     ...tooLarge(up),
-    ...about(unloaded, (names) => `no data in ${names} since the restore. Load it: kvorum keyspace restore FILE`),
-    ...about(loading, (names) => {
+    ...about(
+      'RESTORE_NEEDED',
+      unloaded,
+      (names) => `no data in ${names} since the restore. Load it: kvorum keyspace restore FILE`,
+    ),
+    ...about('RESTORE_RUNNING', loading, (names) => {
       return `restoring ${names}: wait. If kvorum keyspace restore was interrupted, run it again`;
     }),
-    ...about(inState('dropping').filter(isDown), (names) => {
+    ...about('DROP_BLOCKED', inState('dropping').filter(isDown), (names) => {
       return `dropping ${names} needs a majority of the replicas: start the nodes that are down. Remove those that are lost for good with kvorum remove`;
     }),
-    ...about(moving, (names) => `moves are paused for ${names}. To continue: kvorum rebalance --resume`),
+    ...about(
+      'MOVES_PAUSED',
+      moving,
+      (names) => `moves are paused for ${names}. To continue: kvorum rebalance --resume`,
+    ),
   ];
 }
 
@@ -63,8 +76,12 @@ export function isDown({ shards }: KeyspaceInfo): boolean {
 }
 
 /** No sentence without a keyspace. */
-function about(keyspaces: readonly KeyspaceInfo[], sentence: (names: string) => string): readonly string[] {
-  return keyspaces.length === 0 ? [] : [sentence(namesOf(keyspaces))];
+function about(
+  code: WarningCode,
+  keyspaces: readonly KeyspaceInfo[],
+  sentence: (names: string) => string,
+): readonly Warning[] {
+  return keyspaces.length === 0 ? [] : warn(code, sentence(namesOf(keyspaces)));
 }
 
 function having(keyspaces: readonly KeyspaceInfo[], holds: (shard: ShardInfo) => boolean): readonly KeyspaceInfo[] {
@@ -90,11 +107,11 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
   return `Too many replicas are lost or corrupt. To go on with what is left: ${recover}`;
 }
 
-function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): readonly string[] {
+function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): readonly Warning[] {
   const { nodeId } = node;
   const isMissing = ({ missing, corrupt }: ShardInfo) => missing.includes(nodeId) && !corrupt.includes(nodeId);
   const keyspaces = having(up, isMissing);
-  return about(keyspaces, (names) => {
+  return about('REPLICA_MISSING', keyspaces, (names) => {
     const what = `${nameOf(node)} is missing as a replica of ${names}`;
     if (!node.isAway) return `${what}: the node answers, and gets a new copy; wait a moment`;
     const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
@@ -107,8 +124,9 @@ function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readon
   });
 }
 
-function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly string[] {
+function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly Warning[] {
   return about(
+    'REPLICA_CORRUPT',
     having(up, ({ corrupt }) => corrupt.includes(node.nodeId)),
     (names) =>
       `${nameOf(node)} has a corrupt replica of ${names}: it is deleted and copied again. If this repeats, check the node's disk and memory`,
@@ -116,46 +134,47 @@ function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly str
 }
 
 /** The fullest shard counts, because it refuses writes first. A cache is meant to be full. */
-function nearQuota(up: readonly KeyspaceInfo[]): readonly string[] {
+function nearQuota(up: readonly KeyspaceInfo[]): readonly Warning[] {
   const full = up.filter(
     ({ quota, shards }) =>
       quota?.whenFull === 'refuse' && 100 * bytesAtFullest(shards) >= QUOTA_WARNING_PERCENT * quota.maxBytes,
   );
   const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
   const name = full.length === 1 ? full[0]?.name : 'NAME';
-  return about(full, (names) => {
+  return about('QUOTA_ALMOST_FULL', full, (names) => {
     return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}, and writes beyond it fail. ${START_WORKERS} Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
   });
 }
 
-function blockedSplits(up: readonly KeyspaceInfo[]): readonly string[] {
+function blockedSplits(up: readonly KeyspaceInfo[]): readonly Warning[] {
   const reasons = up.flatMap(({ shards }) =>
     shards.flatMap(({ split }) => (split?.state === 'blocked' ? split.reason : [])),
   );
   return [...new Set(reasons)].flatMap((reason) =>
     about(
+      'SPLIT_BLOCKED',
       having(up, ({ split }) => split?.reason === reason),
       (names) => `a split waits in ${names}, because ${reason}`,
     ),
   );
 }
 
-function tooLarge(up: readonly KeyspaceInfo[]): readonly string[] {
+function tooLarge(up: readonly KeyspaceInfo[]): readonly Warning[] {
   const keyspaces = up.filter((keyspace) => oversizedShards(keyspace).some(({ split }) => split === undefined));
   const name = keyspaces.length === 1 ? keyspaces[0]?.name : 'NAME';
-  return about(keyspaces, (names) => {
+  return about('SHARD_TOO_LARGE', keyspaces, (names) => {
     return `a shard of ${names} is larger than its limit, and has too few slots to split again. Spread the keys over more tags, or raise the limit: kvorum keyspace alter ${name} --split-at SIZE`;
   });
 }
 
-function tooFewNodes(up: readonly KeyspaceInfo[]): readonly string[] {
+function tooFewNodes(up: readonly KeyspaceInfo[]): readonly Warning[] {
   const placedOf = ({ shards }: KeyspaceInfo): number => Math.min(...shards.map(({ planned }) => planned.length));
   const short = up.filter((keyspace) => placedOf(keyspace) < keyspace.wantedReplicas);
   return [...new Set(short.map(({ wantedReplicas }) => wantedReplicas))].flatMap((wanted) => {
     const keyspaces = short.filter(({ wantedReplicas }) => wantedReplicas === wanted);
     const placed = Math.min(...keyspaces.map(placedOf));
     const name = keyspaces.length === 1 ? keyspaces[0]?.name : 'NAME';
-    return about(keyspaces, (names) => {
+    return about('TOO_FEW_NODES', keyspaces, (names) => {
       return `${names} should have ${wanted} replicas, but only ${counted(placed, 'node')} can hold one: start ${counted(wanted - placed, 'more node')} with --join, or lower the number with kvorum keyspace alter ${name} --replicas ${placed}`;
     });
   });

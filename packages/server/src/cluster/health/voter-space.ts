@@ -5,6 +5,7 @@
  */
 import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
+import { type Warning, warn } from '../../env/warnings.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { MemoryShortage } from '../../shard/node-budget.js';
@@ -70,6 +71,7 @@ export class VoterSpace {
   #shortages: readonly (MemoryShortage | undefined)[] = [];
   /** Which voters are full, in words, as of the last check. */
   #full: string | undefined;
+  #lacksMemory = false;
   #askedAtBytes = Number.MIN_SAFE_INTEGER;
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #asking: Promise<void> | undefined;
@@ -96,6 +98,11 @@ export class VoterSpace {
   /** Why this node refuses puts because of other nodes; undefined if it does not. */
   get refusal(): string | undefined {
     return this.#isRefusing ? this.#full : undefined;
+  }
+
+  /** Whether one of the full voters lacks memory. */
+  get lacksMemory(): boolean {
+    return this.#lacksMemory;
   }
 
   /** Whether enough voters have room for the workers of queues. */
@@ -144,6 +151,7 @@ export class VoterSpace {
     this.#askedAtMs = clock.nowMs();
     const full = voters.filter(({ nodeId }) => hasRoom(answers.get(nodeId)) === false);
     this.#full = full.length === 0 ? undefined : whatIsFull(full, answers);
+    this.#lacksMemory = full.some(({ nodeId }) => statsOf(answers.get(nodeId))?.isMemoryFull);
     const { confState, leader } = shards.membership(shard);
     // If only its own disk is full, a leader refuses puts anyway.
     const others = full.filter(({ nodeId }) => nodeId !== self.nodeId);
@@ -169,12 +177,17 @@ export class VoterSpace {
 /** One sentence for all shards that refuse puts because of the same disks. */
 export function voterSpaceWarnings(
   shards: readonly { readonly name: string; readonly voterSpace: VoterSpace }[],
-): readonly string[] {
+): readonly Warning[] {
   const reasons = new Set(shards.flatMap(({ voterSpace }) => voterSpace.refusal ?? []));
-  return [...reasons].map((reason) => {
+  return [...reasons].flatMap((reason) => {
     const refusing = shards.filter(({ voterSpace }) => voterSpace.refusal === reason);
-    const enlarge = reason.includes('memoryBytes') ? 'give the nodes more' : 'enlarge the disks';
-    return `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. ${START_WORKERS} Free some space, or ${enlarge}; deletes and compaction still work`;
+    const enlarge = refusing.some(({ voterSpace }) => voterSpace.lacksMemory)
+      ? 'give the nodes more'
+      : 'enlarge the disks';
+    return warn(
+      'WRITES_REFUSED',
+      `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. ${START_WORKERS} Free some space, or ${enlarge}; deletes and compaction still work`,
+    );
   });
 }
 

@@ -1,4 +1,5 @@
 /** Parts of the sentences in health reports. */
+import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { ShardInfo } from '../../membership/keyspace-service.js';
 
@@ -11,6 +12,10 @@ type Slots = Pick<ShardInfo, 'firstSlot' | 'endSlot'>;
 
 export function nameOf({ nodeId, peerAddress }: ClusterMember): string {
   return `node ${nodeId} (${peerAddress})`;
+}
+
+export function warnOf({ nodeId }: ClusterMember, code: WarningCode, message: string): readonly Warning[] {
+  return warn(code, message, { nodeId });
 }
 
 /** `keyspace a`, `keyspaces a and b`, or `keyspaces a, b, c and 7 more`. */

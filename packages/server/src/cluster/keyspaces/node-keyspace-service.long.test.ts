@@ -1,6 +1,7 @@
 /** The keyspace service of real nodes, also through its routes. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { messagesOf } from '../../testing/warnings.js';
 import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
@@ -151,5 +152,5 @@ test('moves show at once after alter, wait during a pause, and a stopped node is
   await cluster.stop(stopped);
   const [shard] = (await keyspaces.describe('orders')).shards;
   assert.deepEqual([shard?.replicas, shard?.missing], [[1, 2, 3], [stopped]]);
-  assert.match((await node.cluster.health()).warnings.join('\n'), /is missing as a replica of keyspace orders/);
+  assert.match(messagesOf(await node.cluster.health(), 'REPLICA_MISSING'), /orders/);
 });

@@ -21,7 +21,9 @@ function see(settings: Partial<KeyspaceRow>, row: Partial<ShardRow>, up = on) {
   assert.equal(infos[0]?.movesLeft, movesLeft);
   return {
     left: [movesLeft, bytesLeft, splits[0]?.state],
-    warnings: keyspaceWarnings(infos, [], false, true).join(),
+    warnings: keyspaceWarnings(infos, [], false, true)
+      .map(({ message }) => message)
+      .join(),
     stop: answerStop(placedVotes(placement, reports), reports, [1], false),
   };
 }

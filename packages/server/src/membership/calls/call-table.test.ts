@@ -45,12 +45,12 @@ const stats: Example = {
     isNoSpace: false,
     dataDir: 'data',
     warnings: ['the disk is slow'],
+    problems: [{ code: 'OF_A_NEWER_VERSION', message: 'the disk is slow' }],
   },
   fallbacks: Object.fromEntries(
-    ['leader', 'syncs', 'gossipHealthScore', 'gossipKeys', 'awaited', 'isNoSpace', 'dataDir'].map((name) => [
-      name,
-      undefined,
-    ]),
+    ['leader', 'syncs', 'gossipHealthScore', 'gossipKeys', 'awaited', 'isNoSpace', 'dataDir', 'problems'].map(
+      (name) => [name, undefined],
+    ),
   ),
   refused: [{ nodeId: 0 }, { appliedIndex: -1 }, { lastIndex: 2 ** 53 }],
 };

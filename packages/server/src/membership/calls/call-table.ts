@@ -253,6 +253,8 @@ const stats = {
   dataDir: orElse(text, undefined),
   /** Problems that only the node itself can know, each as a sentence with what to do. */
   warnings: list(text, 'skip'),
+  /** The same with codes; undefined if the node has an older version. */
+  problems: orElse(list(object({ code: text, message: text, openMessage: optional(text) }), 'skip'), undefined),
   /** Undefined without `withReplicas`, or if the node has an older version. */
   replicas: orElse(list(object(replica)), undefined),
   /** The same for the system shard, which older versions would refuse in that list. */

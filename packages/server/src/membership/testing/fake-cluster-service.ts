@@ -36,6 +36,7 @@ export class FakeClusterService implements ClusterService {
     toleratesZoneFailure: false,
     nodes: [fakeHealth(1), fakeHealth(2), fakeHealth(3)],
     warnings: [],
+    problems: [],
     suggestions: [],
     keyspaces: [],
     isRebalancePaused: false,
@@ -176,6 +177,7 @@ export function fakeHealth(nodeId: number, given: Partial<NodeHealth> = {}): Nod
     syncMs: { p50: 0.5, p99: 2 },
     gossipHealthScore: 0,
     warnings: [],
+    problems: [],
     error: undefined,
     ...given,
   };

@@ -3,6 +3,7 @@
  * to other nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends
  * on it.
  */
+import { type Warning, warn } from '../../env/warnings.js';
 import { counted, inMiB } from '../../cluster/health/words.js';
 import { isFull } from '../../placement/node-choice.js';
 import type { NodeChange } from '../../registry/changes.js';
@@ -93,18 +94,24 @@ export class DiskGuard {
     return { isShortOfSpace: this.#isShort || undefined, noRoomFor: tooLarge.length > 0 ? tooLarge : undefined };
   }
 
-  warnings(): readonly string[] {
+  warnings(): readonly Warning[] {
     const warnings = this.copies.warnings();
     const paused = [...this.#deps.loop.all].filter(({ isPaused }) => isPaused).length;
     const lacking = this.#deps.storage.nodeLog.isNoSpace ? 'disk space' : 'memory';
     const missing = this.#isShort ? (this.#space.missingBytes('recovered') ?? 0) : 0;
     if (paused > 0)
       warnings.push(
-        `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; free some space before you stop another node`,
+        ...warn(
+          'REPLICA_PAUSED',
+          `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; free some space before you stop another node`,
+        ),
       );
     if (missing > 0 && !this.#deps.storage.nodeLog.isNoSpace)
       warnings.push(
-        `the disk is still close to diskReserveBytes, so other nodes take over where they can; free another ${inMiB(missing)}`,
+        ...warn(
+          'DISK_ALMOST_FULL',
+          `the disk is still close to diskReserveBytes, so other nodes take over where they can; free another ${inMiB(missing)}`,
+        ),
       );
     return warnings;
   }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import type { WarningCode } from '../../env/warnings.js';
+import { messagesOf } from '../../testing/warnings.js';
 import { DEFAULT_SHARD } from '../../registry/placement.js';
 import { JoiningWorld, votersOf } from '../../testing/joining/joining-world.js';
 import { startNode } from '../start.js';
@@ -74,8 +76,12 @@ class Rig extends JoiningWorld {
     await this.pass(100);
   }
 
-  untilWarning(id: number, pattern: RegExp): Promise<void> {
-    return this.until(() => pattern.test(this.node(id).status().warnings.join()), String(pattern));
+  untilWarning(id: number, code: WarningCode, details = /./): Promise<void> {
+    return this.until(() => details.test(messagesOf(this.node(id).status(), code)), `${code} with ${details}`);
+  }
+
+  untilNoWarning(id: number): Promise<void> {
+    return this.until(() => this.node(id).status().problems.length === 0, 'the end of all warnings');
   }
 }
 
@@ -83,7 +89,7 @@ test('nodes warn, then refuse only what adds data, and take it again after delet
   const rig = await Rig.of(t, SMALL, SMALL, SMALL);
   const lease = await rig.drive(rig.node(1).kv.grantLease(600_000));
   await rig.fill(105);
-  await rig.untilWarning(2, /is almost full: 7 MiB of 8 MiB, most of it in keyspace default/);
+  await rig.untilWarning(2, 'MEMORY_ALMOST_FULL', /7 MiB of 8 MiB, most of it in keyspace default/);
   await assert.rejects(rig.fill(130), {
     code: 'NO_SPACE',
     message: /the memory for keys is full on node 1 .*raise memoryBytes/,
@@ -106,7 +112,7 @@ test('nodes warn, then refuse only what adds data, and take it again after delet
     );
   }
   await rig.deleteDownTo(90);
-  for (const id of [1, 2, 3]) await rig.untilWarning(id, /^$/);
+  for (const id of [1, 2, 3]) await rig.untilNoWarning(id);
   await rig.fill(91);
 });
 
@@ -117,7 +123,7 @@ for (const memories of [
   test(`nodes with ${memories.join(', ')}: claims pass when they are full, but only within a reserve`, async (t) => {
     const rig = await Rig.of(t, ...memories);
     await rig.addJobs();
-    await rig.untilWarning(3, /is full.*start its workers.*delete keys/);
+    await rig.untilWarning(3, 'MEMORY_FULL', /start its workers.*delete keys/);
     for (let round = 0; round < 2; round += 1) {
       await rig.pass(3_000);
       const { id } = await rig.drive(rig.node(3).kv.grantLease(600_000));
@@ -152,7 +158,7 @@ test('a directory that is over the budget opens, and its keyspace can be dropped
   await rig.fill(200, 'shop');
   rig.machine(1).kill();
   const node = await rig.start(1, { memoryBytes: SMALL, bootstrap: true });
-  await rig.untilWarning(1, /is full: 13 MiB of 8 MiB.*kvorum del PREFIX --prefix --keyspace shop/);
+  await rig.untilWarning(1, 'MEMORY_FULL', /13 MiB of 8 MiB.*kvorum del PREFIX --prefix --keyspace shop/);
   await assert.rejects(rig.drive(node.put(value, value)), { code: 'NO_SPACE' });
   const deleteRange = (from: string, to: string) => {
     const success = [{ kind: 'delete', key: Buffer.from(from), rangeEnd: Buffer.from(to) } as const];
@@ -161,7 +167,7 @@ test('a directory that is over the budget opens, and its keyspace can be dropped
   await assert.rejects(deleteRange('0', 'a'), { code: 'REQUEST_TOO_LARGE', message: /delete smaller ranges/ });
   assert.deepEqual((await deleteRange('2', '3')).results, [{ kind: 'delete', deleted: 11 }]);
   await rig.drive(node.cluster.keyspaces.drop('shop'));
-  await rig.untilWarning(1, /^$/);
+  await rig.untilNoWarning(1);
   await rig.drive(node.put(value, value));
 });
 
@@ -172,10 +178,10 @@ for (const [keys, way] of [
   test(`a small follower pauses, and catches up by ${way} when the keys fit again`, async (t) => {
     const rig = await Rig.of(t, LARGE, LARGE, SMALL);
     await rig.fill(keys);
-    await rig.untilWarning(3, /paused 1 replica for lack of memory/);
+    await rig.untilWarning(3, 'REPLICA_PAUSED', /1 replica .* memory/);
     const linesBefore = rig.lines.length;
     await rig.drive(rig.node(1).kv.compact(await rig.deleteDownTo(90)));
-    await rig.untilWarning(3, /^$/);
+    await rig.untilNoWarning(3);
     await rig.pass(1_000);
     assert.deepEqual(rig.replica(3).machine?.stateHashes, rig.replica(1).machine?.stateHashes);
     assert.equal(rig.lines.slice(linesBefore).join().includes('sending all data'), way === 'a snapshot');
@@ -188,10 +194,10 @@ test('a follower that starts far over its budget gets past a missed put to the d
   await rig.pass(6_000);
   rig.machine(3).kill();
   await rig.start(3, { memoryBytes: SMALL, walSegmentBytes: 1 << 20, join: '10.0.0.1' });
-  await rig.untilWarning(3, /paused 1 replica for lack of memory/);
+  await rig.untilWarning(3, 'REPLICA_PAUSED', /1 replica .* memory/);
   await rig.fill(201);
   await rig.drive(rig.node(1).kv.compact(await rig.deleteDownTo(90)));
-  await rig.untilWarning(3, /^$/);
+  await rig.untilNoWarning(3);
 });
 
 test('a paused follower that is needed again gets deletes, but no more puts', async (t) => {
@@ -211,7 +217,7 @@ test('a node refuses a new replica that does not fit into its memory', async (t)
   await rig.fill(140, 'shop');
   await rig.start(2, { memoryBytes: SMALL, join: '10.0.0.1' });
   await rig.drive(keyspaces.alter('shop', { replicas: 2 }));
-  await rig.untilWarning(2, /the memory has no room for a copy of a shard of keyspace shop/);
+  await rig.untilWarning(2, 'NO_ROOM_FOR_COPY', /shop.*memoryBytes/);
 });
 
 test('without a disk, values count too', async (t) => {

@@ -40,7 +40,13 @@ for (const { error, waitsMs, tooLarge } of cases) {
         );
         nowMs += waitMs - 1;
         assert.equal(await copies.admit(offer, async () => true), false);
-        assert.match(copies.warnings().join(), new RegExp(`keyspace a failed in attempt ${at + 1},`));
+        assert.match(
+          copies
+            .warnings()
+            .map(({ message }) => message)
+            .join(),
+          new RegExp(`keyspace a failed in attempt ${at + 1},`),
+        );
         assert.deepEqual(copies.tooLarge(), tooLarge);
         nowMs += 1;
       }

@@ -2,6 +2,7 @@
  * Decides which snapshots a node takes. It refuses one that does not fit before it stores any data, and waits longer after
  * each move that fails. The shards of a keyspace have about the same size, so it waits by keyspace.
  */
+import { type Warning, warn } from '../../env/warnings.js';
 import { inMiB } from '../../cluster/health/words.js';
 import { isDiskFull } from '../../env/disk.js';
 import { isPlaced, knownVoters, SYSTEM_SHARD } from '../../registry/placement.js';
@@ -118,10 +119,12 @@ export class IncomingCopies {
     return this.#waiting().flatMap(({ keyspace, cause }) => (cause === 'broken' ? [] : keyspace));
   }
 
-  warnings(): string[] {
+  warnings(): Warning[] {
     return this.#waiting()
       .slice(0, WARNINGS_MAX)
-      .map((failed) => this.#describe(failed));
+      .flatMap((failed) =>
+        warn(failed.cause === 'tooLarge' ? 'NO_ROOM_FOR_COPY' : 'COPY_FAILED', this.#describe(failed)),
+      );
   }
 
   #refuseLater(): Promise<false> {

@@ -1,5 +1,6 @@
 /** Whether the copies that other nodes have of a shard would fit into this node's memory, and what to say if it is full. */
 import { LEASE_BYTES } from '@kvorum/core/kv/lifetimes.js';
+import type { Warning } from '../../env/warnings.js';
 import type { PeersPart } from '../../cluster/cluster-parts.js';
 import { inMiB, START_WORKERS } from '../../cluster/health/words.js';
 import { healthCall, snapshotCall } from '../../membership/calls/call-table.js';
@@ -7,7 +8,7 @@ import type { Rights } from '../../rights/rights.js';
 import type { NodeBudget } from '../../shard/node-budget.js';
 import type { Replica } from '../../shard/replica.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { largestUser } from '../largest-user.js';
+import { largestUser, warnWithUser } from '../largest-user.js';
 
 const ANSWER_MS_MAX = 2_000;
 
@@ -52,13 +53,13 @@ export async function askForSnapshot({ peers }: MemoryRoomDeps, { leader, raw, s
   }
 }
 
-/** For `health`; undefined while there is enough. */
+/** For `health`; none while there is enough. */
 export function memoryWarning(
   budget: NodeBudget,
   shards: readonly { readonly name: string; readonly replica: Replica }[],
   rights: Rights,
-): string | undefined {
-  if (budget.roomBelow('near') > 0) return undefined;
+): readonly Warning[] {
+  if (budget.roomBelow('near') > 0) return [];
   const byName = new Map<string, number>();
   for (const { name, replica } of shards) byName.set(name, (byName.get(name) ?? 0) + budget.bytesOf(replica.machine));
   const [largest = 'default'] = [...byName].sort((a, b) => b[1] - a[1])[0] ?? [];
@@ -66,9 +67,11 @@ export function memoryWarning(
   const { machine } = shards.find(({ name }) => name === largest)?.replica ?? {};
   const hasManyLeases = machine !== undefined && 4 * machine.leaseCount * LEASE_BYTES > budget.bytesOf(machine);
   const revoke = (owner: string): string => `kvorum lease revoke --owner ${owner}${flag}`;
-  const leases = hasManyLeases ? `. Leases take much of it${largestUser(rights, machine.leaseShares, revoke)}` : '';
+  const leases = hasManyLeases ? '. Leases take much of it' : '';
+  const user = hasManyLeases ? largestUser(rights, machine.leaseShares, revoke) : '';
   const [state, effect] = budget.isMemoryFull
     ? ['full', 'Writes are refused unless other nodes can take over']
     : ['almost full', 'At the limit, writes are refused'];
-  return `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${START_WORKERS} Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
+  const message = `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${START_WORKERS} Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
+  return warnWithUser(budget.isMemoryFull ? 'MEMORY_FULL' : 'MEMORY_ALMOST_FULL', message, user);
 }

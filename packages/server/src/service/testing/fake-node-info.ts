@@ -1,4 +1,5 @@
 /** A NodeInfo whose answers a test sets. */
+import { warn, warningFields } from '../../env/warnings.js';
 import type { NodeInfo, NodePosition, NodeStatus } from '../kv-service.js';
 import { positionOf } from '../node-position.js';
 
@@ -18,7 +19,7 @@ export class FakeNodeInfo implements NodeInfo {
       version: '0.1.0',
       state: this.isAlive ? 'running' : 'failed',
       isReady: this.notReady === undefined,
-      warnings: this.notReady === undefined ? [] : [this.notReady.message],
+      ...warningFields(warn('NO_LEADER', this.notReady?.message)),
       shards: [
         {
           shard: 1,

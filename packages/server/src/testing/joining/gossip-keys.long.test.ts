@@ -1,6 +1,8 @@
 /** Gossip keys that change while complete nodes use them, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { WarningCode } from '../../env/warnings.js';
+import { messagesOf } from '../warnings.js';
 import { ringCall } from '../../membership/calls/call-table.js';
 import { askPeer } from '../../membership/calls/peer-calls.js';
 import { openRing } from '../../membership/gossip-keys/ring-seal.js';
@@ -60,8 +62,8 @@ async function ringsOf(world: JoiningWorld, node: KvorumNode): Promise<readonly 
   return nodes.map(({ keys, error }) => error ?? keys.join());
 }
 
-async function warningsOf(world: JoiningWorld, node: KvorumNode): Promise<string> {
-  return (await world.drive(node.cluster.health())).warnings.join('\n');
+async function warningsOf(world: JoiningWorld, node: KvorumNode, code: WarningCode): Promise<string> {
+  return messagesOf(await world.drive(node.cluster.health()), code);
 }
 
 test('one command gives three nodes a new key, and none of them is suspected meanwhile', () =>
@@ -80,7 +82,7 @@ test('one command gives three nodes a new key, and none of them is suspected mea
       assert.doesNotMatch(await world.drive(node.metricsText()), /^kvorum_gossip_refused_total.* [1-9]/m);
     }
     assert.match(
-      await warningsOf(world, first),
+      await warningsOf(world, first, 'GOSSIP_KEY_MISSING'),
       new RegExp(
         `node 3 .* key in use \\(fingerprint ${fingerprintOf(2)}\\) is missing from gossipKeys, so new nodes .* cannot join: add it`,
       ),
@@ -137,18 +139,18 @@ test('a node that was down during a forced rotation says which key it lacks, and
     await world.drive(stale.ready(20_000));
     await world.pass(1000);
     assert.deepEqual(await ringsOf(world, first), [fingerprintOf(2), fingerprintOf(2), fingerprintOf(1)]);
-    const warned = await warningsOf(world, first);
+    const warned = await warningsOf(world, first, 'GOSSIP_KEY_MISSING');
     assert.match(
       warned,
       new RegExp(`node 3 .*: other nodes use a gossip key .* ${fingerprintOf(2)} to gossipKeys, and restart the node`),
     );
-    assert.match(warned, /node 3 \S+ and node 1 \S+ have different gossip keys/);
+    assert.match(await warningsOf(world, first, 'GOSSIP_KEYS_DIFFER'), /node 3 .* node 1 /);
     await world.machine(3).stop();
     const back = await world.start(3, { ...old, gossipKeys: [keyOf(2)] });
     await inGossip(world, [first, second, back]);
     assert.deepEqual(await ringsOf(world, first), [fingerprintOf(2), fingerprintOf(2), fingerprintOf(2)]);
     await world.drive(back.ready(20_000));
-    assert.doesNotMatch(await warningsOf(world, back), /node 3/);
+    assert.doesNotMatch((await world.drive(back.cluster.health())).warnings.join(), /node 3/);
   }));
 
 test('a removed node returns with the key of its old data, even if its options have the previous one', () =>
@@ -179,7 +181,7 @@ test('nodes that started with different keys agree at the first change', () =>
       world.machine(3).wipe();
       const other = await world.start(3, { ...old, join: '10.0.0.1', gossipKeys: [keyOf(3), keyOf(1)] });
       await world.until(() => votersOf(first).length === 3, 'a new third node');
-      assert.match(await warningsOf(world, first), /node 4 \S+ and node 1 \S+ have different gossip keys/);
+      assert.match(await warningsOf(world, first, 'GOSSIP_KEYS_DIFFER'), /node 4 .* node 1 /);
       await world.drive(first.cluster.remove(3));
       assert.ok((await world.drive(second.cluster.gossipKeys.install(keyOf(2)))).isSame);
       const ring = [fingerprintOf(1), fingerprintOf(2)].join();

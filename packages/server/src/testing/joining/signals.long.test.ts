@@ -1,6 +1,7 @@
 /** An operator acts on what the cluster says, and loses nothing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { messagesOf } from '../warnings.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
 
@@ -124,7 +125,7 @@ test('at another address, a new node serves, but is not ready until the dead one
       [1, 2, 4].map((number) => nodeOn(world, number).status().isReady),
       [true, true, false],
     );
-    assert.match(node.status().warnings.join(), /waits for the repair of \d shards; .* kvorum remove 3$/);
+    assert.match(messagesOf(node.status(), 'AWAITING_REPAIR'), /\d shards; .* kvorum remove 3$/);
     const removal = node.cluster.remove(3);
     await ready(world, 4);
     world.machine(2).wipe();
@@ -178,7 +179,7 @@ test('a repair that was blocked for a while keeps the new node waiting again', (
     await world.start(2, patient);
     await ready(world, 1, 2);
     await world.pass(3_000);
-    assert.match(node.status().warnings.join(), /waits for the repair/);
+    assert.ok(messagesOf(node.status(), 'AWAITING_REPAIR'));
   }));
 
 test("the manual's steps replace a running zone and a lost one", () =>

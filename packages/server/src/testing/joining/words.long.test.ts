@@ -1,6 +1,7 @@
 /** Messages of complete nodes: why a node finds no cluster, and what is wrong with a cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { messagesOf } from '../warnings.js';
 import type { StartOptions } from '../../node/start.js';
 import { inWorld, JoiningWorld, votersOf } from './joining-world.js';
 
@@ -70,14 +71,11 @@ test('a wiped voter does not count, even if a new node answers at its address', 
     world.machine(2).wipe();
     const again = await world.start(2, { join: '10.0.0.1', deadNodeGraceMs: 600_000 });
     await world.drive(again.ready(20_000));
-    const { toleratedFailures, warnings } = await world.drive(first.cluster.health());
-    assert.equal(toleratedFailures, 0);
+    const health = await world.drive(first.cluster.health());
+    assert.equal(health.toleratedFailures, 0);
     const expectedText =
       /^node 2 \(10\.0\.0\.2:2380\) is gone: its address is now used by node 4\. The cluster is replacing node 2; .* kvorum remove 2$/;
-    assert.ok(
-      warnings.some((warning) => expectedText.test(warning)),
-      warnings.join('\n'),
-    );
+    assert.match(messagesOf(health, 'NODE_GONE'), expectedText);
     await world.drive(first.cluster.remove(2));
     assert.equal(votersOf(first).join(), '1,3,4');
     assert.ok(!world.lines.some((line) => line.includes('correct it on node')), 'nothing is to be corrected');

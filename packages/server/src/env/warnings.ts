@@ -1,0 +1,211 @@
+/**
+ * Every warning of `health` and of a node's status, by its code. Programs, tests and alerts go by the code, which never
+ * changes; the message names the nodes and numbers, and may change. The index in docs/operations.md is written from this
+ * table by `UPDATE_DOCS=1 npm test -- cli/src/docs`, so links begin in that page.
+ */
+
+type Row = readonly [
+  meaning: string,
+  advice: string,
+  /** The rule in alerts.yaml that fires for the same cause. Without one, `KvorumHealthWarning` does. */
+  ownAlert?: string,
+];
+
+export const warningTable = {
+  NO_CLUSTER: [
+    'The node has not found or created a cluster yet.',
+    'Its log and `/readyz` [give the reason](#1-nodes-find-no-cluster).',
+    'KvorumNodeNotReady',
+  ],
+  CLUSTER_FORMING: [
+    'A new cluster waits for some of its nodes.',
+    'Start them, and check `peers` and the network.',
+    'KvorumNodeNotReady',
+  ],
+  TWO_CLUSTERS: [
+    'A restored node has met another cluster, and refuses to serve.',
+    '[Keep one restored node](#go-back-to-a-backup).',
+    'KvorumNodeNotReady',
+  ],
+  NODE_STARTING: ['A node is opening its data, or waits for its first copy of it.', 'Wait.'],
+  CATCHING_UP: [
+    'A restarted node has not caught up yet.',
+    '[Wait](#what-ready-means) before you stop another node.',
+    'KvorumNodeNotReady',
+  ],
+  AWAITING_REPAIR: [
+    'A new node waits until the shards are repaired.',
+    '[Wait](#what-ready-means), or remove a node that is lost.',
+    'KvorumNodeNotReady',
+  ],
+  NODE_DOWN: ['A node does not answer.', '[Start or replace it](#3-a-node-is-gone).', 'KvorumNodeMissing'],
+  NODE_UNREACHABLE: [
+    'A node does not answer, but gossip says that it is alive.',
+    'Check the network to its peer port, and read its log.',
+  ],
+  NODE_GONE: [
+    'Another node runs at the address of a member.',
+    '[Remove the old member](#3-a-node-is-gone), unless the cluster does.',
+    'KvorumNodeMissing',
+  ],
+  NODE_BEHIND: ['A node is far behind the leader.', 'Check its [disk, CPU and network](#6-slow).'],
+  NO_QUORUM: ['Most voters do not answer.', '[Start them](#4-no-quorum).', 'KvorumNoQuorum'],
+  NO_SYSTEM_QUORUM: ['The system shard has no majority.', '[Start its voters](#4-no-quorum).', 'KvorumNoQuorum'],
+  NO_LEADER: ['A shard has no leader.', 'If this lasts, check that the voters reach each other.', 'KvorumNoQuorum'],
+  SHARDS_UNKNOWN: ['The node that you asked has an old list of shards.', 'Ask another node.'],
+  NO_REPLACEMENT: ['No learner can replace a voter that is lost or leaving.', '[Add a node](#replace-a-machine).'],
+  TOO_FEW_VOTERS: [
+    'The cluster has fewer voters than it should have.',
+    'Add nodes, or [lower the number](membership.md#voters-and-learners).',
+  ],
+  EVEN_VOTERS: ['The number of voters is even.', '[Use an odd number](membership.md#voters-and-learners).'],
+  VOTER_IN_MEMORY: ['A node without a disk votes in a cluster with disks.', 'Add a node with a disk.'],
+  KEYSPACE_DOWN: [
+    'A shard of a keyspace has no majority.',
+    'Start its nodes, or [recover it](membership.md#when-a-shard-loses-its-majority).',
+    'KvorumKeyspaceDown',
+  ],
+  REPLICA_MISSING: [
+    'A replica of a keyspace is missing.',
+    'Start its node, or [let others take over](keyspaces.md#when-nodes-fail).',
+    'KvorumReplicasMissing',
+  ],
+  TOO_FEW_NODES: [
+    'A keyspace should have more replicas than there are nodes.',
+    'Add nodes, or lower its `--replicas`.',
+    'KvorumReplicasMissing',
+  ],
+  RESTORE_NEEDED: [
+    'A keyspace has no data since a restore.',
+    'Type `kvorum keyspace restore FILE`.',
+    'KvorumKeyspaceDown',
+  ],
+  RESTORE_RUNNING: [
+    'A keyspace is being restored.',
+    'Wait. If the command was interrupted, run it again.',
+    'KvorumKeyspaceDown',
+  ],
+  DROP_BLOCKED: [
+    'A dropped keyspace waits for a majority of its replicas.',
+    'Start their nodes, or remove those that are lost.',
+  ],
+  MOVES_PAUSED: ['Replicas should move, but moves are paused.', 'Type `kvorum rebalance --resume`.'],
+  SPLIT_BLOCKED: ['A shard cannot split.', '[Remove the cause](#12-a-shard-does-not-split).'],
+  SHARD_TOO_LARGE: [
+    'A shard is over its limit, and has too few slots to split.',
+    'Spread the keys over more tags, or raise `--split-at`.',
+  ],
+  COPY_FAILED: ['A replica could not be copied to a node.', "If this repeats, read that node's log."],
+  REPLICA_CORRUPT: [
+    'A replica is corrupt, and no longer served.',
+    'Start the nodes that are down, for [the repair](#9-a-damaged-or-corrupt-copy).',
+    'KvorumCorruptReplica',
+  ],
+  REPLICAS_DIFFER: [
+    'Replicas have different data, and no majority agrees.',
+    'Start the nodes that are down, or [restore a backup](#go-back-to-a-backup).',
+  ],
+  VALUES_DAMAGED: [
+    'A replica with damaged values cannot be repaired now.',
+    'Start the nodes that are down, or [write those keys again](#9-a-damaged-or-corrupt-copy).',
+  ],
+  WRITES_LOST: [
+    'The other replicas went on without writes that this node had.',
+    '[Check the data](#9-a-damaged-or-corrupt-copy).',
+  ],
+  ONLY_COPY: [
+    'The old data of a node has the only copy of a shard.',
+    '[Save and load it](#9-a-damaged-or-corrupt-copy).',
+  ],
+  SLOW_DISK: ['1 % of the syncs of a node take more than 100 ms.', '[Use a faster disk](#6-slow).', 'KvorumSlowDisk'],
+  DISK_FULL: ['Free disk space is below `diskReserveBytes`.', '[Free some space](#5-the-disk-is-full).'],
+  DISK_ALMOST_FULL: ['A disk that was full is still close to its reserve.', '[Free more space](#5-the-disk-is-full).'],
+  MEMORY_FULL: [
+    'The memory for keys is full.',
+    '[Delete keys, or add memory](memory.md#when-the-memory-is-full).',
+    'KvorumMemoryAlmostFull',
+  ],
+  MEMORY_ALMOST_FULL: [
+    '80 % of the memory for keys is in use.',
+    '[Delete keys, or add memory](memory.md#when-the-memory-is-full).',
+    'KvorumMemoryAlmostFull',
+  ],
+  WRITES_REFUSED: [
+    'Too few voters of a shard have room, so puts fail.',
+    'Free [disk space](#5-the-disk-is-full) or [memory](memory.md#when-the-memory-is-full).',
+  ],
+  REPLICA_PAUSED: ['A full node has paused replicas.', 'Make room before you stop another node.'],
+  NO_ROOM_FOR_COPY: ['A new replica does not fit on a node.', 'Free as much disk space or memory as the warning says.'],
+  QUOTA_ALMOST_FULL: ['A shard uses 90 % of its quota.', 'Delete keys, or [raise the quota](keyspaces.md#quotas).'],
+  MANY_CONNECTIONS: [
+    'A node has 90 % of the clients or dashboards that it allows.',
+    'Close some, or raise [the limit](limits.md#connections-lists-and-watches).',
+  ],
+  MANY_WATCHES: ['A node has 90 % of the watches that it allows.', 'Close some, or watch prefixes.'],
+  MANY_SESSIONS: [
+    'A shard has 90 % of the sessions that it allows.',
+    'Use one client for many requests, and close it.',
+  ],
+  MANY_LEASES: ['A shard has 90 % of the leases that it allows.', 'Revoke those that are not needed.'],
+  BACKUP_OVERDUE: [
+    'A scheduled backup has failed, or is late.',
+    '[Remove the cause](#11-a-backup-is-overdue).',
+    'KvorumBackupOverdue',
+  ],
+  BACKUP_NOT_DELETED: ['Old backups cannot be deleted.', 'Check the permissions of `backupDir`.'],
+  NO_TLS: [
+    'Rights are on, but a port has no TLS.',
+    '[Set up certificates](security.md#set-up-certificates), or let only trusted machines connect.',
+  ],
+  CERTIFICATE_EXPIRES: [
+    'A certificate ends within 14 days, or has ended.',
+    '[Renew it](#10-certificates-have-ended).',
+    'KvorumCertificateEnds',
+  ],
+  CERTIFICATE_INVALID: [
+    'A certificate or authority cannot be used.',
+    '[Replace the files](security.md#renew-certificates), and check the clocks.',
+  ],
+  TOKEN_EXPIRES: [
+    'A token expires soon.',
+    '[Give its programs a new one](security.md#tokens-that-expire), then revoke it.',
+  ],
+  GOSSIP_BLOCKED: ['A node answers, but gossip takes it for dead.', 'Open its gossip port for UDP and TCP.'],
+  GOSSIP_KEYS_DIFFER: [
+    'Nodes have different gossip keys.',
+    '[Finish the change of the key](gossip.md#change-the-key).',
+  ],
+  GOSSIP_KEY_MISSING: [
+    "A node's options lack the gossip key in use, or cannot be read.",
+    '[Add the key](gossip.md#keys).',
+  ],
+  UNKNOWN: ['A node of 0.2.0 or earlier reports a problem; these have no codes.', 'Read the text in `kvorum health`.'],
+} as const satisfies Readonly<Record<string, Row>>;
+
+export type WarningCode = keyof typeof warningTable;
+
+/** Something that needs attention. */
+export interface Warning {
+  /** Such as `SLOW_DISK`; it never changes. Newer versions have more codes. */
+  readonly code: string;
+  /** What is wrong and what to do, for people. */
+  readonly message: string;
+  /** What the ops port shows instead, if the message names users or tokens. */
+  readonly openMessage?: string | undefined;
+  /** The node that it is about, if that is one node. */
+  readonly nodeId?: number | undefined;
+}
+
+/** No warning without a message. */
+export function warn(code: WarningCode, message: string | undefined, more?: Partial<Warning>): readonly Warning[] {
+  return message === undefined ? [] : [{ code, message, ...more }];
+}
+
+/** The two fields in which reports have their warnings. */
+export function warningFields(problems: readonly Warning[]) {
+  return { warnings: problems.map(({ message }) => message), problems };
+}
+
+export function hasWarning(report: { readonly problems: readonly Warning[] } | undefined, code: WarningCode): boolean {
+  return report?.problems.some((problem) => problem.code === code) === true;
+}
