@@ -63,6 +63,8 @@ interface Remembered extends Pick<Credentials, 'authorization' | 'cookie'> {
   /** A promise while they are checked, and if they are wrong. */
   caller: Caller | Promise<Caller>;
   readonly renewable: RenewableToken | undefined;
+  /** The wall clock when they were checked. */
+  readonly checkedMs: number;
   /** When its use was last reported, by the wall clock. */
   reportedMs: number;
 }
@@ -88,6 +90,9 @@ export class Authenticator {
       return this.#identifyAnew(credentials, rights);
     const { caller } = last;
     if (last.renewable !== undefined) this.#reportUse(last);
+    // A token that was refused as expired may be valid after the clock is set back.
+    if (caller instanceof Promise && this.#deps.env.clock.wallMs() < last.checkedMs)
+      return this.#identifyAnew(credentials, rights);
     if (last.rights === rights) return caller;
     if (caller instanceof Promise || isEarly(caller) || userOf(rights, caller) === undefined)
       return this.#identifyAnew(credentials, rights);
@@ -167,10 +172,12 @@ export class Authenticator {
       this.#deps.admit?.(connection, known);
       return known;
     };
+    const checkedMs = this.#deps.env.clock.wallMs();
     const found = this.#find(credentials, rights);
     const caller = found instanceof Promise ? found.then(admit) : admit(found);
     const renewable = renewableOf(authorization?.replace(BEARER, '') ?? '');
-    const remembered = { authorization, cookie, rights, caller, renewable, reportedMs: Number.NEGATIVE_INFINITY };
+    const reportedMs = Number.NEGATIVE_INFINITY;
+    const remembered = { authorization, cookie, rights, caller, renewable, checkedMs, reportedMs };
     this.#connections.set(connection, remembered);
     this.#reportUse(remembered);
     if (!(caller instanceof Promise)) return caller;

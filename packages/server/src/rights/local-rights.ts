@@ -12,12 +12,12 @@ import { keysChangedSince, RIGHTS_PREFIX, RIGHTS_RANGE, rowsIn } from '../regist
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS } from './rights.js';
 import { type ChangedRow, HEAD_KEY, rowKey, withRows } from './rows.js';
-import { nextExpiryMs, withoutExpired } from './token-expiry.js';
+import { sameTokensSpan, withoutExpired } from './token-expiry.js';
 
 export const ACKNOWLEDGE_MS = 3_000;
 /** After a barrier that failed. */
 const RENEW_PAUSE_MS = 50;
-/** Between looks at the wall clock while a token will expire, because that clock can jump. */
+/** Between looks at the wall clock while a token has an end, because that clock can jump in both directions. */
 const EXPIRY_LOOK_MS = 1_000;
 
 export interface LocalRightsDeps {
@@ -179,17 +179,22 @@ export class LocalRights {
   #show(): void {
     if (this.#shownFrom === this.#applied) return;
     this.#shownFrom = this.#applied;
-    this.#shown = withoutExpired(this.#applied, this.#deps.clock.wallMs());
-    this.#awaitExpiry(nextExpiryMs(this.#shown));
+    const wallMs = this.#deps.clock.wallMs();
+    this.#shown = withoutExpired(this.#applied, wallMs);
+    this.#awaitExpiry(...sameTokensSpan(this.#applied, wallMs));
   }
 
-  /** An expiry is a change like a revocation, so it ends streams, and requests need not read the clock. */
-  #awaitExpiry(atMs: number): void {
+  /**
+   * An expiry is a change like a revocation, so it ends streams, and requests need not read the clock. A clock that is
+   * set back before `fromMs` takes an expiry back.
+   */
+  #awaitExpiry(fromMs: number, untilMs: number): void {
     const { clock } = this.#deps;
     this.#expiryTimer?.cancel();
-    if (atMs === Number.POSITIVE_INFINITY || this.#isClosed) return;
-    this.#expiryTimer = clock.setTimer(Math.max(1, Math.min(atMs - clock.wallMs(), EXPIRY_LOOK_MS)), () => {
-      if (clock.wallMs() < atMs) return this.#awaitExpiry(atMs);
+    if (![fromMs, untilMs].some(Number.isFinite) || this.#isClosed) return;
+    this.#expiryTimer = clock.setTimer(Math.max(1, Math.min(untilMs - clock.wallMs(), EXPIRY_LOOK_MS)), () => {
+      const wallMs = clock.wallMs();
+      if (fromMs <= wallMs && wallMs < untilMs) return this.#awaitExpiry(fromMs, untilMs);
       this.#shownFrom = undefined;
       this.#show();
       this.#notify();

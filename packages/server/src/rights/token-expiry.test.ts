@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { Agent, get } from 'node:http';
 import { test } from 'node:test';
 import { messagesOf } from '../testing/warnings.js';
+import { setTimeout } from 'node:timers/promises';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { startNode } from '../node/start.js';
@@ -51,4 +54,55 @@ test('health warns of a token, which then ends with its watches and cookies, and
   assert.equal(await warnings(), '');
   wallMs += 1;
   assert.match(await warnings(), /the token web of root/);
+});
+
+test('when a clock that was ahead is corrected, tokens work again, also on connections that refused them', async (t) => {
+  const real = createRealEnv({ log: silentLog });
+  const startMs = Date.UTC(2030, 0, 1);
+  let wallMs = startMs;
+  const env = { ...real, clock: { ...real.clock, wallMs: () => wallMs }, scrypt: cheapScrypt };
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' }, { env });
+  t.after(() => node.close());
+  await node.ready();
+  const post = async (path: string, body: object) => {
+    const headers = { authorization: `Basic ${btoa('root:secret')}` };
+    const answer = await fetch(`http://${node.clientAddress}${path}`, {
+      headers,
+      method: 'POST',
+      body: JSON.stringify(body),
+    });
+    return JSON.parse(await answer.text());
+  };
+  /** A caller with a connection of its own. */
+  const callerWith = ({ token }: { token: string }) => {
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    t.after(() => agent.destroy());
+    return async (): Promise<number> => {
+      const request = get(`http://${node.clientAddress}/kv/`, { agent, headers: { authorization: token } });
+      const [answer] = await once(request, 'response');
+      await once(answer.resume(), 'end');
+      return answer.statusCode;
+    };
+  };
+  const untilStatus = async (caller: () => Promise<number>, status: number): Promise<void> => {
+    for (const untilMs = Date.now() + 10_000; (await caller()) !== status; await setTimeout(20))
+      assert.ok(Date.now() < untilMs, `no status ${status}`);
+  };
+  await post('/auth/enable', { password: 'secret' });
+
+  const signedIn = callerWith(await post('/auth/sign-in', { user: 'root', password: 'secret' }));
+  wallMs = startMs + 13 * HOUR_MS;
+  assert.equal(await signedIn(), 401);
+  wallMs = startMs;
+  assert.equal(await signedIn(), 200);
+
+  const short = callerWith(await post('/auth/tokens', { name: 'short', ttl: '1h' }));
+  const long = callerWith(await post('/auth/tokens', { name: 'long', ttl: '90d' }));
+  wallMs = startMs + 365 * 24 * HOUR_MS;
+  await untilStatus(long, 401);
+  wallMs = startMs + 2 * HOUR_MS;
+  await untilStatus(long, 200);
+  assert.equal(await short(), 401, 'its time is really over');
+  wallMs = startMs + 90 * 24 * HOUR_MS;
+  await untilStatus(long, 401);
 });

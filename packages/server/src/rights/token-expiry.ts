@@ -15,11 +15,14 @@ export function withoutExpired(rights: Rights, wallMs: number): Rights {
   return valid.length === rights.tokens.size ? rights : { ...rights, tokens: new Map(valid) };
 }
 
-/** Infinite if no token expires. */
-export function nextExpiryMs({ tokens }: Rights): number {
-  let next = Number.POSITIVE_INFINITY;
-  for (const { expiresAtMs } of tokens.values()) next = Math.min(next, expiresAtMs ?? next);
-  return next;
+/** The times around `wallMs` at which the same tokens are valid: from the last expiry until the next. */
+export function sameTokensSpan({ tokens }: Rights, wallMs: number): readonly [fromMs: number, untilMs: number] {
+  let [fromMs, untilMs] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];
+  for (const { expiresAtMs = untilMs } of tokens.values()) {
+    if (expiresAtMs <= wallMs) fromMs = Math.max(fromMs, expiresAtMs);
+    else untilMs = Math.min(untilMs, expiresAtMs);
+  }
+  return [fromMs, untilMs];
 }
 
 /** For `health`: about tokens in the last third of their life, and at most 14 days before their end. */
