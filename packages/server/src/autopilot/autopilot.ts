@@ -13,7 +13,9 @@ import type { MemberState } from './member-views.js';
 import { Rebalancer } from './rebalancer.js';
 import type { FirstRegistry } from '../registry/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
+import { BetterLeader } from './better-leader.js';
 import { CoalescedTask } from './coalesced-task.js';
+import type { Links } from './links.js';
 import { PlacedAutopilot } from './placed-autopilot.js';
 import { RecentIndex } from './recent-index.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
@@ -26,6 +28,7 @@ export interface AutopilotDeps {
   readonly log: Log;
   readonly loop: Shards;
   readonly registry: RegistryStore;
+  readonly links: Links;
   /** The state of a node in gossip; undefined if gossip is off or does not know it. */
   readonly gossipStateOf: (nodeId: number) => string | undefined;
   /** How this node's row should change, given its present content. */
@@ -57,6 +60,7 @@ export class Autopilot {
   readonly #keepers = new Map<number, ShardAutopilot>();
   readonly #placed = new Map<Replica, PlacedAutopilot>();
   readonly #recentIndex = new RecentIndex();
+  readonly #betterLeader: BetterLeader;
   readonly #registryTask: CoalescedTask;
   readonly #ownRow: CoalescedTask;
   readonly #rebalancer: Rebalancer;
@@ -66,6 +70,7 @@ export class Autopilot {
     this.#deps = deps;
     this.#options = options;
     this.#all = new AllShards(deps.loop, options);
+    this.#betterLeader = new BetterLeader({ ...deps, recentIndex: this.#recentIndex });
     this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
     this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
     const leads = (): boolean => this.#all.leadsSystem;
@@ -97,6 +102,7 @@ export class Autopilot {
       this.#registryTask,
       this.#ownRow,
       this.#rebalancer,
+      this.#deps.links,
       ...this.#keepers.values(),
       ...this.#placed.values(),
     ];
@@ -119,6 +125,7 @@ export class Autopilot {
       this.#recentIndex.look(replica.raw);
       handOverIfUnfit(replica, nodes, this.#recentIndex.of(replica.raw));
     }
+    this.#betterLeader.look(this.#deps.loop.all, this.#deps.registry.local());
     for (const keeper of this.#keepers.values()) keeper.look();
     this.#lookAtPlaced();
     this.#registryTask.ask();

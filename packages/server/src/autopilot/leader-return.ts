@@ -3,7 +3,7 @@
  * planned. That node asks for it, because only it knows whether it is stopping, and whether it has applied its log.
  * Writes wait during the transfer, and do not fail.
  */
-import { isJoint } from '../shard/configuration/membership.js';
+import { isJoint, membersOf } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import type { Placement } from '../registry/placement.js';
 import { passBarrier } from '../shard/shard-requests.js';
@@ -57,8 +57,9 @@ export class LeaderReturn {
   }
 
   async #ask(): Promise<void> {
-    const { loop, registry } = this.#deps;
-    const { raw, shard } = this.#replica;
+    const { links, loop, registry } = this.#deps;
+    const { leader, raw, shard } = this.#replica;
+    if (leader === undefined || (await links.isBehind(leader, membersOf(raw.confState())))) return;
     // With outdated rows, two nodes could each believe that they are first.
     const { placement } = await registry.read(true);
     if (!this.#shouldLead(placement)) return;

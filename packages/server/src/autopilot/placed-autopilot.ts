@@ -20,6 +20,7 @@ import { passBarrier } from '../shard/shard-requests.js';
 import type { Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { LeaderReturn } from './leader-return.js';
+import type { Links } from './links.js';
 import { memberViews } from './member-views.js';
 import { isSettled, planMove, reportMembers } from './plan-move.js';
 import type { MembershipStep } from './plan-step.js';
@@ -31,6 +32,7 @@ export interface PlacedAutopilotDeps {
   readonly log: Log;
   readonly loop: Shards;
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'replaceShard'>;
+  readonly links: Pick<Links, 'isBehind'>;
   readonly recentIndex: Pick<RecentIndex, 'of'>;
   readonly fail: (error: unknown) => void;
 }

@@ -133,6 +133,7 @@ export class RunningNodeInfo implements NodeInfo {
       gossipHealthScore: sockets?.gossip?.healthScore,
       gossipKeys: sockets?.gossip?.keys?.view,
       awaited: lifecycle.state === 'forming' ? away : undefined,
+      ...this.#deps.membership.links.report,
       isNoSpace: isNodeFull(this.#deps),
       isMemoryFull: budget.isMemoryFull || undefined,
       hasReserve: isNodeFull(this.#deps) ? hasReserve(this.#deps) : undefined,

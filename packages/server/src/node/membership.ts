@@ -5,6 +5,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import { membersUnwritten } from '../cluster/member-errors.js';
 import { Autopilot } from '../autopilot/autopilot.js';
+import { Links, type LinksDeps } from '../autopilot/links.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
 import { gossipCall } from '../membership/calls/call-table.js';
@@ -37,6 +38,7 @@ export interface NodeMembershipDeps
     'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets' | 'storage'
   > {
   readonly members: () => Promise<readonly ClusterMember[]>;
+  readonly askLinks: LinksDeps['askLinks'];
   /** Whether this node can tell if rights are on. */
   readonly knowsRights: () => boolean;
   /** What this node's row should say about its disk and memory and its readiness. */
@@ -47,6 +49,7 @@ export class NodeMembership {
   readonly directory: NodeDirectory;
   readonly registry: RegistryStore;
   readonly peers: NodePeers;
+  readonly links: Links;
   /** Asks other nodes about unknown ones. */
   readonly inquiry: NodeInquiry;
   readonly gossipKeys: NodeGossipKeys;
@@ -86,8 +89,11 @@ export class NodeMembership {
     });
     // Nodes can join only when there is a registry, so none of them sees a cluster that is not closed yet.
     const missingRegistry = () => (deps.knowsRights() ? registryToMake(deps, this.peers.rows()) : undefined);
+    const isConnected = (id: number) => ports.transport?.isConnected(id) === true;
+    const connected = () => [...directory.peers().keys()].filter(isConnected);
+    this.links = new Links({ ...env, loop, connected, askLinks: deps.askLinks, fail }, { nodeId, electionTimeoutMs });
     this.#autopilot = new Autopilot(
-      { ...env, loop, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
+      { ...env, loop, registry, links: this.links, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
       { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs },
     );
     const named = () => namedPeers({ ...env, gossip }, { clusterId, targets });
@@ -97,7 +103,6 @@ export class NodeMembership {
     );
     const { inquiry } = this;
     const hasLeader = () => loop.shard(SYSTEM_SHARD)?.leader !== undefined;
-    const isConnected = (id: number) => ports.transport?.isConnected(id) === true;
     this.#gossipRejoin =
       gossip &&
       new GossipRejoin(

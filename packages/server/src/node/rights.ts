@@ -18,7 +18,7 @@ import type { NodeParts } from './node-parts.js';
 
 export interface NodeRightsDeps
   extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'lifecycle' | 'loop' | 'options' | 'rootPassword' | 'sockets'> {
-  readonly membership: Pick<NodeMembership, 'registry'>;
+  readonly membership: Pick<NodeMembership, 'links' | 'registry'>;
   readonly cluster: ClusterParts;
 }
 
@@ -44,6 +44,7 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
     first,
     fail: deps.lifecycle.fail,
     hasLevel,
+    isCutOff: () => deps.membership.links.isCutOff,
     requireLevel: async () => {
       await requireKeyspaceLevel(cluster, 0, 'users and rights');
       if (await waitUntil(env.clock, env.clock.nowMs() + options.requestTimeoutMs, hasLevel)) return;

@@ -4,6 +4,8 @@
  */
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
+import type { LinkReport } from '../autopilot/links.js';
+import { fetchLinks } from '../cluster/health/fetch-stats.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { BackupSchedule } from '../recovery/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
@@ -102,7 +104,10 @@ export function createNode(
   const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: opened.storage.space };
   const members = async () => (await cluster.members()).members;
   const ownState: DiskGuard['ownChange'] = (row) => ({ ...diskGuard.ownChange(row), ...repairWait.ownChange() });
-  const membership = new NodeMembership({ ...parts, members, ownState, knowsRights: () => rights.local().isKnown });
+  const askLinks = (nodeId: number, timeoutMs: number): Promise<LinkReport | undefined> =>
+    fetchLinks(forCluster, nodeId, timeoutMs);
+  const knowsRights = (): boolean => rights.local().isKnown;
+  const membership = new NodeMembership({ ...parts, members, askLinks, ownState, knowsRights });
   const { directory, registry, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);

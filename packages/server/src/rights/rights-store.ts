@@ -39,6 +39,8 @@ export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, Conf
   readonly hasLevel: () => boolean;
   /** Rejects, with advice, unless they have it, and the cluster has a registry. */
   readonly requireLevel: () => Promise<void>;
+  /** Whether no majority has confirmed this node's copy of the system shard for a long time. */
+  readonly isCutOff: () => boolean;
   readonly fail: (error: unknown) => void;
 }
 
@@ -124,8 +126,9 @@ export class RightsStore {
     return this.#local.isFresh();
   }
 
-  /** Rejects with UNAVAILABLE if the time is over first. */
+  /** Rejects with UNAVAILABLE if the time is over first. A node that is cut off does not keep its callers from others. */
   async whenFresh(timeoutMs: number): Promise<void> {
+    if (this.local().isKnown && !this.isFresh() && this.#deps.isCutOff()) throw this.#outdated();
     if (!(await this.#local.until(() => this.isFresh(), timeoutMs))) throw this.#outdated();
   }
 

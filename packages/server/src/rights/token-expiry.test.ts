@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, get } from 'node:http';
 import { test } from 'node:test';
-import { messagesOf } from '../testing/warnings.js';
 import { setTimeout } from 'node:timers/promises';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { startNode } from '../node/start.js';
+import { messagesOf } from '../testing/warnings.js';
 import { cheapScrypt } from './passwords.js';
 
 const HOUR_MS = 3_600_000;

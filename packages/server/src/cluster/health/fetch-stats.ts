@@ -1,4 +1,5 @@
 /** Asks a member for its stats, and checks that the right node answers. */
+import type { LinkReport } from '../../autopilot/links.js';
 import { NetworkError } from '../../env/network.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { healthCall, historyCall, type NodeIdentity } from '../../membership/calls/call-table.js';
@@ -26,6 +27,18 @@ export async function fetchStats(
     if (error instanceof PeerCallError) return noAnswerOf(error);
     return { error: error instanceof Error ? error.message : String(error) };
   }
+}
+
+/** Undefined if the node does not answer, or its version reports no links. */
+export async function fetchLinks(
+  parts: Pick<ClusterParts, 'self' | 'peers'>,
+  nodeId: number,
+  timeoutMs: number,
+): Promise<LinkReport | undefined> {
+  const answer = await fetchStats(parts, { nodeId, incarnation: '' }, timeoutMs);
+  if (!('stats' in answer)) return undefined;
+  const { connected, isCutOff = false } = answer.stats;
+  return connected && { connected, isCutOff };
 }
 
 /** Always resolves, after `timeoutMs` at the latest. */

@@ -42,6 +42,8 @@ const stats: Example = {
     gossipHealthScore: 0,
     gossipKeys: { generation: 0, keys: [fingerprint] },
     awaited: [{ nodeId: 2, obstacle: '' }],
+    connected: [3],
+    isCutOff: false,
     isNoSpace: false,
     dataDir: 'data',
     warnings: ['the disk is slow'],
@@ -52,6 +54,7 @@ const stats: Example = {
       (name) => [name, undefined],
     ),
   ),
+  optional: ['connected', 'isCutOff'],
   refused: [{ nodeId: 0 }, { appliedIndex: -1 }, { lastIndex: 2 ** 53 }],
 };
 

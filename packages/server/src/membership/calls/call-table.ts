@@ -242,6 +242,10 @@ const stats = {
   gossipKeys: orElse(object(ringView), undefined),
   /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
   awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
+  /** The other nodes that it has a connection to; undefined if the node has an older version. */
+  connected: optional(list(count(1))),
+  /** No majority has confirmed its copy of the system shard for a long time. */
+  isCutOff: optional(boolean),
   /** Its disk or memory is full; undefined if the node has an older version. */
   isNoSpace: orElse(boolean, undefined),
   isMemoryFull: optional(boolean),
