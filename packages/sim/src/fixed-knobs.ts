@@ -35,9 +35,9 @@ function readNames<Name extends string>(option: string, value: unknown, known: r
 /** Some or all knobs, as JSON. `option` is their source, for errors. */
 export function readKnobs(option: string, text: string | undefined): FixedKnobs {
   if (text === undefined) return {};
-  // Every seed has all knobs but these two.
+  // Every seed has all knobs but these four.
   const examples: ReadonlyMap<string, unknown> = new Map(
-    Object.entries(drawKnobs(1, { fillings: 1, shortage: 'keys' })),
+    Object.entries(drawKnobs(1, { fillings: 1, shortage: 'keys', incidents: 1, incident: 'clones' })),
   );
   const entries = Object.entries(readObject(option, text)).map(([name, value]): [string, unknown] => {
     if (!examples.has(name)) throw optionError(option, name, `the knobs ${[...examples.keys()].join(', ')}`);

@@ -1,4 +1,5 @@
 /** Allowed values for fixed knobs: those with which a cluster can start and a run can end. */
+import { incidentNames } from './incidents/incident-knobs.js';
 import type { Knobs } from './knobs.js';
 import { foundings, gossipPresets, wantedVotersDrawn } from './membership/draw-founding.js';
 import { shortages } from './room/room-knobs.js';
@@ -49,6 +50,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   rightsEveryMs: whole(0, MINUTES_MS),
   operatorActions: whole(0, 10_000),
   fillings: whole(0, 100),
+  incidents: whole(0, 100),
   queueWorkers: whole(0, 32),
   claimingPrograms: whole(0, 32),
   replacements: whole(0, 100),
@@ -82,6 +84,7 @@ const choices: ReadonlyMap<string, readonly (string | number)[]> = new Map<strin
   ['gossipPreset', gossipPresets],
   ['wantedVoters', wantedVotersDrawn],
   ['shortage', shortages],
+  ['incident', incidentNames],
   ['shards', [0, 1, 2, 4, 8]],
   ['targetShards', [0, 2, 4, 8, 16]],
 ]);

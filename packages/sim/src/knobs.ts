@@ -6,6 +6,7 @@ import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { dealFailpoints, needsSegments, needsSnapshots } from './faults/failpoint-deal.js';
 import { dealSureFaults, type SureFault } from './faults/required-faults.js';
+import type { IncidentName } from './incidents/incident-knobs.js';
 import {
   drawFounding,
   type FoundingKnobs,
@@ -152,6 +153,10 @@ export interface Knobs extends FoundingKnobs {
   readonly fillings?: number;
   /** What the operator fills each time; if absent, the seed chooses. */
   readonly shortage?: Shortage;
+  /** If above 0, the run is of another kind: its operator meets this many incidents. Never drawn. */
+  readonly incidents?: number;
+  /** The incident of each time; if absent, the seed chooses. */
+  readonly incident?: IncidentName;
   /** How many of the programs with recipes let the server choose their jobs. Never drawn. */
   readonly claimingPrograms: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */

@@ -1,4 +1,5 @@
 /** Prints the results: failed seeds with their last log lines, and totals. */
+import { dealtIncidents } from './incidents/incidents.js';
 import { faultKinds } from './knobs.js';
 import { membershipKinds } from './membership/draw-change.js';
 import { operatorActions } from './operator/operator.js';
@@ -125,7 +126,9 @@ export class Totals {
   missing(): readonly string[] {
     const actions =
       this.#runsOf('operator') < SEEDS_FOR_ALL ? [] : operatorActions.map((action) => `operator: ${action}`);
-    const notTaken = actions.filter((action) => this.#faults.count(action) === 0);
+    const incidents =
+      this.#runsOf('incidents') < SEEDS_FOR_ALL ? [] : dealtIncidents.map((name) => `incident: ${name}`);
+    const notTaken = [...actions, ...incidents].filter((action) => this.#faults.count(action) === 0);
     if (Math.max(this.#runsOf('usual'), this.#runsOf('keyspaces')) < SEEDS_FOR_ALL) return notTaken;
     const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);
     const ofKeyspaces = this.#runsOf('keyspaces') === 0 ? [] : KEYSPACE_FAULTS;

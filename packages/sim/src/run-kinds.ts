@@ -1,4 +1,5 @@
 /** The kinds of simulated run: which knobs select each, which seeds make it, and the class that runs it. */
+import { incidentKnobs } from './incidents/incident-knobs.js';
 import { KEYSPACE_SEEDS, keyspaceKnobs } from './keyspaces/keyspace-knobs.js';
 import { KeyspaceRun } from './keyspaces/keyspace-run.js';
 import type { FixedKnobs } from './knobs.js';
@@ -33,6 +34,7 @@ export const runKinds = [
   { name: 'splits', knobs: splitKnobs, seeds: { oneIn: 3, remainder: 2 }, Run: SplitRun },
   { name: 'operator', knobs: operatorKnobs, seeds: { oneIn: 5, remainder: 3 }, Run: OperatorRun },
   { name: 'room', knobs: roomKnobs, seeds: { oneIn: 5, remainder: 1 }, Run: OperatorRun },
+  { name: 'incidents', knobs: incidentKnobs, seeds: { oneIn: 5, remainder: 4 }, Run: OperatorRun },
 ] as const satisfies readonly RunKind[];
 
 type KnownKind = (typeof runKinds)[number];

@@ -9,7 +9,7 @@ import type { Knobs } from './knobs.js';
 import { APP_TOKEN, type ClientHost } from './api-clients/client-host.js';
 import { AddressBook } from './machine/address-book.js';
 import { loggedNetwork } from './machine/logged-network.js';
-import { Machine, type MachineEvents } from './machine/machine.js';
+import { Machine, type MachineDeps, type MachineEvents } from './machine/machine.js';
 import { Processor } from './machine/processor.js';
 import { stream } from './world/chance.js';
 import { EventLog } from './world/event-log.js';
@@ -38,6 +38,9 @@ export class SimCluster {
   readonly machines: readonly Machine[];
   /** Processes of clients, by host name. */
   readonly #clientHosts = new Map<string, Processor>();
+  /** Also those of `addMachine`. */
+  readonly #byName = new Map<string, Machine>();
+  readonly #machineDeps: Omit<MachineDeps, 'events'>;
   readonly #seed: number;
   readonly #token: string | undefined;
   readonly #turnMs: number;
@@ -52,17 +55,22 @@ export class SimCluster {
     this.#turnMs = knobs.turnMs;
     this.#founding = knobs.founding;
     this.log = new EventLog({ nowMs: () => queue.nowMs, print });
-    const byName = new Map<string, Machine>();
     const inputOf = (host: string) => {
-      const processor = byName.get(host)?.processor ?? this.#clientHosts.get(host);
+      const processor = this.#byName.get(host)?.processor ?? this.#clientHosts.get(host);
       return processor === undefined ? undefined : (run: () => void) => processor.input(run);
     };
     this.timing = new SimTiming(queue, stream(seed, 'network'), inputOf, knobs);
     this.network = new MemoryNetwork(this.timing);
+    this.#machineDeps = { seed, knobs, queue, network: this.network, addresses: this.addresses };
+    this.machines = Array.from({ length: knobs.nodes }, () => this.addMachine(events));
+  }
+
+  /** One more machine on the network. It is not among `machines`, so no client or checker chooses it. */
+  addMachine(events: ClusterEvents): Machine {
     const log = (who: string, what: string): void => this.log.add(who, what);
-    const deps = { seed, knobs, queue, network: this.network, addresses: this.addresses, events: { ...events, log } };
-    this.machines = Array.from({ length: knobs.nodes }, (_, i) => new Machine(i + 1, deps));
-    for (const machine of this.machines) byName.set(machine.name, machine);
+    const machine = new Machine(this.#byName.size + 1, { ...this.#machineDeps, events: { ...events, log } });
+    this.#byName.set(machine.name, machine);
+    return machine;
   }
 
   start(): void {
@@ -153,7 +161,7 @@ export class SimCluster {
 
   /** The end of the run. */
   abandon(): void {
-    for (const machine of this.machines) machine.abandon();
+    for (const machine of this.#byName.values()) machine.abandon();
     for (const processor of this.#clientHosts.values()) processor.end();
   }
 }

@@ -10,6 +10,9 @@ import type { Processor } from './processor.js';
 /** Share of calls that take ten times as long. */
 const SPIKE_PROBABILITY = 0.01;
 
+/** Longer than any run. */
+const HUNG_MS = 1e9;
+
 /** Calls that will fail, or that trigger something else. */
 export interface PlannedFailure {
   /** Kinds of calls; all if empty. */
@@ -46,6 +49,15 @@ export class DiskLatency {
 
   fail(failure: PlannedFailure): void {
     this.#failures.push(failure);
+  }
+
+  /** No further call ends, until `clear`. */
+  hang(): void {
+    this.stalledUntilMs = HUNG_MS;
+  }
+
+  get isHung(): boolean {
+    return this.stalledUntilMs === HUNG_MS;
   }
 
   /** No more problems from now on. */

@@ -18,7 +18,10 @@ import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
-import { MemoryStoreDisk } from '@kvorum/server/internal/storage/stores/memory-revision-store.js';
+import {
+  MemoryStoreDisk,
+  type MemoryStoreSteps,
+} from '@kvorum/server/internal/storage/stores/memory-revision-store.js';
 import type { StoreKind } from '@kvorum/server/internal/storage/revision-store.js';
 import { serveClients } from '../api-clients/client-port.js';
 import type { Knobs } from '../knobs.js';
@@ -77,6 +80,13 @@ export interface AppendPlace {
   readonly path: string;
   readonly position: number;
   readonly length: number;
+}
+
+/** A machine's disk as a power failure at one moment would have left it. */
+export interface DiskSnapshot {
+  readonly atMs: number;
+  readonly disk: MemoryDisk;
+  readonly stores: MemoryStoreDisk;
 }
 
 const APPENDS_KEPT = 32;
@@ -144,7 +154,7 @@ export class Machine {
     this.#random = stream(deps.seed, this.name);
     this.pace = { rate: 1, turnMsMax: deps.knobs.turnMs, lookMsMax: 0, wallOffsetMs: 0 };
     this.diskLatency = new DiskLatency(deps.queue, stream(deps.seed, `${this.name} disk`), deps.knobs.diskMs);
-    this.#stores = this.#newStores();
+    this.#stores = new MemoryStoreDisk(this.#storeSteps());
     this.misreader = new Misreader((index) => this.#logLine(`carries out entry ${index} wrongly`));
   }
 
@@ -236,6 +246,20 @@ export class Machine {
     for (const [fate, count] of Object.entries<number>(tally)) this.#deps.events.onCut(fate, count);
   }
 
+  /** The process goes on. */
+  snapshot(random: Random): DiskSnapshot {
+    return { atMs: this.#deps.queue.nowMs, disk: this.disk.cut(random), stores: this.#stores.cut(random) };
+  }
+
+  /** Ends the process, and replaces the disk. The snapshot may be of another machine. */
+  putBack({ disk, stores }: DiskSnapshot): void {
+    this.#logLine('disk put back');
+    this.#endProcess();
+    this.disk = disk.copy();
+    this.#stores = stores.cut(this.#random, this.#storeSteps());
+    this.appends = [];
+  }
+
   /** The end of the run. */
   abandon(): void {
     this.#endProcess();
@@ -267,7 +291,7 @@ export class Machine {
     this.#logLine('wiped');
     this.#endProcess();
     this.disk = new MemoryDisk();
-    this.#stores = this.#newStores();
+    this.#stores = new MemoryStoreDisk(this.#storeSteps());
     this.appends = [];
     this.isWiped = true;
     this.#directories += 1;
@@ -391,14 +415,14 @@ export class Machine {
     this.#deps.network.stopHost(this.name);
   }
 
-  #newStores(): MemoryStoreDisk {
+  #storeSteps(): MemoryStoreSteps {
     const step = (name: string) => (): Promise<void> => {
       const { processor } = this;
       return processor === undefined
         ? new Promise(() => {})
         : this.diskLatency.pass(processor, name, 'store', (what) => this.#logLine(what));
     };
-    return new MemoryStoreDisk({ commit: step('storeCommit'), flush: step('storeFlush') });
+    return { commit: step('storeCommit'), flush: step('storeFlush') };
   }
 
   get #isManaged(): boolean {

@@ -25,7 +25,7 @@ export interface MachineNow {
 export function nodeOptionsOf(machine: MachineNow, knobs: Knobs): StartOptions {
   return {
     ...(hasPeers(knobs) ? staticOptions(machine, knobs) : managedOptions(machine, knobs)),
-    zone: knobs.zones === 0 ? undefined : `zone-${machine.id % knobs.zones}`,
+    zone: zoneOf(machine, knobs),
     dataDir: '/data',
     clientAddress: 'off',
     advertiseClientAddress: knobs.apiClients > 0 ? `${machine.name}:${CLIENT_PORT}` : undefined,
@@ -42,6 +42,10 @@ export function nodeOptionsOf(machine: MachineNow, knobs: Knobs): StartOptions {
     logWindowBytes: knobs.logWindowBytes,
     maxInflightMessages: knobs.maxInflightMessages,
   };
+}
+
+export function zoneOf({ id }: Pick<MachineNow, 'id'>, { zones }: Pick<Knobs, 'zones'>): string | undefined {
+  return zones === 0 ? undefined : `zone-${id % zones}`;
 }
 
 /** The first voters. A cluster that manages its own membership starts with the node that creates it. */

@@ -1,4 +1,5 @@
 /** The knobs of a run with an operator, and the cluster with which it begins. */
+import { withIncidentKnobs } from '../incidents/incident-knobs.js';
 import { definedOf, drawKnobs, type FixedKnobs, type Knobs } from '../knobs.js';
 import { withRoomKnobs } from '../room/room-knobs.js';
 import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
@@ -30,16 +31,17 @@ export function drawOperatorKnobs(seed: number, fixed: FixedKnobs): Knobs {
     deadNodeGraceMs: chance(random, 0.3) ? 100 * WAIT_MS_MAX : Math.round(spread(random, 2000, 20_000)),
     ...{ quietAfterTicks: integerIn(random, 1, 20), compareMs: 10_000, storeCheckMs: 0, thinkMs: 500 },
     ...{ faults: [], sureFaults: [], failpoints: [], splitProbability: 0, datagramLoss: 0, apiClients: 0 },
+    ...definedOf(fixed.incidents ? withIncidentKnobs(seed, fixed) : {}),
     ...definedOf(fixed.fillings ? withRoomKnobs(seed, fixed) : fixed),
   };
 }
 
-export function drawLayout(seed: number, { nodes, shards, fillings }: Knobs): Layout {
+export function drawLayout(seed: number, { nodes, shards, fillings, incidents }: Knobs): Layout {
   if (fillings) return { firstNodes: nodes, hasRights: false, voters: 'auto', keyspaces: [] };
   const random = stream(seed, 'layout');
   const firstNodes = Math.min(nodes, pick(random, [3, 3, 3, 4, 5, 5, 6]));
   const replicas = firstNodes >= 5 ? pick(random, [3, 5, 5]) : 3;
-  const small = chance(random, 0.15) ? [{ name: 'small', replicas: integerIn(random, 1, 2) }] : [];
+  const small = chance(random, 0.15) && !incidents ? [{ name: 'small', replicas: integerIn(random, 1, 2) }] : [];
   const keyspaces = [{ name: 'orders', replicas, ...(shards > 0 && { shards }) }, ...small];
   return { firstNodes, hasRights: chance(random, 0.4), voters: chance(random, 0.3) ? 3 : 'auto', keyspaces };
 }

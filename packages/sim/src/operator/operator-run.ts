@@ -3,10 +3,8 @@
  * majority, and the cluster must settle.
  */
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
-import { Majorities } from '../checkers/majorities.js';
-import { InsideChecks } from '../inside-checks.js';
+import { runIncidents } from '../incidents/incidents.js';
 import { tagIn } from '../keyspaces/one-slot.js';
-import { ShardObserver } from '../keyspaces/shard-observer.js';
 import { unplaced } from '../keyspaces/unplaced.js';
 import type { Knobs } from '../knobs.js';
 import { type AtNode, NodeCalls } from '../rights/node-calls.js';
@@ -18,6 +16,7 @@ import { codeOf, textOf } from '../words.js';
 import { spread, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import { Operator } from './operator.js';
+import { OperatorChecks } from './operator-checks.js';
 import { drawLayout, drawOperatorKnobs, type Layout, RESERVE_BYTES, WAIT_MS_MAX } from './operator-knobs.js';
 import { Signals, warningsOf } from './signals.js';
 import { Writes } from './writes.js';
@@ -36,12 +35,10 @@ export class OperatorRun {
   readonly #signals: Signals;
   readonly #writes: Writes;
   readonly #operator: Operator;
-  readonly #observer: ShardObserver;
+  readonly #checks: OperatorChecks;
   readonly #faults = new Tally();
   readonly #counts = new Tally();
-  readonly #majorities = new Majorities();
   readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
-  readonly #checks = new InsideChecks(this.#violate);
 
   constructor(seed: number, options: RunOptions) {
     const knobs = drawOperatorKnobs(seed, options.fixed ?? {});
@@ -58,7 +55,7 @@ export class OperatorRun {
     this.#calls = new NodeCalls({ cluster, violate, random: stream(seed, 'calls') });
     this.#signals = new Signals(this.#calls, cluster.queue, this.#script);
     this.#writes = new Writes(this.#calls);
-    this.#observer = new ShardObserver({ counts: this.#counts, violate, onRegistry: ignore, onSealed: ignore });
+    this.#checks = new OperatorChecks(cluster, this.#counts, violate);
     this.#operator = new Operator({
       ...{ cluster, knobs, layout, calls: this.#calls, signals: this.#signals, faults: this.#faults },
       ...{ random: stream(seed, 'operator'), checkServing: () => this.#checkServing() },
@@ -67,7 +64,8 @@ export class OperatorRun {
 
   async run(): Promise<RunReport> {
     const script = this.#script;
-    const limitMs = (this.#knobs.operatorActions + 4 * (this.#knobs.fillings ?? 0) + 4) * WAIT_MS_MAX;
+    const { operatorActions, fillings = 0, incidents = 0 } = this.#knobs;
+    const limitMs = (operatorActions + 4 * fillings + 6 * incidents + 4) * WAIT_MS_MAX;
     await script.runBeside(() => this.#steps(), limitMs, 'the signals allow too few actions');
     this.#calls.isStopped = true;
     this.#cluster.abandon();
@@ -83,8 +81,9 @@ export class OperatorRun {
     await this.#begin();
     void writes.keepWriting(stream(this.#seed, 'writes'), this.#knobs.thinkMs);
     await this.#fill();
-    await Promise.all([this.#operator.run(), this.#split()]);
-    await this.#signals.reach('the cluster settles', () => this.#unsettled());
+    await this.#meetIncidents();
+    await Promise.all([this.#operator.actUntil(this.#knobs.operatorActions), this.#split()]);
+    await this.#settle();
     const onLost = (message: string): void => this.#violate('acknowledged writes', message);
     for (const place of writes.places) await this.#signals.reach('shards serve', () => writes.check(place, onLost));
   }
@@ -113,8 +112,21 @@ export class OperatorRun {
   #fill(): Promise<void> {
     const [cluster, script, calls, signals] = [this.#cluster, this.#script, this.#calls, this.#signals];
     const deps = { cluster, script, calls, signals, counts: this.#counts, faults: this.#faults };
-    const settle = () => signals.reach('the cluster settles', () => this.#unsettled());
-    return runFillings({ ...deps, random: stream(this.#seed, 'fillings') }, this.#knobs, settle);
+    return runFillings({ ...deps, random: stream(this.#seed, 'fillings') }, this.#knobs, () => this.#settle());
+  }
+
+  #meetIncidents(): Promise<void> {
+    const deps = {
+      ...{ cluster: this.#cluster, knobs: this.#knobs, script: this.#script, calls: this.#calls },
+      ...{ signals: this.#signals, writes: this.#writes, operator: this.#operator, checks: this.#checks },
+      ...{ random: stream(this.#seed, 'incidents'), counts: this.#counts, faults: this.#faults },
+    };
+    return runIncidents({ ...deps, settle: () => this.#settle() });
+  }
+
+  async #settle(): Promise<void> {
+    await this.#signals.reach('the cluster settles', () => this.#unsettled());
+    this.#checks.resume();
   }
 
   /** Doubles the shards now and then, whatever the operator does. */
@@ -137,8 +149,9 @@ export class OperatorRun {
   /** In the end, the cluster survives as many failures as its voters and replicas allow. */
   async #unsettled(): Promise<string | undefined> {
     const { members } = this.#operator;
-    await this.#operator.removeLostNodes();
-    const why = unplaced(this.#observer.registry, members) ?? (await this.#signals.whyNotReady(members));
+    // After a rollback, a node that is starting may have joined under an id that its machine does not show yet.
+    if (!this.#checks.isPaused || members.every(({ isUp }) => isUp)) await this.#operator.removeLostNodes();
+    const why = unplaced(this.#checks.registry, members) ?? (await this.#signals.whyNotReady(members));
     if (why !== undefined) return why;
     const health = await this.#signals.health();
     const { keyspaces, voters } = this.#layout;
@@ -155,16 +168,8 @@ export class OperatorRun {
 
   #lookEvery(): void {
     const { machines, queue } = this.#cluster;
-    for (const machine of machines) {
-      this.#checks.look(machine);
-      machine.noteFormed();
-      for (const { shard, raw, machine: state } of machine.shards?.all ?? [])
-        this.#majorities.applied(shard, state?.appliedIndex ?? 0, raw.confState());
-    }
-    this.#observer.look();
-    const running = machines.filter(({ shards }) => shards).map(({ nodeId }) => nodeId);
-    const lost = this.#majorities.lost(running, (shard) => this.#observer.shards.newest(shard)?.isSealed === true);
-    if (lost !== undefined) this.#violate('majorities', lost);
+    for (const machine of machines) machine.noteFormed();
+    this.#checks.look();
     queue.after(LOOK_EVERY_MS, () => this.#lookEvery());
   }
 
@@ -174,13 +179,14 @@ export class OperatorRun {
       // A node that was replaced while it was away ends, and joins as a new one when it is started again.
       onFailed: (machine, error) => {
         const kind = error instanceof NodeFailedError ? error.kind : codeOf(error);
-        if (kind !== 'removed') this.#violate('nodes run', `${machine.name} ended: ${kind}: ${textOf(error)}`);
+        const isExpected = kind === 'removed' || (kind === 'corrupt' && this.#checks.isPaused);
+        if (!isExpected) this.#violate('nodes run', `${machine.name} ended: ${kind}: ${textOf(error)}`);
         this.#cluster.queue.after(RESTART_MS, () => this.#operator.members.includes(machine) && machine.start());
       },
       onRole: (machine, shard, role, term) => {
         if (role === 'leader') this.#checks.leads(machine, shard, term);
       },
-      onReplica: (machine, replica, isAdded) => this.#observer[isAdded ? 'added' : 'removed'](machine, replica),
+      onReplica: (machine, replica, isAdded) => this.#checks.onReplica(machine, replica, isAdded),
     };
   }
 }

@@ -39,6 +39,7 @@ export class Operator {
   /** Every shard had three sound replicas and room for them, so `/readyz` is enough. */
   #trustsReady = false;
   #full: Machine | undefined;
+  #actions = 0;
   readonly #deps: OperatorDeps;
 
   constructor(deps: OperatorDeps) {
@@ -46,9 +47,10 @@ export class Operator {
     this.members = deps.cluster.machines.slice(0, deps.layout.firstNodes);
   }
 
-  async run(): Promise<void> {
+  /** Acts until it has taken this many actions in the whole run. Then all nodes must become ready. */
+  async actUntil(actions: number): Promise<void> {
     const { faults, knobs, random, signals } = this.#deps;
-    for (let done = 0; done < knobs.operatorActions; ) {
+    while (this.#actions < actions) {
       if (chance(random, 0.4)) this.#freeDisk();
       if (!this.#trustsReady && this.#full === undefined) {
         const health = await signals.health();
@@ -57,7 +59,7 @@ export class Operator {
       const action = pick(random, MENU);
       if (!(await this.#try(action))) continue;
       faults.add(`operator: ${action}`);
-      done += 1;
+      this.#actions += 1;
     }
     this.#freeDisk();
     await signals.reach('nodes become ready', async () => {

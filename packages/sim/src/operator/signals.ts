@@ -30,8 +30,8 @@ export class Signals {
   }
 
   /** Undefined if the node that was asked gave no answer. */
-  async health(): Promise<ClusterHealth | undefined> {
-    return (await this.#calls.call('health', ({ node }) => node.cluster.health())).value;
+  async health(at?: Machine): Promise<ClusterHealth | undefined> {
+    return (await this.#calls.call('health', ({ node }) => node.cluster.health(), at)).value;
   }
 
   async whyNotReady(machines: readonly Machine[]): Promise<string | undefined> {
@@ -41,10 +41,12 @@ export class Signals {
     return answers.find(({ problem }) => problem !== undefined)?.problem;
   }
 
-  async whyNotStop(machines: readonly Machine[], erase: boolean): Promise<string | undefined> {
+  async whyNotStop(machines: readonly Machine[], erase: boolean, at?: Machine): Promise<string | undefined> {
     const nodes = machines.map(({ nodeId }) => nodeId);
-    const { value, problem } = await this.#calls.call(`can-stop ${nodes.join(' ')}`, ({ node }) =>
-      node.cluster.canStop({ nodes, erase }),
+    const { value, problem } = await this.#calls.call(
+      `can-stop ${nodes.join(' ')}`,
+      ({ node }) => node.cluster.canStop({ nodes, erase }),
+      at,
     );
     return value?.canStop === false ? value.summary : problem;
   }

@@ -1,6 +1,11 @@
 /** Writes of new keys to every shard. Each one that was acknowledged must be there in the end. */
+import { slotOf } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { NodeCalls } from '../rights/node-calls.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
+import type { Registry } from '@kvorum/server/internal/registry/registry.js';
+import { ROOT } from '@kvorum/server/internal/rights/rights.js';
+import type { Machine } from '../machine/machine.js';
+import type { Answered, AtNode, NodeCalls } from '../rights/node-calls.js';
 import { pick } from '../world/chance.js';
 
 /** The keys with this prefix are in one shard. */
@@ -9,10 +14,18 @@ export interface Place {
   readonly prefix: string;
 }
 
+export interface Write {
+  readonly place: Place;
+  readonly key: string;
+  readonly answeredMs: number;
+}
+
 export class Writes {
   sent = 0;
+  /** Stops `keepWriting` for a while. */
+  isPaused = false;
   readonly places: Place[] = [];
-  readonly acknowledged: { readonly place: Place; readonly key: string }[] = [];
+  acknowledged: Write[] = [];
   readonly #calls: NodeCalls;
 
   constructor(calls: NodeCalls) {
@@ -23,20 +36,34 @@ export class Writes {
   async keepWriting(random: Random, everyMs: number): Promise<never> {
     for (;;) {
       await this.#calls.sleep(everyMs);
-      void this.write(pick(random, this.places));
+      if (!this.isPaused) void this.write(pick(random, this.places));
     }
   }
 
   /** Resolves with the problem, if any. */
   async write(place: Place): Promise<string | undefined> {
-    this.sent += 1;
-    const key = `${place.prefix}${this.sent}`;
-    const bytes = Buffer.from(key);
-    const { problem } = await this.#calls.call(`put ${key} in ${place.keyspace}`, ({ node }) =>
-      node.keyspace(place.keyspace).put(bytes, bytes),
-    );
-    if (problem === undefined) this.acknowledged.push({ place, key });
-    return problem;
+    return (await this.#put(place, ({ node }, key) => node.keyspace(place.keyspace).put(key, key))).problem;
+  }
+
+  /** If rights are on, the node must know the newest. */
+  writeAsUser(place: Place, at: Machine): Promise<Answered<unknown>> {
+    const put = ({ as, rights }: AtNode, key: Uint8Array) => {
+      const { isEnabled, users } = rights.local();
+      const caller = isEnabled ? { userId: users.get(ROOT)?.id ?? 0 } : 'anonymous';
+      return as(caller, place.keyspace).put(key, key);
+    };
+    return this.#put(place, put, at);
+  }
+
+  /** The writes that were acknowledged since then may be missing in the end. */
+  forget(sinceMs: number): void {
+    this.acknowledged = this.acknowledged.filter(({ answeredMs }) => answeredMs < sinceMs);
+  }
+
+  shardOf({ keyspace, prefix }: Place, { placement }: Registry): number {
+    const slot = slotOf(Buffer.from(prefix));
+    const rows = placement.keyspaces.get(keyspace)?.shards.flatMap((id) => placement.shards.get(id) ?? []);
+    return rows?.find(({ slots: [first, end] }) => first <= slot && slot < end)?.id ?? DEFAULT_SHARD;
   }
 
   /** Calls `onLost` for each acknowledged write that a list lacks. Resolves with the problem, if there is no list. */
@@ -49,5 +76,13 @@ export class Writes {
     });
     if (problem === undefined) for (const key of missing) onLost(`${key} is missing in ${keyspace}`);
     return problem;
+  }
+
+  async #put(place: Place, put: (node: AtNode, key: Uint8Array) => Promise<unknown>, at?: Machine) {
+    this.sent += 1;
+    const key = `${place.prefix}${this.sent}`;
+    const told = await this.#calls.call(`put ${key} in ${place.keyspace}`, (node) => put(node, Buffer.from(key)), at);
+    if (told.problem === undefined) this.acknowledged.push({ place, key, answeredMs: told.answeredMs });
+    return told;
   }
 }

@@ -35,7 +35,7 @@ export interface NodeCallsDeps {
 export interface AtNode {
   readonly node: KvorumNode;
   readonly rights: RightsStore;
-  readonly as: (caller: Caller) => KvService;
+  readonly as: (caller: Caller, keyspace?: string) => KvService;
 }
 
 export class NodeCalls {
@@ -103,8 +103,8 @@ export class NodeCalls {
         if (!(error instanceof KvorumError) && !processor.isDead) violate('typed errors', `${what}: ${textOf(error)}`);
         answer(error instanceof KvorumError ? error.code : 'BUG', undefined, `${what}: ${String(error)}`);
       };
-      const as = (caller: Caller): KvService =>
-        createKv((operation, request, call) => executeOf(node)(operation, request, { ...call, caller }));
+      const as = (caller: Caller, keyspace?: string): KvService =>
+        createKv((operation, request, call) => executeOf(node)(operation, request, { ...call, caller }), keyspace);
       processor.input(() => void work({ node, rights, as }).then((value) => answer('ok', value), fail));
     });
   }

@@ -223,8 +223,8 @@ export class MemoryStoreDisk implements StoreKind {
   }
 
   /** The stores as a power failure now may leave them; the originals continue. */
-  cut(random: Pick<Random, 'float'>): MemoryStoreDisk {
-    const after = new MemoryStoreDisk(this.#steps);
+  cut(random: Pick<Random, 'float'>, steps = this.#steps): MemoryStoreDisk {
+    const after = new MemoryStoreDisk(steps);
     for (const [path, image] of this.#images) after.#images.set(path, image);
     for (const [path, store] of this.#open) after.#images.set(path, store.crash(random));
     return after;

@@ -1,0 +1,12 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runSeed } from '../run-kinds.js';
+import { dealtIncidents } from './incidents.js';
+
+for (const incident of dealtIncidents) {
+  test(`the cluster keeps its guarantees with the incident "${incident}"`, async () => {
+    const { violations, faults } = await runSeed(4, { fixed: { incidents: 1, incident } });
+    assert.deepEqual(violations, []);
+    assert.deepEqual(faults, [[`incident: ${incident}`, 1]]);
+  });
+}

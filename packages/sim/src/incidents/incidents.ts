@@ -1,0 +1,36 @@
+/** Each incident meets a cluster that has settled, and the cluster must settle again after it. */
+import { pick } from '../world/chance.js';
+import { moveNodes, startClones } from './copies.js';
+import { Incident, type IncidentDeps } from './incident.js';
+import { type IncidentName } from './incident-knobs.js';
+import { breakLink, hangDisk, leaveAlone } from './lasting-faults.js';
+import { loseWrites, putAllBack, rollBack } from './rollbacks.js';
+
+const plans: Record<IncidentName, (incident: Incident) => Promise<void>> = {
+  'no fault': leaveAlone,
+  'broken link': breakLink,
+  'hung disk': hangDisk,
+  clones: startClones,
+  'new addresses': moveNodes,
+  'rolled-back disk': rollBack,
+  'lost writes': loseWrites,
+  'all disks put back': putAllBack,
+};
+
+/** What a seed chooses from. The knob `incident` can name the others, too. */
+export const dealtIncidents: readonly IncidentName[] = ['no fault', 'new addresses'];
+
+/** The operator takes a part of its actions before each incident. */
+export async function runIncidents(deps: IncidentDeps): Promise<void> {
+  const { incidents = 0, incident, operatorActions } = deps.knobs;
+  const { cluster, faults, operator, random, settle } = deps;
+  for (let number = 1; number <= incidents; number += 1) {
+    await operator.actUntil(Math.floor((number * operatorActions) / (incidents + 1)));
+    await settle();
+    const name = incident ?? pick(random, dealtIncidents);
+    cluster.log.add('--', `an incident begins: ${name}`);
+    await plans[name](new Incident(deps));
+    await settle();
+    faults.add(`incident: ${name}`);
+  }
+}
