@@ -1,7 +1,7 @@
 /**
  * Some links fail and others work: whole nodes in simulated time. The topologies are from section 2 of the OmniPaxos
  * paper (Ng, Haridi, Carbone, EuroSys 2023): quorum loss, constrained election, chain. Pre-vote and check-quorum are
- * enough for all of them.
+ * enough to find a leader in all of them. That leader may then hand over once, to a node that is better off.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,6 +11,8 @@ import { StagedCluster, STAGED_ELECTION_TIMEOUT_MS } from './testing/staged-clus
 
 const TEN_TIMEOUTS_MS = 10 * STAGED_ELECTION_TIMEOUT_MS;
 const MINUTE_MS = 60_000;
+/** By then, a leader has handed over. */
+const SETTLED_MS = 20_000;
 const SEEDS = [1, 2, 3];
 const namesOf = (machines: readonly Machine[]): string[] => machines.map(({ name }) => name);
 
@@ -44,20 +46,24 @@ async function servesAt(staged: StagedCluster, machine: Machine): Promise<number
   return isServed ? staged.nowMs - fromMs : Number.POSITIVE_INFINITY;
 }
 
-test('a follower that cannot reach only the leader causes no election in ten minutes', async () => {
+test('a follower that cannot reach only the leader causes one transfer, and then no election in ten minutes', async () => {
   for (const nodes of [3, 5]) {
     const staged = await StagedCluster.form(1, { nodes });
     const leader = staged.leader();
     const [lonely] = staged.others(leader);
     assert.ok(lonely !== undefined);
     staged.cut(bothWays([leader.name], [lonely.name]));
+    const cutMs = staged.nowMs;
+    await staged.run(SETTLED_MS);
+    assert.equal(staged.electionsSince(cutMs).length, 1);
+    assert.equal((await staged.put(lonely, 'served again')).kind, 'written');
     const fromMs = staged.nowMs;
     for (let minute = 0; minute < 10; minute += 1) {
       await staged.run(MINUTE_MS);
       assert.equal((await staged.put(leader, `minute ${minute}`)).kind, 'written');
     }
     assert.deepEqual(
-      staged.elections.filter(({ atMs }) => atMs > fromMs),
+      staged.elections.flatMap(({ atMs, shard }) => (atMs > fromMs ? shard : [])),
       [],
       'of any shard',
     );
@@ -76,8 +82,8 @@ test('quorum loss: the node that still reaches a quorum becomes leader', async (
     assert.ok(tookMs <= TEN_TIMEOUTS_MS, `${what}: ${tookMs} ms`);
     await staged.run(2 * MINUTE_MS);
     const changes = staged.electionsSince(fromMs);
-    // With three nodes, the leader and the hub are a quorum, so nothing changes.
-    assert.ok(changes.length <= (staged.machines.length === 3 ? 0 : 1), `${what}: ${changes.length} elections`);
+    // With three nodes, the leader and the hub are a quorum, so that is a transfer.
+    assert.deepEqual(namesOf(changes.map(({ machine }) => machine)), [hub.name], what);
     assert.ok((await servesAt(staged, hub)) < STAGED_ELECTION_TIMEOUT_MS, what);
   });
 });
@@ -140,7 +146,10 @@ test('chain: a leader serves, and leadership stays stable', async () => {
       await staged.run(2 * MINUTE_MS);
       const changes = staged.electionsSince(fromMs);
       assert.ok(tookMs <= TEN_TIMEOUTS_MS, `${what}, leader at ${place}: ${tookMs} ms`);
-      assert.ok(changes.length <= 1, `${what}, leader at ${place}: ${changes.length} elections`);
+      // Of five nodes, the one that is elected can be cut off from the leader of the system shard.
+      const changesMax = staged.machines.length === 3 ? 1 : 2;
+      assert.ok(changes.length <= changesMax, `${what}, leader at ${place}: ${changes.length} elections`);
+      assert.equal(staged.electionsSince(fromMs + SETTLED_MS).length, 0, `${what}, leader at ${place}`);
     });
   }
 });

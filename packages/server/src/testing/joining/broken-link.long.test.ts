@@ -1,7 +1,7 @@
 /** Links between nodes that break and stay broken, in virtual time, and the situations that only look like that. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { healthCall, type NodeStats } from '../../membership/calls/call-table.js';
+import { healthCall } from '../../membership/calls/call-table.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../../registry/placement.js';
@@ -9,7 +9,7 @@ import type { Caller } from '../../rights/caller.js';
 import { actingAs, addUser, bytes, enable } from '../../rights/testing/closed-node.js';
 import { operations } from '../../service/operations/operations.js';
 import type { Replica } from '../../shard/replica.js';
-import { JoiningWorld } from './joining-world.js';
+import { hideLinks, JoiningWorld } from './joining-world.js';
 
 /** The default timings, because the waits before a transfer and before a refusal must suit them. */
 const options: StartOptions = { heartbeatMs: 100, electionTimeoutMs: 1_000, requestTimeoutMs: 5_000 };
@@ -114,14 +114,6 @@ class Rig extends JoiningWorld {
     await this.pass(40_000);
     assert.deepEqual(this.terms, terms, 'no further election');
   }
-}
-
-/** These nodes answer like those of earlier versions. */
-function hideLinks(t: TestContext, ...ids: readonly number[]): void {
-  const { encode } = healthCall.answer;
-  t.mock.method(healthCall.answer, 'encode', (stats: NodeStats) =>
-    encode(ids.includes(stats.nodeId) ? { ...stats, connected: undefined, isCutOff: undefined } : stats),
-  );
 }
 
 for (const [a, b] of [

@@ -1,5 +1,7 @@
 /** Machines whose nodes find each other by gossip. A machine can be stopped, disconnected, wiped and damaged. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { healthCall, type NodeStats } from '../../membership/calls/call-table.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
@@ -71,6 +73,14 @@ export async function inWorld(run: (world: JoiningWorld) => Promise<void>): Prom
   } finally {
     world.end();
   }
+}
+
+/** These nodes report no links, like those of earlier versions. */
+export function hideLinks(t: TestContext, ...ids: readonly number[]): void {
+  const { encode } = healthCall.answer;
+  t.mock.method(healthCall.answer, 'encode', (stats: NodeStats) =>
+    encode(ids.includes(stats.nodeId) ? { ...stats, connected: undefined, isCutOff: undefined } : stats),
+  );
 }
 
 /** Ids of the default keyspace's voters as the node sees them. */

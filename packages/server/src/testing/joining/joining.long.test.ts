@@ -7,7 +7,7 @@ import type { KvorumNode } from '../../node/kvorum-node.js';
 import { NodeFailedError } from '../../node/errors.js';
 import { writeCorruption } from '../../storage/stores/corruption-mark.js';
 import { DataDirectoryError } from '../../storage/directory/data-directory.js';
-import { DEAD_NODE_GRACE_MS, inWorld, votersOf } from './joining-world.js';
+import { DEAD_NODE_GRACE_MS, hideLinks, inWorld, votersOf } from './joining-world.js';
 
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));
 
@@ -171,7 +171,7 @@ test('leaveOnStop leaves if another node can replace this one; otherwise the nod
     assert.equal((await first.cluster.members()).removed.length, 1);
   }));
 
-test('if leaveOnStop does not succeed in time, the node stays a member, and returns as itself', () =>
+test('if leaveOnStop does not succeed in time, the node stays a member, and returns as itself', (t) =>
   inWorld(async (world) => {
     const [first, second] = await world.cluster(4, { leaveOnStop: true });
     assert.ok(first !== undefined && second !== undefined);
@@ -180,7 +180,8 @@ test('if leaveOnStop does not succeed in time, the node stays a member, and retu
       first.status().shards.map(({ role }) => role),
       ['leader', 'leader'],
     );
-    // The stopping node can reach the spare, but the leader cannot.
+    // The stopping node can reach the spare, but the leader cannot, and knows no better leader.
+    hideLinks(t, 2, 3);
     for (const [from, to] of [
       ['10.0.0.1', '10.0.0.4'],
       ['10.0.0.4', '10.0.0.1'],
