@@ -26,6 +26,7 @@ const startExits: Readonly<Record<string, ExitName>> = {
   DATA_DIR_OTHER_NODE: 'cannotStart',
   DATA_DIR_OTHER_CLUSTER: 'cannotStart',
   DATA_DIR_FOREIGN: 'cannotStart',
+  DATA_DIR_COPY: 'cannotStart',
   DATA_DIR_DAMAGED: 'dataDamaged',
   DATA_DIR_UNUSABLE: 'cannotStart',
   OPEN_FILES_LIMIT: 'cannotStart',

@@ -54,6 +54,11 @@ export function witnessesOf(nodes: Iterable<KnownNode>, own: number | undefined)
   return [...new Set(inTurn.map(({ address }) => address))];
 }
 
+/** The address that the registry has for a node, or without one, the options. */
+export function registeredAddressOf({ addressFrom }: KnownNode): string | undefined {
+  return addressFrom.registry ?? addressFrom.options;
+}
+
 /** Nodes from the registry, a join answer or another member. */
 export function nodesOfRows(rows: Iterable<ReportedNode>): KnownNodes {
   const nodes = [...rows].map(({ nodeId, incarnation, peerAddress }) => {

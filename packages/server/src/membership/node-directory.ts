@@ -20,6 +20,7 @@ import {
   type NewsSource,
   nodesOfRows,
   type ReportedNode,
+  registeredAddressOf,
   witnessesOf,
 } from './known-nodes.js';
 import type { Registry } from '../registry/registry.js';
@@ -69,10 +70,15 @@ export class NodeDirectory implements PeerIdentities {
     return witnessesOf(this.#nodes.values(), this.#deps.nodeId);
   }
 
+  /** The address of a node from a source other than gossip. */
+  registeredAddress(nodeId: number): string | undefined {
+    return registeredAddressOf(this.#entry(nodeId));
+  }
+
   /** The nodes that this one is certain of, for other nodes that ask; without addresses that only gossip claims. */
   reported(): readonly ReportedNode[] {
-    return [...this.#nodes.values()].flatMap(({ nodeId, incarnation, addressFrom }) => {
-      const peerAddress = addressFrom.registry ?? addressFrom.options;
+    return [...this.#nodes.values()].flatMap(({ nodeId, incarnation }) => {
+      const peerAddress = this.registeredAddress(nodeId);
       return incarnation === undefined || peerAddress === undefined ? [] : [{ nodeId, incarnation, peerAddress }];
     });
   }

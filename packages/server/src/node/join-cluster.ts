@@ -54,7 +54,7 @@ export interface JoinedNode {
  * JoinRefusedError, the signal's reason, an OptionError, DataDirectoryError or DiskError.
  */
 export async function joinCluster(env: Env, given: ResolvedNodeOptions, search: Search): Promise<JoinedNode> {
-  const directory = await openOwnData(env, given);
+  const directory = await openOwnData(env, given, peerAddressOf(given));
   const options = { ...given, gossipAddress: given.gossipAddress ?? gossipAddressOf(directory, given) };
   // First, because the problem may be why the node finds no cluster.
   for (const warning of optionWarnings(options)) env.log.warn(warning);
@@ -131,6 +131,11 @@ function openSocketsOf(env: Env, directory: MemberData, options: ResolvedNodeOpt
     hasCluster: identity !== undefined || hasOldData,
     ringStore: ringOf(env, directory, options.dataDir),
   });
+}
+
+/** The address that other nodes are to use, as far as it is known before the port is open. */
+function peerAddressOf(options: ResolvedNodeOptions): string {
+  return listedAddress(options) ?? formatAddress(options.advertisePeerAddress ?? options.peerAddress);
 }
 
 /** This node's address in `peers`, as `host:port`. */

@@ -8,7 +8,8 @@ import { Autopilot } from '../autopilot/autopilot.js';
 import { Links, type LinksDeps } from '../autopilot/links.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
-import { gossipCall } from '../membership/calls/call-table.js';
+import { gossipCall, runCall } from '../membership/calls/call-table.js';
+import { findRun } from '../membership/calls/find-run.js';
 import { type AnswerCall, answerCall, askPeer } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import { GossipRejoin } from '../membership/gossip/gossip-rejoin.js';
@@ -23,6 +24,8 @@ import { RegistryError } from '../registry/registry-error.js';
 import { RegistryStore } from '../registry/registry-store.js';
 import type { SettingFields } from '../registry/settings.js';
 import { rightsUnknown } from '../rights/rights-error.js';
+import { randomHexId } from '../storage/directory/data-directory.js';
+import type { RunFinder } from '../transport/admitted-runs.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
@@ -46,6 +49,9 @@ export interface NodeMembershipDeps
 }
 
 export class NodeMembership {
+  /** Tells this process from others with the same data. */
+  readonly runId: string;
+  readonly finder: RunFinder;
   readonly directory: NodeDirectory;
   readonly registry: RegistryStore;
   readonly peers: NodePeers;
@@ -78,6 +84,11 @@ export class NodeMembership {
     const restoredKeyspaces = restoredKeyspaceRows(restored, env.random);
     this.registry = new RegistryStore({ ...env, restoredKeyspaces, shard: loop.requests(SYSTEM_SHARD) }, { timeoutMs });
     const { directory, registry } = this;
+    this.runId = randomHexId(env.random);
+    this.finder = {
+      registeredAddress: (id) => directory.registeredAddress(id),
+      runAt: (address, wanted) => findRun(env, address, wanted),
+    };
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';
     this.gossipKeys = createGossipKeys({ ...deps, directory });
@@ -180,7 +191,8 @@ export class NodeMembership {
     const { data, sockets } = this.#deps;
     const { gossip } = sockets ?? {};
     return new Map([
-      ...joinCalls({ identity: data, registry: this.registry, directory: this.directory }),
+      ...joinCalls({ identity: data, registry: this.registry, directory: this.directory, runAt: this.finder.runAt }),
+      answerCall(runCall, () => ({ incarnation: data.incarnation, runId: this.runId })),
       ...(this.gossipKeys.exchange?.calls ?? []),
       ...(gossip === undefined ? [] : [answerCall(gossipCall, () => ({ address: gossip.address }))]),
     ]);

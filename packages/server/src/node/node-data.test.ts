@@ -21,7 +21,7 @@ function newMachine() {
 
 test('a file from a newer version is not taken for damaged', async () => {
   const { env } = newMachine();
-  const directory = await openOwnData(env, options);
+  const directory = await openOwnData(env, options, 'a:1');
   for (const [format, code] of [
     [2, 'DATA_DIR_NEWER_FORMAT'],
     ['2', 'DATA_DIR_DAMAGED'],
@@ -33,13 +33,13 @@ test('a file from a newer version is not taken for damaged', async () => {
 
 test('the data directory is closed after the last save, and nothing is saved later', async () => {
   const { disk, env } = newMachine();
-  const data = await readNodeData(await openOwnData(env, options), options, 'a:1');
+  const data = await readNodeData(await openOwnData(env, options, 'a:1'), options, 'a:1');
   const release = disk.faults.stall({ operation: 'rename', path: 'NODES' });
   const events: string[] = [];
   const saved = data.saveNodes(Uint8Array.of(1)).then(() => events.push('saved'));
   const closed = data.close().then(() => events.push('closed'));
   await new Promise(setImmediate);
-  await assert.rejects(openOwnData(env, options), { code: 'DATA_DIR_LOCKED' });
+  await assert.rejects(openOwnData(env, options, 'a:1'), { code: 'DATA_DIR_LOCKED' });
   release();
   await Promise.all([saved, closed]);
   assert.deepEqual(events, ['saved', 'closed']);

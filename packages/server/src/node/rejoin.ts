@@ -6,12 +6,13 @@
 import { founderOf } from '../membership/bootstrap/founder.js';
 import { checkMembership, isUnknownToCluster } from '../membership/join/check-membership.js';
 import type { MembershipRequest } from '../membership/calls/call-table.js';
-import { decodeNodes, type KnownNode, type KnownNodes, witnessesOf } from '../membership/known-nodes.js';
+import { decodeNodes, type KnownNodes, registeredAddressOf, witnessesOf } from '../membership/known-nodes.js';
 import { type StoppedIdentity, readStoppedIdentity } from '../recovery/stopped-node.js';
 import { DiskError } from '../env/disk.js';
 import type { Env } from '../env/env.js';
 import { resourceErrorOf } from '../env/resource-error.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
+import { refuseCopy, refuseMarkedCopy, type StartingNode } from './copy-check.js';
 import { NodeFailedError } from './errors.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -33,9 +34,11 @@ const DAMAGED_COPIES_MAX = 3;
 
 /**
  * Opens the data directory. If the cluster no longer has this node as a member, it prepares a new identity beside the
- * old data. Fails with DataDirectoryError or DiskError.
+ * old data. Fails with DataDirectoryError, also for a copy of a running node, or with DiskError.
+ *
+ * @param address the node's peer address in this start
  */
-export async function openOwnData(env: Env, options: ResolvedNodeOptions): Promise<MemberData> {
+export async function openOwnData(env: Env, options: ResolvedNodeOptions, address: string): Promise<MemberData> {
   const { dataDir, storage } = options;
   const founder = founderOf(options);
   const isKept = storage !== 'memory';
@@ -43,9 +46,10 @@ export async function openOwnData(env: Env, options: ResolvedNodeOptions): Promi
   const { identity, hasOldData, replaces = identity } = data;
   let isWiped = false;
   try {
+    if (isKept) await refuseMarkedCopy(env, dataDir);
     if (identity === undefined) return data;
     isWiped = await wasWiped(env, identity, data, peersBut(options, identity.nodeId));
-    if (!isWiped && !(await wasRemoved(env, identity, await witnessesIn(data)))) return data;
+    if (!isWiped && !(await wasRemoved(env, identity, await knownIn(data), { dataDir, address }))) return data;
   } catch (error) {
     await data.close();
     throw error;
@@ -74,11 +78,10 @@ async function wasWiped(
   return true;
 }
 
-/** Nodes that can say whether this one was removed. In a cluster without a registry, no node can be removed. */
-async function witnessesIn(data: MemberData): Promise<readonly KnownNode[]> {
+async function knownIn(data: MemberData): Promise<KnownNodes> {
   const saved = await data.read('NODES');
   const known = saved === undefined ? undefined : readNodes(data.incarnation, saved);
-  return known?.hasRegistry === true ? known.nodes : [];
+  return known ?? { hasRegistry: false, nodes: [] };
 }
 
 /**
@@ -120,9 +123,25 @@ export async function peersOfOldData(
   return witnessesOf((await readOldNodes(env, options.dataDir)).nodes, undefined);
 }
 
-/** Whether the other nodes say that this one was removed. */
-async function wasRemoved(env: Env, node: MembershipRequest, others: readonly KnownNode[]): Promise<boolean> {
-  const answer = await checkMembership(askPeer(env, MEMBERSHIP_CHECK_MS), witnessesOf(others, node.nodeId), node);
+/** Whether the other nodes say that this one was removed. Meanwhile it checks that the node does not run already. */
+async function wasRemoved(
+  env: Env,
+  node: MembershipRequest,
+  { hasRegistry, nodes }: KnownNodes,
+  place: Pick<StartingNode, 'dataDir' | 'address'>,
+): Promise<boolean> {
+  const own = nodes.find(({ nodeId }) => nodeId === node.nodeId);
+  const savedAddress = (own && registeredAddressOf(own)) ?? place.address;
+  const starting = { ...node, ...place, savedAddress };
+  // In a cluster without a registry, no node can be removed.
+  const witnesses = hasRegistry ? witnessesOf(nodes, node.nodeId) : [];
+  let registered = savedAddress;
+  const [answer] = await Promise.all([
+    checkMembership(askPeer(env, MEMBERSHIP_CHECK_MS), witnesses, node, (address) => (registered = address)),
+    nodes.some((other) => other !== own) && refuseCopy(env, starting, savedAddress),
+  ]);
+  // The node has moved since this directory was last used.
+  if (registered !== savedAddress) await refuseCopy(env, starting, registered);
   if (answer === undefined || answer === 'member') return false;
   env.log.warn(
     'this node was removed from the cluster while it was stopped, so it joins again as a new node; the old data stays in the data directory',

@@ -3,9 +3,10 @@ import { keysProblem } from '../membership/gossip-keys/configured-keys.js';
 import { GossipKeys, type RingStore } from '../membership/gossip-keys/gossip-keys.js';
 import { ClusterGossip } from '../membership/gossip/cluster-gossip.js';
 import type { GossipMeta } from '../membership/gossip-meta.js';
-import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
+import { STARTING_RUN } from '../membership/calls/find-run.js';
+import { type AnswerCall, answerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { ipOf } from '../membership/join/find-seeds.js';
-import type { JoinRequest } from '../membership/calls/call-table.js';
+import { type JoinRequest, runCall } from '../membership/calls/call-table.js';
 import { answerWhileStarting } from '../cluster/health/fetch-stats.js';
 import type { Env } from '../env/env.js';
 import { formatAddress } from '../options/address.js';
@@ -47,7 +48,10 @@ export interface SocketsOwner
 export async function openSockets(env: Env, options: ResolvedNodeOptions, owner: SocketsOwner): Promise<NodeSockets> {
   const { incarnation, nodeId, clusterId, expectedNodes, isRestored, hasCluster, ringStore } = owner;
   const port = await PeerPort.open(env.network, options.peerAddress);
-  const calls = new Map([answerWhileStarting(incarnation)]);
+  const calls = new Map([
+    answerWhileStarting(incarnation),
+    answerCall(runCall, () => ({ incarnation, runId: STARTING_RUN })),
+  ]);
   const listener = new CallListener({ env, port, onCall: routeCalls(calls) });
   try {
     const { advertisePeerAddress, advertiseClientAddress, clientAddress, zone = '' } = options;

@@ -15,7 +15,7 @@ import { TRANSPORT_DEFAULTS } from '../transport/transport-options.js';
 
 export interface TransportDeps
   extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
-  readonly membership: Pick<NodeMembership, 'directory' | 'inquiry' | 'peers'>;
+  readonly membership: Pick<NodeMembership, 'directory' | 'finder' | 'inquiry' | 'peers' | 'runId'>;
   readonly onCall: CallHandler;
   readonly forwardHost: Pick<ForwardHost, 'accept'>;
   /** Called when all configured nodes are known. */
@@ -28,14 +28,14 @@ export interface TransportDeps
  */
 export async function openTransport(parts: TransportDeps): Promise<void> {
   const { data, deps, env, loop, membership, onCall, options, ports, sockets } = parts;
-  const { directory } = membership;
+  const { directory, finder, runId } = membership;
   const peers = directory.peers();
   if (peers.size === 0 && sockets === undefined && options.peers.size <= 1) return;
   const { clusterId, epoch, nodeId, incarnation } = data;
   const { protocolMax = PROTOCOL_MAX } = deps;
-  const { clientAddress, zone } = membership.peers.self;
+  const { peerAddress, clientAddress, zone } = membership.peers.self;
   const identity = {
-    ...{ clusterId, epoch, nodeId, incarnation, clientAddress, zone, version, protocolMax },
+    ...{ clusterId, epoch, nodeId, incarnation, runId, peerAddress, clientAddress, zone, version, protocolMax },
     // A peer must be able to read what the shards here contain.
     get protocolMin() {
       return protocolFor(featureLevel(loop.all));
@@ -46,6 +46,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
       env,
       identity,
       identities: incarnationsOf(parts),
+      finder,
       onCall,
       onForwarding: parts.forwardHost.accept,
       onDialFailed: (peer, address) => directory.dialFailed(peer, address),

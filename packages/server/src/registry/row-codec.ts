@@ -7,7 +7,7 @@ import { parseAddress } from '../options/address.js';
 import { nodeIdMax } from '../options/option-table.js';
 import { wantedVotersAllowed } from '../options/voters.js';
 import { isCount, isObject } from '../storage/checksummed-file.js';
-import { CLIENT_ADDRESS_BYTES_MAX, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from '../transport/handshake-codec.js';
+import { ADDRESS_BYTES_MAX, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from '../transport/handshake-codec.js';
 import {
   checked,
   count,
@@ -59,11 +59,8 @@ export const nodeRow: Field<NodeRow> = object({
   nodeId: count(1),
   incarnation: hexId,
   // A single node has port 0, because no other node connects to it.
-  peerAddress: where(textOfBytes(1, CLIENT_ADDRESS_BYTES_MAX), (at) => parseAddress(at, 0) !== undefined),
-  clientAddress: where(
-    textOfBytes(0, CLIENT_ADDRESS_BYTES_MAX),
-    (at) => at === '' || parseAddress(at, 1) !== undefined,
-  ),
+  peerAddress: where(textOfBytes(1, ADDRESS_BYTES_MAX), (at) => parseAddress(at, 0) !== undefined),
+  clientAddress: where(textOfBytes(0, ADDRESS_BYTES_MAX), (at) => at === '' || parseAddress(at, 1) !== undefined),
   zone: textOfBytes(0, ZONE_BYTES_MAX),
   version: textOfBytes(0, VERSION_BYTES_MAX),
   state: oneOf(['active', 'leaving', 'lost']),

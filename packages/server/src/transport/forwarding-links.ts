@@ -71,8 +71,8 @@ export class ForwardingLinks {
     return true;
   }
 
-  /** The node is no longer a peer: its links are closed. */
-  cutOff(gone: Peer): void {
-    for (const [link, peer] of this.#open) if (peer === gone) link.destroy(GONE);
+  /** Closes the links of a node that is no longer a peer, or has a new process. */
+  cutOff(gone: Peer, reason = GONE): void {
+    for (const [link, peer] of this.#open) if (peer === gone) link.destroy(reason);
   }
 }

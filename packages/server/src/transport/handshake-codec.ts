@@ -42,8 +42,11 @@ export function protocolOf(own: Pick<Hello, 'protocolMax'>, peer: Pick<Hello, 'p
   return Math.min(own.protocolMax, peer.protocolMax);
 }
 
-/** Longest client address, in UTF-8 bytes. */
-export const CLIENT_ADDRESS_BYTES_MAX = 512;
+/** Longest client or peer address, in UTF-8 bytes. */
+export const ADDRESS_BYTES_MAX = 512;
+
+/** Longest run id, in UTF-8 bytes. */
+const RUN_ID_BYTES_MAX = 64;
 
 /** Longest name of a zone, in UTF-8 bytes. */
 export const ZONE_BYTES_MAX = 64;
@@ -57,7 +60,7 @@ const REFUSAL_BYTES_MAX = 2048;
 /** The purpose of a connection. */
 export type Purpose = 'peer' | 'snapshot' | 'forwarding';
 
-/** What a node sends first. Zone and version are empty if its version is too old to send them. */
+/** What a node sends first. Zone, version, run id and peer address are empty if its version is too old to send them. */
 export interface Hello extends Identity {
   readonly purpose: Purpose;
 }
@@ -78,6 +81,7 @@ export type RefusalReason =
   | 'busy'
   | 'notReady'
   | 'removed'
+  | 'secondProcess'
   | 'other';
 
 /** Temporary reasons: the peer was just admitted, or is starting. */
@@ -104,15 +108,16 @@ const REASONS: readonly RefusalReason[] = [
   'busy',
   'notReady',
   'removed',
+  'secondProcess',
 ];
 
 const HELLO_FIXED_BYTES = 4 + 2 + 2 + 1 + 8 + 8 + 8 + 8 + 2;
 
 export function encodeHello(hello: Hello): Uint8Array {
   const address = encodeText(hello.clientAddress);
-  const zone = encodeText(hello.zone);
-  const version = encodeText(hello.version);
-  const bytes = new Uint8Array(HELLO_FIXED_BYTES + address.length + 2 + zone.length + 2 + version.length);
+  const texts = [hello.zone, hello.version, hello.runId, hello.peerAddress].map((text) => encodeText(text));
+  let end = HELLO_FIXED_BYTES + address.length;
+  const bytes = new Uint8Array(texts.reduce((sum, text) => sum + 2 + text.length, end));
   writeU32(bytes, 0, MAGIC);
   writeU16(bytes, 4, hello.protocolMin);
   writeU16(bytes, 6, hello.protocolMax);
@@ -123,8 +128,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   writeHex(bytes, 33, hello.incarnation);
   writeU16(bytes, 41, address.length);
   bytes.set(address, HELLO_FIXED_BYTES);
-  const end = writeText(bytes, HELLO_FIXED_BYTES + address.length, zone);
-  writeText(bytes, end, version);
+  for (const text of texts) end = writeText(bytes, end, text);
   return bytes;
 }
 
@@ -140,12 +144,15 @@ export function decodeHello(body: Uint8Array): Hello {
   const nodeId = reader.u64();
   const incarnation = reader.hex(8);
   const addressBytes = reader.u16();
-  if (addressBytes > CLIENT_ADDRESS_BYTES_MAX) throw new ProtocolError('the client address is too long');
+  if (addressBytes > ADDRESS_BYTES_MAX) throw new ProtocolError('the client address is too long');
   const clientAddress = reader.text(addressBytes);
   // The following fields were added later, so a hello may end before any of them.
   const zone = reader.left === 0 ? '' : readName(reader, ZONE_BYTES_MAX);
   const version = reader.left === 0 ? '' : readName(reader, VERSION_BYTES_MAX);
-  return { protocolMin, protocolMax, purpose, clusterId, epoch, nodeId, incarnation, clientAddress, zone, version };
+  const runId = reader.left === 0 ? '' : readName(reader, RUN_ID_BYTES_MAX);
+  const peerAddress = reader.left === 0 ? '' : readName(reader, ADDRESS_BYTES_MAX);
+  const later = { zone, version, runId, peerAddress };
+  return { protocolMin, protocolMax, purpose, clusterId, epoch, nodeId, incarnation, clientAddress, ...later };
 }
 
 /** "I have synced your incarnation; we use this protocol version." */

@@ -45,7 +45,7 @@ test('a dialer is established when both sides have synced each other, in any ord
     const handshake = start({ role: DIALER });
     assert.deepEqual(kinds(handshake.start()), ['send 1']);
     const registering = handshake.onFrame(FrameType.hello, encodeHello(helloOf(identityOf(2))));
-    assert.deepEqual(registering, [{ kind: 'register', nodeId: 2, incarnation: incarnationOf(2) }]);
+    assert.deepEqual(registering, [{ kind: 'register', peer: helloOf(identityOf(2)) }]);
     const last = [() => handshake.onFrame(FrameType.welcome, encodeWelcome(1)), () => handshake.onRegistered()];
     if (!isWelcomeFirst) last.reverse();
     const outputs = last.flatMap((step) => step());
@@ -175,15 +175,21 @@ test('a hello has a fixed layout, and a longer one of a later version is read', 
     '0300' + '613a31',
     '0100' + '7a',
     '0300' + '312e30',
+    '0500' + '72756e2d31',
+    '0700' + '6e313a32333830',
   ].join('');
   assert.equal(Buffer.from(bytes).toString('hex'), expected);
   assert.equal(decodeHello(Buffer.concat([bytes, Buffer.from('later')])).version, '1.0');
 });
 
-test('a hello of an earlier version, without zone and version, is read', () => {
+test('a hello of an earlier version, without the later fields, is read', () => {
   const bytes = encodeHello(helloOf(identityOf(1), { clientAddress: 'a:1', zone: 'z', version: '1.0' }));
-  const { clientAddress, zone, version } = decodeHello(bytes.subarray(0, bytes.length - 8));
-  assert.deepEqual([clientAddress, zone, version], ['a:1', '', '']);
+  const textsOf = (missingBytes: number): string[] => {
+    const { clientAddress, zone, version, runId, peerAddress } = decodeHello(bytes.subarray(0, -missingBytes));
+    return [clientAddress, zone, version, runId, peerAddress];
+  };
+  assert.deepEqual(textsOf(16), ['a:1', 'z', '1.0', '', '']);
+  assert.deepEqual(textsOf(24), ['a:1', '', '', '', '']);
   assert.throws(() => decodeHello(encodeHello(helloOf(identityOf(1), { zone: 'z'.repeat(65) }))), ProtocolError);
 });
 

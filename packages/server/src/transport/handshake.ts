@@ -13,7 +13,8 @@
  * this node's. A node of a new cluster needs both from every other node before it votes or acknowledges: otherwise a
  * wiped node could return unnoticed and vote twice.
  *
- * A node that fails a check gets only a refusal.
+ * A node that fails a check gets only a refusal. Whether it is a second process (admitted-runs.ts) is asked after the
+ * hellos, so that both sides can ask at once.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import { FrameType } from './frame.js';
@@ -50,8 +51,8 @@ export type HandshakeRole =
 /** What the driver has to do, in order. */
 export type HandshakeOutput =
   | { readonly kind: 'send'; readonly type: number; readonly body: Uint8Array }
-  /** Register durably, then call `onRegistered`. */
-  | { readonly kind: 'register'; readonly nodeId: number; readonly incarnation: string }
+  /** Check the peer's process and register it durably, then call `onRegistered`; or call `refuse`. */
+  | { readonly kind: 'register'; readonly peer: Hello }
   /** Done. The peer has synced this node's incarnation: confirm it. */
   | { readonly kind: 'established'; readonly peer: Hello; readonly protocol: number }
   /** This node refuses; the refusal frame was sent. End the connection. */
@@ -101,6 +102,16 @@ export class Handshake {
     return [{ kind: 'send', type: FrameType.welcome, body }, ...this.#finish()];
   }
 
+  /** Ends the handshake after the peer's hello. */
+  refuse(refusal: Refusal): readonly HandshakeOutput[] {
+    assert(this.#peer !== undefined, 'a refusal follows a hello');
+    this.#isOver = true;
+    return [
+      { kind: 'send', type: FrameType.refusal, body: encodeRefusal(refusal, this.#protocolWith(this.#peer)) },
+      { kind: 'refuse', nodeId: this.#peer.nodeId, refusal },
+    ];
+  }
+
   #onHello(hello: Hello): readonly HandshakeOutput[] {
     if (this.#peer !== undefined) throw new ProtocolError('a second hello');
     this.#peer = hello;
@@ -111,14 +122,8 @@ export class Handshake {
       throw new ProtocolError('the handshake reply is for a different connection type');
     }
     if (this.#role.kind === 'acceptor') refusal ??= this.#deps.admit(hello);
-    if (refusal !== undefined) {
-      this.#isOver = true;
-      return [
-        { kind: 'send', type: FrameType.refusal, body: encodeRefusal(refusal, this.#protocolWith(hello)) },
-        { kind: 'refuse', nodeId: hello.nodeId, refusal },
-      ];
-    }
-    const register: HandshakeOutput = { kind: 'register', nodeId: hello.nodeId, incarnation: hello.incarnation };
+    if (refusal !== undefined) return this.refuse(refusal);
+    const register: HandshakeOutput = { kind: 'register', peer: hello };
     return this.#role.kind === 'acceptor' ? [this.#hello(hello.purpose), register] : [register];
   }
 

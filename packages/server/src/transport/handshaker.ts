@@ -19,8 +19,8 @@ export interface HandshakeResult {
 
 /** What the driver needs besides the checks. */
 export interface HandshakerDeps extends HandshakeDeps {
-  /** Registers a peer's incarnation durably. */
-  register(nodeId: number, incarnation: string): Promise<void>;
+  /** Registers a peer's incarnation durably, unless it refuses the peer's process. */
+  register(peer: Hello): Promise<Refusal | undefined>;
 }
 
 /** One per connection; has one result. */
@@ -68,7 +68,7 @@ export class Handshaker implements FrameLinkHandler {
         this.#link.write(encodeFrame(output.type, output.body));
         return;
       case 'register':
-        this.#register(output.nodeId, output.incarnation);
+        this.#register(output.peer);
         return;
       case 'established':
         this.#isOver = true;
@@ -87,10 +87,12 @@ export class Handshaker implements FrameLinkHandler {
     }
   }
 
-  #register(nodeId: number, incarnation: string): void {
-    this.#deps.register(nodeId, incarnation).then(
-      () => {
-        if (!this.#link.isClosing) this.#do(this.#handshake.onRegistered());
+  #register(peer: Hello): void {
+    const { nodeId } = peer;
+    this.#deps.register(peer).then(
+      (refusal) => {
+        if (this.#link.isClosing) return;
+        this.#do(refusal === undefined ? this.#handshake.onRegistered() : this.#handshake.refuse(refusal));
       },
       (error: unknown) => this.#link.destroy(`cannot save the identity of node ${nodeId} to disk: ${String(error)}`),
     );

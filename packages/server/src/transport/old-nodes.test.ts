@@ -33,13 +33,19 @@ function withProtocolMax(hello: string, protocolMax: number): string {
   });
 }
 
+/** The old hello with the present protocol, followed by the run id and the peer address, which old nodes skip. */
+function presentHello(nodeId: 1 | 2): string {
+  const later = Buffer.from(`\x05\0run-${nodeId}\x07\0n${nodeId}:2380`);
+  return changed(withProtocolMax(OLD_HELLOS[nodeId - 1] ?? '', PROTOCOL_MAX), (body) => Buffer.concat([body, later]));
+}
+
 test('a node with versions 1 to 2 connects to this one: unchanged frames, and version 2 on the connection', async () => {
   const cluster = new Cluster(2);
   const two = await cluster.start(2);
   const old = new HandWorked(await cluster.network.host('n1').connect({ host: 'n2', port: 2380 }, 1000));
   old.write(OLD_HELLOS[0]);
   await cluster.pass(20);
-  assert.equal(old.take(), withProtocolMax(OLD_HELLOS[1], PROTOCOL_MAX) + WELCOME_TO_2);
+  assert.equal(old.take(), presentHello(2) + WELCOME_TO_2);
   old.write(WELCOME_TO_2);
   await cluster.pass(20);
   assert.deepEqual(two.handler.events, ['connected 1']);
@@ -56,7 +62,7 @@ test('this node connects to one with versions 1 to 2', async () => {
   const one = await cluster.start(1);
   await cluster.pass(20);
   const [old] = accepted;
-  assert.equal(old?.take(), withProtocolMax(OLD_HELLOS[0], PROTOCOL_MAX));
+  assert.equal(old?.take(), presentHello(1));
   old?.write(OLD_HELLOS[1] + WELCOME_TO_2);
   await cluster.pass(20);
   assert.equal(old?.take(), WELCOME_TO_2);

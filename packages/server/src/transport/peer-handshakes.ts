@@ -1,5 +1,6 @@
 /** Does the handshake on every connection, in both directions, with identities, log and limits. */
 import type { Log } from '../env/env.js';
+import type { AdmittedRuns } from './admitted-runs.js';
 import type { FrameLink } from './frame-link.js';
 import type { HandshakeRole } from './handshake.js';
 import { type Hello, PASSING_REASONS, type Refusal } from './handshake-codec.js';
@@ -18,6 +19,7 @@ export interface PeerHandshakesDeps {
   readonly log: Log;
   readonly identities: PeerIdentities;
   readonly identity: Identity;
+  readonly runs: Pick<AdmittedRuns, 'check' | 'lastRefusal'>;
   canTakeSnapshot(): boolean;
   isFormed(): boolean;
   onRefusedBy: TransportHandler['onRefusedBy'];
@@ -60,7 +62,12 @@ export class PeerHandshakes {
       identity: this.#deps.identity,
       lookup: (nodeId: number) => this.#lookup(nodeId),
       admit: (hello: Hello) => this.#admit(hello),
-      register: (nodeId: number, incarnation: string) => this.#register(nodeId, incarnation),
+      register: async (hello: Hello) => {
+        const refusal = await this.#deps.runs.check(hello);
+        // The node may have stopped during the check, and then must not write.
+        if (refusal === undefined && !link.isClosing) await this.#register(hello.nodeId, hello.incarnation);
+        return refusal;
+      },
     };
     const result = {
       onEstablished: (_: FrameLink, peer: Hello) => {
@@ -86,8 +93,11 @@ export class PeerHandshakes {
     const ownId = this.#deps.identity.nodeId;
     if (hello.purpose === 'peer') {
       if (hello.nodeId < ownId) return undefined;
+      // A knock is answered at once, so a second process learns the reason at its next one.
+      const { runs } = this.#deps;
+      void runs.check(hello);
       const message = `node ${ownId} opens the connection to node ${hello.nodeId}, because node ${ownId} has the lower id`;
-      return { reason: 'wrongDirection', message };
+      return runs.lastRefusal(hello) ?? { reason: 'wrongDirection', message };
     }
     if (!this.#deps.isFormed())
       return { reason: 'notReady', message: `node ${ownId} has not connected to all its peers yet` };

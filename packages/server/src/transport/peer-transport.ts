@@ -9,6 +9,8 @@ import { assert } from '@kvorum/core/base/assert.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { Env } from '../env/env.js';
 import type { Address, Connection } from '../env/network.js';
+import { parseAddress } from '../options/address.js';
+import { AdmittedRuns, type RunFinder } from './admitted-runs.js';
 import { CallHost, type CallHandler, CALLS_MAX } from './calls/call-host.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
@@ -16,7 +18,7 @@ import type { TimeMessage } from './time-codec.js';
 import { ForwardingLinks, type OnForwardingLink } from './forwarding-links.js';
 import type { FrameLink } from './frame-link.js';
 import { PeerHandshakes } from './peer-handshakes.js';
-import { CLIENT_ADDRESS_BYTES_MAX, type Hello, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from './handshake-codec.js';
+import { ADDRESS_BYTES_MAX, type Hello, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from './handshake-codec.js';
 import { LinkSet } from './link-set.js';
 import { PeerPort } from './peer-port.js';
 import { Peer, type PeerCounters, type PeerDeps } from './peer.js';
@@ -44,6 +46,7 @@ export interface PeerTransportDeps {
   readonly env: Pick<Env, 'clock' | 'random' | 'network' | 'log'>;
   readonly identity: Identity;
   readonly identities: PeerIdentities;
+  readonly finder: RunFinder;
   /** Answers calls, also before this node is formed; undefined: no calls. */
   readonly onCall?: CallHandler | undefined;
   /** Gets the connections on which other nodes forward requests; undefined: they are closed. */
@@ -58,6 +61,7 @@ export interface PeerTransportDeps {
 export class PeerTransport implements Transport {
   readonly #deps: PeerTransportDeps;
   readonly #options: TransportOptions;
+  readonly #runs: AdmittedRuns;
   readonly #handshakes: PeerHandshakes;
   readonly #snapshots: SnapshotStreams;
   readonly #forwarding: ForwardingLinks;
@@ -82,7 +86,17 @@ export class PeerTransport implements Transport {
     this.#options = options;
     const { env, identity, identities, onCall } = deps;
     this.#links = new LinkSet(env.clock, options);
+    this.#runs = new AdmittedRuns({
+      finder: deps.finder,
+      isConnected: (id) => this.isConnected(id),
+      onReplaced: (id) => this.#endLinksWith(id),
+      onWrongAddress: (id, text) => {
+        const address = parseAddress(text, 1);
+        if (address !== undefined) deps.onDialFailed?.(id, address);
+      },
+    });
     this.#handshakes = new PeerHandshakes({
+      runs: this.#runs,
       log: env.log,
       identities,
       identity,
@@ -166,7 +180,8 @@ export class PeerTransport implements Transport {
     // Last, so that the handler finds the new peers.
     for (const peer of gone) {
       this.#dirty.delete(peer);
-      this.#snapshots.cutOff(peer);
+      this.#runs.forget(peer.id);
+      this.#snapshots.cutOff(peer, 'the other node is no longer a member');
       this.#forwarding.cutOff(peer);
       peer.leave();
     }
@@ -349,6 +364,15 @@ export class PeerTransport implements Transport {
     peer.attach(link, hello);
   }
 
+  #endLinksWith(nodeId: number): void {
+    const peer = this.#peers.get(nodeId);
+    if (peer === undefined) return;
+    const reason = 'a new process of the other node has connected';
+    this.#snapshots.cutOff(peer, reason);
+    this.#forwarding.cutOff(peer, reason);
+    peer.connection?.link.destroy(reason);
+  }
+
   /** Whether `peer` is still current: a node that left and returned has a new Peer object. */
   #isPeer(peer: Peer): boolean {
     return this.#closing === undefined && this.#peers.get(peer.id) === peer;
@@ -361,7 +385,7 @@ function checkIdentity({ clusterId, epoch, nodeId, incarnation, clientAddress, z
   assert(/^[0-9a-f]{16}$/.test(incarnation), 'an incarnation is 16 hex digits');
   assert(Number.isSafeInteger(nodeId) && nodeId > 0, 'a node id is a positive integer');
   assert(Number.isSafeInteger(epoch) && epoch >= 0, 'an epoch is a natural number');
-  assert(encodeText(clientAddress).length <= CLIENT_ADDRESS_BYTES_MAX, 'the client address is too long');
+  assert(encodeText(clientAddress).length <= ADDRESS_BYTES_MAX, 'the client address is too long');
   assert(encodeText(zone).length <= ZONE_BYTES_MAX, 'the name of the zone is too long');
   assert(encodeText(version).length <= VERSION_BYTES_MAX, 'the version is too long');
 }

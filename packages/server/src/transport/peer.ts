@@ -134,7 +134,7 @@ export class Peer {
 
   /**
    * Takes over a link after its handshake. An older connection is dead, even if this side has not noticed, because its
-   * dialer connects only if it has none.
+   * dialer connects only if it has none, and a second process does not get this far (admitted-runs.ts).
    */
   attach(link: FrameLink, hello: Hello): void {
     this.#drop('a newer connection with this peer replaces the old one');

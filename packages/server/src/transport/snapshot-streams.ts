@@ -101,10 +101,9 @@ export class SnapshotStreams {
     link.open(receiver, SNAPSHOT_FRAME_BYTES_MAX, peer.counters);
   }
 
-  /** The node is no longer a peer: its streams are closed. */
-  cutOff(gone: Peer): void {
-    for (const [link, peer] of [...this.#links])
-      if (peer === gone) link.destroy('the other node is no longer a member');
+  /** Closes the streams of a node that is no longer a peer, or has a new process. */
+  cutOff(gone: Peer, reason: string): void {
+    for (const [link, peer] of [...this.#links]) if (peer === gone) link.destroy(reason);
   }
 
   async #dial(peer: Peer): Promise<Connection> {

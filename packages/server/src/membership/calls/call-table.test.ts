@@ -98,8 +98,9 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
   membershipCall: [
     'standing',
     { body: { ...epoch, ...node }, refused: [{ epoch: 0 }] },
-    { body: { standing: 'replaced' }, refused: [{ standing: 'gone' }] },
+    { body: { standing: 'member', peerAddress: 'a:1' }, optional: ['peerAddress'], refused: [{ standing: 'gone' }] },
   ],
+  runCall: ['run', { body: {} }, { body: { incarnation: a, runId: b }, refused: [{ incarnation: 'x' }] }],
   nodesCall: [
     'nodes',
     { body: epoch },

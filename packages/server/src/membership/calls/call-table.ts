@@ -87,8 +87,14 @@ export type MembershipRequest = Message<typeof membershipRequest>;
 const memberships = ['member', 'unknown', 'left', 'replaced', 'operator'] as const;
 export type MembershipAnswer = (typeof memberships)[number];
 
-/** A node that its peers refuse asks whether that is final. */
-export const membershipCall = defineCall('standing', membershipRequest, { standing: oneOf(memberships) });
+/** A node that starts, or that its peers refuse, asks whether it is a member. A member also gets its registered address. */
+export const membershipCall = defineCall('standing', membershipRequest, {
+  standing: oneOf(memberships),
+  peerAddress: optional(text),
+});
+
+/** Asks who runs at an address (find-run.ts). Also a node that is starting answers. */
+export const runCall = defineCall('run', {}, { incarnation: hexId, runId: text });
 
 /** A node asks another one of its cluster for the list of nodes. */
 export const nodesCall = defineCall('nodes', clusterEpoch, {

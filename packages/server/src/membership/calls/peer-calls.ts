@@ -42,14 +42,18 @@ export function defineCall<Request extends Fields, Answer extends Fields>(
   return { name, request: codecOf(request), answer: codecOf(answer) };
 }
 
-/** Calls with a fixed time limit. */
-export function askPeer(env: Pick<Env, 'clock' | 'network' | 'plainNetwork'>, timeoutMs: number): AskPeer {
+/** Calls with fixed time limits, as in {@link callPeer}. */
+export function askPeer(
+  env: Pick<Env, 'clock' | 'network' | 'plainNetwork'>,
+  timeoutMs: number,
+  connectMs?: number,
+): AskPeer {
   return async (to, call, request) => {
     const address = parseAddress(to, 1);
     if (address === undefined)
       throw new PeerCallError('UNREACHABLE', `${JSON.stringify(to)} is not a full address: it must be host:port`, true);
     const body = call.request.encode(request);
-    return call.answer.decode(await callPeer(env, address, { name: call.name, body }, timeoutMs));
+    return call.answer.decode(await callPeer(env, address, { name: call.name, body }, timeoutMs, connectMs));
   };
 }
 

@@ -23,26 +23,26 @@ export async function isUnknownToCluster(
  * `member` as soon as one node says so, since it has then asked the quorum of the node's own epoch. Other answers count
  * only when all nodes asked at the same time have answered or timed out, because a single node that was recovered by
  * mistake takes all others for removed. Undefined without a definite answer.
+ *
+ * @param onAddress gets the address that the registry has for a member
  */
 export async function checkMembership(
   ask: AskPeer,
   peers: readonly string[],
   request: MembershipRequest,
+  onAddress?: (peerAddress: string) => void,
 ): Promise<Exclude<MembershipAnswer, 'unknown'> | undefined> {
   // After many changes, the first nodes that a node knows may all be gone.
   for (let at = 0; at < peers.length; at += MEMBERSHIP_ASKED_MAX) {
-    const membership = await askAtOnce(ask, peers.slice(at), request);
+    const membership = await firstAnswerOf(askEach(ask, peers.slice(at), request, onAddress));
     if (membership !== undefined) return membership;
   }
   return undefined;
 }
 
-async function askAtOnce(
-  ask: AskPeer,
-  peers: readonly string[],
-  request: MembershipRequest,
+async function firstAnswerOf(
+  asked: readonly Promise<MembershipAnswer>[],
 ): Promise<Exclude<MembershipAnswer, 'unknown'> | undefined> {
-  const asked = askEach(ask, peers, request);
   const memberships = await new Promise<readonly MembershipAnswer[]>((resolve, reject) => {
     answersOf(asked).then(resolve, reject);
     for (const answer of asked) {
@@ -60,8 +60,13 @@ function askEach(
   ask: AskPeer,
   peers: readonly string[],
   request: MembershipRequest,
+  onAddress?: (peerAddress: string) => void,
 ): readonly Promise<MembershipAnswer>[] {
-  return peers.slice(0, MEMBERSHIP_ASKED_MAX).map(async (peer) => (await ask(peer, membershipCall, request)).standing);
+  return peers.slice(0, MEMBERSHIP_ASKED_MAX).map(async (peer) => {
+    const { standing, peerAddress } = await ask(peer, membershipCall, request);
+    if (peerAddress !== undefined) onAddress?.(peerAddress);
+    return standing;
+  });
 }
 
 /** Leaves out nodes that did not answer. Rejects on a bug. */

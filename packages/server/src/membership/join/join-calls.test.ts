@@ -20,7 +20,12 @@ const registry: Registry = {
 
 function callOf(of: Registry, name: string): AnswerCall {
   const store = { admit: () => assert.fail(), local: () => of, read: () => Promise.resolve(of) };
-  const ask = joinCalls({ identity, registry: store, directory: { reported: () => nodes } }).get(name);
+  const ask = joinCalls({
+    identity,
+    registry: store,
+    directory: { reported: () => nodes },
+    runAt: () => assert.fail(),
+  }).get(name);
   assert.ok(ask !== undefined);
   return ask;
 }

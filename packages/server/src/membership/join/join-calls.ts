@@ -3,6 +3,7 @@
  * because the registry finds the leader.
  */
 import { PROTOCOL_MAX, PROTOCOL_MIN } from '../../transport/handshake-codec.js';
+import type { RunFinder } from '../../transport/admitted-runs.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import {
   type ClusterEpoch,
@@ -24,13 +25,18 @@ export interface JoinCallsDeps {
   readonly identity: ClusterEpoch;
   readonly directory: Pick<NodeDirectory, 'reported'>;
   readonly registry: Pick<RegistryStore, 'admit' | 'local' | 'read'>;
+  readonly runAt: RunFinder['runAt'];
 }
 
 /** The calls and their handlers. */
 export function joinCalls(deps: JoinCallsDeps): ReadonlyMap<string, AnswerCall> {
   return new Map([
     answerCall(joinCall, (request) => admit(deps, request).catch(refuse)),
-    answerCall(membershipCall, async (request) => ({ standing: await membershipOf(deps, request).catch(refuse) })),
+    answerCall(membershipCall, async (request) => {
+      const standing = await membershipOf(deps, request).catch(refuse);
+      const row = standing === 'member' ? deps.registry.local().nodes.get(request.nodeId) : undefined;
+      return { standing, peerAddress: row?.peerAddress };
+    }),
     answerCall(nodesCall, (request) => {
       requireSame(deps.identity, request);
       // This node can answer from its own list, because identities never change; the caller learns about newer nodes
@@ -40,14 +46,14 @@ export function joinCalls(deps: JoinCallsDeps): ReadonlyMap<string, AnswerCall> 
   ]);
 }
 
-async function admit({ identity, registry }: JoinCallsDeps, asked: JoinRequest): Promise<JoinAnswer> {
+async function admit({ identity, registry, runAt }: JoinCallsDeps, asked: JoinRequest): Promise<JoinAnswer> {
   const { clusterName, clusterId: wanted, protocolMin, protocolMax, ...request } = asked;
   const { clusterId, epoch } = identity;
   if (wanted !== undefined && wanted !== clusterId) {
     const message = `the cluster has the id ${clusterId}, but the joining node has data of cluster ${wanted}: start the joining node with an empty data directory`;
     throw new PeerCallError('OTHER_CLUSTER', message, false);
   }
-  const { cluster } = await registry.read(true);
+  const { cluster, nodes } = await registry.read(true);
   // A node that returns to its own cluster may be started without the name.
   if (cluster !== undefined && cluster.name !== clusterName && wanted === undefined) {
     throw new PeerCallError(
@@ -61,7 +67,11 @@ async function admit({ identity, registry }: JoinCallsDeps, asked: JoinRequest):
     const message = `the joining node supports peer protocol versions ${protocolMin} to ${protocolMax}, but the cluster supports ${own}: start the joining node with the kvorum version that the cluster runs`;
     throw new PeerCallError('PROTOCOL_VERSION', message, false);
   }
-  const { nodeId } = await registry.admit(request);
+  // A node that still answers has not lost its data: the joining node has a damaged copy of it.
+  const old = nodes.get(request.replaces?.nodeId ?? 0);
+  const isAdmitted = [...nodes.values()].some(({ incarnation }) => incarnation === request.incarnation);
+  const isRunning = old !== undefined && !isAdmitted && (await runAt(old.peerAddress, old.incarnation)) !== undefined;
+  const { nodeId } = await registry.admit(isRunning ? { ...request, replaces: undefined } : request);
   const after = await registry.read(true);
   return { clusterId, epoch, nodeId, firstVoters: after.cluster?.firstVoters ?? [], nodes: [...after.nodes.values()] };
 }

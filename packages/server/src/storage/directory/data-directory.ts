@@ -28,6 +28,7 @@ export type DataDirectoryErrorCode =
   | 'DATA_DIR_OTHER_NODE'
   | 'DATA_DIR_OTHER_CLUSTER'
   | 'DATA_DIR_FOREIGN'
+  | 'DATA_DIR_COPY'
   | 'DATA_DIR_NOT_EMPTY'
   | 'DATA_DIR_DAMAGED'
   | 'DATA_DIR_UNUSABLE';

@@ -10,6 +10,7 @@
  * NODES       the other nodes, as last known (membership/known-nodes.ts)
  * GOSSIP_KEYS the cluster's ring of gossip keys, as last known (membership/gossip-keys)
  * ADDRESSES   the node's own addresses, if the registry lacks some (recovery/last-addresses.ts)
+ * COPY        the directory was started while its node ran elsewhere, and must not start again (node/copy-check.ts)
  * STARTED     the log has had content: from then on a missing log counts as damage (node/storage.ts)
  * wal/        the log of all shards
  * shards/     the stores, shard-N/ for shard N (store-generations.ts); RESTORED if they came from a backup

@@ -7,7 +7,7 @@ import { silentLog } from '../../env/silent-log.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { makeGossipNode } from '../../transport/gossip/testing/gossip-rig.js';
 import { PeerTransport } from '../../transport/peer-transport.js';
-import { identityOf, RecordingHandler } from '../../transport/testing/rig.js';
+import { findsNobody, identityOf, RecordingHandler } from '../../transport/testing/rig.js';
 import { TRANSPORT_DEFAULTS } from '../../transport/transport-options.js';
 import { JoiningWorld } from './joining-world.js';
 
@@ -30,7 +30,7 @@ async function startLiar({ clock, network }: JoiningWorld, clusterId: string) {
   const peers = new Map(others.map((id) => [id, { host: `10.0.0.${id}`, port: 2380 }]));
   const identity = { ...identityOf(LIAR_ID), clusterId, incarnation };
   const transport = new PeerTransport(
-    { env, identity, identities: registry },
+    { env, identity, identities: registry, finder: findsNobody },
     { ...TRANSPORT_DEFAULTS, listen, peers },
   );
   const handler = new RecordingHandler();

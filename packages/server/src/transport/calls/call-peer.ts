@@ -25,12 +25,15 @@ export interface PeerCall {
 /**
  * Calls the process that listens at `address`, member of a cluster or not. Resolves with its answer; rejects with a
  * {@link PeerCallError}, at the latest after `timeoutMs`. The call may still be executed, then or later.
+ *
+ * @param connectMs a shorter limit for the connection, without its TLS handshake
  */
 export async function callPeer(
   { clock, network, plainNetwork }: Pick<Env, 'clock' | 'network' | 'plainNetwork'>,
   address: Address,
   { name, body }: PeerCall,
   timeoutMs: number,
+  connectMs?: number,
 ): Promise<Uint8Array> {
   const nameBytes = encodeText(name).length;
   assert(nameBytes > 0 && nameBytes <= CALL_NAME_BYTES_MAX, 'the request name must be 1 to 64 bytes long');
@@ -43,7 +46,9 @@ export async function callPeer(
   const endMs = clock.nowMs() + timeoutMs;
   let connection: Connection;
   try {
-    connection = await network.connect(address, timeoutMs);
+    connection = await (connectMs === undefined
+      ? network.connect(address, timeoutMs)
+      : network.connect(address, connectMs, timeoutMs - connectMs));
   } catch (cause) {
     throw new PeerCallError('UNREACHABLE', `cannot connect to ${target}`, true, cause);
   }

@@ -3,6 +3,7 @@ import type { Env } from '../../env/env.js';
 import type { Address } from '../../env/network.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { Message } from '@kvorum/core/raft/message.js';
+import type { RunFinder } from '../admitted-runs.js';
 import type { ComparisonMessage } from '../comparison-codec.js';
 import type { TimeMessage } from '../time-codec.js';
 import type { FreshnessMessage } from '../freshness-codec.js';
@@ -24,6 +25,8 @@ export function identityOf(nodeId: number, generation = 1): Identity {
     epoch: 1,
     nodeId,
     incarnation: incarnationOf(nodeId, generation),
+    runId: `run-${nodeId}`,
+    peerAddress: `n${nodeId}:2380`,
     clientAddress: `client-${nodeId}:2379`,
     zone: `zone-${nodeId}`,
     version: '1.2.3',
@@ -187,6 +190,8 @@ export const sampleComparison: ComparisonMessage = {
   accusation: { cause: 'minority', differsIn: 'content' },
 };
 
+export const findsNobody: RunFinder = { registeredAddress: () => undefined, runAt: () => Promise.resolve(undefined) };
+
 /** A node of a test. */
 export interface TestNode {
   readonly transport: PeerTransport;
@@ -201,13 +206,13 @@ export function makeNode(
   addresses: ReadonlyMap<number, Address | undefined>,
   options: Partial<TransportOptions> = {},
   identities?: MemoryIdentities,
-  calls: Pick<PeerTransportDeps, 'onCall' | 'port'> = {},
+  calls: Partial<Pick<PeerTransportDeps, 'onCall' | 'port' | 'finder' | 'onForwarding'>> = {},
 ): TestNode {
   const listen = addresses.get(identity.nodeId) ?? { host: '127.0.0.1', port: 0 };
   const peers = new Map([...addresses].filter(([id]) => id !== identity.nodeId));
   const known = identities ?? new MemoryIdentities([...peers.keys()]);
   const transport = new PeerTransport(
-    { env: { ...env, log: silentLog }, identity, identities: known, ...calls },
+    { env: { ...env, log: silentLog }, identity, identities: known, finder: findsNobody, ...calls },
     { ...TRANSPORT_DEFAULTS, listen, peers, ...options },
   );
   return { transport, handler: new RecordingHandler(), identities: known };

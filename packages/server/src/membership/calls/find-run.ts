@@ -1,0 +1,37 @@
+/** Asks whether a node runs at an address, and which of its processes that is. */
+import type { Env } from '../../env/env.js';
+import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { healthCall, runCall } from './call-table.js';
+import { askPeer } from './peer-calls.js';
+
+/** A process that is silent for this long counts as ended, in milliseconds. */
+export const RUN_ANSWER_MS = 1_000;
+
+/** In place of the run id of a node that is still starting. It differs from that in any hello. */
+export const STARTING_RUN = 'starting';
+
+/**
+ * The run id of the process at `address`, if its data directory has this incarnation; empty if its version has none.
+ * Undefined for silence, another node, or an answer that does not say whose it is.
+ *
+ * @param connectMs a shorter limit for the connection alone
+ */
+export async function findRun(
+  env: Pick<Env, 'clock' | 'network' | 'plainNetwork'>,
+  address: string,
+  incarnation: string,
+  connectMs?: number,
+): Promise<string | undefined> {
+  const ask = askPeer(env, RUN_ANSWER_MS, connectMs);
+  try {
+    const answer = await ask(address, runCall, {}).catch(async (error: unknown) => {
+      if (!(error instanceof PeerCallError && error.code === 'UNKNOWN_CALL')) throw error;
+      // An older version. If it says that it is starting, that proves nothing: some say so for any incarnation.
+      return { ...(await ask(address, healthCall, { incarnation, withReplicas: false })), runId: '' };
+    });
+    return answer.incarnation === incarnation ? answer.runId : undefined;
+  } catch (error) {
+    if (error instanceof PeerCallError) return undefined;
+    throw error;
+  }
+}

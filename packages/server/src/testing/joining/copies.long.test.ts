@@ -1,0 +1,244 @@
+/** Copies of data directories beside their cluster, and the ordinary events that look like them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { StartOptions } from '../../node/start.js';
+import type { Machine } from '../machines/machine.js';
+import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
+
+const numbers = [1, 2, 3] as const;
+const hosts = numbers.map((number) => `10.0.0.${number}`);
+const join = hosts.join(',');
+const CLONE = '10.0.9.9';
+
+function cloneOf(world: JoiningWorld, number: number, host = CLONE): Machine {
+  return Object.assign(world.machine(number).copyAfterCut(world), { host });
+}
+
+function nodeOn(machine: Machine): KvorumNode {
+  return machine.life?.node ?? assert.fail(`no node on ${machine.host}: ${machine.life?.failure}`);
+}
+
+/** The error of the start, if any. */
+async function start(world: JoiningWorld, machine: Machine, options: StartOptions = {}): Promise<Error | undefined> {
+  const life = machine.start({ join, ...options });
+  await world.until(() => life.node !== undefined || life.failure !== undefined, `the start on ${machine.host}`);
+  return life.failure;
+}
+
+async function assertRefused(world: JoiningWorld, machine: Machine, message: RegExp, options?: StartOptions) {
+  const failure = await start(world, machine, options);
+  assert.match(failure?.message ?? 'it runs', message);
+  assert.equal(Object(failure).code, 'DATA_DIR_COPY');
+}
+
+function cut(world: JoiningWorld, a: string, b: string): void {
+  world.network.cut(a, b);
+  world.network.cut(b, a);
+}
+
+/** The first three nodes are the voters, each takes a write, and they have the key `before`. */
+async function assertWhole(world: JoiningWorld, machines = numbers.map((number) => world.machine(number))) {
+  for (const [at, machine] of machines.entries()) {
+    const node = nodeOn(machine);
+    await world.drive(node.ready(30_000));
+    await world.drive(node.put('after', 'value'));
+    assert.ok((await world.drive(node.get('before'))).kv !== undefined);
+    assert.deepEqual([node.status().nodeId, votersOf(node), machine.life?.failure], [at + 1, numbers, undefined]);
+  }
+}
+
+function inCluster(run: (world: JoiningWorld) => Promise<void>): Promise<void> {
+  return inWorld(async (world) => {
+    await world.cluster(3);
+    await world.drive(nodeOn(world.machine(1)).put('before', 'value'));
+    await world.pass(1_000);
+    await run(world);
+  });
+}
+
+function linesOf(world: JoiningWorld, from: number, pattern: RegExp): readonly string[] {
+  return world.lines.slice(from).filter((line) => pattern.test(line));
+}
+
+test('copies of all disks do not start beside their cluster, nor later while it is down', () =>
+  inCluster(async (world) => {
+    const clones = numbers.map((number) => cloneOf(world, number, `10.0.9.${number}`));
+    const options = { join: clones.map(({ host }) => host).join(',') };
+    for (const [at, clone] of clones.entries())
+      await assertRefused(world, clone, new RegExp(`^node ${at + 1} already runs at ${hosts[at]}:2380`), options);
+    await assertWhole(world);
+    for (const number of numbers) world.machine(number).kill();
+    for (const clone of clones) {
+      clone.cut();
+      await assertRefused(world, clone, /is a copy: .* delete the file data\/COPY/, options);
+    }
+    // The advice, for originals that are lost.
+    for (const clone of clones) {
+      await clone.disk.afterProcess().remove('data/COPY');
+      assert.equal(await start(world, clone, options), undefined);
+    }
+    await assertWhole(world, clones);
+  }));
+
+test('a copy does not start while its original is starting', () =>
+  inCluster(async (world) => {
+    const original = world.machine(2);
+    await original.stop();
+    const clone = cloneOf(world, 2);
+    original.start({ join });
+    const resume = original.disk.faults.stall({ operation: 'list', path: 'wal' });
+    await world.pass(500);
+    assert.equal(original.life?.node, undefined);
+    await assertRefused(world, clone, /node 2 already runs/);
+    resume();
+    await world.until(() => original.life?.node !== undefined, 'the original');
+    await assertWhole(world);
+  }));
+
+test('a clone that gives the address of its original does not start', () =>
+  inCluster(async (world) => {
+    await assertRefused(world, cloneOf(world, 1), /node 1 already runs/, { advertisePeerAddress: '10.0.0.1:2380' });
+    await assertWhole(world);
+  }));
+
+test('the directory that a move left behind does not start while the node runs, and is not marked', () =>
+  inCluster(async (world) => {
+    const left = world.machine(3);
+    await left.stop();
+    const moved = cloneOf(world, 3);
+    assert.equal(await start(world, moved), undefined);
+    await assertWhole(world, [world.machine(1), world.machine(2), moved]);
+    await world.pass(2_000);
+    await assertRefused(world, left, /node 3 already runs at 10.0.9.9:2380/);
+    assert.equal(await left.disk.exists('data/COPY'), false);
+  }));
+
+for (const number of numbers) {
+  for (const isSameAddress of [false, true]) {
+    const kind = isSameAddress ? 'the same' : 'a new';
+    test(`peers refuse a clone of node ${number} with ${kind} address that does not reach its original`, () =>
+      inCluster(async (world) => {
+        const clone = cloneOf(world, number);
+        const { host } = world.machine(number);
+        cut(world, CLONE, host);
+        const from = world.lines.length;
+        const advertisePeerAddress = isSameAddress ? `${host}:2380` : undefined;
+        assert.equal(await start(world, clone, { advertisePeerAddress }), undefined);
+        await assert.rejects(world.drive(nodeOn(clone).put('staging', 'value')));
+        await world.pass(15_000);
+        assert.deepEqual(linesOf(world, from, /peer connected|connection with another node ended/), []);
+        assert.notDeepEqual(linesOf(world, from, /^10.0.9.9: node . rejects this node: node . already runs at/), []);
+        await assertWhole(world);
+        assert.equal((await world.drive(nodeOn(world.machine(number)).get('staging'))).kv, undefined);
+      }));
+  }
+
+  test(`peers that restart beside a refused clone of node ${number} keep to the original`, () =>
+    inCluster(async (world) => {
+      const clone = cloneOf(world, number);
+      cut(world, CLONE, world.machine(number).host);
+      assert.equal(await start(world, clone), undefined);
+      const from = world.lines.length;
+      for (const other of numbers.filter((one) => one !== number)) {
+        world.machine(other).kill();
+        await world.pass(1_000);
+        // Their gossip hears of the clone first.
+        assert.equal(await start(world, world.machine(other), { join: CLONE }), undefined);
+        await world.pass(12_000);
+        await assertWhole(world);
+      }
+      assert.deepEqual(linesOf(world, from, /^10.0.9.9: peer connected/), []);
+    }));
+}
+
+test('a damaged clone joins as a further node, and its original stays', () =>
+  inCluster(async (world) => {
+    const clone = cloneOf(world, 2);
+    await clone.damageLog();
+    cut(world, CLONE, '10.0.0.2');
+    assert.equal(await start(world, clone), undefined);
+    world.network.heal();
+    await world.pass(10_000);
+    assert.equal(nodeOn(clone).status().nodeId, 4);
+    await assertWhole(world);
+  }));
+
+/** Addresses that are no longer in use do not refuse connections: they are silent. */
+function silence(world: JoiningWorld, gone: readonly string[], present: readonly string[]): void {
+  for (const old of gone) for (const host of present) if (!present.includes(old)) cut(world, old, host);
+}
+
+const moves = [
+  ['new addresses', ['10.0.1.1', '10.0.1.2', '10.0.1.3']],
+  ['the addresses that the others had', ['10.0.0.2', '10.0.0.3', '10.0.0.1']],
+  ['two swapped addresses', ['10.0.0.2', '10.0.0.1', '10.0.0.3']],
+] as const;
+
+for (const [what, next] of moves) {
+  for (const pauseMs of [0, 30, 1_500]) {
+    test(`all nodes return at ${what}, ${pauseMs} ms apart, and nobody is taken for a copy`, () =>
+      inCluster(async (world) => {
+        for (const number of numbers) world.machine(number).cut();
+        silence(world, hosts, next);
+        for (const [at, number] of numbers.entries()) {
+          Object.assign(world.machine(number), { host: next[at] }).start({ join: next.join(',') });
+          await world.pass(pauseMs);
+        }
+        await world.until(() => world.machines.every(({ life }) => (life?.node ?? life?.failure) !== undefined), 'all');
+        await assertWhole(world);
+        assert.deepEqual(linesOf(world, 0, /rejects this node/), []);
+      }));
+  }
+}
+
+for (const number of [1, 3]) {
+  test(`node ${number} crashes again and again, also with new addresses, and is never taken for a copy`, () =>
+    inCluster(async (world) => {
+      const machine = world.machine(number);
+      for (const [round, runMs] of [5, 20, 50, 300, 1_010, 1_050, 1_500, 2_100, 2_500, 5, 4_000, 20].entries()) {
+        machine.cut();
+        const old = machine.host;
+        if (round % 3 !== 0) machine.host = `10.0.2.${round}`;
+        silence(world, [old], [...hosts.filter((_, at) => at + 1 !== number), machine.host]);
+        const life = machine.start({ join });
+        await world.pass(runMs);
+        assert.equal(life.failure, undefined);
+      }
+      await world.until(() => machine.life?.node !== undefined, 'the last start');
+      await assertWhole(world);
+      assert.deepEqual(linesOf(world, 0, /rejects this node|refused a connection/), []);
+    }));
+
+  test(`node ${number} gets a second address, and is not taken for a copy of itself`, () =>
+    inCluster(async (world) => {
+      const machine = world.machine(number);
+      await machine.stop();
+      // It still listens at the address that the others know.
+      assert.equal(await start(world, machine, { advertisePeerAddress: 'proxy:2380' }), undefined);
+      const proxy = world.network.host('proxy');
+      await proxy.listen({ host: 'proxy', port: 2380 }, async (near) => {
+        const far = await proxy.connect({ host: machine.host, port: 2380 }, 100);
+        for (const [from, to] of [
+          [near, far],
+          [far, near],
+        ] as const)
+          from.setHandler({ onData: (chunk) => void to.write(chunk.slice()), onDrain() {}, onClose: () => to.end() });
+      });
+      await assertWhole(world);
+      assert.deepEqual(linesOf(world, 0, /rejects this node|refused a connection/), []);
+    }));
+}
+
+test('a start waits for no silent address if the node has not moved', () =>
+  inCluster(async (world) => {
+    const machine = world.machine(1);
+    await machine.stop();
+    // Like the name of a pod that still leads to its former address.
+    for (const host of hosts) world.network.cut(host, machine.host);
+    world.network.mend('10.0.0.2', machine.host);
+    const beganMs = world.clock.nowMs();
+    assert.equal(await start(world, machine), undefined);
+    await world.until(() => nodeOn(machine).status().members[1]?.isConnected === true, 'a connection');
+    assert.ok(world.clock.nowMs() - beganMs < 200, `connected after ${world.clock.nowMs() - beganMs} ms`);
+  }));
