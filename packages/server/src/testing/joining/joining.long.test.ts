@@ -123,8 +123,10 @@ test('a node that an operator removes stops and says why', () =>
   inWorld(async (world) => {
     const [first, , , fourth] = await world.cluster(4);
     assert.ok(first !== undefined && fourth !== undefined);
-    await world.drive(first.cluster.remove(fourth.status().nodeId));
     const { life } = world.machine(4);
+    // A node that is removed before it has met a leader counts as having been away.
+    await world.until(() => life?.shards?.hasHadLeader === true, 'a leader');
+    await world.drive(first.cluster.remove(fourth.status().nodeId));
     await world.until(() => life?.failure !== undefined, 'its end');
     assert.ok(life?.failure instanceof NodeFailedError);
     assert.deepEqual([life.failure.kind, life.failure.removal], ['removed', 'operator']);
