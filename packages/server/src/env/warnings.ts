@@ -27,6 +27,10 @@ export const warningTable = {
     '[Keep one restored node](#go-back-to-a-backup).',
     'KvorumNodeNotReady',
   ],
+  SECOND_PROCESS: [
+    'A copy of a data directory runs beside its original, and is refused.',
+    '[Stop the copy](#copies-of-a-data-directory) before the original restarts.',
+  ],
   NODE_STARTING: ['A node is opening its data, or waits for its first copy of it.', 'Wait.'],
   CATCHING_UP: [
     'A restarted node has not caught up yet.',

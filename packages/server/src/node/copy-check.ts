@@ -8,6 +8,7 @@ import { replaceFile } from '../env/replace-file.js';
 import { findRun } from '../membership/calls/find-run.js';
 import { DataDirectoryError } from '../storage/directory/data-directory.js';
 import type { NodeOfData } from '../storage/directory/old-data.js';
+import type { Run } from '../transport/admitted-runs.js';
 
 /**
  * How long a node tries to connect to the address that it is about to use, in milliseconds. Every start does that, and
@@ -48,6 +49,12 @@ export async function refuseCopy(env: Env, node: StartingNode, at: string): Prom
   const message = `${what}. ${adviceForMarked(dataDir)}`;
   await replaceFile(env, markOf(dataDir), new TextEncoder().encode(`${message}\n`), 'registry');
   throw new DataDirectoryError('DATA_DIR_COPY', dataDir, message);
+}
+
+/** For `health`, on a node that refuses this process. */
+export function secondProcessWarning({ nodeId, peerAddress }: Run): string {
+  const where = peerAddress === '' ? '' : ` (it gives the address ${peerAddress})`;
+  return `a second process runs as node ${nodeId}, from a copy of its data directory${where}. Stop it, or it takes over with old data when node ${nodeId} stops`;
 }
 
 function markOf(dataDir: string): string {

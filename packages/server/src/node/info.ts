@@ -28,6 +28,7 @@ import type { NodeFailedError } from './errors.js';
 import type { ServedShard, ServedShards } from './served-shard.js';
 import type { NodeMembership } from './membership.js';
 import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
+import { secondProcessWarning } from './copy-check.js';
 import { oldCopiesWarning } from './old-copies.js';
 import type { NodeParts } from './node-parts.js';
 import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
@@ -289,6 +290,9 @@ export class RunningNodeInfo implements NodeInfo {
     const rights = this.#deps.rights.local();
     return [
       ...warn('TWO_CLUSTERS', membership.readRefusal()?.message),
+      ...(this.#deps.ports.transport?.secondProcesses() ?? []).flatMap((run) =>
+        warn('SECOND_PROCESS', secondProcessWarning(run)),
+      ),
       ...this.#corruptionWarnings().flatMap((message) => warn('REPLICA_CORRUPT', message)),
       ...warn('WRITES_LOST', this.#deps.replicas.lostWritesWarning()),
       ...warn(

@@ -24,7 +24,6 @@ import { RegistryError } from '../registry/registry-error.js';
 import { RegistryStore } from '../registry/registry-store.js';
 import type { SettingFields } from '../registry/settings.js';
 import { rightsUnknown } from '../rights/rights-error.js';
-import { randomHexId } from '../storage/directory/data-directory.js';
 import type { RunFinder } from '../transport/admitted-runs.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
@@ -49,7 +48,7 @@ export interface NodeMembershipDeps
 }
 
 export class NodeMembership {
-  /** Tells this process from others with the same data. */
+  /** Tells this process from others with the same data: its start by both clocks, one of which has microseconds. */
   readonly runId: string;
   readonly finder: RunFinder;
   readonly directory: NodeDirectory;
@@ -84,7 +83,7 @@ export class NodeMembership {
     const restoredKeyspaces = restoredKeyspaceRows(restored, env.random);
     this.registry = new RegistryStore({ ...env, restoredKeyspaces, shard: loop.requests(SYSTEM_SHARD) }, { timeoutMs });
     const { directory, registry } = this;
-    this.runId = randomHexId(env.random);
+    this.runId = `${env.clock.wallMs()}/${env.clock.nowMs()}`;
     this.finder = {
       registeredAddress: (id) => directory.registeredAddress(id),
       runAt: (address, wanted) => findRun(env, address, wanted),

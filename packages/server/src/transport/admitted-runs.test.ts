@@ -12,6 +12,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 function setUp(running: Record<string, string>) {
   const seen = { asked: [] as string[], replaced: 0, wrong: [] as string[], isConnected: false, registered: 'a:1' };
   const runs = new AdmittedRuns({
+    clock: { nowMs: () => 0 },
     finder: {
       registeredAddress: () => seen.registered,
       runAt: async (address) => {

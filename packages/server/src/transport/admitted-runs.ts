@@ -5,7 +5,11 @@
  * The process at the address that the cluster has for the node decides, so that all peers choose the same one. Silence
  * admits, because the node may have moved. Nothing is stored, and a refused process is judged anew at each attempt.
  */
+import type { Clock } from '../env/env.js';
 import type { Hello, Refusal } from './handshake-codec.js';
+
+/** A refused process counts as running for this long after its last attempt, in milliseconds. It makes one every 5 s. */
+const REFUSED_MS = 15_000;
 
 /** How to find the process that a node has now. */
 export interface RunFinder {
@@ -16,6 +20,7 @@ export interface RunFinder {
 }
 
 export interface AdmittedRunsDeps {
+  readonly clock: Pick<Clock, 'nowMs'>;
   readonly finder: RunFinder;
   isConnected(nodeId: number): boolean;
   /** Another process of the node is admitted, so the connections with the earlier one have to end. */
@@ -24,14 +29,15 @@ export interface AdmittedRunsDeps {
   onWrongAddress(nodeId: number, address: string): void;
 }
 
-type Run = Pick<Hello, 'nodeId' | 'incarnation' | 'runId' | 'peerAddress'>;
+/** A process of a node. */
+export type Run = Pick<Hello, 'nodeId' | 'incarnation' | 'runId' | 'peerAddress'>;
 
 /** One per transport. */
 export class AdmittedRuns {
   readonly #deps: AdmittedRunsDeps;
   /** The latest of each node. */
   readonly #admitted = new Map<number, Run>();
-  readonly #refused = new Map<number, { readonly runId: string; readonly refusal: Refusal }>();
+  readonly #refused = new Map<number, Run & { readonly refusal: Refusal; readonly atMs: number }>();
   /** By node and run id: the connections of one process share a question. */
   readonly #asking = new Map<string, Promise<Refusal | undefined>>();
 
@@ -61,6 +67,11 @@ export class AdmittedRuns {
     return refused?.runId === runId ? refused.refusal : undefined;
   }
 
+  /** Second processes that keep trying to connect. */
+  refused(): readonly Run[] {
+    return [...this.#refused.values()].filter(({ atMs }) => this.#deps.clock.nowMs() - atMs < REFUSED_MS);
+  }
+
   /** The node is no longer a peer. */
   forget(nodeId: number): void {
     this.#admitted.delete(nodeId);
@@ -79,7 +90,7 @@ export class AdmittedRuns {
     }
     const message = `node ${nodeId} already runs at ${answer.address}, so a second process with a copy of its data directory is refused. Stop that process, and never start a node from the copy`;
     const refusal: Refusal = { reason: 'secondProcess', message };
-    this.#refused.set(nodeId, { runId, refusal });
+    this.#refused.set(nodeId, { ...run, refusal, atMs: this.#deps.clock.nowMs() });
     if (peerAddress !== answer.address) this.#deps.onWrongAddress(nodeId, peerAddress);
     return refusal;
   }

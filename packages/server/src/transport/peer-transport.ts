@@ -10,7 +10,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { Env } from '../env/env.js';
 import type { Address, Connection } from '../env/network.js';
 import { parseAddress } from '../options/address.js';
-import { AdmittedRuns, type RunFinder } from './admitted-runs.js';
+import { AdmittedRuns, type Run, type RunFinder } from './admitted-runs.js';
 import { CallHost, type CallHandler, CALLS_MAX } from './calls/call-host.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
@@ -87,6 +87,7 @@ export class PeerTransport implements Transport {
     const { env, identity, identities, onCall } = deps;
     this.#links = new LinkSet(env.clock, options);
     this.#runs = new AdmittedRuns({
+      clock: env.clock,
       finder: deps.finder,
       isConnected: (id) => this.isConnected(id),
       onReplaced: (id) => this.#endLinksWith(id),
@@ -270,6 +271,11 @@ export class PeerTransport implements Transport {
   /** Why a peer is not connected, if known. */
   obstacleTo(to: number): string | undefined {
     return this.#peers.get(to)?.obstacle;
+  }
+
+  /** Copies of other nodes that this one refuses. */
+  secondProcesses(): readonly Run[] {
+    return this.#runs.refused();
   }
 
   introductionOf(to: number): Introduction | undefined {

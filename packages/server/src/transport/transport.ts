@@ -138,7 +138,7 @@ export interface Identity {
   readonly nodeId: number;
   /** Of the data directory: 16 hex digits. */
   readonly incarnation: string;
-  /** Random for each start of the node, so that it differs in a copy of the data directory. */
+  /** New at each start of the node, so that it differs in a copy of the data directory. */
   readonly runId: string;
   /** As the node registers it. */
   readonly peerAddress: string;

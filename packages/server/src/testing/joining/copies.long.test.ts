@@ -57,6 +57,11 @@ function inCluster(run: (world: JoiningWorld) => Promise<void>): Promise<void> {
   });
 }
 
+async function warningCodes(world: JoiningWorld): Promise<readonly string[]> {
+  const { problems = [] } = await world.drive(nodeOn(world.machine(1)).cluster.health());
+  return problems.map(({ code }) => code);
+}
+
 function linesOf(world: JoiningWorld, from: number, pattern: RegExp): readonly string[] {
   return world.lines.slice(from).filter((line) => pattern.test(line));
 }
@@ -131,6 +136,10 @@ for (const number of numbers) {
         assert.notDeepEqual(linesOf(world, from, /^10.0.9.9: node . rejects this node: node . already runs at/), []);
         await assertWhole(world);
         assert.equal((await world.drive(nodeOn(world.machine(number)).get('staging'))).kv, undefined);
+        assert.ok((await warningCodes(world)).includes('SECOND_PROCESS'));
+        clone.kill();
+        await world.pass(16_000);
+        assert.deepEqual(await warningCodes(world), []);
       }));
   }
 
@@ -241,4 +250,18 @@ test('a start waits for no silent address if the node has not moved', () =>
     assert.equal(await start(world, machine), undefined);
     await world.until(() => nodeOn(machine).status().members[1]?.isConnected === true, 'a connection');
     assert.ok(world.clock.nowMs() - beganMs < 200, `connected after ${world.clock.nowMs() - beganMs} ms`);
+  }));
+
+test('a clone of a node with fixed peers does not start', () =>
+  inWorld(async (world) => {
+    const peers = Object.fromEntries(numbers.map((number) => [number, `10.0.0.${number}:2380`]));
+    const optionsOf = (nodeId: number) => ({ nodeId, peers, join: undefined, gossipAddress: 'off' });
+    await Promise.all(numbers.map((number) => start(world, world.machine(number), optionsOf(number))));
+    await world.drive(nodeOn(world.machine(1)).ready(30_000));
+    await world.drive(nodeOn(world.machine(1)).put('before', 'value'));
+    await world.pass(1_000);
+    await assertRefused(world, cloneOf(world, 2), /node 2 already runs/, optionsOf(2));
+    const moved = { ...optionsOf(2), peers: { ...peers, 2: `${CLONE}:2380` } };
+    await assertRefused(world, cloneOf(world, 2), /node 2 already runs .* data\/COPY/, moved);
+    await assertWhole(world);
   }));
