@@ -89,12 +89,12 @@ function quorumOf(voters: number): number {
 /** Describes the quorum after a removal. The cluster refuses a removal that would weaken it. */
 function votersWithout(node: Node | undefined, nodes: readonly Node[]): string {
   const voters = nodes.filter(({ membership }) => membership === 'voter');
-  const alive = voters.filter(({ isAlive }) => isAlive).length;
+  const alive = voters.filter(({ isAlive, isHung }) => isAlive && !isHung).length;
   const figures = (up: number): string =>
     `${up} of ${voters.length} voters running, and needs ${quorumOf(voters.length)}`;
   if (node?.membership !== 'voter') return `It is not a voter: the cluster still has ${figures(alive)}.`;
   if (nodes.some(({ membership, pin, isAlive }) => membership === 'learner' && pin !== 'learner' && isAlive)) {
-    return `A learner becomes a voter in its place: the cluster then has ${figures(node.isAlive ? alive : alive + 1)}.`;
+    return `A learner becomes a voter in its place: the cluster then has ${figures(node.isAlive && !node.isHung ? alive : alive + 1)}.`;
   }
   return `The cluster has ${figures(alive)}. No learner can replace this voter, so the removal is refused unless there are more voters than configured.`;
 }

@@ -1,4 +1,5 @@
 /** Live cluster state, streamed once a second by the page's node. If that node fails, finds another to switch to. */
+import type { WarningCode } from '@kvorum/server/internal/env/warnings.js';
 import type {
   ClusterHealth,
   ClusterMember,
@@ -19,12 +20,18 @@ export interface Cluster extends ClusterView {
 export interface Node extends ClusterMember {
   readonly health: NodeHealth | undefined;
   readonly isAlive: boolean;
+  readonly isStarting: boolean;
+  /** It answers, but its disk does not. */
+  readonly isHung: boolean;
 }
 
 export function nodesOf({ members, health }: Cluster): readonly Node[] {
   return members.map((member) => {
     const own = health.nodes.find(({ nodeId }) => nodeId === member.nodeId);
-    return { ...member, health: own, isAlive: own !== undefined && own.error === undefined };
+    const has = (code: WarningCode) =>
+      health.problems.some((each) => each.code === code && each.nodeId === member.nodeId);
+    const isAlive = own !== undefined && own.error === undefined;
+    return { ...member, health: own, isAlive, isStarting: has('NODE_STARTING'), isHung: has('DISK_HUNG') };
   });
 }
 

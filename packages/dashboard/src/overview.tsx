@@ -87,10 +87,11 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
 }
 
 function Health({ cluster }: Pick<Props, 'cluster'>): JSX.Element {
-  const { status, warnings, suggestions } = cluster.health;
+  const { status, keyspaces, warnings, suggestions } = cluster.health;
   const voters = nodesOf(cluster).filter(({ membership }) => membership === 'voter');
   const alive = voters.filter(({ isAlive }) => isAlive).length;
-  const canElect = status === 'down' && !hasLeader(voters) && alive > voters.length / 2;
+  const hasMajority = keyspaces[0]?.shards[0]?.hasMajority === true;
+  const canElect = status === 'down' && !hasLeader(voters) && hasMajority;
   const summary = canElect
     ? `No leader: requests wait for an election. ${alive} of ${voters.length} voters answer.`
     : cluster.health.summary;
@@ -138,7 +139,7 @@ function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
     ['Problem', health?.error],
   ];
   return (
-    <article class={`card ${node.isAlive ? '' : 'away'}`}>
+    <article class={`card ${node.isAlive && !node.isHung ? '' : 'away'}`}>
       <h2>
         Node {nodeId} <span class={`badge ${node.isLeader && node.isAlive ? 'leader' : ''}`}>{roleOf(node)}</span>
       </h2>

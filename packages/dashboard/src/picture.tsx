@@ -54,7 +54,7 @@ function Link({ from, to, node }: { readonly from: Place; readonly to: Place; re
   });
   const [start, end, middle] = [at(RADIUS + 6), at(length - RADIUS - 10), at(length / 2)];
   const lag = node.health?.lagEntries ?? 0;
-  const kind = node.isAlive ? (lag > 1_000 ? 'behind' : 'well') : 'away';
+  const kind = node.isAlive ? (lag > 1_000 || node.isHung ? 'behind' : 'well') : 'away';
   return (
     <g class={`link ${kind}`}>
       <line x1={start.x} y1={start.y} x2={end.x} y2={end.y} />
@@ -80,8 +80,9 @@ function Circle({ place, node }: { readonly place: Place; readonly node: Node })
   );
 }
 
-export function roleOf({ isAlive, isLeader, membership, health }: Node): string {
-  if (!isAlive) return health?.error === 'it is starting' ? 'starting' : 'not answering';
+export function roleOf({ isAlive, isStarting, isHung, isLeader, membership }: Node): string {
+  if (!isAlive) return isStarting ? 'starting' : 'not answering';
+  if (isHung) return 'disk hangs';
   if (isLeader) return 'leader';
   return membership === 'voter' ? 'follower' : membership === 'learner' ? 'learner' : 'joining';
 }

@@ -3,6 +3,31 @@
 groups:
   - name: kvorum
     rules:
+      # Pods that are gone have no series "up", and other jobs have one too. So it looks for metrics that have ended.
+      - alert: KvorumAllNodesDown
+        expr: >-
+          (count by (namespace, job) (last_over_time(kvorum_node_ready[1d]))
+          or max by (namespace, job) (up{job=~"kvorum|.*kvorum-peers"}) == 0)
+          unless count by (namespace, job) (kvorum_node_ready)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: No node of the cluster answers.
+          runbook: docs/operations.md#4-no-quorum
+      - alert: KvorumNoCluster
+        expr: kvorum_health_warning{code="NO_CLUSTER"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} finds no cluster; its /readyz has the reason."
+          runbook: docs/operations.md#1-nodes-find-no-cluster
+      - alert: KvorumHealthWarning
+        expr: max by (namespace, job, code) (kvorum_health_warning{own_alert=""}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: kvorum health reports {{ $labels.code }}, and says what to do.
+          runbook: docs/operations.md#warnings-by-code
       - alert: KvorumNoQuorum
         expr: max by (namespace, job, shard) (kvorum_shard_has_leader) == 0
         for: 1m
@@ -32,7 +57,7 @@ groups:
           summary: The copy of shard {{ $labels.shard }} on {{ $labels.instance }} is corrupt, and no longer served.
           runbook: docs/operations.md#9-a-damaged-or-corrupt-copy
       - alert: KvorumNodeNotReady
-        expr: kvorum_node_ready == 0
+        expr: kvorum_node_ready == 0 unless on (namespace, job, instance) kvorum_health_warning{code="NO_CLUSTER"} == 1
         for: 2m
         labels: { severity: warning }
         annotations:

@@ -3,6 +3,7 @@
  * registry.
  */
 import { KvorumError } from '@kvorum/protocol';
+import type { Survey } from './health/recent-health.js';
 import { waitUntil } from '../env/wait-until.js';
 import { healthCall, historyCall, transferCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
@@ -34,7 +35,7 @@ import {
 } from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
-import { fetchStats, fetchHistory } from './health/fetch-stats.js';
+import { fetchHistory, fetchWithClock } from './health/fetch-stats.js';
 import { suggestVoters } from '../placement/voter-count.js';
 
 export class NodeClusterService implements ClusterService {
@@ -80,9 +81,36 @@ export class NodeClusterService implements ClusterService {
         `too many concurrent health requests; allowed: ${HEALTHS_MAX}; try again in a moment`,
       );
     }
-    const report = this.#report(timeoutMs).finally(() => this.#reports.delete(timeoutMs));
+    const report = this.survey(timeoutMs)
+      .then(({ health }) => health)
+      .finally(() => this.#reports.delete(timeoutMs));
     this.#reports.set(timeoutMs, report);
     return report;
+  }
+
+  /** Asks every node. */
+  async survey(timeoutMs = HEALTH_MS_DEFAULT): Promise<Survey> {
+    const view = await this.members();
+    const asked = view.members.map(
+      async (member) => [member.nodeId, await fetchWithClock(this.#parts, member, timeoutMs)] as const,
+    );
+    // From before the answers, which may not have a keyspace that is newer.
+    const registry = this.#parts.registry.local();
+    const answers = new Map(await Promise.all(asked));
+    const { isPaused } = registry.placement;
+    const reports = reportsOf(answers);
+    const placed = { keyspaces: this.keyspaces.describeAll(registry, reports), isRebalancePaused: isPaused };
+    const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
+    const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
+    const suggestions = [...suggestSettings(registry.cluster), ...suggestVoters(registry), ...(isWarned ? [] : resume)];
+    const shards = {
+      votes: this.keyspaces.votes(registry, reports).serving,
+      areRightsOn: this.#parts.self.areRightsOn(),
+    };
+    const diagnosis = diagnose(view, answers, placed, shards);
+    const isOld = lacksShards(this.#parts.self.nodeId, registry.placement, reports);
+    const health = { ...(isOld ? withoutTolerance(diagnosis) : diagnosis), suggestions };
+    return { health, reports, placement: registry.placement };
   }
 
   async canStop(question: StopQuestion = {}): Promise<StopAnswer> {
@@ -156,29 +184,6 @@ export class NodeClusterService implements ClusterService {
       if (error instanceof RegistryError) return false;
       throw error;
     }
-  }
-
-  async #report(timeoutMs: number): Promise<ClusterHealth> {
-    const view = await this.members();
-    const asked = view.members.map(
-      async (member) => [member.nodeId, await fetchStats(this.#parts, member, timeoutMs, true)] as const,
-    );
-    // From before the answers, which may not have a keyspace that is newer.
-    const registry = this.#parts.registry.local();
-    const answers = new Map(await Promise.all(asked));
-    const { isPaused } = registry.placement;
-    const reports = reportsOf(answers);
-    const placed = { keyspaces: this.keyspaces.describeAll(registry, reports), isRebalancePaused: isPaused };
-    const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
-    const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
-    const suggestions = [...suggestSettings(registry.cluster), ...suggestVoters(registry), ...(isWarned ? [] : resume)];
-    const shards = {
-      votes: this.keyspaces.votes(registry, reports).serving,
-      areRightsOn: this.#parts.self.areRightsOn(),
-    };
-    const diagnosis = diagnose(view, answers, placed, shards);
-    const isOld = lacksShards(this.#parts.self.nodeId, registry.placement, reports);
-    return { ...(isOld ? withoutTolerance(diagnosis) : diagnosis), suggestions };
   }
 
   /** A new cluster serves keys a moment before it has a registry. Readiness cannot wait for that: an upgrade may take days. */

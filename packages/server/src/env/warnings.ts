@@ -15,7 +15,7 @@ export const warningTable = {
   NO_CLUSTER: [
     'The node has not found or created a cluster yet.',
     'Its log and `/readyz` [give the reason](#1-nodes-find-no-cluster).',
-    'KvorumNodeNotReady',
+    'KvorumNoCluster',
   ],
   CLUSTER_FORMING: [
     'A new cluster waits for some of its nodes.',
@@ -46,6 +46,10 @@ export const warningTable = {
   NODE_UNREACHABLE: [
     'A node does not answer, but gossip says that it is alive.',
     'Check the network to its peer port, and read its log.',
+  ],
+  LINK_BROKEN: [
+    'Two running nodes have no connection to each other.',
+    '[Repair the network](#13-a-link-is-broken) between their peer ports.',
   ],
   NODE_GONE: [
     'Another node runs at the address of a member.',
@@ -122,6 +126,7 @@ export const warningTable = {
     '[Save and load it](#9-a-damaged-or-corrupt-copy).',
   ],
   SLOW_DISK: ['1 % of the syncs of a node take more than 100 ms.', '[Use a faster disk](#6-slow).', 'KvorumSlowDisk'],
+  DISK_HUNG: ['A write to the disk of a node does not end.', '[Repair the disk, or stop that node](#14-a-disk-hangs).'],
   DISK_FULL: ['Free disk space is below `diskReserveBytes`.', '[Free some space](#5-the-disk-is-full).'],
   DISK_ALMOST_FULL: ['A disk that was full is still close to its reserve.', '[Free more space](#5-the-disk-is-full).'],
   MEMORY_FULL: [
@@ -173,6 +178,10 @@ export const warningTable = {
   TOKEN_EXPIRES: [
     'A token expires soon.',
     '[Give its programs a new one](security.md#tokens-that-expire), then revoke it.',
+  ],
+  CLOCK_WRONG: [
+    "A node's clock is more than 10 s from most others.",
+    'Synchronize it: [tokens](security.md#tokens-that-expire), certificates and [ttls](expiry.md#a-wrong-clock-at-a-cold-start) depend on it.',
   ],
   GOSSIP_BLOCKED: ['A node answers, but gossip takes it for dead.', 'Open its gossip port for UDP and TCP.'],
   GOSSIP_KEYS_DIFFER: [

@@ -34,11 +34,11 @@ export interface ShardInfo extends DataSize {
   readonly learners: readonly number[];
   /** The voters after all moves. */
   readonly planned: readonly number[];
-  /** Voters that do not answer, or do not have their replica. */
+  /** Voters that do not answer, do not have their replica, or have a disk that hangs. */
   readonly missing: readonly number[];
   /** Nodes whose replica is corrupt. */
   readonly corrupt: readonly number[];
-  /** Without a majority of its voters, a shard takes no writes and no linearizable reads. */
+  /** Without a majority of voters that work, one of which reaches the rest, a shard takes no writes and no linearizable reads. */
   readonly hasMajority: boolean;
   /** Missing unless it splits, or should. */
   readonly split?: SplitInfo;

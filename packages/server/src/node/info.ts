@@ -1,13 +1,16 @@
 /** What a running node reports: its status, whether it is ready, its health, its metrics. */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
+import { collectMetrics } from './collect-metrics.js';
+import { READY_TIMEOUT_MS } from '../api/http/options.js';
+import type { RecentHealth, Survey } from '../cluster/health/recent-health.js';
+import type { LastingFaults } from './lasting-faults.js';
 import { type Warning, warn, warningFields } from '../env/warnings.js';
 import { passBarrier } from '../shard/shard-requests.js';
 import { voterSpaceWarnings } from '../cluster/health/voter-space.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
-import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Router } from '../forwarding/router.js';
 import type { BackupSchedule } from '../recovery/backup-schedule.js';
@@ -20,7 +23,6 @@ import type { MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../servic
 import { withoutAdvice } from '../service/public-errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
-import type { PeerTransport } from '../transport/peer-transport.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
 import { hasReserve, isNodeFull } from './budget.js';
 import { telemetrySource } from './chart-source.js';
@@ -58,7 +60,9 @@ export interface NodeInfoDeps extends NodeParts {
   /** The keyspace that leader, members and readiness refer to. */
   readonly defaultShard: ServedShard;
   /** The other keyspaces of the cluster, for metrics. */
-  readonly placed: () => KeyspacesHealth;
+  readonly placed: (recent: Survey | undefined) => KeyspacesHealth;
+  readonly recentHealth: RecentHealth;
+  readonly faults: LastingFaults;
   readonly replicas: Pick<ReplicaSet, 'lostWritesWarning'>;
   readonly catchUp: CatchUp;
   readonly repairWait: RepairWait;
@@ -79,10 +83,21 @@ export class RunningNodeInfo implements NodeInfo {
   #missingNodesTimer: Timer | undefined;
 
   constructor(deps: NodeInfoDeps) {
-    const { env, metrics, placed, probe } = deps;
+    const { env, metrics, probe, recentHealth } = deps;
     this.#deps = deps;
     this.#startedMs = env.clock.nowMs();
-    this.#metricsRegistry = new MetricsRegistry({ counts: metrics, status: () => this.status(), placed, probe });
+    const placed = () => deps.placed(recentHealth.forScrape());
+    const problems = () => [
+      ...this.#warnings('health', this.#members()),
+      ...(recentHealth.forScrape()?.health.problems ?? []),
+    ];
+    this.#metricsRegistry = new MetricsRegistry({
+      counts: metrics,
+      status: () => this.status(),
+      placed,
+      problems,
+      probe,
+    });
     this.#syncs = new RecentSyncs(env.clock, metrics.wal.syncMs);
   }
 
@@ -135,6 +150,8 @@ export class RunningNodeInfo implements NodeInfo {
       gossipKeys: sockets?.gossip?.keys?.view,
       awaited: lifecycle.state === 'forming' ? away : undefined,
       ...this.#deps.membership.links.report,
+      ...this.#deps.faults.report(),
+      wallMs: this.#deps.env.clock.wallMs(),
       isNoSpace: isNodeFull(this.#deps),
       isMemoryFull: budget.isMemoryFull || undefined,
       hasReserve: isNodeFull(this.#deps) ? hasReserve(this.#deps) : undefined,
@@ -213,17 +230,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   metricsText(): Promise<string> {
-    const { env, loop, membership, metrics, ports, security, sockets } = this.#deps;
-    const { clientPort, transport } = ports;
-    if (transport !== undefined)
-      Object.assign(metrics.transport, transportMetrics(transport, membership.directory.peers().keys()));
-    Object.assign(metrics.gossip, sockets?.gossip?.metrics);
-    metrics.certificates.expiriesMs = security.expiries();
-    metrics.backups = this.#deps.backupSchedule?.metrics();
-    metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
-    metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
-    metrics.memory = this.#deps.budget.parts();
-    metrics.log.lostLines = env.log.lostLines ?? 0;
+    collectMetrics(this.#deps);
     return this.#metricsRegistry.text();
   }
 
@@ -255,7 +262,9 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   isReady(): boolean {
-    return this.hasCaughtUp() && this.#deps.repairWait.refusal() === undefined;
+    // Then the read of `/readyz` does not end in time.
+    const isLate = this.#deps.defaultShard.replica.freshness.isBehindBy(READY_TIMEOUT_MS);
+    return this.hasCaughtUp() && this.#deps.repairWait.refusal() === undefined && !isLate;
   }
 
   /** As {@link RunningNodeInfo.isReady}, but the node may still wait for repairs. */
@@ -312,6 +321,7 @@ export class RunningNodeInfo implements NodeInfo {
         ? []
         : warn(this.#deps.catchUp.refusal() ? 'CATCHING_UP' : 'AWAITING_REPAIR', this.#waitReason())),
       ...warn('REPLICAS_DIFFER', undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) })))),
+      ...this.#deps.faults.warnings(),
       ...disks,
       ...warn('DISK_FULL', ownDisk),
       ...memoryWarning(this.#deps.budget, served.all, rights),
@@ -379,20 +389,4 @@ function stoppedError(cause: NodeFailedError | undefined): KvorumError {
       ? 'the node is not running'
       : `the node has stopped and must be started again: ${cause.message}`;
   return new KvorumError('STOPPED', message, {}, cause);
-}
-
-/** Traffic with other nodes since the start. */
-function transportMetrics(transport: PeerTransport, nodeIds: Iterable<number>): TransportMetrics {
-  const sum = { sentBytes: 0, receivedBytes: 0, sentFrames: 0, receivedFrames: 0, droppedFrames: 0, connects: 0 };
-  for (const nodeId of nodeIds) {
-    const counters = transport.countersOf(nodeId);
-    if (counters === undefined) continue;
-    sum.sentBytes += counters.sentBytes;
-    sum.receivedBytes += counters.receivedBytes;
-    sum.sentFrames += counters.sentFrames;
-    sum.receivedFrames += counters.receivedFrames;
-    sum.droppedFrames += counters.droppedMessages + counters.droppedForwards;
-    sum.connects += counters.connections;
-  }
-  return sum;
 }

@@ -3,6 +3,8 @@
  * of them.
  */
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
+import { LastingFaults } from './lasting-faults.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import type { LinkReport } from '../autopilot/links.js';
 import { fetchLinks } from '../cluster/health/fetch-stats.js';
@@ -23,7 +25,7 @@ import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Guard } from '../service/guard.js';
 import type { RequestLimits } from '../service/request-limits.js';
-import { ShardLoop } from '../shard/shard-loop.js';
+import { ShardLoop, type ShardLoopDeps } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
 import { StoreChecker } from '../shard/state/store-checker.js';
 import { createBudget, isNodeFull, lendMemory, tickBudget } from './budget.js';
@@ -71,35 +73,25 @@ export function createNode(
   opened: Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe' | 'space'>,
   tracer?: CallTracer,
 ): RunningNode {
-  const { deps, env, telemetry, lifecycle, metrics, options, storage } = opened;
+  const { deps, env, lifecycle, options } = opened;
   const { fail } = lifecycle;
-  const { nodeLog } = storage;
   const probe = deps.probe ?? createProcessProbe();
   const ports: Ports = {};
   const limiter = new LogLimiter(env.clock);
-  const loop = new ShardLoop(
-    {
-      ...env,
-      nodeLog,
-      metrics: metrics.shard,
-      onLoopDelay: (ms) => {
-        probe.delayed(ms);
-        telemetry.delayed(ms);
-      },
-      onTick: () => {
-        replicas.splitter.tick();
-        tickBudget(parts);
-        lendMemory(parts, served.watchTotals.memory, limiter);
-        repairWait.tick();
-        diskGuard.tick();
-      },
-      admitSnapshot: (snapshot, receive) => diskGuard.copies.admit(snapshot, receive),
-      flushTransport: () => ports.transport?.flush(),
-      onFailed: fail,
-      onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
+  const loop = createLoop(opened, probe, {
+    onTick: () => {
+      replicas.splitter.tick();
+      tickBudget(parts);
+      lendMemory(parts, served.watchTotals.memory, limiter);
+      repairWait.tick();
+      diskGuard.tick();
+      faults.tick();
+      recentHealth.tick();
     },
-    { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
-  );
+    admitSnapshot: (snapshot, receive) => diskGuard.copies.admit(snapshot, receive),
+    flushTransport: () => ports.transport?.flush(),
+    onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
+  });
   const budget = createBudget({ ...opened, settings: () => membership.registry.local().cluster });
   const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: opened.storage.space };
   const members = async () => (await cluster.members()).members;
@@ -113,7 +105,9 @@ export function createNode(
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
   const areRightsOn = (): boolean => rights.local().isEnabled;
   const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats, areRightsOn });
-  const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry, peers: forCluster.peers });
+  const faults: LastingFaults = new LastingFaults({ ...parts, directory });
+  const recentHealth: RecentHealth = new RecentHealth({ ...env, survey: () => cluster.survey() });
+  const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry, recentHealth, peers: forCluster.peers });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const base = { ...parts, membership, rights, diskGuard };
@@ -123,7 +117,8 @@ export function createNode(
   const { peers } = forCluster;
   const replicas: ReplicaSet = new ReplicaSet({ ...parts, directory, served, registry, peers });
   const repairWait: RepairWait = new RepairWait({ ...parts, registry });
-  const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp, repairWait };
+  const placed = (recent: Survey | undefined) => cluster.keyspaces.known(recent);
+  const forInfo = { placed, catchUp: replicas.catchUp, repairWait, faults, recentHealth };
   const limits = limitsOf(parts);
   const guard = new Guard({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard, limits });
@@ -131,8 +126,30 @@ export function createNode(
   const execute = createExecute({ findService, route: router.execute, guard, limits, tracer });
   const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
   const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...ofPlaced, ...upkeep, router });
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...forInfo, ...upkeep, router });
   return { ...serving, ...upkeep, info, limits, passwords: new Passwords(env) };
+}
+
+function createLoop(
+  {
+    env,
+    lifecycle,
+    metrics,
+    options,
+    storage,
+    telemetry,
+  }: Pick<NodeParts, 'env' | 'lifecycle' | 'metrics' | 'options' | 'storage' | 'telemetry'>,
+  probe: NodeParts['probe'],
+  hooks: Pick<ShardLoopDeps, 'onTick' | 'admitSnapshot' | 'flushTransport' | 'onRefusedBy'>,
+): ShardLoop {
+  const onLoopDelay = (ms: number): void => {
+    probe.delayed(ms);
+    telemetry.delayed(ms);
+  };
+  return new ShardLoop(
+    { ...env, ...hooks, nodeLog: storage.nodeLog, metrics: metrics.shard, onLoopDelay, onFailed: lifecycle.fail },
+    { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
+  );
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {

@@ -73,6 +73,8 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
     assert.equal((await ask(port, '/readyz'))[0], 503);
     const status = JSON.parse((await ask(port, '/health'))[1]);
     assert.deepEqual([status.state, status.isReady, status.warnings], ['starting', false, [error.message]]);
+    const [, metrics] = await ask(port, '/metrics');
+    assert.match(metrics, /^kvorum_node_ready 0$.*^kvorum_health_warning\{code="NO_CLUSTER"\S* 1$/ms);
   }
   for (const [path, method] of [
     ['/kv/a', 'GET'],

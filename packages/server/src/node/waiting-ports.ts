@@ -1,8 +1,9 @@
 /**
- * The ports for clients and probes while a node looks for its cluster and opens its data: `/livez` and `/health`
- * answer, `/readyz` says what the node waits for, and every other request gets an error that can be retried.
+ * The ports for clients and probes while a node looks for its cluster and opens its data: `/livez`, `/health` and
+ * `/metrics` answer, `/readyz` says what the node waits for, and every other request gets an error that can be retried.
  */
 import { KvorumError } from '@kvorum/protocol';
+import { startingMetricsText } from '../ops/metrics.js';
 import { warn, warningFields } from '../env/warnings.js';
 import { ClientPort } from '../api/client-port.js';
 import { hostNamesOf } from '../api/http/cross-site.js';
@@ -53,15 +54,7 @@ export async function openWaitingPorts(
     storage: options.storage,
     uptimeMs: Math.round(clock.nowMs() - startMs),
   });
-  const info: NodeInfo = {
-    status,
-    checkServing: refuse,
-    checkReady: refuse,
-    historyId: () => 0,
-    position: () => positionOf(status()),
-    isLive: () => true,
-    metricsText: () => Promise.resolve(''),
-  };
+  const info = waitingInfo(status, refuse);
   const execute = createExecute({ findService: () => undefined, guard: noChecks, refusal });
   const services = {
     execute,
@@ -117,6 +110,18 @@ const noNode = {
   members: [],
   peerAddress: undefined,
 } as const;
+
+function waitingInfo(status: () => NodeStatus, refuse: () => Promise<never>): NodeInfo {
+  return {
+    status,
+    checkServing: refuse,
+    checkReady: refuse,
+    historyId: () => 0,
+    position: () => positionOf(status()),
+    isLive: () => true,
+    metricsText: () => Promise.resolve(startingMetricsText({ status: status(), problems: status().problems })),
+  };
+}
 
 function refusingCluster(refuse: () => Promise<never>): ClusterService {
   return {

@@ -6,12 +6,12 @@ export const keyspaceMetricRows: readonly NumberMetric[] = [
   keyspaceGauge('wanted_replicas', 'Replicas that the keyspace should have.', ({ wantedReplicas }) => wantedReplicas),
   keyspaceGauge(
     'missing_replicas',
-    'Wanted replicas that do not exist, are corrupt, or are on a node that this node has no connection to.',
+    'Wanted replicas that do not exist, are corrupt, have a disk that hangs, or are on a node that this node has no connection to.',
     missingReplicas,
   ),
   keyspaceGauge(
     'has_majority',
-    '1 if the keyspace is active, and this node is connected to a majority of its replicas, otherwise 0.',
+    '1 if the keyspace is active, and this node is connected to a working majority of its replicas, otherwise 0.',
     ({ state, shards }) => Number(state === 'active' && shards.every(({ hasMajority }) => hasMajority)),
   ),
   keyspaceGauge(

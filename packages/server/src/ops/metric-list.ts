@@ -4,6 +4,7 @@
  *
  * Longer than 400 lines because it is one table.
  */
+import { type HealthSource, healthMetricRows } from './health-metric-rows.js';
 import { grpcMethodNames } from '../api/grpc/method-table.js';
 import { httpMetricNames } from '../api/http/routes.js';
 import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
@@ -17,7 +18,7 @@ import { keyspaceMetricRows } from './keyspace-metric-rows.js';
 import { memoryMetricRows } from './memory-metric-rows.js';
 
 /** The input of a scrape, read once. */
-export interface MetricSource {
+export interface MetricSource extends HealthSource {
   readonly counts: NodeMetrics;
   readonly status: NodeStatus;
   readonly process: ProcessStats;
@@ -28,13 +29,13 @@ export interface MetricSource {
 export type Labels = Readonly<Record<string, string>>;
 export type Sample = readonly [labels: Labels, value: number];
 
-export interface NumberMetric {
+export interface NumberMetric<Source = MetricSource> {
   /** A summary has quantiles as samples, but no sum and count. */
   readonly type: 'counter' | 'gauge' | 'summary';
   readonly name: string;
   readonly help: string;
   readonly labels: readonly string[];
-  readonly read: (source: MetricSource) => readonly Sample[];
+  readonly read: (source: Source) => readonly Sample[];
 }
 
 export interface HistogramMetric {
@@ -52,6 +53,7 @@ export type MetricRow = NumberMetric | HistogramMetric;
 const statusClasses = ['gone', '1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 
 export const metricList: readonly MetricRow[] = [
+  ...healthMetricRows,
   ...nodeRows(),
   ...shardRows(),
   ...shardCounterRows(),
@@ -104,9 +106,6 @@ function nodeRows(): MetricRow[] {
         ],
       ],
     },
-    gauge('kvorum_node_ready', '1 if this node can serve linearizable requests now, otherwise 0.', ({ status }) =>
-      Number(status.isReady),
-    ),
     gauge('kvorum_node_uptime_seconds', 'Time since this node started.', ({ status }) => status.uptimeMs / 1000),
     gauge(
       'kvorum_node_members',

@@ -14,7 +14,18 @@ function registry() {
   const info = new FakeNodeInfo();
   const probe = createProcessProbe();
   const placed = () => ({ keyspaces: [], isRebalancePaused: false });
-  return { counts, info, probe, metrics: new MetricsRegistry({ counts, status: () => info.status(), placed, probe }) };
+  return {
+    counts,
+    info,
+    probe,
+    metrics: new MetricsRegistry({
+      counts,
+      status: () => info.status(),
+      placed,
+      problems: () => info.status().problems,
+      probe,
+    }),
+  };
 }
 
 test('a scrape shows all counts so far, also the second time', async () => {

@@ -2,15 +2,24 @@
  * A node's metrics in Prometheus's text format 0.0.4. Hot paths count into plain numbers, which are read only during a
  * scrape.
  */
+import { type HealthSource, healthMetricRows } from './health-metric-rows.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
 import type { ProcessProbe } from '../env/process-probe.js';
 import type { NodeStatus } from '../service/kv-service.js';
-import { type HistogramMetric, type Labels, type MetricSource, metricList } from './metric-list.js';
+import {
+  type HistogramMetric,
+  type Labels,
+  type MetricRow,
+  type MetricSource,
+  metricList,
+  type NumberMetric,
+} from './metric-list.js';
 
 export interface MetricsDeps {
   readonly counts: NodeMetrics;
   readonly status: () => NodeStatus;
   readonly placed: () => MetricSource['placed'];
+  readonly problems: () => MetricSource['problems'];
   readonly probe: ProcessProbe;
 }
 
@@ -23,18 +32,25 @@ export class MetricsRegistry {
 
   /** The present values as Prometheus text. */
   async text(): Promise<string> {
-    const { counts, status, placed, probe } = this.#deps;
-    const source = { counts, status: status(), placed: placed(), process: probe.read() };
-    const families = metricList.map((row) => {
-      const { name, help, type } = row;
-      const samples =
-        row.type === 'histogram'
-          ? histogramLines(row, source)
-          : row.read(source).map(([labels, value]) => sampleLine(name, labels, value));
-      return `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n${samples.join('')}`;
-    });
-    return families.join('\n');
+    const { counts, status, placed, problems, probe } = this.#deps;
+    const source = { counts, status: status(), placed: placed(), problems: problems(), process: probe.read() };
+    const linesOf = (row: MetricRow) =>
+      row.type === 'histogram' ? histogramLines(row, source) : numberLines(row, source);
+    return metricList.map((row) => family(row, linesOf(row))).join('\n');
   }
+}
+
+/** For a node that has no shards yet. */
+export function startingMetricsText(source: HealthSource): string {
+  return healthMetricRows.map((row) => family(row, numberLines(row, source))).join('\n');
+}
+
+function family({ name, help, type }: MetricRow, lines: readonly string[]): string {
+  return `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n${lines.join('')}`;
+}
+
+function numberLines<Source>({ name, read }: NumberMetric<Source>, source: Source): string[] {
+  return read(source).map(([labels, value]) => sampleLine(name, labels, value));
 }
 
 function histogramLines({ name, scale, read }: HistogramMetric, source: MetricSource): string[] {

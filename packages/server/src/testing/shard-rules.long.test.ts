@@ -27,9 +27,9 @@ const options = {
   snapshotBytesPerSecond: MIB,
 };
 
-/** Begins with three nodes that hold the shard of one keyspace. A node's id is the number of its machine. */
 const isFull = (status: NodeStatus): boolean => hasWarning(status, 'DISK_FULL') || hasWarning(status, 'WRITES_REFUSED');
 
+/** Begins with three nodes that hold the shard of one keyspace. A node's id is the number of its machine. */
 class Rig extends JoiningWorld {
   keyspace = 'default';
   shard = DEFAULT_SHARD;

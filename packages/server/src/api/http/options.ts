@@ -3,6 +3,9 @@ import { clientPortDefault } from '@kvorum/protocol';
 import type { HostNames } from './cross-site.js';
 import { WATCH_STREAMS_MAX } from './limits.js';
 
+/** Time for the read of `/readyz`, in milliseconds. */
+export const READY_TIMEOUT_MS = 1_000;
+
 export const httpDefaults = {
   /** Address to listen on. */
   host: '127.0.0.1',
@@ -28,7 +31,7 @@ export const httpDefaults = {
   /** How long the result of a readiness check is reused. */
   readyCacheMs: 500,
   /** Time limit of a readiness check. */
-  readyTimeoutMs: 1_000,
+  readyTimeoutMs: READY_TIMEOUT_MS,
   /** Serves `/Set /Get /Delete /isLeader /Health`, which change data by GET. */
   demoRoutes: false,
   /** `/health` answers as in etcd. */

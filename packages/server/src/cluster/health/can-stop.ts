@@ -12,6 +12,7 @@ const faultWords: Readonly<Record<VoterFault, string>> = {
   away: 'does not answer',
   noReplica: 'has no running replica',
   corrupt: 'has a corrupt replica',
+  hung: 'has a disk that hangs',
   behind: 'has not caught up with a leader',
   full: 'has no room for more data',
 };
@@ -60,13 +61,20 @@ export function answerStop(
   return { canStop, nodes, summary, obstacles: obstaclesOf(blocked) };
 }
 
-function noMajority({ voters, votersOutgoing, votersNext, faults }: ShardVotes, nodes: readonly number[]): string {
+function noMajority(shard: ShardVotes, nodes: readonly number[]): string {
+  const { voters, votersOutgoing, votersNext, faults, brokenLinks = [] } = shard;
   for (const half of [voters, votersOutgoing].filter(({ length }) => length > 0)) {
     const others = half.filter((id) => !nodes.includes(id));
     const causes = [...faults].flatMap(([id, fault]) => (others.includes(id) ? `node ${id} ${faultWords[fault]}` : []));
     const [left, needed] = [others.length - causes.length, quorumOf(half.length)];
     const figures = `${left} of ${counted(half.length, 'voter')} would work, and ${needed} ${needed === 1 ? 'is' : 'are'} needed`;
     if (left < needed) return [figures, ...causes].join('; ');
+  }
+  if (survivalOf([{ ...shard, brokenLinks: [] }], nodes).stopped.length === 0) {
+    const left = brokenLinks.filter((link) => !link.some((id) => nodes.includes(id)));
+    return ['no voter would reach a majority', ...left.map((link) => `${nodeNames(link)} have no connection`)].join(
+      '; ',
+    );
   }
   return voters.length === 0
     ? 'the voters are not known yet'

@@ -358,3 +358,35 @@ test("a node's own warnings keep their codes, and those of an older node get one
     { code: 'UNKNOWN', message: 'node 3 (10.0.0.3:2380): old', nodeId: 3 },
   ]);
 });
+
+test('a clock is wrong if it is far from most others; nodes of older versions have none', () => {
+  const named = (...seconds: readonly (number | undefined)[]) => {
+    const answers = seconds.map((ahead, at): [number, NodeAnswer] => [
+      at + 1,
+      { ...well(), ...(ahead !== undefined && { clockAheadMs: ahead * 1000 }) },
+    ]);
+    const { problems } = diagnose(view(seconds.map((_, at) => fakeMember(at + 1))), new Map(answers));
+    return problems.flatMap(({ code, nodeId }) => (code === 'CLOCK_WRONG' ? [nodeId] : []));
+  };
+  assert.deepEqual([named(0), named(0, 9, 4), named(0, undefined, undefined)], [[], [], []]);
+  assert.deepEqual([named(0, 60, 60), named(0, 60), named(0, 0, 60, 0, -60)], [[1], [1, 2], [3, 5]]);
+});
+
+test('nodes that report no links count as connected', () => {
+  const tolerated = (...links: readonly (readonly number[] | undefined)[]) => {
+    const replica = {
+      shard: 1,
+      term: 1,
+      leader: 1,
+      appliedIndex: 1,
+      voters: [1, 2, 3],
+      votersOutgoing: [],
+      learners: [],
+    };
+    const replicas = [{ ...replica, keys: 0, bytes: 0, historyBytes: 0, isCorrupt: false, sending: [] }];
+    const answers = new Map(links.map((connected, at) => [at + 1, well({ connected, replicas })]));
+    const votes = unplacedVotes(EMPTY_REGISTRY, reportsOf(answers), () => [1, 2, 3]);
+    return diagnose(view(three), answers, undefined, { votes, areRightsOn: false }).toleratedFailures;
+  };
+  assert.deepEqual([tolerated([2, 3], undefined, undefined), tolerated([2, 3], [1], undefined)], [1, 0]);
+});

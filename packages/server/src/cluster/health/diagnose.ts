@@ -7,7 +7,7 @@ import type {
   KeyspacesHealth,
   NodeHealth,
 } from '../../membership/cluster-service.js';
-import { isPlaced, SYSTEM_SHARD } from '../../registry/placement.js';
+import { DEFAULT_SHARD, isPlaced, SYSTEM_SHARD } from '../../registry/placement.js';
 import { summaryOf, zoneSummary } from './health-summary.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
 import { keyspaceWarnings } from './keyspace-warnings.js';
@@ -17,7 +17,7 @@ import { memoryWarnings } from './memory-warnings.js';
 
 /** A node's answer, or why there is none. */
 export type NodeAnswer =
-  | { readonly stats: NodeStats }
+  | { readonly stats: NodeStats; readonly clockAheadMs?: number }
   | {
       readonly error: string;
       readonly absence?: Absence;
@@ -49,7 +49,8 @@ export function diagnose(
   const alive = voters.length - away.length;
   const stoppedSystem = votes.find((each) => each.shard === SYSTEM_SHARD && !hasMajority(each));
   const lacksRights = areRightsOn && stoppedSystem !== undefined;
-  const hasDefault = alive >= quorum && hasLeader;
+  const isDefaultStopped = votes.some((each) => each.shard === DEFAULT_SHARD && !hasMajority(each));
+  const hasDefault = alive >= quorum && hasLeader && !isDefaultStopped;
   const others = placed.keyspaces.filter(({ name }) => name !== 'default');
   const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
   const problems = [
@@ -85,11 +86,13 @@ export function withoutTolerance(diagnosis: Diagnosis): Diagnosis {
 }
 
 /** Its voters are usually those of `default`, whose warning then says it all. */
-function systemWarning({ voters }: ShardVotes, areRightsOn: boolean): readonly Warning[] {
+function systemWarning({ voters, faults }: ShardVotes, areRightsOn: boolean): readonly Warning[] {
+  const isOneAway = [...faults.values()].includes('away');
+  const advice = isOneAway ? 'start those of its voters that are down' : 'see the other warnings about its voters';
   const effect = areRightsOn ? 'rights cannot be checked' : 'members and keyspaces cannot change';
   return warn(
     'NO_SYSTEM_QUORUM',
-    `no majority in the system shard, so ${effect}: start those of its voters that are down (node ids: ${voters.join(', ')})`,
+    `no majority in the system shard, so ${effect}: ${advice} (node ids: ${voters.join(', ')})`,
   );
 }
 
@@ -100,7 +103,9 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
     const stats = answer !== undefined && 'stats' in answer ? answer.stats : undefined;
-    const reported = { ring: stats?.gossipKeys, dataDir: stats?.dataDir };
+    const { gossipKeys: ring, dataDir, longUnconnected, isLogHung } = stats ?? {};
+    const clockAheadMs = answer !== undefined && 'stats' in answer ? answer.clockAheadMs : undefined;
+    const reported = { ring, dataDir, longUnconnected, isLogHung, clockAheadMs };
     return {
       ...member,
       ...reported,

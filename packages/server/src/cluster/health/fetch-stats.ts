@@ -9,6 +9,8 @@ import type { ClusterParts } from '../cluster-parts.js';
 import type { NodeAnswer } from './diagnose.js';
 
 const OTHER_NODE = 'OTHER_NODE';
+/** A comparison of clocks can be wrong by half of the time that the answer took. */
+const CLOCK_ANSWER_MS_MAX = 2_000;
 
 /** Always resolves, after `timeoutMs` at the latest. */
 export async function fetchStats(
@@ -39,6 +41,20 @@ export async function fetchLinks(
   if (!('stats' in answer)) return undefined;
   const { connected, isCutOff = false } = answer.stats;
   return connected && { connected, isCutOff };
+}
+
+/** With replicas, and how far the member's wall clock is ahead of this node's, unless the answer was too slow to tell. */
+export async function fetchWithClock(
+  parts: Pick<ClusterParts, 'clock' | 'self' | 'peers'>,
+  member: ClusterMember,
+  timeoutMs: number,
+): Promise<NodeAnswer> {
+  const { clock } = parts;
+  const [askedMs, askedWallMs] = [clock.nowMs(), clock.wallMs()];
+  const answer = await fetchStats(parts, member, timeoutMs, true);
+  const tookMs = clock.nowMs() - askedMs;
+  if ('error' in answer || answer.stats.wallMs === undefined || tookMs > CLOCK_ANSWER_MS_MAX) return answer;
+  return { ...answer, clockAheadMs: answer.stats.wallMs - (askedWallMs + tookMs / 2) };
 }
 
 /** Always resolves, after `timeoutMs` at the latest. */

@@ -16,6 +16,7 @@ const QUOTA_WARNING_PERCENT = 90;
 /** A member, and whether it has answered. */
 export interface HoldingNode extends ClusterMember {
   readonly isAway: boolean;
+  readonly isLogHung?: boolean | undefined;
 }
 
 /** @param hasQuorum whether most voters of the cluster answer */
@@ -102,6 +103,10 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
   const recover = `kvorum recover --keyspace ${down[0]?.name}${down.length > 1 ? ', and the same for each other keyspace' : ''}`;
   if (away.length > 0)
     return `Start ${listed(away.map(nameOf), 'and')}. If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
+  const hung = missing.filter(({ isLogHung }) => isLogHung);
+  if (hung.length > 0) return `Repair the disk of ${listed(hung.map(nameOf), 'and')}`;
+  if (shards.every(({ missing, corrupt }) => missing.length + corrupt.length === 0))
+    return 'Its voters run, but none reaches a majority: repair the network between them';
   if (missing.length === missingIds.size && shards.every(({ corrupt }) => corrupt.length === 0))
     return `Wait a moment for the replicas on ${listed(missing.map(nameOf), 'and')} to start. If they do not, read the log there; if a recovery was interrupted: ${recover}`;
   return `Too many replicas are lost or corrupt. To go on with what is left: ${recover}`;
@@ -113,6 +118,7 @@ function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readon
   const keyspaces = having(up, isMissing);
   return about('REPLICA_MISSING', keyspaces, (names) => {
     const what = `${nameOf(node)} is missing as a replica of ${names}`;
+    if (node.isLogHung) return `${what}, because its disk hangs`;
     if (!node.isAway) return `${what}: the node answers, and gets a new copy; wait a moment`;
     const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
     if (shards.every(({ planned }) => !planned.includes(nodeId)))

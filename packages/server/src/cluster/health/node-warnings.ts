@@ -2,14 +2,16 @@
  * Health warnings about the nodes. Pure. Every sentence says what to do, and no problem is reported twice: consequences
  * of a missing quorum are left out.
  */
-import { type Warning, warn } from '../../env/warnings.js';
+import { hasWarning, type Warning, warn } from '../../env/warnings.js';
 import type { AwaitedNode } from '../../membership/calls/call-table.js';
 import type { ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
-import { counted, listed, nameOf, warnOf } from './words.js';
+import { counted, listed, nameOf, roughTime, warnOf } from './words.js';
 
+/** Clocks that differ by more than this cause a warning, in milliseconds. */
+const CLOCKS_APART_MS = 10_000;
 /** Entries behind the leader that cause a warning. */
 const LAGGING_ENTRIES = 10_000;
 /**
@@ -31,6 +33,9 @@ export interface Seen extends ClusterMember {
   readonly ring?: RingView | undefined;
   readonly absence: Absence | undefined;
   readonly dataDir?: string | undefined;
+  readonly longUnconnected?: readonly number[] | undefined;
+  readonly isLogHung?: boolean | undefined;
+  readonly clockAheadMs?: number | undefined;
 }
 
 export interface Situation {
@@ -128,6 +133,21 @@ const rules: readonly Rule[] = [
       );
     });
   },
+  function brokenLinks({ nodes, awaited }) {
+    if (awaited !== undefined) return [];
+    const up = nodes.filter((node) => !isAway(node));
+    // Both must have waited, because one of them may just have started. Older versions do not tell.
+    const isBroken = (a: Seen, b: Seen): boolean => {
+      const reports = [a.longUnconnected?.includes(b.nodeId), b.longUnconnected?.includes(a.nodeId)];
+      return reports.includes(true) && !reports.includes(false);
+    };
+    return up.flatMap((node) => {
+      const others = up.filter((other) => node.nodeId < other.nodeId && isBroken(node, other));
+      if (others.length === 0) return [];
+      const what = `${nameOf(node)} has no connection to ${listed(others.map(nameOf), 'and')}, although they run`;
+      return warn('LINK_BROKEN', `${what}: check the firewall and the network between their peer ports`);
+    });
+  },
   function lostAndLeaving({ nodes, spares }) {
     if (spares.length > 0) return [];
     return nodes.flatMap((node) => {
@@ -200,6 +220,20 @@ const rules: readonly Rule[] = [
         node,
         'NODE_BEHIND',
         `${nameOf(node)} is ${entries} entries behind the leader. If the node does not catch up, check its disk, CPU and network`,
+      );
+    });
+  },
+  function clocks({ nodes }) {
+    const known = nodes.flatMap((node) => (node.clockAheadMs === undefined ? [] : { node, ms: node.clockAheadMs }));
+    return known.flatMap(({ node, ms }) => {
+      const gaps = known.map((other) => ms - other.ms).filter((gap) => Math.abs(gap) > CLOCKS_APART_MS);
+      if (2 * gaps.length <= known.length - 1) return [];
+      const [gap = 0] = gaps.sort((a, b) => Math.abs(a) - Math.abs(b));
+      const what = `the clock of ${nameOf(node)} is ${roughTime(Math.abs(gap))} ${gap > 0 ? 'ahead of' : 'behind'} other nodes`;
+      return warnOf(
+        node,
+        'CLOCK_WRONG',
+        `${what}, so tokens, certificates and keys can expire at the wrong time: synchronize the clocks`,
       );
     });
   },
@@ -280,6 +314,7 @@ export function isAway({ health }: Seen): boolean {
 
 /** Whether it is a learner that can replace a voter. */
 export function isSpare(member: ClusterMember & Pick<Seen, 'health'>): boolean {
+  if (hasWarning(member.health, 'DISK_HUNG')) return false;
   const { error, lagEntries = Number.POSITIVE_INFINITY } = member.health;
   return isFreeLearner(member) && error === undefined && lagEntries <= CAUGHT_UP_ENTRIES;
 }

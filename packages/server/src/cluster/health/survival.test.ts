@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { isMajority } from '../../shard/configuration/membership.js';
-import { neededZones, type ShardVotes, survivalOf } from './survival.js';
+import { hasMajority, type Link, neededZones, type ShardVotes, survivalOf } from './survival.js';
 
 const all = [1, 2, 3, 4, 5, 6];
 const subsets = Array.from({ length: 2 ** all.length }, (_, bits) => all.filter((_id, at) => bits & (1 << at)));
@@ -40,6 +40,40 @@ test('the answers equal those of trying every set of nodes in every configuratio
       assert.equal(survivalOf(shards).toleratedFailures, Math.max(0, fewest - 1));
     }),
     { numRuns: 200 },
+  );
+});
+
+test('with broken links, the answers equal those of looking for a voter that reaches a majority', () => {
+  const links = fc.subarray(all.flatMap((a) => all.filter((b) => a < b).map((b): Link => [a, b])));
+  const faulty = fc.subarray(all, { maxLength: 1 });
+  fc.assert(
+    fc.property(fc.subarray(all, { minLength: 1 }), links, faulty, (voters, brokenLinks, hung) => {
+      const shard = shardOn(voters, { brokenLinks, faults: new Map(hung.map((id) => [id, 'hung'])) });
+      const reaches = (a: number, b: number) =>
+        a === b || !brokenLinks.some((link) => link.includes(a) && link.includes(b));
+      const fatal = subsets.filter((without) => {
+        const left = voters.filter((id) => !without.includes(id) && !hung.includes(id));
+        return !left.some((leader) => isMajority(voters, (id) => left.includes(id) && reaches(leader, id)));
+      });
+      assert.deepEqual(
+        subsets.filter((without) => survivalOf([shard], without).stopped.length > 0),
+        fatal,
+      );
+      const fewest = Math.min(...fatal.map(({ length }) => length));
+      assert.deepEqual(
+        [survivalOf([shard]).toleratedFailures, hasMajority(shard)],
+        [Math.max(0, fewest - 1), fewest > 0],
+      );
+    }),
+    { numRuns: 200 },
+  );
+});
+
+test('a move must not end with voters that cannot reach each other', () => {
+  const shard = shardOn([1, 2, 3], { votersNext: [2, 3, 4], brokenLinks: [[3, 4]] });
+  assert.deepEqual(
+    [2, 3].map((id) => survivalOf([shard], [id]).stopped.length),
+    [1, 0],
   );
 });
 

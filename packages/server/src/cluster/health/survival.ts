@@ -1,12 +1,18 @@
 /**
- * Which failures the shards survive. `health`, `can-stop` and the description of a keyspace all count with
- * {@link survivalOf}, so that they agree. Pure.
+ * The one definition of "works": a voter works unless it has a fault, and a majority counts if one of its voters reaches
+ * the rest. `health`, `can-stop`, the description of a keyspace, the metrics and the choice to pause a replica all count
+ * with {@link survivalOf}, so that they agree. Pure.
  */
 import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import type { NodeRow } from '../../registry/registry.js';
 
-/** Why a voter does not help its shard. `behind`: it is catching up, or hears no leader. `full`: it takes no puts. */
-export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'behind' | 'full';
+/**
+ * Why a voter does not help its shard. `hung`: its log has something to write, and makes no progress. `behind`: it is
+ * catching up, or hears no leader. `full`: it takes no puts.
+ */
+export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'hung' | 'behind' | 'full';
+
+export type Link = readonly [nodeId: number, nodeId: number];
 
 /** The voters of a shard of any kind. */
 export interface ShardVotes {
@@ -20,6 +26,8 @@ export interface ShardVotes {
   /** The voters after the move that runs now, if the plan has changed since it began. */
   readonly votersBetween?: readonly number[];
   readonly faults: ReadonlyMap<number, VoterFault>;
+  /** Pairs of these nodes that answer, but have no connection to each other. */
+  readonly brokenLinks?: readonly Link[];
   readonly isSplitting?: boolean;
 }
 
@@ -58,8 +66,29 @@ export function nodesIn(zone: string, nodes: readonly Pick<NodeRow, 'nodeId' | '
   return nodes.flatMap((node) => (node.zone === zone ? node.nodeId : []));
 }
 
-/** Working voters beyond a majority, in the worst configuration; negative without a majority. */
+/** How many more nodes may fail, whichever they are; negative without a majority. */
 function spareVoters(shard: ShardVotes, without: readonly number[]): number {
+  const { voters, votersOutgoing, votersNext, votersBetween = voters, faults, brokenLinks = [] } = shard;
+  if (brokenLinks.length === 0) return spareByCount(shard, without);
+  const present = [...voters, ...votersOutgoing];
+  const survives = (down: readonly number[]): boolean => {
+    const canLead = (id: number): boolean => {
+      const unreached = brokenLinks.flatMap(([a, b]) => (a === id ? b : b === id ? a : []));
+      return !faults.has(id) && !down.includes(id) && spareByCount(shard, [...down, ...unreached]) >= 0;
+    };
+    return [present, votersBetween, votersNext].every((ids) => ids.some(canLead));
+  };
+  // Now it matters which nodes fail. A shard has few voters, so all sets are tried, the smaller ones first.
+  const nodes = [...new Set([...present, ...votersBetween, ...votersNext])];
+  const survivesAny = (count: number, down: readonly number[], from: number): boolean =>
+    count === 0 ? survives(down) : nodes.every((id, at) => at < from || survivesAny(count - 1, [...down, id], at + 1));
+  let spare = -1;
+  while (spare < nodes.length && survivesAny(spare + 1, without, 0)) spare += 1;
+  return spare;
+}
+
+/** Working voters beyond a majority, in the worst configuration. */
+function spareByCount(shard: ShardVotes, without: readonly number[]): number {
   const { voters, votersOutgoing, votersNext, votersBetween = voters, faults } = shard;
   const failing = (ids: readonly number[]): number => ids.filter((id) => faults.has(id) || without.includes(id)).length;
   const spare = (size: number, failed: number): number => size - failed - quorumOf(size);

@@ -51,6 +51,17 @@ export function counted(count: number, what: string): string {
   return `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
 }
 
+/** `40 seconds`, `3 hours`. */
+export function roughTime(ms: number): string {
+  const units = [
+    [86_400_000, 'day'],
+    [3_600_000, 'hour'],
+    [60_000, 'minute'],
+  ] as const;
+  const [unitMs, unit] = units.find(([each]) => ms >= 2 * each) ?? [1_000, 'second'];
+  return counted(Math.round(ms / unitMs), unit);
+}
+
 /** Rounded up. */
 export function inMiB(bytes: number): string {
   return `${Math.ceil(bytes / 2 ** 20).toLocaleString('en-US')} MiB`;

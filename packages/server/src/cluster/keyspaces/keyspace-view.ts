@@ -18,13 +18,19 @@ import {
 import type { Registry } from '../../registry/registry.js';
 import { isMajority } from '../../shard/configuration/membership.js';
 import type { NodeAnswer } from '../health/diagnose.js';
-import { hasMajority, type ShardVotes, survivalOf, type VoterFault } from '../health/survival.js';
+import { hasMajority, type Link, type ShardVotes, survivalOf, type VoterFault } from '../health/survival.js';
 
 /** For a replica that does not know the age of its state. The reports are from slightly different moments. */
 const BEHIND_ENTRIES = 100;
 
-/** With what its node says about its storage. */
-export type SeenReplica = ReplicaReport & { readonly isFull?: boolean | undefined; readonly isInMemory?: boolean };
+/** With what its node says about its storage and its links. */
+export interface SeenReplica extends ReplicaReport {
+  readonly isFull?: boolean | undefined;
+  readonly isInMemory?: boolean;
+  readonly isHung?: boolean | undefined;
+  /** Nodes that have answered, too, but that its node has no connection to. None if its version does not tell. */
+  readonly unreached?: readonly number[];
+}
 
 /** The replicas of each node that has answered, by shard. Undefined if they are not known: then none is missing. */
 export type Reports = ReadonlyMap<number, ReadonlyMap<number, SeenReplica> | undefined>;
@@ -44,15 +50,26 @@ export interface ClusterVotes {
 }
 
 export function reportsOf(answers: ReadonlyMap<number, NodeAnswer>): Reports {
+  const answered = [...answers].flatMap(([nodeId, answer]) => ('stats' in answer ? nodeId : []));
   return new Map(
     [...answers].flatMap(([nodeId, answer]) => {
       if ('error' in answer) return [];
-      const { replicas, systemReplica, dataDir, isNoSpace } = answer.stats;
+      const { replicas, systemReplica, dataDir, isNoSpace, isLogHung, connected = answered } = answer.stats;
+      const unreached = answered.filter((id) => id !== nodeId && !connected.includes(id));
       const ofNode = { isFull: isNoSpace, isInMemory: dataDir === undefined };
       const seen = replicas?.map((replica): SeenReplica => ({ ...replica, ...ofNode })).concat(systemReplica ?? []);
-      return [[nodeId, seen && new Map(seen.map((replica) => [replica.shard, replica]))]];
+      return [
+        [nodeId, seen && new Map(seen.map((replica) => [replica.shard, { ...replica, isHung: isLogHung, unreached }]))],
+      ];
     }),
   );
+}
+
+/** Among these nodes of a shard. It is enough that one end reports it. */
+export function brokenLinksOf(shard: number, nodeIds: readonly number[], reports: Reports): readonly Link[] {
+  const lacks = (a: number, b: number): boolean => reports.get(a)?.get(shard)?.unreached?.includes(b) === true;
+  const ids = ascending(nodeIds);
+  return ids.flatMap((a) => ids.filter((b) => a < b && (lacks(a, b) || lacks(b, a))).map((b): Link => [a, b]));
 }
 
 /** `default` first, then by name. @param needed shards that every request needs beside its own */
@@ -182,10 +199,12 @@ function seeShard(
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
   // Every node has the system shard, but older versions do not report it.
   const lacksReplica = (nodeId: number): boolean => id !== SYSTEM_SHARD && reports.get(nodeId)?.has(id) === false;
-  const missing = replicas.filter((nodeId) => !reports.has(nodeId) || lacksReplica(nodeId));
+  const isHung = (nodeId: number): boolean => reportOf(nodeId)?.isHung === true;
+  const missing = replicas.filter((nodeId) => !reports.has(nodeId) || lacksReplica(nodeId) || isHung(nodeId));
   const faults = new Map<number, VoterFault>();
   for (const nodeId of replicas) {
     if (corrupt.includes(nodeId)) faults.set(nodeId, 'corrupt');
+    else if (isHung(nodeId)) faults.set(nodeId, 'hung');
     else if (missing.includes(nodeId)) faults.set(nodeId, reports.has(nodeId) ? 'noReplica' : 'away');
     else if (isBehind(nodeId, reportOf(nodeId), sound)) faults.set(nodeId, 'behind');
   }
@@ -199,7 +218,9 @@ function seeShard(
   const votersBetween = canMoveTo(row.wanted) ? ascending(row.wanted) : voters;
   const votersNext = canMoveTo(target) ? target : votersBetween;
   const splitting = row.split && { isSplitting: true };
-  const votes = { shard: id, keyspace, voters, votersOutgoing, votersBetween, votersNext, faults, ...splitting };
+  const brokenLinks = brokenLinksOf(id, [...nodes, ...replicas], reports);
+  const configurations = { voters, votersOutgoing, votersBetween, votersNext };
+  const votes = { shard: id, keyspace, ...configurations, faults, brokenLinks, ...splitting };
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: hasMajority(votes) };
   return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes };

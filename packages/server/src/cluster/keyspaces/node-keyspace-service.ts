@@ -1,6 +1,7 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
 import { KEYSPACES_LEVEL, QUOTAS_LEVEL, SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
+import type { Survey } from '../health/recent-health.js';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
 import type { KeyspacesHealth } from '../../membership/cluster-service.js';
@@ -103,8 +104,8 @@ export class NodeKeyspaceService implements KeyspaceService {
     const isServing = (info: KeyspaceInfo, reports: Reports): boolean =>
       hasAppliedQuota(info, reports) &&
       info.shards.every(
-        ({ leader, hasMajority, missing }) =>
-          leader !== null && hasMajority && !missing.some((nodeId) => reports.has(nodeId)),
+        ({ id, leader, hasMajority, missing }) =>
+          leader !== null && hasMajority && !missing.some((nodeId) => reports.get(nodeId)?.has(id) === false),
       );
     return this.#describeWhen(name, untilMs, `exists, but does not serve after ${waitMs} ms`, isServing, hasReported);
   }
@@ -186,13 +187,18 @@ export class NodeKeyspaceService implements KeyspaceService {
     return { serving: [...this.#unplaced(registry, reports), ...serving], loading };
   }
 
-  /** For metrics, which ask no other node: by this node's registry and connections, so without leaders and sizes. */
-  known(): KeyspacesHealth {
+  /** For metrics, which wait for no other node: by this node's registry and connections, and what others said recently. */
+  known(recent: Survey | undefined): KeyspacesHealth {
     const registry = this.#parts.registry.local();
     const placement = this.#planOf(registry);
     const connected = viewOf(this.#parts, registry).members.filter(({ isConnected }) => isConnected);
     const reports = new Map(connected.map(({ nodeId }) => [nodeId, undefined]));
-    const all = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
+    const detailed = new Map(connected.map(({ nodeId }) => [nodeId, recent?.reports.get(nodeId)]));
+    // The replicas of a shard that is newer than the reports would all seem to be missing.
+    const wasAsked = (id: number): boolean => (recent?.placement.shards.get(id)?.voters.length ?? 0) > 0;
+    const all = [...placement.keyspaces.values()].map((row) =>
+      describeKeyspace(row, placement, row.shards.every(wasAsked) ? detailed : reports),
+    );
     return { keyspaces: withSplits(all, { ...registry, placement }, reports), isRebalancePaused: placement.isPaused };
   }
 

@@ -44,6 +44,7 @@ const stats: Example = {
     awaited: [{ nodeId: 2, obstacle: '' }],
     connected: [3],
     isCutOff: false,
+    ...{ longUnconnected: [2], isLogHung: false, wallMs: 5 },
     isNoSpace: false,
     dataDir: 'data',
     warnings: ['the disk is slow'],
@@ -54,7 +55,7 @@ const stats: Example = {
       (name) => [name, undefined],
     ),
   ),
-  optional: ['connected', 'isCutOff'],
+  optional: ['connected', 'isCutOff', 'longUnconnected', 'isLogHung', 'wallMs'],
   refused: [{ nodeId: 0 }, { appliedIndex: -1 }, { lastIndex: 2 ** 53 }],
 };
 

@@ -252,6 +252,11 @@ const stats = {
   connected: optional(list(count(1))),
   /** No majority has confirmed its copy of the system shard for a long time. */
   isCutOff: optional(boolean),
+  /** The nodes that it has lacked for longer than it takes to connect. */
+  longUnconnected: optional(list(count(1))),
+  /** A write to its log does not end, so it can neither vote nor acknowledge entries. */
+  isLogHung: optional(boolean),
+  wallMs: optional(number),
   /** Its disk or memory is full; undefined if the node has an older version. */
   isNoSpace: orElse(boolean, undefined),
   isMemoryFull: optional(boolean),

@@ -3,13 +3,15 @@
  * to other nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends
  * on it.
  */
+import { brokenLinksOf, type Reports } from '../../cluster/keyspaces/keyspace-view.js';
+import { survivalOf, type VoterFault } from '../../cluster/health/survival.js';
+import type { RecentHealth } from '../../cluster/health/recent-health.js';
 import { type Warning, warn } from '../../env/warnings.js';
 import { counted, inMiB } from '../../cluster/health/words.js';
 import { isFull } from '../../placement/node-choice.js';
 import type { NodeChange } from '../../registry/changes.js';
 import { SYSTEM_SHARD } from '../../registry/placement.js';
 import type { NodeRow } from '../../registry/registry.js';
-import { hasMajorityWithout } from '../../shard/configuration/membership.js';
 import type { IntakeLimit } from '../../shard/intake.js';
 import type { Replica } from '../../shard/replica.js';
 import type { FreeSpace } from '../../storage/free-space.js';
@@ -18,12 +20,15 @@ import type { NodeParts } from '../node-parts.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
 
-type DiskGuardDeps = IncomingCopiesDeps & Pick<NodeParts, 'lifecycle' | 'ports' | 'space'>;
+type DiskGuardDeps = IncomingCopiesDeps &
+  Pick<NodeParts, 'lifecycle' | 'ports' | 'space'> & { readonly recentHealth: Pick<RecentHealth, 'get'> };
 
 /** Disks often fill together. Within this time, in milliseconds, the registry knows of the others. */
 const OTHERS_KNOWN_MS = 3_000;
 /** How often replicas that are paused for memory ask their leaders. */
 const ASK_LEADERS_MS = 2_000;
+/** How often a node that pauses replicas asks whether the other voters still work. */
+const ASK_VOTERS_MS = 5_000;
 /** A node that started far over its budget may grow by this part of the memory for data, to reach the deletes. */
 const CATCH_UP_SHARE = 0.1;
 
@@ -160,15 +165,25 @@ export class DiskGuard {
     return isDiskUsedUp || (budget.roomBelow('last') < 0 && !mayGrow) ? 'essential' : 'everything';
   }
 
-  /** Whether other voters with room are a majority. If not, the leader refuses puts, and deletes need this replica. */
+  /** Whether the other voters work, have room, and are a majority. If not, the leader refuses puts, and deletes need this replica. */
   #isSpare({ raw, shard, leader }: Replica): boolean {
-    const { ports, registry } = this.#deps;
+    const { ports, recentHealth, registry } = this.#deps;
+    const { voters, votersOutgoing } = raw.confState();
+    if (leader === undefined && voters.includes(raw.id)) return false;
     const { nodes, placement } = registry.local();
-    const { corrupt = [] } = placement.shards.get(shard) ?? {};
-    const takesWrites = (id: number): boolean =>
-      ports.transport?.isConnected(id) === true && !isFull(nodes.get(id)) && !corrupt.includes(id);
-    const confState = raw.confState();
-    if (leader === undefined && confState.voters.includes(raw.id)) return false;
-    return hasMajorityWithout(confState, raw.id, takesWrites);
+    const { corrupt = [], keyspace = '' } = placement.shards.get(shard) ?? {};
+    const others = [...voters, ...votersOutgoing].filter((id) => id !== raw.id);
+    const reports: Reports = recentHealth.get(ASK_VOTERS_MS)?.reports ?? new Map();
+    const faults = new Map<number, VoterFault>();
+    for (const id of others) {
+      const { isHung, isCorrupt } = reports.get(id)?.get(shard) ?? {};
+      if (ports.transport?.isConnected(id) !== true) faults.set(id, 'away');
+      else if (isCorrupt || corrupt.includes(id)) faults.set(id, 'corrupt');
+      else if (isHung) faults.set(id, 'hung');
+      else if (isFull(nodes.get(id))) faults.set(id, 'full');
+    }
+    const brokenLinks = brokenLinksOf(shard, others, reports);
+    const votes = { shard, keyspace, voters, votersOutgoing, votersNext: voters, faults, brokenLinks };
+    return survivalOf([votes], [raw.id]).stopped.length === 0;
   }
 }

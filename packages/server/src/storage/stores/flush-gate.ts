@@ -7,6 +7,8 @@
 export class FlushGate {
   /** Multiplies the age at which changes are flushed, so that many busy shards cause no more flushes than a few. */
   ageFactor = 1;
+  /** When the commit began that runs now. */
+  commitStartedMs: number | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
   /** Runs `work` when all earlier tasks have settled. Only the caller gets its failure. */

@@ -153,7 +153,7 @@ export class Flusher {
     if (this.#isStopped || source.isApplying) return;
     this.#isForced = false;
     this.#dirtySinceMs = undefined;
-    const { clock, metrics, failpoints } = this.#deps;
+    const { clock, gate, metrics, failpoints } = this.#deps;
     const startedMs = clock.nowMs();
     failpoints?.hit('flushBeforeCut');
     const batch = source.takeFlushBatch();
@@ -161,7 +161,12 @@ export class Flusher {
     if (preparing !== undefined) await preparing;
     const compacts = batch.deletes.length > 0;
     failpoints?.hit(compacts ? 'compactionBeforeCommit' : 'flushBeforeCommit');
-    await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });
+    gate.commitStartedMs = clock.nowMs();
+    try {
+      await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });
+    } finally {
+      gate.commitStartedMs = undefined;
+    }
     failpoints?.hit(compacts ? 'compactionAfterCommit' : 'flushAfterCommit');
     source.flushDone(batch);
     if (metrics !== undefined) {

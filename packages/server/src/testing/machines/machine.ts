@@ -173,12 +173,12 @@ export class ProcessLife {
   isAlive = true;
   /** Resolves when the process is killed. */
   readonly killed: Promise<void>;
-  readonly #env: ProcessEnv;
+  readonly env: ProcessEnv;
   #resolveKilled: (() => void) | undefined;
   readonly #shards: () => ShardLoop | undefined;
 
   constructor(env: ProcessEnv, started: Promise<KvorumNode>, shards: () => ShardLoop | undefined) {
-    this.#env = env;
+    this.env = env;
     this.#shards = shards;
     this.killed = new Promise((resolve) => (this.#resolveKilled = resolve));
     const failed = (error: unknown): void => {
@@ -198,7 +198,7 @@ export class ProcessLife {
 
   kill(): void {
     this.isAlive = false;
-    this.#env.kill();
+    this.env.kill();
     this.#resolveKilled?.();
   }
 }

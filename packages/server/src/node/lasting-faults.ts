@@ -1,0 +1,55 @@
+/** Faults that a node can tell from a busy moment only by how long they last: a hung disk, and missing connections. */
+import { roughTime } from '../cluster/health/words.js';
+import { type Warning, warn } from '../env/warnings.js';
+import type { NodeStats } from '../membership/calls/call-table.js';
+import type { NodeDirectory } from '../membership/node-directory.js';
+import type { NodeParts } from './node-parts.js';
+
+/** One write to the log hangs after this time, in milliseconds. */
+const LOG_HUNG_MS = 10_000;
+/** The same for a store, which writes much more at once. */
+const STORE_HUNG_MS = 30_000;
+/** Nodes that run connect within this time. */
+const CONNECT_MS = 5_000;
+
+export interface LastingFaultsDeps extends Pick<NodeParts, 'env' | 'ports' | 'storage'> {
+  readonly directory: Pick<NodeDirectory, 'peers'>;
+}
+
+/** One per node. */
+export class LastingFaults {
+  readonly #deps: LastingFaultsDeps;
+  /** By node id. */
+  #unconnectedSinceMs: ReadonlyMap<number, number> = new Map();
+
+  constructor(deps: LastingFaultsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call it regularly. */
+  tick(): void {
+    const { directory, env, ports } = this.#deps;
+    const lacking = [...directory.peers().keys()].filter((id) => ports.transport?.isConnected(id) !== true);
+    this.#unconnectedSinceMs = new Map(
+      lacking.map((id) => [id, this.#unconnectedSinceMs.get(id) ?? env.clock.nowMs()]),
+    );
+  }
+
+  report(): Pick<NodeStats, 'longUnconnected' | 'isLogHung'> {
+    const long = [...this.#unconnectedSinceMs].filter(([, sinceMs]) => this.#ageMs(sinceMs) >= CONNECT_MS);
+    const isLogHung = this.#ageMs(this.#deps.storage.nodeLog.syncStartedMs) >= LOG_HUNG_MS;
+    return { longUnconnected: long.map(([id]) => id), isLogHung };
+  }
+
+  warnings(): readonly Warning[] {
+    const { gate, nodeLog } = this.#deps.storage;
+    const [logMs, storeMs] = [this.#ageMs(nodeLog.syncStartedMs), this.#ageMs(gate.commitStartedMs)];
+    if (logMs < LOG_HUNG_MS && storeMs < STORE_HUNG_MS) return [];
+    const what = `the disk hangs: a write has not ended for ${roughTime(Math.max(logMs, storeMs))}`;
+    return warn('DISK_HUNG', `${what}. Check the disk. If it does not come back, kill this node, and replace the disk`);
+  }
+
+  #ageMs(sinceMs: number | undefined): number {
+    return sinceMs === undefined ? 0 : this.#deps.env.clock.nowMs() - sinceMs;
+  }
+}

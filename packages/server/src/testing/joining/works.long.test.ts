@@ -1,0 +1,211 @@
+/** `health`, `can-stop`, the metrics and a full node agree about what works. In virtual time. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { hasWarning } from '../../env/warnings.js';
+import type { ClusterHealth } from '../../membership/cluster-service.js';
+import { infoOf, type KvorumNode } from '../../node/kvorum-node.js';
+import type { StartOptions } from '../../node/start.js';
+import { messagesOf } from '../warnings.js';
+import { JoiningWorld } from './joining-world.js';
+
+const MIB = 1024 * 1024;
+const options: StartOptions = { heartbeatMs: 100, electionTimeoutMs: 1_000, deadNodeGraceMs: 600_000 };
+const KEYSPACES = ['default', 'placed'];
+
+/** Three nodes, of which the first leads `default`. A node's id is the number of its machine. */
+class Rig extends JoiningWorld {
+  static async begin(t: TestContext, more: StartOptions = {}): Promise<Rig> {
+    const rig = new Rig();
+    t.after(() => rig.end());
+    await rig.cluster(3, { ...options, ...more });
+    await rig.drive(rig.node(1).cluster.keyspaces.create('placed'));
+    await rig.pass(4_000);
+    assert.deepEqual(await rig.verdict(), ['ok', 1, []]);
+    return rig;
+  }
+
+  /** Longer steps, for minutes of virtual time. */
+  override async step(): Promise<void> {
+    this.clock.advance(15);
+    await super.step();
+  }
+
+  node(id: number): KvorumNode {
+    return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
+  }
+
+  health(): Promise<ClusterHealth> {
+    return this.drive(this.node(1).cluster.health());
+  }
+
+  async verdict(): Promise<unknown> {
+    const { status, toleratedFailures, problems } = await this.health();
+    return [status, toleratedFailures, [...new Set(problems.map(({ code }) => code))]];
+  }
+
+  async stoppable(): Promise<readonly number[]> {
+    const answers = await this.drive(Promise.all([1, 2, 3].map((id) => this.node(1).cluster.canStop({ nodes: [id] }))));
+    return answers.flatMap(({ canStop, nodes }) => (canStop ? nodes : []));
+  }
+
+  /** No time passes, so a scrape that waits for another node never ends. */
+  async gauge(id: number, series: string): Promise<number> {
+    const line = (await this.node(id).metricsText()).split('\n').find((each) => each.startsWith(series));
+    return Number(line?.split(' ').at(-1));
+  }
+
+  async isReady(id: number): Promise<boolean> {
+    const check = infoOf(this.node(id)).checkReady(1_000);
+    return (await this.drive(Promise.allSettled([check])))[0].status === 'fulfilled';
+  }
+
+  /** Until the returned function is called. */
+  hang(id: number): () => void {
+    return this.machine(id).disk.faults.stall({ operation: 'append' });
+  }
+
+  sever(a: number, b: number): void {
+    this.network.cut(`10.0.0.${a}`, `10.0.0.${b}`);
+    this.network.cut(`10.0.0.${b}`, `10.0.0.${a}`);
+  }
+
+  async write(): Promise<void> {
+    const put = (name: string) => this.node(1).keyspace(name).put(Buffer.from('key'), new Uint8Array(1));
+    await this.drive(Promise.allSettled(KEYSPACES.map(put)));
+  }
+
+  async fill(id: number): Promise<void> {
+    const { disk } = this.machine(id);
+    disk.capacityBytes -= (await disk.space('data')).freeBytes - 3 * MIB;
+    await this.until(() => this.paused(id) === KEYSPACES.length, 'a pause');
+  }
+
+  paused(id: number): number {
+    return [...(this.machine(id).life?.shards?.all ?? [])].filter(({ isPaused }) => isPaused).length;
+  }
+}
+
+const warning = (code: string): string => `kvorum_health_warning{code="${code}"`;
+
+test('a follower whose disk hangs does not work, until the disk is back', async (t) => {
+  const rig = await Rig.begin(t);
+  await rig.gauge(1, '');
+  const release = rig.hang(3);
+  await rig.write();
+  await rig.pass(30_000);
+  assert.deepEqual(await rig.verdict(), ['degraded', 0, ['DISK_HUNG', 'REPLICA_MISSING']]);
+  assert.equal((await rig.health()).problems[0]?.nodeId, 3);
+  assert.deepEqual(await rig.stoppable(), [3]);
+  for (const id of [1, 3]) assert.equal(await rig.gauge(id, warning('DISK_HUNG')), 1, `node ${id}`);
+  assert.equal(await rig.gauge(1, 'kvorum_keyspace_missing_replicas'), 1);
+  assert.deepEqual([await rig.isReady(3), await rig.gauge(3, 'kvorum_node_ready')], [false, 0]);
+  assert.deepEqual([await rig.isReady(2), await rig.gauge(2, 'kvorum_node_ready')], [true, 1]);
+
+  release();
+  await rig.pass(20_000);
+  assert.deepEqual(await rig.verdict(), ['ok', 1, []]);
+  assert.deepEqual([await rig.gauge(1, warning('DISK_HUNG')), await rig.gauge(3, 'kvorum_node_ready')], [0, 1]);
+});
+
+test('with two disks that hang, the cluster is down, and nobody is told to recover it', async (t) => {
+  const rig = await Rig.begin(t);
+  await rig.gauge(1, '');
+  for (const id of [2, 3]) rig.hang(id);
+  await rig.write();
+  await rig.pass(30_000);
+  const health = await rig.health();
+  assert.equal(health.status, 'down');
+  assert.match(messagesOf(health, 'KEYSPACE_DOWN'), /disk of node 2 .* node 3 /);
+  assert.doesNotMatch(health.warnings.join(), /kvorum recover/);
+  assert.equal(await rig.gauge(1, 'kvorum_keyspace_has_majority'), 0);
+});
+
+test('a disk that takes seconds for each write, but makes progress, does not hang', async (t) => {
+  const rig = await Rig.begin(t);
+  rig.machine(3).disk.faults.delay = async (operation) => {
+    if (operation === 'append') await new Promise<void>((resolve) => rig.clock.setTimer(8_000, resolve));
+  };
+  for (let second = 0; second < 30; second += 1) {
+    await rig.write();
+    await rig.pass(1_000);
+    assert.equal(hasWarning(await rig.health(), 'DISK_HUNG'), false);
+  }
+});
+
+test('with a broken link, the node that reaches both others cannot stop', async (t) => {
+  const rig = await Rig.begin(t);
+  await rig.gauge(1, '');
+  rig.sever(2, 3);
+  await rig.pass(30_000);
+  assert.deepEqual(await rig.verdict(), ['degraded', 0, ['LINK_BROKEN']]);
+  assert.deepEqual(await rig.stoppable(), [2, 3]);
+  const { obstacles } = await rig.drive(rig.node(1).cluster.canStop({ nodes: [1] }));
+  assert.match(obstacles[0]?.message ?? '', /nodes 2 and 3/);
+  assert.equal(await rig.gauge(1, warning('LINK_BROKEN')), 1);
+  assert.equal(await rig.gauge(1, 'kvorum_keyspace_has_majority'), 1);
+
+  rig.network.heal();
+  await rig.pass(8_000);
+  assert.deepEqual(
+    [await rig.verdict(), await rig.stoppable()],
+    [
+      ['ok', 1, []],
+      [1, 2, 3],
+    ],
+  );
+});
+
+test('a node that is back after a long time is no broken link, even before it has connected', async (t) => {
+  const rig = await Rig.begin(t);
+  rig.machine(3).kill();
+  await rig.pass(10_000);
+  rig.sever(2, 3);
+  await rig.start(3, { ...options, join: '10.0.0.1' });
+  await rig.pass(2_000);
+  assert.equal(hasWarning(await rig.health(), 'LINK_BROKEN'), false);
+  assert.equal((await rig.stoppable()).includes(1), false);
+});
+
+for (const [fault, cause] of [
+  ['a disk that hangs', (rig: Rig) => rig.hang(2)],
+  ['a broken link', (rig: Rig) => rig.sever(1, 2)],
+] as const) {
+  test(`a full node resumes its replicas if the others have ${fault}, so that deletes work`, async (t) => {
+    const rig = await Rig.begin(t, { diskReserveBytes: 8 * MIB });
+    await rig.fill(3);
+    await rig.write();
+    await rig.pass(12_000);
+    assert.equal(rig.paused(3), KEYSPACES.length, 'without a fault, they stay paused');
+    cause(rig);
+    await rig.write();
+    await rig.until(() => rig.paused(3) === 0, 'the end of the pause');
+    await rig.pass(15_000);
+    for (const name of KEYSPACES) await rig.drive(rig.node(3).keyspace(name).delete(Buffer.from('key')));
+  });
+}
+
+test('health names the node whose clock is wrong, whichever node is asked', async (t) => {
+  const rig = await Rig.begin(t);
+  const clock = rig.machine(2).life?.env.clock ?? assert.fail();
+  let aheadMs = 5_000;
+  t.mock.method(clock, 'wallMs', () => rig.clock.wallMs() + aheadMs);
+  assert.deepEqual(await rig.verdict(), ['ok', 1, []]);
+  aheadMs = -3 * 3_600_000;
+  for (const id of [1, 2]) {
+    const { problems } = await rig.drive(rig.node(id).cluster.health());
+    assert.deepEqual(
+      problems.map(({ code, nodeId }) => [code, nodeId]),
+      [['CLOCK_WRONG', 2]],
+    );
+    assert.match(problems[0]?.message ?? '', /3 hours behind/);
+  }
+});
+
+test('a keyspace that is newer than the last check is not missing in the metrics', async (t) => {
+  const rig = await Rig.begin(t);
+  await rig.gauge(1, '');
+  await rig.pass(1_000);
+  await rig.drive(rig.node(1).cluster.keyspaces.create('later', { shards: 2 }));
+  assert.equal(await rig.gauge(1, 'kvorum_keyspace_has_majority{keyspace="later"}'), 1);
+  assert.equal(await rig.gauge(1, 'kvorum_keyspace_missing_replicas{keyspace="later"}'), 0);
+});
