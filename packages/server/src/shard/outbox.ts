@@ -6,6 +6,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from '../transport/comparison-codec.js';
 import type { FreshnessMessage } from '../transport/freshness-codec.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
+import type { LogEndMessage } from '../transport/log-end-codec.js';
 import type { TimeMessage } from '../transport/time-codec.js';
 import type { ForwardAnswer, Transport } from '../transport/transport.js';
 
@@ -60,6 +61,16 @@ export class Outbox {
   /** Sends the shard's time, or asks for it. */
   sendTime(to: number, message: TimeMessage): void {
     this.#transport()?.sendTime(to, this.#shard, message);
+  }
+
+  /** Sends the end of this replica's log. */
+  sendLogEnd(to: number, message: LogEndMessage): void {
+    this.#transport()?.sendLogEnd(to, this.#shard, message);
+  }
+
+  /** Whether the node's process is known to have ended. */
+  isDown(nodeId: number): boolean {
+    return this.#transport()?.isDown(nodeId) === true;
   }
 
   isConnected(nodeId: number): boolean {

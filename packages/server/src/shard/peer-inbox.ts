@@ -7,6 +7,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from '../transport/comparison-codec.js';
 import type { FreshnessMessage } from '../transport/freshness-codec.js';
 import type { Refusal } from '../transport/handshake-codec.js';
+import type { LogEndMessage } from '../transport/log-end-codec.js';
 import type { TimeMessage } from '../transport/time-codec.js';
 import type { ForwardAnswer, IncomingSnapshot, TransportHandler } from '../transport/transport.js';
 import type { Replica } from './replica.js';
@@ -17,6 +18,8 @@ import type { ShardLoop, ShardLoopDeps } from './shard-loop.js';
 export interface PlacedInbox {
   /** A message for a shard that has no replica in the loop. */
   answerWithoutReplica(shard: number, message: Message): void;
+  /** The same for a question about the end of its log. */
+  answerLogEnd(from: number, shard: number): void;
   /** As {@link TransportHandler.onSnapshot}; undefined if the shard is on every node. */
   receive(snapshot: IncomingSnapshot): Promise<boolean> | undefined;
 }
@@ -103,6 +106,16 @@ export class PeerInbox implements TransportHandler {
     });
   }
 
+  onLogEnd(from: number, shardId: number, message: LogEndMessage): void {
+    const replica = this.#active(shardId);
+    if (replica === undefined) {
+      if (this.#loop.state === 'active' && message.kind !== 'answer') this.placed?.answerLogEnd(from, shardId);
+      return;
+    }
+    this.#loop.schedule(replica);
+    this.#loop.guard(() => replica.firstElection.received(from, message));
+  }
+
   onSnapshot(snapshot: IncomingSnapshot): Promise<boolean> {
     return this.#deps.admitSnapshot?.(snapshot, (admitted) => this.#receive(admitted)) ?? this.#receive(snapshot);
   }
@@ -117,6 +130,7 @@ export class PeerInbox implements TransportHandler {
   onConnected(peer: number): void {
     this.#forEach((replica) => {
       if (replica.isServing) replica.comparison.connected(peer);
+      if (this.#loop.state === 'active') replica.firstElection.ask();
     });
   }
 
@@ -128,7 +142,11 @@ export class PeerInbox implements TransportHandler {
   }
 
   onDialRefused(peer: number): void {
-    if (this.#loop.state === 'active') this.#forEach((replica) => replica.role.leaderIsGone(peer));
+    if (this.#loop.state !== 'active') return;
+    this.#forEach((replica) => {
+      replica.role.leaderIsGone(peer);
+      replica.firstElection.ask();
+    });
   }
 
   onRefusedBy(peer: number, refusal: Refusal): void {

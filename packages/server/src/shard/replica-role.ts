@@ -60,7 +60,9 @@ export class ReplicaRole {
   change(leaderId: number, role: Role): void {
     this.#current = role;
     this.#leaderId = leaderId;
-    if (leaderId !== NO_NODE) this.#restart = undefined;
+    if (leaderId === NO_NODE) return;
+    this.#restart = undefined;
+    this.#replica.firstElection.end();
   }
 
   tick(): void {
@@ -103,6 +105,7 @@ export class ReplicaRole {
   /** Ends all participation, as for a damaged replica. */
   fallSilent(): void {
     this.#service = 'silent';
+    this.#replica.firstElection.end();
     this.#campaignInTicks = 0;
     const hadPart = this.#leaderId !== NO_NODE || this.#current !== 'follower';
     this.change(NO_NODE, 'follower');
@@ -116,6 +119,7 @@ export class ReplicaRole {
   /**
    * When all nodes were restarted, there is no leader to wait for. So a restarted voter asks once for pre-votes, soon
    * after it can reach a quorum. If there is a leader, it and its followers ignore the request (thesis 9.6).
+   * Usually `first-election.ts` has started an election before.
    */
   #tickRestart(): void {
     const restart = this.#restart;
@@ -123,7 +127,7 @@ export class ReplicaRole {
     const { raw } = this.#replica;
     // In a new term, another node is being elected.
     if (raw.term !== restart.term || raw.leaderId !== NO_NODE || !this.isServing) this.#restart = undefined;
-    else if (this.reachesQuorum()) {
+    else if (this.reachesQuorum() && this.#replica.firstElection.mayGoAhead) {
       restart.ticksLeft -= 1;
       if (restart.ticksLeft > 0) return;
       raw.campaign();

@@ -100,6 +100,8 @@ class StuckTransport implements Transport {
   compare = (): void => undefined;
   sendFreshness = (): void => undefined;
   sendTime = (): void => undefined;
+  sendLogEnd = (): void => undefined;
+  isDown = (): boolean => false;
   flush = (): void => undefined;
   isConnected = (): boolean => false;
   introductionOf = (): undefined => undefined;

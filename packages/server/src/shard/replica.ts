@@ -21,6 +21,7 @@ import { AppliedMembership, ConfHistory } from './configuration/applied-membersh
 import { encodeConfState } from './configuration/conf-state-codec.js';
 import { MembershipChanges } from './configuration/membership-changes.js';
 import type { MembershipStatus } from './configuration/membership.js';
+import { FirstElection } from './first-election.js';
 import { Intake } from './intake.js';
 import { LeaderTasks } from './leader-tasks.js';
 import { Appender, type AppendUpdate } from './log/appender.js';
@@ -55,6 +56,7 @@ export class Replica {
   readonly raw: RawNode;
   readonly outbox: Outbox;
   readonly role: ReplicaRole;
+  readonly firstElection: FirstElection;
   readonly state: ReplicaState;
   readonly membership: MembershipChanges;
   readonly confHistory: ConfHistory;
@@ -102,6 +104,7 @@ export class Replica {
     this.raw = raw;
     this.outbox = outbox;
     this.role = new ReplicaRole(this, deps, !opened.mustRepairWal);
+    this.firstElection = new FirstElection(this, options, !opened.mustRepairWal);
     this.state = new ReplicaState(this, deps, machine, options.flushPolicy);
     this.#applying = new ApplyQueue(this, clock, failpoints);
     this.appender = new Appender(this, hardState, failpoints);
@@ -208,7 +211,7 @@ export class Replica {
   /** A message from another node; its bytes belong to this replica. */
   step(message: Message): void {
     if (this.role.isSilent) return;
-    if (!this.intake.takes(message, this.log.lastIndex())) return;
+    if (!this.intake.takes(message, this.log.lastIndex()) || this.firstElection.holds(message)) return;
     const loss = this.#lostEntries.shownBy(message);
     if (loss === 'unproven') return;
     if (loss !== undefined) this.guard.stopFor(LOSS_DETAILS[loss]);
@@ -335,6 +338,8 @@ export class Replica {
     if (this.role.isSilent) return;
     // The leader would count it as live, and send the same entries after each answer.
     if (this.intake.limit === 'nothing' && message.type === 'MsgHeartbeatResp') return;
+    // The core's own timer does not know that another voter goes first.
+    if (message.type === 'MsgPreVote' && !this.firstElection.mayCampaign) return;
     this.#lostEntries.noteSent(message);
     if (message.type === 'MsgTimeoutNow') this.#rounds.lease?.offered();
     if (isLocalDelivery(message)) this.raw.step(message);
@@ -490,6 +495,7 @@ export class Replica {
     if (speaks) this.freshness.tick();
     this.raw.tick(!speaks);
     this.role.tick();
+    this.firstElection.tick();
     this.time.tick(speaks);
     if (this.isServing && this.time.allows !== 'nothing') this.#leaderTasks.tick(this.#deps.clock.nowMs());
   }

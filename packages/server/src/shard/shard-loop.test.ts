@@ -41,6 +41,7 @@ function setup(isActive = true) {
   loop.add({
     shard: 1,
     role: { campaignIfAlone: () => undefined },
+    firstElection: { ask: () => undefined },
     proposer: { queuedCommands: 0 },
     expire: () => done.push('expire'),
     restartElectionTimer: () => done.push('restart'),

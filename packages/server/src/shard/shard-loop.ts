@@ -230,6 +230,7 @@ export class ShardLoop {
 
   #begin(replica: Replica): void {
     replica.role.campaignIfAlone();
+    replica.firstElection.ask();
     this.schedule(replica);
   }
 

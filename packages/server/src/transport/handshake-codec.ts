@@ -24,7 +24,7 @@ export const PROTOCOL_MIN = 1;
  * 2: replicas report how old their state may be (freshness-codec.ts). 3: the refusal `removed`, calls
  * (calls/call-codec.ts), and feature level 2 (feature-protocols.ts). 4: feature level 3, and data directories of one
  * format ({@link ONE_FORMAT_PROTOCOL}). 5: feature level 4, and connections for forwarded requests. 6: feature level 5.
- * 7: feature level 6.
+ * 7: feature level 6, and the ends of logs (log-end-codec.ts).
  */
 export const PROTOCOL_MAX = 7;
 

@@ -10,6 +10,7 @@ import {
   readFreshness,
   writeFreshness,
 } from './freshness-codec.js';
+import { LOG_END_BYTES, LOG_END_PROTOCOL, type LogEndMessage, readLogEnd, writeLogEnd } from './log-end-codec.js';
 import { readTime, TIME_PROTOCOL, type TimeMessage, timeBytes, writeTime } from './time-codec.js';
 import type { FrameLink, FrameLinkHandler } from './frame-link.js';
 import {
@@ -55,7 +56,7 @@ export interface PeerConnectionDeps {
   readonly link: PeerLink;
   readonly handler: Pick<
     TransportHandler,
-    'onMessage' | 'onForward' | 'onAnswer' | 'onComparison' | 'onFreshness' | 'onTime'
+    'onMessage' | 'onForward' | 'onAnswer' | 'onComparison' | 'onFreshness' | 'onTime' | 'onLogEnd'
   >;
   /**
    * Whether this node can vote and acknowledge yet; until then incoming Raft messages are dropped. Forwarded requests
@@ -143,6 +144,13 @@ export class PeerConnection implements FrameLinkHandler {
     if (at >= 0) writeTime(this.#sendQueue.frame, at, shard, message);
   }
 
+  /** Queues the end of a log. It is dropped if the queue is full, or if the peer's version does not know it. */
+  sendLogEnd(shard: number, message: LogEndMessage): void {
+    if (this.pair.protocol < LOG_END_PROTOCOL) return;
+    const at = this.#sendQueue.reserve(RecordKind.logEnd, LOG_END_BYTES, true);
+    if (at >= 0) writeLogEnd(this.#sendQueue.frame, at, shard, message);
+  }
+
   flush(): void {
     this.#sendQueue.flush();
   }
@@ -213,6 +221,12 @@ export class PeerConnection implements FrameLinkHandler {
         const message = readTime(record);
         record.expectEnd();
         if (this.#deps.isFormed()) this.#deps.handler.onTime(peerId, shard, message);
+        return;
+      }
+      case RecordKind.logEnd: {
+        const message = readLogEnd(record);
+        record.expectEnd();
+        if (this.#deps.isFormed()) this.#deps.handler.onLogEnd(peerId, shard, message);
         return;
       }
       default:

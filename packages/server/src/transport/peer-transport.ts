@@ -14,6 +14,7 @@ import { AdmittedRuns, type Run, type RunFinder } from './admitted-runs.js';
 import { CallHost, type CallHandler, CALLS_MAX } from './calls/call-host.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
+import type { LogEndMessage } from './log-end-codec.js';
 import type { TimeMessage } from './time-codec.js';
 import { ForwardingLinks, type OnForwardingLink } from './forwarding-links.js';
 import type { FrameLink } from './frame-link.js';
@@ -244,6 +245,13 @@ export class PeerTransport implements Transport {
     this.#mark(peer);
   }
 
+  sendLogEnd(to: number, shard: number, message: LogEndMessage): void {
+    const peer = this.#peers.get(to);
+    if (peer?.connection === undefined || !this.isFormed) return;
+    peer.connection.sendLogEnd(shard, message);
+    this.#mark(peer);
+  }
+
   flush(): void {
     this.#isFlushing = false;
     for (const peer of this.#dirty) peer.flush();
@@ -266,6 +274,10 @@ export class PeerTransport implements Transport {
 
   isConnected(to: number): boolean {
     return this.#peers.get(to)?.connection !== undefined;
+  }
+
+  isDown(to: number): boolean {
+    return this.#peers.get(to)?.isDown === true;
   }
 
   /** Why a peer is not connected, if known. */

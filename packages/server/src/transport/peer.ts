@@ -48,6 +48,8 @@ export class Peer {
   readonly loggedRefusals = new Set<string>();
   /** Why it is not connected, from the last attempt. */
   obstacle: string | undefined;
+  /** It has refused a connection, and has given no sign of life since. */
+  isDown = false;
   readonly frames: SharedFrames;
   readonly #deps: PeerDeps;
   readonly #identity: Identity;
@@ -67,11 +69,17 @@ export class Peer {
       clock: deps.clock,
       random: deps.random,
       network: deps.network,
-      onConnection: (connection: Connection) => deps.onDialed(this, connection),
+      onConnection: (connection: Connection) => {
+        this.isDown = false;
+        deps.onDialed(this, connection);
+      },
       onFailed: (reason: string) => {
         this.obstacle = reason;
       },
-      onRefused: () => deps.handler.onDialRefused(id),
+      onRefused: () => {
+        this.isDown = this.#connection === undefined;
+        deps.handler.onDialRefused(id);
+      },
       onDialFailed: (failed: Address) => deps.onDialFailed(this, failed),
     };
     this.#dialer = new Dialer(dialerDeps, address, options);
@@ -113,6 +121,7 @@ export class Peer {
 
   /** The peer has knocked, so it listens. */
   knocked(): void {
+    this.isDown = false;
     if (this.#connection === undefined) this.#dialer.endPause();
   }
 
@@ -160,6 +169,7 @@ export class Peer {
     this.met(hello);
     this.loggedRefusals.clear();
     this.obstacle = undefined;
+    this.isDown = false;
     this.counters.connections += 1;
     this.#dialer.succeeded();
     this.#deps.handler.onConnected(this.id);

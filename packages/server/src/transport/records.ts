@@ -35,6 +35,8 @@ export const RecordKind = {
    * the term of the leader that asks or tells, which never leads that term again after a crash.
    */
   time: 9,
+  /** Since version 7. Reveals the end of the log, synced or not. It can only delay or start a pre-vote. */
+  logEnd: 10,
 } as const;
 
 /** Reasons of a refused forward. Numbers are part of the format. */

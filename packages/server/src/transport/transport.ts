@@ -8,6 +8,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
 import type { Refusal } from './handshake-codec.js';
+import type { LogEndMessage } from './log-end-codec.js';
 import type { TimeMessage } from './time-codec.js';
 
 /** Sends without blocking or failing: what cannot be sent is dropped, and Raft or a timeout deals with it. */
@@ -32,6 +33,8 @@ export interface Transport {
   sendFreshness(to: number, shard: number, message: FreshnessMessage): void;
   /** Queues a message about the shard's time. Dropped if the peer is not connected. */
   sendTime(to: number, shard: number, message: TimeMessage): void;
+  /** Queues a message about the end of a replica's log. Dropped if the peer is not connected. */
+  sendLogEnd(to: number, shard: number, message: LogEndMessage): void;
   /**
    * Sends everything queued, with one write per peer. The host calls it at the end of its turn; the rest is sent
    * automatically at the end of the next loop turn.
@@ -44,6 +47,8 @@ export interface Transport {
    */
   sendSnapshot(to: number, shard: number, snapshot: OutgoingSnapshot): Promise<'installed' | 'refused'>;
   isConnected(to: number): boolean;
+  /** Whether the peer has refused a connection, and has given no sign of life since. */
+  isDown(to: number): boolean;
   /** What the peer reported in its last handshake; kept while it is away. */
   introductionOf(to: number): Introduction | undefined;
   /** Peers with a completed handshake since the start, in ascending order. */
@@ -109,6 +114,8 @@ export interface TransportHandler {
   onFreshness(from: number, shard: number, message: FreshnessMessage): void;
   /** The shard's time, from the peer's replica. */
   onTime(from: number, shard: number, message: TimeMessage): void;
+  /** The end of the log of the peer's replica. */
+  onLogEnd(from: number, shard: number, message: LogEndMessage): void;
   /**
    * Resolve with true after the snapshot is installed and synced, with false if it was refused as outdated. A rejection
    * tells the sender that it failed.

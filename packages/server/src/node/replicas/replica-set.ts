@@ -33,6 +33,7 @@ import { keyNames } from '../../recovery/damaged-values.js';
 import { beginSuccessor } from '../../recovery/new-epoch.js';
 import { RegistryError } from '../../registry/registry-error.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
+import { NO_LOG_END } from '../../shard/first-election.js';
 import { LOSS_DETAILS } from '../../shard/log/lost-entries.js';
 import { logEvents } from '../../shard/log-events.js';
 import type { PlacedInbox } from '../../shard/peer-inbox.js';
@@ -219,6 +220,13 @@ export class ReplicaSet implements PlacedInbox {
     answer.term = message.term;
     answer.index = message.index;
     this.#deps.ports.transport?.send(message.from, shard, answer);
+  }
+
+  /** Stores are opened one at a time, so the log answers for one that has to wait. */
+  answerLogEnd(from: number, shard: number): void {
+    const held = this.#held.get(shard);
+    const end = held?.kind === 'stored' ? endOfLog(held.log).position : NO_LOG_END;
+    this.#deps.ports.transport?.sendLogEnd(from, shard, { kind: 'answer', ...end });
   }
 
   receive(incoming: IncomingSnapshot): Promise<boolean> | undefined {

@@ -19,6 +19,7 @@ import type { HardState } from '@kvorum/core/raft/types.js';
 import type { AppliedMembers } from '../../membership/calls/call-table.js';
 import type { ShardRow } from '../../registry/placement.js';
 import { memberKind } from '../../shard/configuration/membership.js';
+import { isOlder } from '../../shard/log/log-order.js';
 import type { LogPosition, Tombstone } from '../../storage/wal/wal.js';
 
 /**
@@ -53,9 +54,4 @@ export function provesRemoval(applied: AppliedMembers, nodeId: number, logEnd: L
 /** Rule 4: a replica that returns has its old term and vote, so it never votes twice in a term. */
 export function hardStateAfter(tombstone: Tombstone | undefined): HardState {
   return { term: tombstone?.term ?? 0, vote: tombstone?.vote ?? 0, commit: 0 };
-}
-
-/** The order of logs in an election (paper 5.4.1). */
-export function isOlder(a: LogPosition, b: LogPosition): boolean {
-  return a.term < b.term || (a.term === b.term && a.index < b.index);
 }

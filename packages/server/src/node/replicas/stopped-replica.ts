@@ -2,11 +2,11 @@
 import { decodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
 import type { CopyReport } from '../../membership/calls/call-table.js';
+import { isOlder } from '../../shard/log/log-order.js';
 import type { NodeLog } from '../../shard/log/node-log.js';
 import type { Replica } from '../../shard/replica.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import type { LogPosition, LoadedShard } from '../../storage/wal/wal.js';
-import { isOlder } from './rules.js';
 
 const READ_BYTES = 1024 * 1024;
 

@@ -151,6 +151,10 @@ export class RecordingHandler implements TransportHandler {
     this.onAny();
   }
 
+  onLogEnd(): void {
+    this.onAny();
+  }
+
   onSnapshot(snapshot: IncomingSnapshot): Promise<boolean> {
     return this.snapshotReader(snapshot);
   }

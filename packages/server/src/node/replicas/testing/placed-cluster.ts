@@ -10,7 +10,7 @@ import { PeerCluster } from '../../../testing/machines/peer-cluster.js';
 import { awaitShards, splitKeyspace } from './split-keyspace.js';
 import type { StartOptions } from '../../start.js';
 
-export interface PlacedClusterOptions extends Pick<MachineOptions, 'onHit'> {
+export interface PlacedClusterOptions extends Pick<MachineOptions, 'onHit' | 'stores'> {
   readonly nodes?: number;
   readonly seed?: number;
   readonly node?: StartOptions;
@@ -22,9 +22,13 @@ const utf8 = new TextEncoder();
 export class PlacedCluster extends PeerCluster {
   #puts = 0;
 
-  constructor({ nodes = 3, seed = 1, node, deps, onHit }: PlacedClusterOptions = {}) {
+  constructor({ nodes = 3, seed = 1, node, deps, onHit, stores }: PlacedClusterOptions = {}) {
     super(nodes, { seed, waitMsMax: 20_000 });
-    this.addPeers({ electionTimeoutMs: 200, ...node }, (id) => ({ deps: { ...deps?.(id) }, onHit }));
+    this.addPeers({ electionTimeoutMs: 200, ...node }, (id) => ({
+      deps: { ...deps?.(id) },
+      onHit,
+      ...(stores && { stores }),
+    }));
   }
 
   /** Started; it ends with the test, which fails if a node has. */
