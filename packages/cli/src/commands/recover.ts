@@ -46,7 +46,7 @@ export function recoverCommand(terminal: Terminal): Command {
     )
     .option(
       '--save <file>',
-      'write the keyspaces other than default to a new backup file, for kvorum keyspace restore; changes nothing else',
+      'write the keyspaces other than default to a new backup file, for kvorum keyspace restore; changes nothing else. Also reads a folder kept-DATE, while its node runs',
     )
     .addOption(directories)
     .addOption(

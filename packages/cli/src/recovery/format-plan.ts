@@ -74,7 +74,7 @@ export function formatRecovered(recovered: RecoveredNode, commandName: string, b
 
 /** What `--save` has written. */
 export function formatSaved(
-  saved: Pick<RecoveryPlan, 'keyspaces' | 'directories' | 'unreadable'>,
+  saved: Pick<RecoveryPlan, 'keyspaces' | 'directories' | 'unreadable'> & { readonly isKept?: boolean },
   file: string,
 ): readonly string[] {
   const { keyspaces, directories, unreadable } = saved;
@@ -94,15 +94,32 @@ export function formatSaved(
     ),
     ...lost.map((one) => `The keyspace ${nameOf(one)} in ${one.path} cannot be used: ${one.problem}`),
     ...unreadable.map(({ path, problem }) => `${path} cannot be used: ${problem}`),
-    ...(found.length === 0
-      ? []
-      : [
-          '',
-          'Copy this file to the recovered node. When you load the keyspaces there with kvorum keyspace restore, add:',
-          `  --with ${shellWord(file)}`,
-          'Each shard then comes from the file with its newest copy. If the recovery wrote no recovered.backup, load this file in its place.',
-          `If the cluster has kept its majority, type this instead: kvorum recover --keyspace NAME --from ${shellWord(file)}`,
-        ]),
+    ...(found.length === 0 ? [] : saved.isKept === true ? keptLines(keyspaces, file) : survivorLines(file)),
+  ];
+}
+
+function survivorLines(file: string): readonly string[] {
+  return [
+    '',
+    'Copy this file to the recovered node. When you load the keyspaces there with kvorum keyspace restore, add:',
+    `  --with ${shellWord(file)}`,
+    'Each shard then comes from the file with its newest copy. If the recovery wrote no recovered.backup, load this file in its place.',
+    `If the cluster has kept its majority, type this instead: kvorum recover --keyspace NAME --from ${shellWord(file)}`,
+  ];
+}
+
+function keptLines(keyspaces: RecoveryPlan['keyspaces'], file: string): readonly string[] {
+  const names = [...new Set(keyspaces.flatMap(({ name, copy }) => (copy === undefined ? [] : name)))];
+  const isPartial = (name: string): boolean => keyspaces.some((one) => one.name === name && one.copy === undefined);
+  return [
+    '',
+    'Load each keyspace into the running cluster, beside its original:',
+    ...names.map(
+      (name) => `  kvorum keyspace restore ${shellWord(file)} ${name}${isPartial(name) ? ' --allow-missing' : ''}`,
+    ),
+    'Compare the two, and write again what is missing. This copies the keys that the original lacks, also those that were deleted since:',
+    '  kvorum export --keyspace kept-NAME | kvorum import - --keyspace NAME --skip-existing',
+    'Then drop the keyspaces kept-NAME, and delete the folder.',
   ];
 }
 

@@ -118,8 +118,16 @@ export const warningTable = {
     'Start the nodes that are down, or [write those keys again](#9-a-damaged-or-corrupt-copy).',
   ],
   WRITES_LOST: [
-    'The other replicas went on without writes that this node had.',
-    '[Check the data](#9-a-damaged-or-corrupt-copy).',
+    'The other replicas went on without writes that a node in memory had.',
+    '[Check the data](#a-disk-from-an-older-snapshot).',
+  ],
+  DATA_KEPT: [
+    'A repair has set aside data that may have writes which the other nodes lack.',
+    '[Get its keys, then delete it](#data-that-was-set-aside).',
+  ],
+  KEPT_DATA_TAKES_ROOM: [
+    'A disk with such data has no room for replicas.',
+    '[Move the folder to another disk](#data-that-was-set-aside).',
   ],
   ONLY_COPY: [
     'The old data of a node has the only copy of a shard.',

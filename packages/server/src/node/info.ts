@@ -31,6 +31,7 @@ import type { ServedShard, ServedShards } from './served-shard.js';
 import type { NodeMembership } from './membership.js';
 import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
 import { secondProcessWarning } from './copy-check.js';
+import { keptDataWarnings } from './kept-data-warnings.js';
 import { oldCopiesWarning } from './old-copies.js';
 import type { NodeParts } from './node-parts.js';
 import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
@@ -304,6 +305,11 @@ export class RunningNodeInfo implements NodeInfo {
       ),
       ...this.#corruptionWarnings().flatMap((message) => warn('REPLICA_CORRUPT', message)),
       ...warn('WRITES_LOST', this.#deps.replicas.lostWritesWarning()),
+      ...keptDataWarnings(
+        this.#deps.data.directory.keptData,
+        this.#shownDataDir(),
+        storage.nodeLog.isNoSpace || this.#deps.diskGuard.copies.lacksDiskSpace,
+      ),
       ...warn(
         'ONLY_COPY',
         oldCopiesWarning(

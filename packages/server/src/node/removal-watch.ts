@@ -10,11 +10,12 @@ import type { NodeDirectory } from '../membership/node-directory.js';
 import { isPlaced, type KeyspaceRow } from '../registry/placement.js';
 import type { Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
-import { isDiskFull } from '../env/disk.js';
+import { DiskError, isDiskFull } from '../env/disk.js';
 import type { Env, Timer } from '../env/env.js';
 import { NodeFailedError } from './errors.js';
 import type { NodeData } from './node-data.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
+import { isKeptFolder } from '../storage/directory/kept-data.js';
 import type { OldData } from '../storage/directory/old-data.js';
 import { ONE_FORMAT_PROTOCOL } from '../transport/handshake-codec.js';
 
@@ -57,6 +58,7 @@ export class RemovalWatch {
   #reason: RemovalReason | undefined;
   #isExpected = false;
   #isUpdating = false;
+  #isLooking = false;
   #hasLoggedFullDisk = false;
   /** Consecutive checks that found no leader of any shard. */
   #checksWithoutLeader = 0;
@@ -71,6 +73,7 @@ export class RemovalWatch {
     const look = (): void => {
       this.#checkReplicas();
       this.#updateDirectory().catch(this.#deps.fail);
+      this.#noticeDeletion().catch(this.#deps.fail);
     };
     this.#timers.add(env.clock.setInterval(CHECK_MS, look, CHECK_MS / 4));
     this.learn(registry.local());
@@ -180,6 +183,21 @@ export class RemovalWatch {
     }
   }
 
+  /** The warning about data that was set aside ends when a person has deleted it. */
+  async #noticeDeletion(): Promise<void> {
+    const { directory } = this.#deps.data;
+    if (this.#isLooking || directory.keptData.length === 0) return;
+    this.#isLooking = true;
+    try {
+      await directory.lookForKeptData();
+    } catch (error) {
+      // Such as too many open files. The warning stays until a later try succeeds.
+      if (!(error instanceof DiskError)) throw error;
+    } finally {
+      this.#isLooking = false;
+    }
+  }
+
   /** Whether the registry marks this node as leaving. */
   get #isLeaving(): boolean {
     const { registry, data } = this.#deps;
@@ -206,7 +224,11 @@ export class RemovalWatch {
     try {
       for (let old = this.#unneededData(); old !== undefined; old = this.#unneededData()) {
         const path = await data.directory.retireOldData(old);
-        env.log.info(oldDataAdvice(registry.local().placement.keyspaces.values()), { path });
+        if (isKeptFolder(path))
+          env.log.warn('the old data of this node may have writes that the other nodes lack; see kvorum health', {
+            path,
+          });
+        else env.log.info(oldDataAdvice(registry.local().placement.keyspaces.values()), { path });
       }
       this.#retiring = undefined;
     } catch (error) {

@@ -81,7 +81,15 @@ export async function openNodeStorage(
     if (hasStarted && !(await hasFiles(disk, paths.wal))) throw missingLog(paths.wal);
     await disk.makeDir(paths.wal);
     const gate = new FlushGate();
-    const stores = new StoreGenerations({ disk, kind: storeKind, gate, log, failpoints, runSubprocess }, paths.stores);
+    await data.directory.lookForKeptData();
+    const keepReplica = async (shard: number): Promise<void> => {
+      await data.directory.keepReplica(shard);
+      log.warn('set a replica aside, because it may have writes that the other nodes lack; see kvorum health', {
+        shard,
+      });
+    };
+    const storeDeps = { disk, kind: storeKind, gate, log, failpoints, runSubprocess, keepReplica };
+    const stores = new StoreGenerations(storeDeps, paths.stores);
     const walDeps = { ...env, metrics, unusedStoreBytes: () => stores.unusedBytes };
     const events = { onFailure: fail, onSpace: () => undefined };
     const { wal, recovered } = await openWal(walDeps, paths.wal, walOptions, events);

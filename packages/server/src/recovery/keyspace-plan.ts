@@ -8,10 +8,12 @@
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { slotCount } from '@kvorum/protocol';
 import { ALL_SLOTS, areSameSlots, containsSlots, narrowestRanges, type Slots } from '../storage/slot-ranges.js';
-import { isEnded, isPlaced, REPLICAS_MAX } from '../registry/placement.js';
+import { DEFAULT_SHARD, isEnded, isPlaced, REPLICAS_MAX } from '../registry/placement.js';
 import { type KeyspaceSettings, settingsOf } from '../storage/snapshots/backup-format.js';
 import { furthestOf } from './advice.js';
 import type { DirectorySurvey, PlacementSurvey, ShardSurvey } from './survey.js';
+
+const NAME_LENGTH_MAX = 64;
 
 /** One shard of a keyspace after the recovery. */
 export interface KeyspacePlan extends KeyspaceSettings {
@@ -67,6 +69,23 @@ export function planKeyspaces(
     const settings = settingsOf({ ...limits, name, replicas, isSharded });
     return shards.map((shard) => ({ ...settings, ...shard, isUnlisted: row === undefined }));
   });
+}
+
+/**
+ * The keyspaces in data that a repair has set aside, also `default`. Each gets the name `kept-NAME`, so that it can be
+ * loaded beside its original.
+ */
+export function planKept(
+  directories: readonly DirectorySurvey[],
+  placement: PlacementSurvey | undefined,
+): readonly KeyspacePlan[] {
+  const ofDefault = { name: 'default', replicas: 1, slots: ALL_SLOTS, isUnlisted: false };
+  const all = [
+    { ...ofDefault, ...chooseCopy(directories, DEFAULT_SHARD, [], true) },
+    ...planKeyspaces(directories, placement, true),
+  ];
+  // A quota could evict keys, or refuse them.
+  return all.map(({ quota: _, ...plan }) => ({ ...plan, name: `kept-${plan.name}`.slice(0, NAME_LENGTH_MAX) }));
 }
 
 function wholeQuota({ quota, slots: [first, end] = ALL_SLOTS }: ShardSurvey): Quota | undefined {

@@ -7,17 +7,17 @@ import { assert } from '@kvorum/core/base/assert.js';
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
-import { DEFAULT_SHARD, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
+import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { RAISE_BY_MAX, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import type { BackupContent } from '../storage/snapshots/verify-backup.js';
 import { type Advice, advise, furthestOf } from './advice.js';
-import { type KeyspacePlan, planKeyspaces } from './keyspace-plan.js';
+import { type KeyspacePlan, planKept, planKeyspaces } from './keyspace-plan.js';
 import { readSaved, saveKeyspaces } from './saved-keyspaces.js';
 import { type OfflineDeps, StoppedNode, readStoppedIdentity } from './stopped-node.js';
 import { joinAddressOf, lastAddresses, type NodeAddresses } from './last-addresses.js';
 import { nextEpoch } from '../membership/epoch.js';
 import { finishMoves, RECOVERED_BACKUP, recoverNode } from './recover-node.js';
-import { type DirectorySurvey, surveyNode } from './survey.js';
+import { type DirectorySurvey, type PlacementSurvey, surveyNode } from './survey.js';
 import { keyspaceWrite } from '../registry/placement-rows.js';
 import { encodeRowWrite, registryIn } from '../registry/registry-shard.js';
 import type { DiskLock } from '../env/disk.js';
@@ -30,6 +30,7 @@ import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import { asUnusable, DataDirectoryError, lockDirectory, STARTED } from '../storage/directory/data-directory.js';
 import { requireAccess } from '../storage/directory/directory-access.js';
 import { NEXT, settleMoves } from '../storage/directory/directory-moves.js';
+import { isKeptFolder } from '../storage/directory/kept-data.js';
 import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
 import { readRestored, type RestoredData } from '../storage/directory/restored-data.js';
 import type { StoreKind } from '../storage/revision-store.js';
@@ -115,24 +116,32 @@ export async function planRecovery(given: readonly string[], deps: RecoveryDeps 
     const { directories, unreadable } = await surveyWithFolders(complete, dataDirs);
     const epoch = Math.max(...directories.map((survey) => survey.epoch));
     const current = directories.filter((survey) => survey.epoch === epoch);
-    return { ...advise(directories, keyspaces), directories, keyspaces: placedIn(current, false), unreadable };
+    // Placed replicas that were set aside are no node.
+    const nodes = directories.filter(
+      ({ path, shards }) => !isKeptFolder(path) || shards.some(({ shard }) => !isPlaced(shard)),
+    );
+    return { ...advise(nodes, keyspaces), directories, keyspaces: placedIn(current, false), unreadable };
   });
 }
 
 /**
  * Writes the best copy of each keyspace but `default` to a new backup file, also from folders with older data. Changes
  * nothing else. For survivors whose directories the recovery could not reach. Without any copy it writes no file.
+ *
+ * Given only folders `kept-…`, it writes their keyspaces as `kept-NAME`, also `default`, and their node may run.
  */
 export async function saveRecoverable(
   { dataDirs: given, acceptCorrupt = false, file }: Omit<RecoveryOptions, 'raiseBy'> & { readonly file: string },
   deps: RecoveryDeps = {},
-): Promise<Omit<RecoveryPlan, keyof Advice>> {
+): Promise<Omit<RecoveryPlan, keyof Advice> & { readonly isKept?: true }> {
   const complete = completeDeps(deps);
   const { disk } = complete.env;
   const dataDirs = given.map(withoutSlash);
-  return whileLocked(complete.env, dataDirs, async () => {
-    const surveyed = await surveyWithFolders(complete, dataDirs);
-    const found = placedIn(surveyed.directories, acceptCorrupt);
+  const isKept = dataDirs.every(isKeptFolder);
+  const save = async () => {
+    const surveyed = { ...(await surveyWithFolders(complete, dataDirs)), ...(isKept && { isKept }) };
+    const { directories } = surveyed;
+    const found = isKept ? planKept(directories, placementIn(directories)) : placedIn(directories, acceptCorrupt);
     const withCopy = new Set(found.flatMap(({ name, copy }) => (copy === undefined ? [] : name)));
     const saved = found.filter(({ name }) => withCopy.has(name));
     if (saved.length === 0) return { ...surveyed, keyspaces: found };
@@ -146,7 +155,8 @@ export async function saveRecoverable(
       await disk.remove(part);
     }
     return { ...surveyed, keyspaces: found };
-  });
+  };
+  return whileLocked(complete.env, dataDirs, save, isKept);
 }
 
 async function surveyWithFolders(
@@ -165,7 +175,11 @@ async function surveyWithFolders(
 }
 
 function placedIn(directories: readonly DirectorySurvey[], acceptCorrupt: boolean): readonly KeyspacePlan[] {
-  return planKeyspaces(directories, furthestOf(directories, SYSTEM_SHARD)?.survey.placement, acceptCorrupt);
+  return planKeyspaces(directories, placementIn(directories), acceptCorrupt);
+}
+
+function placementIn(directories: readonly DirectorySurvey[]): PlacementSurvey | undefined {
+  return furthestOf(directories, SYSTEM_SHARD)?.survey.placement;
 }
 
 /**
@@ -310,7 +324,7 @@ export function completeDeps({
 }
 
 /** Folders of a data directory with separate data. */
-const innerFolder = /^(next|(removed|damaged)-.*)$/;
+const innerFolder = /^(next|(removed|damaged|kept)-.*)$/;
 
 /** The directory that a node is started with: `path`, or its parent if it is a folder of a data directory. */
 async function rootOf({ disk }: Env, path: string): Promise<string> {
@@ -337,14 +351,22 @@ async function pathsIn({ disk }: Env, dataDir: string): Promise<readonly string[
   throw new DataDirectoryError('DATA_DIR_FOREIGN', dataDir, `no node data in ${dataDir}`);
 }
 
-/** Runs `work` while no node can use the directories. */
-async function whileLocked<T>(env: Env, dataDirs: readonly string[], work: () => Promise<T>): Promise<T> {
+/**
+ * Runs `work` while no node can use the directories.
+ * @param isKept they are folders that no node uses, so only they are locked
+ */
+async function whileLocked<T>(
+  env: Env,
+  dataDirs: readonly string[],
+  work: () => Promise<T>,
+  isKept = false,
+): Promise<T> {
   const locks = new Map<string, DiskLock>();
   try {
     for (const dataDir of dataDirs) {
       if (!(await env.disk.exists(dataDir)))
         throw new DataDirectoryError('DATA_DIR_FOREIGN', dataDir, `no such directory: ${dataDir}`);
-      const root = await rootOf(env, dataDir);
+      const root = isKept ? dataDir : await rootOf(env, dataDir);
       if (locks.has(root)) continue;
       await requireAccess(env.disk, root);
       locks.set(root, await lockDirectory(env.disk, root));

@@ -4,6 +4,7 @@ import type { Env } from '../env/env.js';
 import type { StoreKind } from '../storage/revision-store.js';
 import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../storage/checksummed-file.js';
 import { readShardIdentity, type ShardIdentity } from '../storage/directory/shard-identity.js';
+import { readKeptLog } from '../storage/stores/kept-log.js';
 import { type StoppedStore, openLeftStore } from '../storage/stores/stopped-store.js';
 import { type ReadableLog, readLog } from '../storage/wal/recover.js';
 import type { LoadedShard } from '../storage/wal/wal.js';
@@ -78,8 +79,11 @@ export class StoppedNode {
   /** Undefined if the node has no such shard. Fails with ChecksummedFileError, StoreError or DiskError. */
   async openShard(shard: number): Promise<StoppedShard | undefined> {
     const { env, storeKind: kind } = this.#deps;
+    const logged = this.log.shards.get(shard);
+    const hasEntries = logged !== undefined && !logged.isRemoved;
+    const kept = hasEntries ? undefined : await readKeptLog(env.disk, `${this.path}/shards/shard-${shard}`);
     const left = await openLeftStore({ ...env, kind }, `${this.path}/shards`, shard);
-    return left && { ...left, log: this.log.shards.get(shard) ?? NO_LOG };
+    return left && { ...left, log: kept === undefined ? (logged ?? NO_LOG) : { ...NO_LOG, ...kept } };
   }
 }
 

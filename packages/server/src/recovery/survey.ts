@@ -3,6 +3,7 @@ import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Clock } from '../env/env.js';
 import { resourceErrorOf } from '../env/resource-error.js';
+import { isKeptFolder } from '../storage/directory/kept-data.js';
 import type { ShardIdentity } from '../storage/directory/shard-identity.js';
 import { isPlaced, type KeyspaceRow, type Placement, type ShardRow } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
@@ -88,6 +89,8 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
     const { keyspace } = identity;
     try {
       const left = await node.openShard(shard);
+      // Placed replicas are set aside without the rest of their node.
+      if (left === undefined && isKeptFolder(node.path)) return;
       if (left === undefined) lostShards.push({ shard, keyspace, problem: 'no copy' });
       else if (isPlaced(shard) && !hasBegun(left)) await left.close();
       else shards.push({ shard, ...identity, ...(await surveyShard(clock, left, shard, keyspace === 'system')) });

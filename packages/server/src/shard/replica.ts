@@ -214,7 +214,7 @@ export class Replica {
     if (!this.intake.takes(message, this.log.lastIndex()) || this.firstElection.holds(message)) return;
     const loss = this.#lostEntries.shownBy(message);
     if (loss === 'unproven') return;
-    if (loss !== undefined) this.guard.stopFor(LOSS_DETAILS[loss]);
+    if (loss !== undefined) this.guard.stopFor(LOSS_DETAILS[loss], loss === 'majority' ? { hasLostWrites: true } : {});
     else if (!this.#rounds.answers(message)) this.raw.step(message);
   }
 

@@ -172,7 +172,7 @@ for (const keyspace of ['default', 'orders']) {
     );
     if (keyspace === 'default') return;
     const { warnings } = await cluster.drive(cluster.node(2).cluster.health());
-    assert.match(warnings.join(), /acknowledged writes to orders are lost/);
+    assert.match(warnings.join(), /set aside replicas of orders/);
   });
 }
 

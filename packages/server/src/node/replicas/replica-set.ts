@@ -34,12 +34,12 @@ import { beginSuccessor } from '../../recovery/new-epoch.js';
 import { RegistryError } from '../../registry/registry-error.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
 import { NO_LOG_END } from '../../shard/first-election.js';
-import { LOSS_DETAILS } from '../../shard/log/lost-entries.js';
 import { logEvents } from '../../shard/log-events.js';
 import type { PlacedInbox } from '../../shard/peer-inbox.js';
 import type { Replica } from '../../shard/replica.js';
 import { PLACED_SNAPSHOTS_MAX, SnapshotSlots } from '../../shard/snapshots/snapshot-slots.js';
 import type { ClockReading } from '../../storage/directory/clock-reading.js';
+import { isOutvoted } from '../../storage/stores/corruption-mark.js';
 import { FlushGate } from '../../storage/stores/flush-gate.js';
 import { type RevisionStore, StoreError } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
@@ -54,7 +54,7 @@ import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
 import { Splitter } from './splitter.js';
-import { logBehindStore, reportCopy } from './stopped-replica.js';
+import { logBehindStore, reportCopy, storedLog } from './stopped-replica.js';
 
 export interface ReplicaSetDeps extends ShardsDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard' | 'changePlacement'>;
@@ -89,7 +89,9 @@ export class ReplicaSet implements PlacedInbox {
   readonly #leftovers = new Set<number>();
   /** Stopped shards from which a successor is being made. */
   readonly #sources = new Set<number>();
-  /** Keyspaces of which a deleted replica had writes that the others have lost. */
+  /** Replicas that can be deleted, because their log is saved or not needed. */
+  readonly #withLogKept = new WeakSet<Held>();
+  /** Without a disk: keyspaces of which a deleted replica had writes that the others have lost. */
   readonly #withLostWrites = new Set<string>();
   /** By shard; they never reject. */
   readonly #steps = new Map<number, Promise<void>>();
@@ -97,6 +99,7 @@ export class ReplicaSet implements PlacedInbox {
   #isCurrent = false;
   #isLoaded = false;
   #isReading = false;
+  #hasLoggedFullDisk = false;
   #receiving = 0;
   #retry: Timer | undefined;
   #unsubscribe: (() => void) | undefined;
@@ -143,7 +146,7 @@ export class ReplicaSet implements PlacedInbox {
     return [...this.#steps.keys()].some((shard) => this.#held.get(shard)?.kind === 'stored');
   }
 
-  /** Stays after the repair, which leaves no other sign of the loss. */
+  /** A node in memory cannot set a replica aside, so the repair leaves no other sign of the loss. */
   lostWritesWarning(): string | undefined {
     if (this.#withLostWrites.size === 0) return undefined;
     return `acknowledged writes to ${[...this.#withLostWrites].sort().join(', ')} are lost: this node had them, but the other replicas went on without them. One of those may have started from an older disk snapshot or file backup. Check the data, and write again what is missing. A restart of this node ends this warning`;
@@ -317,7 +320,8 @@ export class ReplicaSet implements PlacedInbox {
     if (this.#leftovers.has(shard) && (isKnownShard(placement, shard) || this.#tombstones.has(shard)))
       return () => this.#removeLeftover(shard);
     if (this.#sources.has(shard)) return undefined;
-    if (held !== undefined && hasEnded) return () => this.#delete(shard, held, endOf(held));
+    if (held !== undefined && hasEnded)
+      return this.#keepLogFirst(shard, held) ?? (() => this.#delete(shard, held, endOf(held)));
     if (row === undefined) return hasEnded && this.#tombstones.has(shard) ? () => this.#forget(shard) : undefined;
     if (held?.kind === 'stored') return () => this.#opening.run(() => this.#open(row, held.log));
     if (row.isStopped === true)
@@ -329,8 +333,34 @@ export class ReplicaSet implements PlacedInbox {
     const isCorrupt = held !== undefined && (held.kind === 'damaged' || !held.replica.isServing);
     if (isCorrupt !== row.corrupt.includes(nodeId)) return () => this.#report(row, isCorrupt);
     if (held !== undefined && (isCorrupt || !row.holders.includes(nodeId)))
-      return () => this.#deleteIfRemoved(row, held);
+      return this.#keepLogFirst(shard, held) ?? (() => this.#deleteIfRemoved(row, held));
     return undefined;
+  }
+
+  /** An outvoted replica is set aside instead of deleted. Its tombstone ends its log, so that is saved before. */
+  #keepLogFirst(shard: number, held: Held): Step | undefined {
+    if (held.kind === 'damaged' || this.#withLogKept.has(held)) return undefined;
+    if (held.kind !== 'stored' && !isOutvoted(held.store.corruption)) return undefined;
+    return async () => {
+      if (held.kind === 'running' && !held.replica.role.isSilent) return false;
+      const { env, storage } = this.#deps;
+      if (held.kind !== 'stored') await Promise.all([held.replica.guard.settled(), held.replica.state.stop()]);
+      const read = () =>
+        held.kind === 'stored'
+          ? storedLog(shard, held.log, storage.nodeLog)
+          : logBehindStore(held.replica, held.store.store, storage.nodeLog);
+      try {
+        await storage.stores.keepLog(shard, read);
+      } catch (error) {
+        if (!isDiskFull(error)) throw error;
+        if (!this.#hasLoggedFullDisk)
+          env.log.warn('the disk is too full to set a replica aside; free some space', { shard });
+        this.#hasLoggedFullDisk = true;
+        return false;
+      }
+      this.#withLogKept.add(held);
+      return true;
+    };
   }
 
   /** A failed step stops the node. */
@@ -511,12 +541,14 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #deleteIfRemoved(row: ShardRow, held: Held): Promise<boolean> {
-    const { data, peers } = this.#deps;
+    const { data, options, peers } = this.#deps;
     const isProof = (applied: AppliedMembers) => provesRemoval(applied, data.nodeId, endOf(held).position);
     const proof = await this.#unlessClosed(askForProof(peers, data, row, isProof));
     // Checked again, and nothing is awaited until the replica is silent: its log may grow at any time.
     if (proof === undefined || this.#isClosed || !isProof(proof)) return false;
-    if (held.kind === 'running' && held.replica.guard.corruption?.detail === LOSS_DETAILS.majority)
+    // It may have been outvoted meanwhile.
+    if (this.#keepLogFirst(row.id, held) !== undefined) return true;
+    if (options.storage === 'memory' && held.kind === 'running' && held.store.corruption?.hasLostWrites === true)
       this.#withLostWrites.add(row.keyspace);
     return this.#delete(row.id, held, { ...endOf(held), position: { index: proof.index, term: proof.term } });
   }

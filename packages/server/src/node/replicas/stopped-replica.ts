@@ -4,9 +4,11 @@ import type { Entry } from '@kvorum/core/raft/entry.js';
 import type { CopyReport } from '../../membership/calls/call-table.js';
 import { isOlder } from '../../shard/log/log-order.js';
 import type { NodeLog } from '../../shard/log/node-log.js';
+import { readAll } from '../../shard/open/open-shard.js';
 import type { Replica } from '../../shard/replica.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
-import type { LogPosition, LoadedShard } from '../../storage/wal/wal.js';
+import type { KeptLog } from '../../storage/stores/kept-log.js';
+import type { LogPosition, LoadedShard, RecoveredShard } from '../../storage/wal/wal.js';
 
 const READ_BYTES = 1024 * 1024;
 
@@ -43,6 +45,15 @@ export async function logBehindStore(replica: Replica, store: RevisionStore, nod
     confState: new Uint8Array(0),
     isRemoved: false,
   };
+}
+
+/** All entries of a replica that has not run since the start. */
+export async function storedLog(
+  shard: number,
+  { logStart, terms }: RecoveredShard,
+  nodeLog: NodeLog,
+): Promise<KeptLog> {
+  return { logStart, entries: await readAll(nodeLog, shard, logStart.index + 1, logStart.index + 1 + terms.length) };
 }
 
 function termAt({ log }: Replica, index: number): number {

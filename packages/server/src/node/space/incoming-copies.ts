@@ -76,6 +76,11 @@ export class IncomingCopies {
     return this.#running.size > 0 || this.#waiting().length > 0;
   }
 
+  /** Whether a copy waits for disk space. */
+  get lacksDiskSpace(): boolean {
+    return this.#waiting().some(({ cause, level, bytes }) => cause !== 'broken' && this.#space.isBelow(level, bytes));
+  }
+
   /** The sender of a refused snapshot offers it again. */
   async admit(incoming: IncomingSnapshot, receive: ReceiveSnapshot): Promise<boolean> {
     const { budget, loop, registry } = this.#deps;

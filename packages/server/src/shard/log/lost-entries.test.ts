@@ -47,6 +47,7 @@ test('a follower stops only if the leader has committed another entry in the pla
     [{ index: 0, logTerm: 0, commit: 6 }, [1, 2], undefined],
     [{ index: 3, logTerm: 2, commit: 3 }, [4], 'unproven'],
     [{ index: 3, logTerm: 2, commit: 4 }, [4], 'majority'],
+    [{ index: 3, logTerm: 1, commit: 6 }, [1, 2], 'majority'],
     [{ index: 5, logTerm: 4, commit: 9 }, [], 'majority'],
     [{ index: 1, logTerm: 1, commit: 2 }, [4], 'majority'],
     [{ index: 3, logTerm: 1, commit: 3, term: 2 }, [], undefined],

@@ -50,13 +50,19 @@ export class LostEntries {
     return message.commit > lastIndex || message.term > this.#acknowledgedTerm ? 'own' : undefined;
   }
 
-  /** Whether the last entry that an append names up to `indexMax` is not the one that this replica has committed. */
+  /**
+   * Whether an entry that an append names up to `indexMax` is not the one that this replica has committed. An equal last
+   * entry proves nothing: a node that has forgotten a term can help to elect a second leader in it.
+   */
   #differs({ index, logTerm, entries }: Message, indexMax: number, commit: number): boolean {
     if (index > indexMax) return false;
-    const count = Math.min(entries.length, indexMax - index);
-    const sent = count === 0 ? logTerm : (entries[count - 1]?.term ?? 0);
-    const own = this.#raw.termAt(index + count);
-    // If the entry has left the log, its term was at most that of a later one.
-    return own === 0 ? sent > this.#raw.termAt(commit) : sent !== own;
+    const isOther = (at: number, sent: number): boolean => {
+      const own = this.#raw.termAt(at);
+      // If the entry has left the log, its term was at most that of a later one.
+      return own === 0 ? sent > this.#raw.termAt(commit) : sent !== own;
+    };
+    return (
+      isOther(index, logTerm) || entries.some((entry) => entry.index <= indexMax && isOther(entry.index, entry.term))
+    );
   }
 }

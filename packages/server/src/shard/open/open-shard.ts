@@ -113,7 +113,13 @@ function countNewest(dataBytes: ArrayLike<number>, countMax: number, bytesMax: n
   return countMax;
 }
 
-async function readAll(nodeLog: Pick<NodeLog, 'readEntries'>, shard: number, lo: number, hi: number): Promise<Entry[]> {
+/** The entries from `lo` to before `hi`, of a shard that is not open. */
+export async function readAll(
+  nodeLog: Pick<NodeLog, 'readEntries'>,
+  shard: number,
+  lo: number,
+  hi: number,
+): Promise<Entry[]> {
   const entries: Entry[] = [];
   while (lo + entries.length < hi) {
     const run = await nodeLog.readEntries(shard, lo + entries.length, hi, READ_BYTES);

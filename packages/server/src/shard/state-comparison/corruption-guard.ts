@@ -158,9 +158,9 @@ export class CorruptionGuard {
   }
 
   /** Stops the replica, even if it is the only one. */
-  stopFor(detail: string): void {
+  stopFor(detail: string, more?: Pick<Corruption, 'hasLostWrites'>): void {
     if (this.#replica.isRemoved) return;
-    this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail }, []);
+    this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail, ...more }, []);
   }
 
   /**

@@ -6,6 +6,8 @@
  * delete it, and `next/` takes its place at the next start. If `next/` is damaged itself, it becomes `damaged-<date>/`,
  * and `removed-<date>/` when it is no longer needed. Only names are moved, one at a time, and `settleMoves` completes
  * what a crash interrupted. During a move, the directory has no file FORMAT, so that older versions do not use it.
+ *
+ * Data that may have writes which the other nodes lack gets the name `kept-node-<date>/` instead (kept-data.ts).
  */
 import type { Disk } from '../../env/disk.js';
 import type { Clock } from '../../env/env.js';
@@ -17,8 +19,8 @@ export const NEXT = 'next';
 /** Folders with a `next/` that was damaged itself, while the cluster may still need them. */
 const DAMAGED = /^damaged-/;
 /** Folders with separate data, other than `next/`. */
-const KEPT = /^(removed|damaged)-/;
-const UNFINISHED = /^removed-.*\.tmp$/;
+const KEPT = /^(removed|damaged|kept)-/;
+const UNFINISHED = /^(removed|kept-node)-.*\.tmp$/;
 const LOCK_FILES = /^\.?LOCK/;
 
 export interface MovesDeps {
@@ -49,8 +51,9 @@ export async function settleMoves(deps: MovesDeps, root: string): Promise<void> 
 export async function retireOldData(
   deps: MovesDeps & { readonly clock: Pick<Clock, 'wallMs'> },
   root: string,
+  as: 'removed' | 'kept-node' = 'removed',
 ): Promise<string> {
-  const name = await freeName(deps, root, 'removed');
+  const name = await freeName(deps, root, as);
   await deps.disk.makeDir(`${root}/${name}.tmp`);
   return retireInto(deps, root, `${name}.tmp`);
 }
@@ -78,7 +81,7 @@ export async function renameFolder(
   deps: MovesDeps & { readonly clock: Pick<Clock, 'wallMs'> },
   root: string,
   folder: string,
-  as: 'removed' | 'damaged',
+  as: 'removed' | 'kept-node' | 'damaged',
 ): Promise<string> {
   const name = await freeName(deps, root, as);
   await deps.disk.rename(`${root}/${folder}`, `${root}/${name}`);
@@ -92,6 +95,11 @@ export async function damagedFolders({ disk }: MovesDeps, root: string): Promise
   return (await disk.list(root)).filter((name) => DAMAGED.test(name));
 }
 
+/** Such as `removed-2026-01-31`. */
+export function datedName(clock: Pick<Clock, 'wallMs'>, prefix: string): string {
+  return `${prefix}-${new Date(clock.wallMs()).toISOString().slice(0, 10)}`;
+}
+
 /** An unused name. */
 async function freeName(
   { disk, clock }: MovesDeps & { readonly clock: Pick<Clock, 'wallMs'> },
@@ -99,7 +107,7 @@ async function freeName(
   prefix: string,
 ): Promise<string> {
   const names = new Set(await disk.list(root));
-  const dated = `${prefix}-${new Date(clock.wallMs()).toISOString().slice(0, 10)}`;
+  const dated = datedName(clock, prefix);
   let name = dated;
   for (let count = 2; names.has(name); count += 1) name = `${dated}-${count}`;
   return name;
@@ -135,7 +143,7 @@ async function removeNext({ disk }: MovesDeps, root: string): Promise<void> {
  * Moves names durably from one folder to another. The target is synced first, so that a crash leaves them in at least
  * one place.
  */
-async function move(
+export async function move(
   { disk, failpoints }: MovesDeps,
   from: string,
   to: string,

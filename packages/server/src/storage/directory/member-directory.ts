@@ -11,6 +11,7 @@ import { replaceFile } from '../../env/replace-file.js';
 import { DataDirectoryError, type DataDirectoryDeps, lockDirectory, refusedFile } from './data-directory.js';
 import { NEXT, renameFolder, retireOldData, settleMoves } from './directory-moves.js';
 import { createFounding, drawOwnCluster, type Founder, type FoundingContent } from './founding-directory.js';
+import { findKeptData, keepReplica, type KeptData, retiredName } from './kept-data.js';
 import { PeerIdentities, type IncarnationStore } from './peer-identities.js';
 import {
   adaptRestored,
@@ -30,7 +31,8 @@ import type { RestoredData } from './restored-data.js';
 import { isHexId, ChecksummedFileError } from '../checksummed-file.js';
 
 /** What a creation that was interrupted before FORMAT may leave, beside data that was moved away. */
-const OWN_BEFORE_FORMAT = /^(\.?LOCK.*|(CANDIDATE|IDENTITY|INCARNATIONS)(\.tmp)?|FORMAT\.tmp|(removed|damaged)-.*)$/;
+const OWN_BEFORE_FORMAT =
+  /^(\.?LOCK.*|(CANDIDATE|IDENTITY|INCARNATIONS)(\.tmp)?|FORMAT\.tmp|(removed|damaged|kept)-.*)$/;
 
 /** Further files, each replaced as a whole. */
 export type MemberFile = 'PROMISES' | 'NODES' | 'GOSSIP_KEYS' | 'ADDRESSES';
@@ -87,6 +89,12 @@ export interface MemberData {
    * overlap.
    */
   retireOldData(old: OldData): Promise<string>;
+  /** What repairs have set aside, as of the last call of {@link lookForKeptData}. */
+  readonly keptData: readonly KeptData[];
+  /** Call it after the start, and now and then while there is such data: a person may delete it. */
+  lookForKeptData(): Promise<void>;
+  /** Sets a closed replica aside. Durable when it resolves. */
+  keepReplica(shard: number): Promise<void>;
   /** Waits for a running change, so that the next process finds a complete directory. Idempotent. */
   close(): Promise<void>;
 }
@@ -100,6 +108,7 @@ class MemberDirectory implements MemberData {
   readonly restored: RestoredData | undefined;
   identity: MemberIdentity | undefined;
   oldData: readonly OldData[];
+  keptData: readonly KeptData[] = [];
   #changing: Promise<unknown> = Promise.resolve();
   #isClosed = false;
   /** From the next start on. */
@@ -175,16 +184,27 @@ class MemberDirectory implements MemberData {
     const founding = this.#founding;
     if (founding === undefined || this.#isClosed) return;
     assert(identity !== undefined && this.introductions.isComplete(), 'the nodes have met');
-    await this.#changeFormat(() => leaveFoundingFormat(this.#deps, this.#path, identity, founding.made));
+    await this.#changeInTurn(() => leaveFoundingFormat(this.#deps, this.#path, identity, founding.made));
     this.#founding = undefined;
   }
 
   allowPlaced(): Promise<void> {
-    return this.#changeFormat(() => raiseFormat(this.#deps, this.#path, PLACED_FORMAT));
+    return this.#changeInTurn(() => raiseFormat(this.#deps, this.#path, PLACED_FORMAT));
   }
 
   retireOldData(old: OldData): Promise<string> {
-    return this.#change(this.#moveAway(old));
+    return this.#changeInTurn(() => this.#moveAway(old));
+  }
+
+  lookForKeptData(): Promise<void> {
+    return this.#changeInTurn(() => this.#findKeptData());
+  }
+
+  keepReplica(shard: number): Promise<void> {
+    return this.#changeInTurn(async () => {
+      await keepReplica(this.#deps, this.#root, this.#path, shard);
+      await this.#findKeptData();
+    });
   }
 
   async close(): Promise<void> {
@@ -199,18 +219,24 @@ class MemberDirectory implements MemberData {
     return change;
   }
 
-  /** After all earlier changes, so that none writes an older format over a newer one. */
-  #changeFormat(change: () => Promise<void>): Promise<void> {
+  /** After all earlier changes: none may write an older format over a newer one, or choose the same folder. */
+  #changeInTurn<T>(change: () => Promise<T>): Promise<T> {
     return this.#change(this.#changing.then(change));
+  }
+
+  async #findKeptData(): Promise<void> {
+    this.keptData = await findKeptData(this.#deps.disk, this.#root, this.oldData);
   }
 
   async #moveAway(old: OldData): Promise<string> {
     const [deps, root] = [this.#deps, this.#root];
     assert(this.oldData.includes(old), 'the old data is there');
+    const as = await retiredName(deps.disk, old.path);
     const name = await (old.path === root
-      ? retireOldData(deps, root)
-      : renameFolder(deps, root, old.path.slice(root.length + 1), 'removed'));
+      ? retireOldData(deps, root, as)
+      : renameFolder(deps, root, old.path.slice(root.length + 1), as));
     this.oldData = this.oldData.filter((one) => one !== old);
+    await this.#findKeptData();
     return `${root}/${name}`;
   }
 }
@@ -263,7 +289,8 @@ export async function beginBesideOldData(
   return withLock(deps, root, async (lock) => {
     await settleMoves(deps, root);
     const path = `${root}/${NEXT}`;
-    if (unusable !== undefined && (await deps.disk.exists(path))) await renameFolder(deps, root, NEXT, unusable);
+    if (unusable !== undefined && (await deps.disk.exists(path)))
+      await renameFolder(deps, root, NEXT, unusable === 'removed' ? await retiredName(deps.disk, path) : unusable);
     if (!(await deps.disk.exists(path))) {
       await deps.disk.makeDir(path);
       await createCandidate(deps, path, replaces);

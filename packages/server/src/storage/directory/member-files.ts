@@ -17,6 +17,7 @@
  * next/       the same files: a new start beside damaged data (directory-moves.ts)
  * damaged-…/  a new start that was damaged itself
  * removed-…/  replaced data
+ * kept-…/     replaced data that may have writes which the other nodes lack (kept-data.ts)
  * ```
  * A single node, and one that creates its cluster with `peers`, start with format 1 (founding-directory.ts). Code
  * outside this folder sees no difference.

@@ -15,6 +15,7 @@ export class MemoryDirectory implements MemberData {
   readonly replaces = undefined;
   readonly hasOldData = false;
   readonly oldData = [];
+  readonly keptData = [];
   readonly paths = undefined;
   identity: MemberIdentity | undefined;
   readonly #files = new Map<MemberFile, Uint8Array>();
@@ -71,6 +72,15 @@ export class MemoryDirectory implements MemberData {
   /** A node in memory has no old data. */
   retireOldData(): Promise<string> {
     return Promise.reject(new Error('a node without a disk was asked for its old data'));
+  }
+
+  /** A node in memory sets nothing aside. */
+  lookForKeptData(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  keepReplica(): Promise<void> {
+    return Promise.reject(new Error('a node without a disk was asked to set a replica aside'));
   }
 
   close(): Promise<void> {

@@ -19,19 +19,26 @@ export interface Corruption {
   readonly index: number;
   /** Human-readable. */
   readonly detail: string;
+  /** With `record`: the leader lacks entries that this replica has committed. */
+  readonly hasLostWrites?: true | undefined;
+}
+
+/** Whether the replica only disagrees with others. They may be the ones that are wrong, so its data must be kept. */
+export function isOutvoted(corruption: Corruption | undefined): boolean {
+  return corruption !== undefined && (corruption.cause !== 'record' || corruption.hasLostWrites === true);
 }
 
 /** Undefined without a mark. Fails with ChecksummedFileError or DiskError. */
 export async function readCorruption(disk: Disk, path: string, shard: number): Promise<Corruption | undefined> {
   const content = await readChecksummed(disk, path);
   if (content === undefined) return undefined;
-  const { format, shard: markedShard, cause, index, detail } = content;
+  const { format, shard: markedShard, cause, index, detail, hasLostWrites } = content;
   const isKnown = cause === 'minority' || cause === 'noMajority' || cause === 'record';
   if (format !== CORRUPTION_FORMAT || markedShard !== shard || !isKnown) {
     throw new ChecksummedFileError(path, 'has an invalid field');
   }
   if (!isCount(index, 0) || typeof detail !== 'string') throw new ChecksummedFileError(path, 'has an invalid field');
-  return { cause, index, detail };
+  return { cause, index, detail, ...(hasLostWrites === true && { hasLostWrites }) };
 }
 
 /** Durable when it resolves. */
@@ -41,7 +48,7 @@ export function writeCorruption(
   shard: number,
   corruption: Corruption,
 ): Promise<void> {
-  const { cause, index, detail } = corruption;
-  const content = encodeChecksummed({ format: CORRUPTION_FORMAT, shard, cause, index, detail });
+  const { cause, index, detail, hasLostWrites } = corruption;
+  const content = encodeChecksummed({ format: CORRUPTION_FORMAT, shard, cause, index, detail, hasLostWrites });
   return replaceFile(deps, path, content, 'corrupt');
 }

@@ -21,6 +21,11 @@ export class MemoryShardStores implements ShardStores {
     return Promise.resolve([...this.#shards.keys()].sort((a, b) => a - b));
   }
 
+  /** Nothing is set aside. */
+  keepLog(): Promise<void> {
+    return Promise.resolve();
+  }
+
   remove(shard: number): Promise<void> {
     assert(!this.#shards.has(shard), 'remove of an open shard');
     return Promise.resolve();

@@ -5,6 +5,7 @@
  */
 import type { ClockReading } from '../directory/clock-reading.js';
 import type { Corruption } from './corruption-mark.js';
+import type { KeptLog } from './kept-log.js';
 import type { RevisionStore } from '../revision-store.js';
 import type { SavedIndex } from './saved-index.js';
 import type { ShardIdentity } from '../directory/shard-identity.js';
@@ -15,7 +16,12 @@ export interface ShardStores {
   open(shard: number): Promise<ShardStore>;
   /** Shards with a store or with the remains of one, in order. */
   list(): Promise<readonly number[]>;
-  /** Removes a closed shard's store for good. */
+  /**
+   * If `remove` will set the store aside, saves the entries that it lacks beside it. Durable when it resolves. Can be
+   * repeated after a full disk.
+   */
+  keepLog(shard: number, read: () => Promise<KeptLog>): Promise<void>;
+  /** Removes a closed shard's store for good. On disk, that of an outvoted replica is set aside instead. */
   remove(shard: number): Promise<void>;
   /** Closes every open store; waits for their commits and snapshots. */
   close(): Promise<void>;

@@ -10,6 +10,8 @@ import { assert } from '@kvorum/core/base/assert.js';
 import type { Disk } from '../../env/disk.js';
 import type { Log } from '../../env/env.js';
 import { type ClockReading, readClockReading, writeClockReading } from '../directory/clock-reading.js';
+import { mustKeep } from '../directory/kept-data.js';
+import { type KeptLog, writeKeptLog } from './kept-log.js';
 import { type Current, readCurrent, writeCurrent } from './current-file.js';
 import { type Corruption, readCorruption, writeCorruption } from './corruption-mark.js';
 import type { Failpoints } from '../../env/failpoints.js';
@@ -32,6 +34,8 @@ export interface StoreGenerationsDeps {
   readonly log: Log;
   readonly failpoints?: Failpoints | undefined;
   readonly runSubprocess?: RunSubprocess | undefined;
+  /** Moves the directory of an outvoted replica away, durably. Only a running node removes stores, and needs it. */
+  readonly keepReplica?: (shard: number) => Promise<void>;
 }
 
 /** All shards' stores below the directory `root`, which is created if necessary. */
@@ -79,11 +83,20 @@ export class StoreGenerations implements ShardStores {
     return shards.sort((a, b) => a - b);
   }
 
+  async keepLog(shard: number, read: () => Promise<KeptLog>): Promise<void> {
+    if (await mustKeep(this.#deps.disk, this.#root, shard))
+      await writeKeptLog(this.#deps, `${this.#root}/shard-${shard}`, await read());
+  }
+
   async remove(shard: number): Promise<void> {
     assert(!this.#open.has(shard), 'remove of an open shard');
-    const { disk, failpoints } = this.#deps;
+    const { disk, failpoints, keepReplica } = this.#deps;
     const path = `${this.#root}/shard-${shard}`;
     if (!(await disk.exists(path))) return;
+    if (await mustKeep(disk, this.#root, shard)) {
+      assert(keepReplica !== undefined, 'an outvoted replica is never removed');
+      return keepReplica(shard);
+    }
     // CURRENT is removed first: without it, the remains of an interrupted removal are no store.
     await disk.remove(`${path}/CURRENT`);
     await disk.syncDir(path);

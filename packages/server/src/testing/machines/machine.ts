@@ -94,6 +94,13 @@ export class Machine {
     return { env: this.#newProcess(), storeKind: this.#stores };
   }
 
+  /** For a tool that runs while the node does. */
+  beside(): RecoveryDeps {
+    const { clock, random, network } = this.#world;
+    const world = { clock, random, network, log: this.#world.logOf(this.host) };
+    return { env: new ProcessEnv(world, this.host, this.disk, () => undefined), storeKind: this.#stores };
+  }
+
   #newProcess(): ProcessEnv {
     const { host } = this;
     const { syncTicks, onHit } = this.#options;

@@ -57,7 +57,11 @@ export class DiskCluster extends PlacedCluster {
 
   /** What a snapshot of the node's disk has now. */
   snapshot(id: number): Machine {
-    const copy = this.machine(id).copyAfterCut(this);
+    return this.snapshotOf(this.machine(id));
+  }
+
+  snapshotOf(machine: Machine): Machine {
+    const copy = machine.copyAfterCut(this);
     this.machines.pop();
     return copy;
   }
