@@ -4,6 +4,8 @@
  *
  * It sends and delivers no Raft message before this node is formed, because the node could vote twice. It never waits:
  * what cannot be queued is dropped.
+ *
+ * Longer than 400 lines because each kind of message has its own method.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Message } from '@kvorum/core/raft/message.js';

@@ -50,6 +50,7 @@ import type { IncomingSnapshot } from '../../transport/transport.js';
 import { failureOf } from '../errors.js';
 import { createReplica, type RestoredShard, type ShardsDeps } from '../shards.js';
 import { CatchUp, type Returning } from '../catch-up.js';
+import { endOf, endOfLog, type Held } from './held.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
@@ -60,13 +61,6 @@ export interface ReplicaSetDeps extends ShardsDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard' | 'changePlacement'>;
   readonly peers: PeersPart;
 }
-
-/** A replica that the log has. */
-type Held =
-  | { readonly kind: 'stored'; readonly log: RecoveredShard }
-  | { readonly kind: 'running'; readonly replica: Replica; readonly store: ShardStore }
-  | { readonly kind: 'stopped'; readonly replica: Replica; readonly store: ShardStore; readonly report: CopyReport }
-  | { readonly kind: 'damaged'; readonly end: Tombstone; readonly reason: string; readonly store?: ShardStore };
 
 /** Resolves with false if it has to be tried again later. */
 type Step = () => Promise<boolean>;
@@ -591,20 +585,6 @@ export class ReplicaSet implements PlacedInbox {
       work.then(resolve, reject).finally(() => this.#onClose.delete(end));
     });
   }
-}
-
-/** The end of the replica's log, with its term and vote; of a running one, including what is not durable yet. */
-function endOf(held: Held): Tombstone {
-  if (held.kind === 'stored') return endOfLog(held.log);
-  if (held.kind === 'damaged') return held.end;
-  const { raw } = held.replica;
-  const { lastIndex, term, vote } = raw.basicStatus();
-  return { position: { index: lastIndex, term: raw.lastTerm }, term, vote };
-}
-
-function endOfLog({ terms, logStart, hardState }: RecoveredShard): Tombstone {
-  const position = { index: logStart.index + terms.length, term: terms[terms.length - 1] ?? logStart.term };
-  return { position, term: hardState.term, vote: hardState.vote };
 }
 
 /** A full disk has not failed. */
