@@ -16,7 +16,7 @@ export interface RunFinder {
   /** The address that the cluster has for the node. Never one from gossip, which a copy takes part in. */
   registeredAddress(nodeId: number): string | undefined;
   /** The run id of the process with this data directory at the address; undefined if none answers in time. */
-  runAt(address: string, incarnation: string): Promise<string | undefined>;
+  readonly runAt: (address: string, incarnation: string) => Promise<string | undefined>;
 }
 
 export interface AdmittedRunsDeps {

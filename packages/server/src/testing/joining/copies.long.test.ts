@@ -1,6 +1,7 @@
 /** Copies of data directories beside their cluster, and the ordinary events that look like them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Connection } from '../../env/network.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
@@ -58,7 +59,7 @@ function inCluster(run: (world: JoiningWorld) => Promise<void>): Promise<void> {
 }
 
 async function warningCodes(world: JoiningWorld): Promise<readonly string[]> {
-  const { problems = [] } = await world.drive(nodeOn(world.machine(1)).cluster.health());
+  const { problems } = await world.drive(nodeOn(world.machine(1)).cluster.health());
   return problems.map(({ code }) => code);
 }
 
@@ -226,14 +227,15 @@ for (const number of [1, 3]) {
       // It still listens at the address that the others know.
       assert.equal(await start(world, machine, { advertisePeerAddress: 'proxy:2380' }), undefined);
       const proxy = world.network.host('proxy');
-      await proxy.listen({ host: 'proxy', port: 2380 }, async (near) => {
+      const relay = async (near: Connection): Promise<void> => {
         const far = await proxy.connect({ host: machine.host, port: 2380 }, 100);
         for (const [from, to] of [
           [near, far],
           [far, near],
         ] as const)
           from.setHandler({ onData: (chunk) => void to.write(chunk.slice()), onDrain() {}, onClose: () => to.end() });
-      });
+      };
+      await proxy.listen({ host: 'proxy', port: 2380 }, (near) => void relay(near));
       await assertWhole(world);
       assert.deepEqual(linesOf(world, 0, /rejects this node|refused a connection/), []);
     }));
