@@ -77,7 +77,7 @@ export async function inWorld(run: (world: JoiningWorld) => Promise<void>): Prom
 
 /** These nodes report no links, like those of earlier versions. */
 export function hideLinks(t: TestContext, ...ids: readonly number[]): void {
-  const { encode } = healthCall.answer;
+  const encode = healthCall.answer.encode.bind(healthCall.answer);
   t.mock.method(healthCall.answer, 'encode', (stats: NodeStats) =>
     encode(ids.includes(stats.nodeId) ? { ...stats, connected: undefined, isCutOff: undefined } : stats),
   );
