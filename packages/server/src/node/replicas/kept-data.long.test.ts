@@ -137,6 +137,28 @@ test('a power failure at any step of setting a replica aside loses none of its w
   }
 });
 
+test('a disk that fills while a replica is set aside only delays that, also over a restart', async (t) => {
+  let isFilled = false;
+  const cluster = await outvote(t, 'orders', {
+    onHit: ({ host, disk }, name) => {
+      if (isFilled || name !== 'replicaAfterTombstone' || host !== 'node-1') return;
+      disk.capacityBytes = 1;
+      isFilled = true;
+    },
+  });
+  const machine = cluster.machine(1);
+  for (let starts = 0; starts < 2; starts += 1) {
+    machine.start();
+    await cluster.pass(8_000);
+    assert.ok(isFilled);
+    assert.equal(machine.life?.failure, undefined);
+    if (starts === 0) machine.kill();
+  }
+  machine.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  await awaitRepair(cluster);
+  assert.deepEqual(await loadKept(cluster, 1), { 'kept-orders': KEYS });
+});
+
 test('a replica that a comparison stops is set aside, each time in a folder of its own', async (t) => {
   let target = -1;
   const misread = (shard: number, entry: Uint8Array): Uint8Array => {

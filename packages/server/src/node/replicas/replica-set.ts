@@ -109,7 +109,7 @@ export class ReplicaSet implements PlacedInbox {
     this.splitter = new Splitter(deps, {
       storage: this.#storage,
       mayFound: (row) => this.#mayFound(row),
-      isVacant: (shard) => this.#isVacant(shard) && !this.#leftovers.has(shard),
+      isVacant: (shard) => this.#isVacant(shard),
       take: (shard, step) => this.#take(shard, step),
       run: (row, restored) => this.#run(row, restored),
       campaign: (replica) => this.#campaignFirst(replica),
@@ -266,7 +266,8 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   #isVacant(shard: number): boolean {
-    return this.#isCurrent && !this.#isClosed && !this.#held.has(shard) && !this.#steps.has(shard);
+    const isTaken = this.#held.has(shard) || this.#steps.has(shard) || this.#leftovers.has(shard);
+    return this.#isCurrent && !this.#isClosed && !isTaken;
   }
 
   #mayFound(row: ShardRow): boolean {
@@ -337,24 +338,30 @@ export class ReplicaSet implements PlacedInbox {
     if (held.kind !== 'stored' && !isOutvoted(held.store.corruption)) return undefined;
     return async () => {
       if (held.kind === 'running' && !held.replica.role.isSilent) return false;
-      const { env, storage } = this.#deps;
+      const { storage } = this.#deps;
       if (held.kind !== 'stored') await Promise.all([held.replica.guard.settled(), held.replica.state.stop()]);
       const read = () =>
         held.kind === 'stored'
           ? storedLog(shard, held.log, storage.nodeLog)
           : logBehindStore(held.replica, held.store.store, storage.nodeLog);
-      try {
-        await storage.stores.keepLog(shard, read);
-      } catch (error) {
-        if (!isDiskFull(error)) throw error;
-        if (!this.#hasLoggedFullDisk)
-          env.log.warn('the disk is too full to set a replica aside; free some space', { shard });
-        this.#hasLoggedFullDisk = true;
-        return false;
-      }
+      if (!(await this.#unlessFull(shard, storage.stores.keepLog(shard, read)))) return false;
       this.#withLogKept.add(held);
       return true;
     };
+  }
+
+  /** Setting a replica aside takes some disk space. False if there is none. */
+  async #unlessFull(shard: number, work: Promise<void>): Promise<boolean> {
+    try {
+      await work;
+      return true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      if (!this.#hasLoggedFullDisk)
+        this.#deps.env.log.warn('the disk is too full to set a replica aside; free some space', { shard });
+      this.#hasLoggedFullDisk = true;
+      return false;
+    }
   }
 
   /** A failed step stops the node. */
@@ -550,11 +557,13 @@ export class ReplicaSet implements PlacedInbox {
   async #delete(shard: number, held: Held, tombstone: Tombstone): Promise<boolean> {
     const { env } = this.#deps;
     if (held.kind === 'running') await this.#halt(held.replica);
-    await this.#storage.delete(shard, tombstone, held.kind === 'stored' ? undefined : held.store);
+    await this.#storage.end(shard, tombstone, held.kind === 'stored' ? undefined : held.store);
+    this.#leftovers.add(shard);
+    const isRemoved = await this.#removeLeftover(shard);
     this.#tombstones.set(shard, tombstone);
     this.#held.delete(shard);
-    env.log.info('deleted a replica that this node no longer holds', { shard });
-    return true;
+    if (isRemoved) env.log.info('deleted a replica that this node no longer holds', { shard });
+    return isRemoved;
   }
 
   /** The replica is silent at once. Resolves when it no longer uses its store or the log. */
@@ -573,7 +582,7 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #removeLeftover(shard: number): Promise<boolean> {
-    await this.#storage.removeStore(shard);
+    if (!(await this.#unlessFull(shard, this.#storage.removeStore(shard)))) return false;
     this.#leftovers.delete(shard);
     return true;
   }

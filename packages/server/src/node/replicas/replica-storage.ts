@@ -75,14 +75,13 @@ export class ReplicaStorage {
     return { shard, store, opened };
   }
 
-  /** Rule 4: the tombstone comes first. `store` is the replica's, if that is open. */
-  async delete(shard: number, tombstone: Tombstone, store: ShardStore | undefined): Promise<void> {
+  /** Rule 4: the tombstone comes before {@link removeStore}. `store` is the replica's, if that is open. */
+  async end(shard: number, tombstone: Tombstone, store: ShardStore | undefined): Promise<void> {
     const { env, storage } = this.#deps;
     env.failpoints?.hit('replicaBeforeTombstone');
     await this.#durable((onSynced) => storage.nodeLog.removeShard(shard, tombstone, onSynced));
     env.failpoints?.hit('replicaAfterTombstone');
     await store?.close();
-    await this.removeStore(shard);
   }
 
   /** Only for a shard of which the log has no replica. */

@@ -214,8 +214,8 @@ class MemberDirectory implements MemberData {
   }
 
   #change<T>(change: Promise<T>): Promise<T> {
-    // The caller of the change gets the failure.
-    this.#changing = Promise.allSettled([this.#changing, change]);
+    // The caller of the change gets the failure. Each result would hold all earlier ones.
+    this.#changing = Promise.allSettled([this.#changing, change]).then(() => undefined);
     return change;
   }
 
