@@ -64,7 +64,7 @@ groups:
           summary: "{{ $labels.instance }} is not ready; its /readyz has the reason."
           runbook: docs/operations.md#2-a-node-is-not-ready
       - alert: KvorumNodeMissing
-        expr: max by (namespace, job) (kvorum_node_members) > count by (namespace, job) (kvorum_node_ready)
+        expr: max by (namespace, job) (kvorum_node_members) > count by (namespace, job) (kvorum_node_members)
         for: 5m
         labels: { severity: warning }
         annotations:
