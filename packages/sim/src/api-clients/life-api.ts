@@ -11,6 +11,8 @@ export interface LifeApiDeps {
   readonly client: Kv;
   readonly processor: Processor;
   readonly log: (what: string) => void;
+  /** Whether a drop explains an error with this code. */
+  readonly isExpected?: (code: string) => boolean;
 }
 
 /** If the client does not report a lease as lost, it renewed it within this share of its TTL. */
@@ -63,6 +65,8 @@ export class LifeApi implements LifeClient {
         return this.#isHeld(request.lease);
       case 'revoke':
         await this.#leases.get(request.lease)?.revoke();
+        // The client takes a keyspace that is gone for success, while other nodes may still serve it until its seal.
+        if (this.#deps.isExpected?.('KEYSPACE_NOT_FOUND') === true) return { kind: 'unknown', code: 'NONE' };
         return { kind: 'deleted', revision: undefined };
     }
   }

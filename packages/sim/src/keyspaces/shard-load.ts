@@ -110,7 +110,7 @@ export class ShardLoad {
     const ofWatch = { ...host, queue, client, isExpected, random: randomOf('w1'), log: logOf('w1') };
     this.#realWatches = slots[0] === 0 ? [new ApiWatch('w1', '', ofWatch)] : [];
     const random = randomOf('lives');
-    const ofLives = { ...host, ...all, client, random, log: logOf('lives') };
+    const ofLives = { ...host, ...all, client, isExpected, random, log: logOf('lives') };
     const lifeClient = chance(random, 0.5) ? new LifeNodes(ofLives) : new LifeApi(ofLives);
     this.#lives = new Lives(shard, { queue, random, onDone, history: this.#lifeHistory, client: lifeClient });
   }
