@@ -93,7 +93,6 @@ export class ReplicaSet implements PlacedInbox {
   #isCurrent = false;
   #isLoaded = false;
   #isReading = false;
-  #hasLoggedFullDisk = false;
   #receiving = 0;
   #retry: Timer | undefined;
   #unsubscribe: (() => void) | undefined;
@@ -344,24 +343,10 @@ export class ReplicaSet implements PlacedInbox {
         held.kind === 'stored'
           ? storedLog(shard, held.log, storage.nodeLog)
           : logBehindStore(held.replica, held.store.store, storage.nodeLog);
-      if (!(await this.#unlessFull(shard, storage.stores.keepLog(shard, read)))) return false;
+      if (!(await this.#storage.unlessFull(shard, storage.stores.keepLog(shard, read)))) return false;
       this.#withLogKept.add(held);
       return true;
     };
-  }
-
-  /** Setting a replica aside takes some disk space. False if there is none. */
-  async #unlessFull(shard: number, work: Promise<void>): Promise<boolean> {
-    try {
-      await work;
-      return true;
-    } catch (error) {
-      if (!isDiskFull(error)) throw error;
-      if (!this.#hasLoggedFullDisk)
-        this.#deps.env.log.warn('the disk is too full to set a replica aside; free some space', { shard });
-      this.#hasLoggedFullDisk = true;
-      return false;
-    }
   }
 
   /** A failed step stops the node. */
@@ -582,7 +567,7 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #removeLeftover(shard: number): Promise<boolean> {
-    if (!(await this.#unlessFull(shard, this.#storage.removeStore(shard)))) return false;
+    if (!(await this.#storage.unlessFull(shard, this.#storage.removeStore(shard)))) return false;
     this.#leftovers.delete(shard);
     return true;
   }

@@ -7,6 +7,7 @@ import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { isDiskFull } from '../../env/disk.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
@@ -20,6 +21,7 @@ const FOUNDED_AT = { index: 1, term: 1 } as const;
 /** One per node. Calls for one shard must not overlap. */
 export class ReplicaStorage {
   readonly #deps: ShardsDeps;
+  #hasLoggedFullDisk = false;
 
   constructor(deps: ShardsDeps) {
     this.#deps = deps;
@@ -88,6 +90,20 @@ export class ReplicaStorage {
   async removeStore(shard: number): Promise<void> {
     this.#deps.lifecycle.throwIfFailed();
     await this.#deps.storage.stores.remove(shard);
+  }
+
+  /** Setting a replica aside takes some disk space. False if there is none. */
+  async unlessFull(shard: number, work: Promise<void>): Promise<boolean> {
+    try {
+      await work;
+      return true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      if (!this.#hasLoggedFullDisk)
+        this.#deps.env.log.warn('the disk is too full to set a replica aside; free some space', { shard });
+      this.#hasLoggedFullDisk = true;
+      return false;
+    }
   }
 
   async #recordFirst(restored: RestoredShard): Promise<RestoredShard> {
