@@ -125,7 +125,7 @@ export class Replica {
     this.#notifier = new CommitNotifier(this, clock);
     this.#truncator = new LogTruncator(this, nodeLog, options);
     this.#fetcher = new LogFetcher(this, deps);
-    this.#lostEntries = new LostEntries(raw);
+    this.#lostEntries = new LostEntries(raw, options.electionTicks);
     this.guard = new CorruptionGuard(this, deps);
     this.comparison = new StateComparison(this, this.#entries, clock, options.comparison);
     this.snapshots = new SnapshotSender(this, deps);
@@ -496,6 +496,7 @@ export class Replica {
     this.raw.tick(!speaks);
     this.role.tick();
     this.firstElection.tick();
+    this.#lostEntries.tick();
     this.time.tick(speaks);
     if (this.isServing && this.time.allows !== 'nothing') this.#leaderTasks.tick(this.#deps.clock.nowMs());
   }

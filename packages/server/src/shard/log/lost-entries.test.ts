@@ -7,11 +7,14 @@ import { LostEntries } from './lost-entries.js';
 const message = (type: Message['type'], fields: Partial<Message>): Message =>
   Object.assign(newMessage(type, 1), fields);
 const replicaAs = (role: BasicStatus['role']) =>
-  new LostEntries({
-    basicStatus: () => ({ role, term: 3, commit: 5, lastIndex: 9 }) as BasicStatus,
-    // Entries 1 and 2 have left the log.
-    termAt: (index) => (index < 3 ? 0 : 2),
-  });
+  new LostEntries(
+    {
+      basicStatus: () => ({ role, term: 3, commit: 5, lastIndex: 9 }) as BasicStatus,
+      // Entries 1 and 2 have left the log.
+      termAt: (index) => (index < 3 ? 0 : 2),
+    },
+    10,
+  );
 
 test('a message shows lost entries only if it cannot be late', () => {
   const cases = [
@@ -37,6 +40,20 @@ test('a heartbeat must not commit entries that this replica has not acknowledged
   assert.equal(lost.shownBy(heartbeat), 'own');
   lost.noteSent(message('MsgAppResp', { term: 4 }));
   assert.equal(lost.shownBy(heartbeat), undefined);
+});
+
+test('a leader that lacks committed entries gets no answers and no votes for a while', () => {
+  const lost = replicaAs('follower');
+  const types = ['MsgHeartbeat', 'MsgPreVote', 'MsgVote'] as const;
+  const shownBy = (from: number) => types.map((type) => lost.shownBy(message(type, { from, term: 4 })));
+  const append = { from: 2, term: 4, index: 5, logTerm: 4 };
+  assert.equal(lost.shownBy(message('MsgApp', { ...append, commit: 3 })), 'unproven');
+  for (let ticks = 1; ticks < 60; ticks += 1) lost.tick();
+  assert.deepEqual(shownBy(2), ['unproven', 'unproven', 'unproven']);
+  assert.deepEqual(shownBy(3), [undefined, undefined, undefined]);
+  assert.equal(lost.shownBy(message('MsgApp', { ...append, commit: 5 })), 'majority');
+  lost.tick();
+  assert.deepEqual(shownBy(2), [undefined, undefined, undefined]);
 });
 
 test('a follower stops only if the leader has committed another entry in the place of a committed one', () => {

@@ -4,6 +4,7 @@
  */
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
+import { NO_NODE } from '@kvorum/core/raft/types.js';
 
 /** Why a replica stops, by whose entries are lost. */
 export const LOSS_DETAILS = {
@@ -15,15 +16,31 @@ export const LOSS_DETAILS = {
 /** `unproven`: the leader lacks committed entries, but may only be deposed. The message must be dropped. */
 type Loss = keyof typeof LOSS_DETAILS | 'unproven';
 
+/** Enough for the leader to lose its majority, and for the others to elect one of them. */
+const IGNORED_TIMEOUTS = 6;
+/** What keeps a node in the lead, or brings it back. */
+const leadingTypes: ReadonlySet<Message['type']> = new Set(['MsgHeartbeat', 'MsgPreVote', 'MsgVote']);
+
 /** One per replica. */
 export class LostEntries {
   readonly #raw: Pick<RawNode, 'basicStatus' | 'termAt'>;
   /** No leader of a later term has got an acknowledgement, because the term is synced before one is sent. */
   #acknowledgedTerm: number;
+  /**
+   * A leader that lacks committed entries. If most voters drop its appends but answer its heartbeats, it leads for
+   * ever and commits nothing. Only for a while, because it may have a majority, and must then send its proof.
+   */
+  #ignored = { node: NO_NODE, ticksLeft: 0 };
+  readonly #electionTicks: number;
 
-  constructor(raw: Pick<RawNode, 'basicStatus' | 'termAt'>) {
+  constructor(raw: Pick<RawNode, 'basicStatus' | 'termAt'>, electionTicks: number) {
     this.#raw = raw;
+    this.#electionTicks = electionTicks;
     this.#acknowledgedTerm = raw.basicStatus().term;
+  }
+
+  tick(): void {
+    if (this.#ignored.ticksLeft > 0) this.#ignored.ticksLeft -= 1;
   }
 
   noteSent({ type, reject, term }: Message): void {
@@ -31,7 +48,8 @@ export class LostEntries {
   }
 
   shownBy(message: Message): Loss | undefined {
-    const { type } = message;
+    const { type, from } = message;
+    if (this.#ignored.ticksLeft > 0 && from === this.#ignored.node && leadingTypes.has(type)) return 'unproven';
     if (type !== 'MsgHeartbeat' && type !== 'MsgApp' && type !== 'MsgAppResp') return undefined;
     const { term, role, commit, lastIndex } = this.#raw.basicStatus();
     if (message.term < term) return undefined;
@@ -39,7 +57,9 @@ export class LostEntries {
       // The core would acknowledge entries up to its commit index without comparing them.
       if (!this.#differs(message, commit, commit)) return undefined;
       // A majority has committed other entries. Stopping its leaders, one after the other, would end the shard.
-      return this.#differs(message, Math.min(commit, message.commit), commit) ? 'majority' : 'unproven';
+      if (this.#differs(message, Math.min(commit, message.commit), commit)) return 'majority';
+      this.#ignored = { node: from, ticksLeft: IGNORED_TIMEOUTS * this.#electionTicks };
+      return 'unproven';
     }
     if (type === 'MsgAppResp') {
       const isBeyondLog = role === 'leader' && message.term === term && !message.reject && message.index > lastIndex;
