@@ -1,18 +1,11 @@
 /** Data directories that start at other addresses: as clones beside their nodes, or in their place. */
 import type { Machine } from '../machine/machine.js';
 import { zoneOf } from '../machine/node-options.js';
-import type { ClusterEvents } from '../sim-cluster.js';
 import { chance, integerIn, pick, shuffled, spread } from '../world/chance.js';
 import { type Incident, namesOf } from './incident.js';
 
 const CHECKER = 'one process for each node';
 const ROUNDS = 6;
-const ignore = (): void => undefined;
-/** A clone may end for any reason. Checkers do not look into it. */
-const unwatched: ClusterEvents = {
-  ...{ onLogged: ignore, onUp: ignore, onFailed: ignore, onRole: ignore },
-  ...{ onFailpoint: ignore, onCut: ignore, onReadBack: ignore },
-};
 
 /**
  * Snapshots of one, some or all disks start on new machines, again and again. A firewall may keep each clone from its
@@ -23,7 +16,7 @@ export async function startClones(incident: Incident): Promise<void> {
   const { cluster, random } = deps;
   const count = pick(random, [1, members.length, integerIn(random, 1, members.length)]);
   const originals = shuffled(random, members).slice(0, count);
-  const pairs = originals.map((original) => ({ original, clone: cluster.addMachine(unwatched) }));
+  const pairs = originals.map((original) => ({ original, clone: incident.addMachine() }));
   const clones = pairs.map(({ clone }) => clone);
   const staging = chance(random, 0.5) && { join: clones.map(({ name }) => name) };
   const hasFirewall = chance(random, 0.6);

@@ -1,5 +1,6 @@
 /** One incident: the steps that its plan can take, and what it can demand of the cluster. */
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { isPlaced } from '@kvorum/server/internal/registry/placement.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
@@ -9,12 +10,18 @@ import type { Signals } from '../operator/signals.js';
 import type { Writes } from '../operator/writes.js';
 import type { NodeCalls } from '../rights/node-calls.js';
 import type { Script } from '../script.js';
-import type { SimCluster } from '../sim-cluster.js';
+import type { ClusterEvents, SimCluster } from '../sim-cluster.js';
 import { pick, shuffled } from '../world/chance.js';
 import type { Tally } from '../world/tally.js';
 
 /** Time for elections, and for a leader to hand over. It is shorter than what repairs get. */
-export const SERVES_WITHIN_MS = 45_000;
+const SERVES_WITHIN_MS = 45_000;
+
+const ignore = (): void => undefined;
+const unwatched: ClusterEvents = {
+  ...{ onLogged: ignore, onUp: ignore, onFailed: ignore, onRole: ignore },
+  ...{ onFailpoint: ignore, onCut: ignore, onReadBack: ignore },
+};
 
 export interface IncidentDeps {
   readonly cluster: SimCluster;
@@ -28,8 +35,10 @@ export interface IncidentDeps {
   readonly random: Random;
   readonly counts: Tally;
   readonly faults: Tally;
-  /** Ends the run unless the cluster becomes healthy, with all replicas in their places. */
-  readonly settle: () => Promise<void>;
+  /** A machine loses its power once at its failpoint, and starts again. */
+  readonly powerCuts: Map<Machine, Failpoint>;
+  /** Ends the run unless the cluster becomes healthy, with all replicas in their places, and nothing else is missing. */
+  readonly settle: (missing?: () => Promise<string | undefined>) => Promise<void>;
 }
 
 export class Incident {
@@ -41,6 +50,11 @@ export class Incident {
     this.deps = deps;
     this.members = deps.operator.members;
     this.#nodeIds = this.members.map(({ nodeId }) => nodeId);
+  }
+
+  /** Checkers do not look into it, and its node may end for any reason. */
+  addMachine(): Machine {
+    return this.deps.cluster.addMachine(unwatched);
   }
 
   /** One of the placed shards. */

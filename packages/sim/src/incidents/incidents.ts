@@ -2,7 +2,7 @@
 import { pick } from '../world/chance.js';
 import { moveNodes, startClones } from './copies.js';
 import { Incident, type IncidentDeps } from './incident.js';
-import { type IncidentName } from './incident-knobs.js';
+import { type IncidentName, incidentNames } from './incident-knobs.js';
 import { breakLink, hangDisk, leaveAlone } from './lasting-faults.js';
 import { loseWrites, putAllBack, rollBack } from './rollbacks.js';
 
@@ -17,8 +17,10 @@ const plans: Record<IncidentName, (incident: Incident) => Promise<void>> = {
   'all disks put back': putAllBack,
 };
 
-/** What a seed chooses from. The knob `incident` can name the others, too. */
-export const dealtIncidents: readonly IncidentName[] = ['no fault', 'new addresses'];
+/** What a seed chooses from. After the others, a shard can need a recovery, so only the knob `incident` names them. */
+export const dealtIncidents: readonly IncidentName[] = incidentNames.filter(
+  (name) => name !== 'lost writes' && name !== 'all disks put back',
+);
 
 /** The operator takes a part of its actions before each incident. */
 export async function runIncidents(deps: IncidentDeps): Promise<void> {

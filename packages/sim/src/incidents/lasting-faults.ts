@@ -4,7 +4,7 @@ import type { Machine } from '../machine/machine.js';
 import { warningsOf } from '../operator/signals.js';
 import { chance, pick, spread } from '../world/chance.js';
 import { type Incident, namesOf } from './incident.js';
-import { expectTrueSignals, stopOneOf } from './true-signals.js';
+import { expectTrueSignals, expectWarning, stopOneOf } from './true-signals.js';
 
 /** After this time, the signals must show a fault, and leaders must have found their places. */
 const NOTICED_WITHIN_MS = 45_000;
@@ -43,6 +43,7 @@ export async function breakLink(incident: Incident): Promise<void> {
   cluster.network.cut(b.name, a.name);
   await Promise.all([incident.expectServing(), incident.sleep(NOTICED_WITHIN_MS)]);
   await expectPromptWrites(incident);
+  await expectWarning(incident, 'LINK_BROKEN', [a, b]);
   await expectTrueSignals(incident);
   incident.expectSameNodes();
   const thirds = incident.votersOf(shard).filter((machine) => machine !== a && machine !== b);
@@ -56,19 +57,14 @@ export async function breakLink(incident: Incident): Promise<void> {
 /** The process lives on, but no call of its disk ends. */
 export async function hangDisk(incident: Incident): Promise<void> {
   const { members, deps } = incident;
-  const { random, signals } = deps;
+  const { random } = deps;
   const hung = chance(random, 0.5) ? pick(random, members) : leaderOrAny(incident, DEFAULT_SHARD, members);
   incident.log('the disk hangs at', [hung]);
   hung.diskLatency.hang();
   await Promise.all([incident.expectServing(), incident.sleep(NOTICED_WITHIN_MS)]);
-  const isNamed = async (): Promise<string | undefined> => {
-    const health = await signals.health();
-    const warnings = health === undefined ? [] : warningsOf(health);
-    return warnings.length > 0 ? undefined : `health says nothing of ${namesOf([hung])}: ${health?.summary}`;
-  };
-  await signals.reach('signals are true', isNamed, ROUND_MS);
+  await expectWarning(incident, 'DISK_HUNG', [hung]);
   await expectTrueSignals(incident);
-  await stopOneOf(incident, members);
+  await stopOneOf(incident, chance(random, 0.7) ? members.filter((machine) => machine !== hung) : members);
   await incident.expectServing();
   if (chance(random, 0.5)) hung.cutPower();
   hung.diskLatency.clear();

@@ -2,6 +2,7 @@
  * Compares what `health` and `can-stop` say with what works, which only the simulator knows. They must never promise
  * more. They may promise less by one node of a broken link, because that node may not hear its leader.
  */
+import { hasWarning, type WarningCode } from '@kvorum/server/internal/env/warnings.js';
 import type { Machine } from '../machine/machine.js';
 import { pick } from '../world/chance.js';
 import { type Incident, namesOf } from './incident.js';
@@ -34,6 +35,16 @@ export async function expectTrueSignals(incident: Incident): Promise<void> {
     const due = toleratedFailures(incident, surelyWorks);
     return said >= due ? undefined : `the cluster survives ${due} failures, but health says ${said}: ${summary}`;
   });
+}
+
+/** The fault is old enough, so `health` must name it at once. A node that it affects may see it differently. */
+export async function expectWarning(incident: Incident, code: WarningCode, affected: readonly Machine[]) {
+  const { members, deps } = incident;
+  for (const at of members.filter((machine) => !affected.includes(machine))) {
+    const health = await deps.signals.health(at);
+    if (!hasWarning(health, code))
+      deps.script.end(CHECKER, `health at ${at.name} lacks ${code}: ${health?.warnings.join('; ')}`);
+  }
 }
 
 /** Stops one of these nodes if `can-stop` allows it, as it must if the cluster surely works without one. */

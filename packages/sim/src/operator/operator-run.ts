@@ -2,11 +2,13 @@
  * A run whose only faults are the actions of an operator. No acknowledged write may be lost, no shard may lose its
  * majority, and the cluster must settle.
  */
+import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
 import { runIncidents } from '../incidents/incidents.js';
 import { tagIn } from '../keyspaces/one-slot.js';
 import { unplaced } from '../keyspaces/unplaced.js';
 import type { Knobs } from '../knobs.js';
+import type { Machine } from '../machine/machine.js';
 import { type AtNode, NodeCalls } from '../rights/node-calls.js';
 import { runFillings } from '../room/fillings.js';
 import type { RunOptions, RunReport, Violate } from '../run-report.js';
@@ -38,6 +40,7 @@ export class OperatorRun {
   readonly #checks: OperatorChecks;
   readonly #faults = new Tally();
   readonly #counts = new Tally();
+  readonly #powerCuts = new Map<Machine, Failpoint>();
   readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
 
   constructor(seed: number, options: RunOptions) {
@@ -121,11 +124,14 @@ export class OperatorRun {
       ...{ signals: this.#signals, writes: this.#writes, operator: this.#operator, checks: this.#checks },
       ...{ random: stream(this.#seed, 'incidents'), counts: this.#counts, faults: this.#faults },
     };
-    return runIncidents({ ...deps, settle: () => this.#settle() });
+    return runIncidents({ ...deps, powerCuts: this.#powerCuts, settle: (missing) => this.#settle(missing) });
   }
 
-  async #settle(): Promise<void> {
-    await this.#signals.reach('the cluster settles', () => this.#unsettled());
+  async #settle(missing?: () => Promise<string | undefined>): Promise<void> {
+    await this.#signals.reach('the cluster settles', async () => {
+      const why = await this.#unsettled();
+      return (await missing?.()) ?? why;
+    });
     this.#checks.resume();
   }
 
@@ -173,15 +179,26 @@ export class OperatorRun {
     queue.after(LOOK_EVERY_MS, () => this.#lookEvery());
   }
 
+  #startLater(machine: Machine): void {
+    this.#cluster.queue.after(RESTART_MS, () => this.#operator.members.includes(machine) && machine.start());
+  }
+
   #clusterEvents(): ClusterEvents {
     return {
-      ...{ onLogged: ignore, onUp: ignore, onFailpoint: ignore, onReadBack: ignore, onCut: ignore },
+      ...{ onLogged: ignore, onUp: ignore, onReadBack: ignore, onCut: ignore },
+      onFailpoint: (machine, name) => {
+        if (this.#powerCuts.get(machine) !== name) return;
+        this.#powerCuts.delete(machine);
+        this.#faults.add('power cut in a repair');
+        machine.cutPower();
+        this.#startLater(machine);
+      },
       // A node that was replaced while it was away ends, and joins as a new one when it is started again.
       onFailed: (machine, error) => {
         const kind = error instanceof NodeFailedError ? error.kind : codeOf(error);
         const isExpected = kind === 'removed' || (kind === 'corrupt' && this.#checks.isPaused);
         if (!isExpected) this.#violate('nodes run', `${machine.name} ended: ${kind}: ${textOf(error)}`);
-        this.#cluster.queue.after(RESTART_MS, () => this.#operator.members.includes(machine) && machine.start());
+        this.#startLater(machine);
       },
       onRole: (machine, shard, role, term) => {
         if (role === 'leader') this.#checks.leads(machine, shard, term);

@@ -55,9 +55,9 @@ export class Writes {
     return this.#put(place, put, at);
   }
 
-  /** The writes that were acknowledged since then may be missing in the end. */
-  forget(sinceMs: number): void {
-    this.acknowledged = this.acknowledged.filter(({ answeredMs }) => answeredMs < sinceMs);
+  /** These writes may be missing in the end. */
+  forget(lost: readonly Write[]): void {
+    this.acknowledged = this.acknowledged.filter((write) => !lost.includes(write));
   }
 
   shardOf({ keyspace, prefix }: Place, { placement }: Registry): number {
@@ -67,14 +67,17 @@ export class Writes {
   }
 
   /** Calls `onLost` for each acknowledged write that a list lacks. Resolves with the problem, if there is no list. */
-  async check(place: Place, onLost: (message: string) => void): Promise<string | undefined> {
+  async check(place: Place, onLost: (message: string, write: Write) => void): Promise<string | undefined> {
     const { keyspace, prefix } = place;
-    const missing = new Set(this.acknowledged.filter((write) => write.place === place).map(({ key }) => key));
+    const missing = new Map(
+      this.acknowledged.filter((write) => write.place === place).map((write) => [write.key, write]),
+    );
     const { problem } = await this.#calls.call(`list ${prefix} in ${keyspace}`, async ({ node }) => {
       const { pages } = await node.keyspace(keyspace).list({ prefix: Buffer.from(prefix) });
       for await (const page of pages) for (const { value } of page) missing.delete(Buffer.from(value).toString());
     });
-    if (problem === undefined) for (const key of missing) onLost(`${key} is missing in ${keyspace}`);
+    if (problem === undefined)
+      for (const write of missing.values()) onLost(`${write.key} is missing in ${keyspace}`, write);
     return problem;
   }
 
