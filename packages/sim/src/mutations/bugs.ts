@@ -1,10 +1,13 @@
 /**
  * Bugs that systems of this kind have had, and where each is planted. Released code has none of them: `plant.ts` adds
  * them when the simulator loads the modules, each behind a switch.
+ *
+ * Longer than 400 lines because it is one table.
  */
 import type { Bug } from './bug.js';
 import { claimBugs } from './claim-bugs.js';
 import { historyBugs } from './history-bugs.js';
+import { incidentBugs } from './incident-bugs.js';
 import { indexBugs } from './index-bugs.js';
 import { keyspaceBugs } from './keyspace-bugs.js';
 import { operatorBugs } from './operator-bugs.js';
@@ -397,4 +400,5 @@ export const bugs = {
   ...operatorBugs,
   ...splitBugs,
   ...roomBugs,
+  ...incidentBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

@@ -1,6 +1,7 @@
 /** Knobs for planted bugs that random runs find rarely or never. They choose load and faults; checkers stay the same. */
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
+import { type IncidentName, LONG_LOG_BYTES } from '../incidents/incident-knobs.js';
 import { operatorKnobs } from '../operator/operator-knobs.js';
 import { queueKnobs } from '../queues/queue-knobs.js';
 import { restoreKnobs } from '../restores/restore-knobs.js';
@@ -60,6 +61,11 @@ const joining: FixedKnobs = { ...guarded, faults: ['wipe'], faultLastsMs: 300, d
 
 /** One split with many calls, while nodes often hear nothing of the registry. */
 const outdated: FixedKnobs = { targetShards: 2, nodes: 4, faults: ['clientReset'], faultEveryMs: 150, thinkMs: 200 };
+
+const meeting = (incident: IncidentName): FixedKnobs => ({ incidents: 1, incident });
+
+/** Without learners, which could be outvoted together with a voter. */
+const losing: FixedKnobs = { ...meeting('lost writes'), nodes: 3, logRetainBytes: LONG_LOG_BYTES };
 
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
@@ -129,6 +135,16 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   quotaStopsWorkers: { fillings: 1, shortage: 'backlog at a quota' },
   deadLettersBlockJobs: { fillings: 1, shortage: 'dead letters' },
   cacheKeepsHistory: { fillings: 1, shortage: 'cache' },
+  newestConnectionWins: meeting('clones'),
+  copyNotMarked: meeting('clones'),
+  movedNodeRefused: meeting('new addresses'),
+  outvotedReplicaDeleted: losing,
+  campaignBeforeAsking: meeting('rolled-back disk'),
+  hungVoterCounted: meeting('hung disk'),
+  hungDiskUnreported: meeting('hung disk'),
+  brokenLinkNotCounted: meeting('broken link'),
+  leaderStaysAtBrokenLink: meeting('broken link'),
+  leadersFlap: meeting('broken link'),
   oldRightsTrusted: guarded,
   revocationAcknowledgedEarly: guarded,
   watchOutlivesRight: guarded,
