@@ -42,6 +42,17 @@ export const incidentBugs = {
       },
     ],
   },
+  keptStoreSwept: {
+    story: 'a store that must be kept is removed as a leftover',
+    changes: [
+      {
+        file: 'server/src/node/replicas/replica-set.ts',
+        find: 'async #removeLeftover(shard) {',
+        replace:
+          'async #removeLeftover(shard) { if (planted) await this.#deps.env.disk.remove("/data/shards/shard-" + shard);',
+      },
+    ],
+  },
   campaignBeforeAsking: {
     story: 'restarted voters elect each other before they have asked the third',
     changes: [

@@ -139,6 +139,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   copyNotMarked: meeting('clones'),
   movedNodeRefused: meeting('new addresses'),
   outvotedReplicaDeleted: losing,
+  keptStoreSwept: losing,
   campaignBeforeAsking: meeting('rolled-back disk'),
   hungVoterCounted: meeting('hung disk'),
   hungDiskUnreported: meeting('hung disk'),
