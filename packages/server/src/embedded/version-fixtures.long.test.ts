@@ -85,7 +85,10 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       const body = Buffer.from(fixture.hello, 'hex').subarray(FRAME_HEADER_BYTES);
       const hello = decodeHello(body);
       assert.equal(featureLevelOf(hello.protocolMax), fixture.featureLevel);
-      assert.equal(Buffer.from(encodeFrame(FrameType.hello, encodeHello(hello))).toString('hex'), fixture.hello);
+      // The run id and the peer address were appended later, and are empty texts then.
+      const expected = Buffer.concat([body, Buffer.alloc(hello.runId === '' ? 4 : 0)]);
+      assert.deepEqual(Buffer.from(encodeHello(hello)), expected);
+      assert.equal(Buffer.from(encodeFrame(FrameType.hello, body)).toString('hex'), fixture.hello);
     });
 
     test('the data directories are complete, also after the upgrade and a restart', async (t) => {
