@@ -351,6 +351,8 @@ function like(shown) {
   const pattern = shown
     .replace(/[\d.]+ ms|\b[\da-f]{12}\b|\d[\d.]*|leader|follower/g, '#')
     .replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')
+    // A further warning also adds its code.
+    .replace(/^Codes: (\w+)$/m, 'Codes:.* $1\\b.*')
     .replace(/ +/g, ' +')
     .replaceAll('#', '[\\w.,]+(?: m?s)?')
     .replace(/\n+/g, '\n(?:.*\n)*');
