@@ -1,5 +1,5 @@
 /** Prints the results: failed seeds with their last log lines, and totals. */
-import { dealtIncidents } from './incidents/incidents.js';
+import { incidentNames } from './incidents/incident-knobs.js';
 import { faultKinds } from './knobs.js';
 import { membershipKinds } from './membership/draw-change.js';
 import { operatorActions } from './operator/operator.js';
@@ -126,8 +126,7 @@ export class Totals {
   missing(): readonly string[] {
     const actions =
       this.#runsOf('operator') < SEEDS_FOR_ALL ? [] : operatorActions.map((action) => `operator: ${action}`);
-    const incidents =
-      this.#runsOf('incidents') < SEEDS_FOR_ALL ? [] : dealtIncidents.map((name) => `incident: ${name}`);
+    const incidents = this.#runsOf('incidents') < SEEDS_FOR_ALL ? [] : incidentNames.map((name) => `incident: ${name}`);
     const notTaken = [...actions, ...incidents].filter((action) => this.#faults.count(action) === 0);
     if (Math.max(this.#runsOf('usual'), this.#runsOf('keyspaces')) < SEEDS_FOR_ALL) return notTaken;
     const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);

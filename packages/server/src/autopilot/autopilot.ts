@@ -74,7 +74,8 @@ export class Autopilot {
     this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
     this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
     const leads = (): boolean => this.#all.leadsSystem;
-    this.#rebalancer = new Rebalancer({ ...deps, leads, stateOf: (id) => this.#stateOf(id) }, options);
+    const isConnected = (id: number): boolean => deps.links.own.hears(id);
+    this.#rebalancer = new Rebalancer({ ...deps, leads, isConnected, stateOf: (id) => this.#stateOf(id) }, options);
   }
 
   start(): void {

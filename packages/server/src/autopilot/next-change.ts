@@ -17,6 +17,8 @@ export const INCOMING_MOVES_MAX = 2;
 
 export interface LeaderView extends PlanInput {
   readonly stateOf: (nodeId: number) => MemberState;
+  /** A node whose system shard is corrupt is not heard there, but still votes in other shards. */
+  readonly isConnected?: (nodeId: number) => boolean;
   /** No node has come or gone for a while. Nodes often join together, and each would get data that moves on. */
   readonly isSettled: boolean;
   /** From `planExchange`, once the nodes have been uneven for a while. */
@@ -104,14 +106,29 @@ function openRecovered({ placement }: LeaderView): PlacementChange | undefined {
 /** Why a shard moves, the most urgent first. `restore` and `repair` go on while moves are paused. */
 const reasons = ['repair', 'restore', 'resize', 'drain', 'balance'] as const;
 
+/**
+ * A shard without a quorum cannot move, and must not hold up the others. Nor can one that has had no leader yet. So
+ * shards whose quorum is only likely wait for all moves, but no other shard waits for theirs.
+ */
 function startMoves(view: LeaderView): ShardRow[] {
+  const { placement, stateOf, isConnected } = view;
+  const isHeard = (id: number): boolean => stateOf(id) === 'heard';
+  const withMajority = (isUp: (id: number) => boolean): readonly ShardRow[] =>
+    [...placement.shards.values()].filter(
+      ({ keyspace, voters, isStopped }) =>
+        placement.keyspaces.get(keyspace)?.state !== 'dropping' && isStopped !== true && isMajority(voters, isUp),
+    );
+  const started = startMovesAmong(withMajority(isHeard), view);
+  if (started.length > 0 || isConnected === undefined) return started;
+  return startMovesAmong(
+    withMajority((id) => isHeard(id) || isConnected(id)),
+    view,
+  );
+}
+
+function startMovesAmong(movable: readonly ShardRow[], view: LeaderView): ShardRow[] {
   const { placement, stateOf } = view;
   const isHeard = (id: number): boolean => stateOf(id) === 'heard';
-  // A shard without a quorum cannot move, and must not hold up the others. Nor can one that has had no leader yet.
-  const movable = [...placement.shards.values()].filter(
-    ({ keyspace, voters, isStopped }) =>
-      placement.keyspaces.get(keyspace)?.state !== 'dropping' && isStopped !== true && isMajority(voters, isHeard),
-  );
   const incoming = new Map<number, number>();
   const count = (ids: readonly number[]): void => {
     for (const id of ids) incoming.set(id, (incoming.get(id) ?? 0) + 1);

@@ -16,6 +16,7 @@ export interface RebalancerDeps {
   /** Whether this node leads the system shard. */
   readonly leads: () => boolean;
   readonly stateOf: (nodeId: number) => MemberState;
+  readonly isConnected: (nodeId: number) => boolean;
   readonly fail: (error: unknown) => void;
 }
 
@@ -55,10 +56,11 @@ export class Rebalancer {
   }
 
   async #run(): Promise<void> {
-    const { leads, registry, stateOf } = this.#deps;
+    const { isConnected, leads, registry, stateOf } = this.#deps;
     const local = registry.local();
     const view = this.#viewOf(local);
-    const states = `${view.isSettled} ${view.exchange?.length} ${[...local.nodes.keys()].map(stateOf).join()}`;
+    const nodes = [...local.nodes.keys()].map((id) => `${stateOf(id)} ${isConnected(id)}`);
+    const states = `${view.isSettled} ${view.exchange?.length} ${nodes.join()}`;
     if (this.#done?.registry === local && this.#done.states === states) return;
     if (nextPlacementChange(view) === undefined) {
       this.#done = { registry: local, states };
@@ -78,7 +80,8 @@ export class Rebalancer {
     if (text !== this.#nodes.text) this.#nodes = { text, sinceMs: nowMs };
     const { nodes, placement } = registry;
     const isSettled = nowMs - this.#nodes.sinceMs >= this.#settleMs;
-    return { nodes, placement, stateOf: this.#deps.stateOf, isSettled, exchange: this.#dueExchange(registry, nowMs) };
+    const { stateOf, isConnected } = this.#deps;
+    return { nodes, placement, stateOf, isConnected, isSettled, exchange: this.#dueExchange(registry, nowMs) };
   }
 
   #dueExchange(registry: Registry, nowMs: number): readonly ShardRow[] {

@@ -30,7 +30,7 @@ import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
 import { expectedNodesOf, firstSettings, ownChange, ownLimits, registryToMake } from './registration.js';
-import { RemovalWatch } from './removal-watch.js';
+import { RemovalWatch, type RemovalWatchDeps } from './removal-watch.js';
 import { firstCountOf } from '../options/voters.js';
 import type { NodeChange } from '../registry/changes.js';
 
@@ -41,6 +41,7 @@ export interface NodeMembershipDeps
   > {
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly askLinks: LinksDeps['askLinks'];
+  readonly mayRejoin: RemovalWatchDeps['mayRejoin'];
   /** Whether this node can tell if rights are on. */
   readonly knowsRights: () => boolean;
   /** What this node's row should say about its disk and memory and its readiness. */
@@ -119,8 +120,9 @@ export class NodeMembership {
         { ...env, gossip, directory, ask, inquiry, hasLeader, isConnected, fail },
         { clusterId, targets },
       );
+    const { mayRejoin } = deps;
     this.removalWatch = new RemovalWatch(
-      { env, data, loop, directory, registry, ask, named, fail, protocolOf: (id) => this.protocolOf(id) },
+      { env, data, loop, directory, registry, ask, named, fail, mayRejoin, protocolOf: (id) => this.protocolOf(id) },
       { deadNodeGraceMs },
     );
     if (gossip !== undefined && restored !== undefined && data.firstVoters.length <= 1) {

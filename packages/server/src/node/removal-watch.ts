@@ -17,6 +17,7 @@ import type { NodeData } from './node-data.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { isKeptFolder } from '../storage/directory/kept-data.js';
 import type { OldData } from '../storage/directory/old-data.js';
+import { isOutvoted } from '../storage/stores/corruption-mark.js';
 import { ONE_FORMAT_PROTOCOL } from '../transport/handshake-codec.js';
 
 type RemovalReason = RemovedRow['why'];
@@ -32,6 +33,8 @@ export interface RemovalWatchDeps {
   readonly named: () => Promise<readonly GossipMeta[]>;
   /** The newest protocol that a node supports; undefined while it is not connected. */
   readonly protocolOf: (nodeId: number) => number | undefined;
+  /** Whether the cluster can do without this node's replicas now; see `next-to-rejoin.ts`. */
+  readonly mayRejoin: () => Promise<boolean>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -48,11 +51,17 @@ const CHECK_MS = 1_000;
  */
 const REMOVAL_NOTICE_MS = 250;
 
+/** A shorter wait of an outvoted node is normal: other replicas are opened, elected or repaired. */
+const REFUSALS_TO_WARN = 10;
+
 export class RemovalWatch {
   readonly #deps: RemovalWatchDeps;
   readonly #options: RemovalWatchOptions;
   readonly #timers = new Set<Timer>();
   readonly #corruptShards = new Set<number>();
+  /** For an outvoted node: how often it had to stay, or that it is finding out. */
+  readonly #rejoin = { refusals: 0, isAsking: false };
+  #isClosed = false;
   #isAsking = false;
   #retiring: Promise<void> | undefined;
   #reason: RemovalReason | undefined;
@@ -82,6 +91,7 @@ export class RemovalWatch {
 
   /** Idempotent. */
   close(): void {
+    this.#isClosed = true;
     for (const timer of this.#timers) timer.cancel();
   }
 
@@ -149,10 +159,28 @@ export class RemovalWatch {
         continue;
       }
       const message = `this node's data is corrupt (shard ${shard}: ${corruption.detail}); the node has to join again as a new node`;
-      fail(new NodeFailedError('corrupt', message));
+      const failure = new NodeFailedError('corrupt', message);
+      if (isStarting || !isOutvoted(corruption)) fail(failure);
+      else this.#failUnlessNeeded(failure).catch(fail);
     }
     // A node outside all shards gets no updates of the registry, so it has to ask.
     if (this.#isLeaving && shards.every(({ isMember }) => !isMember)) this.suspectRemoval();
+  }
+
+  async #failUnlessNeeded(failure: NodeFailedError): Promise<void> {
+    const { env, fail, mayRejoin } = this.#deps;
+    const rejoin = this.#rejoin;
+    if (rejoin.isAsking) return;
+    rejoin.isAsking = true;
+    const mayGo = await mayRejoin();
+    rejoin.isAsking = false;
+    if (this.#isClosed) return;
+    if (mayGo) return fail(failure);
+    rejoin.refusals += 1;
+    if (rejoin.refusals === REFUSALS_TO_WARN)
+      env.log.warn(
+        'this node has to join again as a new node, but waits because a shard would lose its majority. Start any nodes that are down, and do not restart this one',
+      );
   }
 
   /**

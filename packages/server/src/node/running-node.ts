@@ -34,6 +34,7 @@ import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
 import { type ServedShard, ServedShards } from './served-shard.js';
 import { NodeMembership } from './membership.js';
+import { nextToRejoin } from './next-to-rejoin.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
 import { RepairWait } from './repair-wait.js';
@@ -99,7 +100,8 @@ export function createNode(
   const askLinks = (nodeId: number, timeoutMs: number): Promise<LinkReport | undefined> =>
     fetchLinks(forCluster, nodeId, timeoutMs);
   const knowsRights = (): boolean => rights.local().isKnown;
-  const membership = new NodeMembership({ ...parts, members, askLinks, ownState, knowsRights });
+  const mayRejoin = (): Promise<boolean> => isNextToRejoin({ ...parts, replicas, cluster });
+  const membership = new NodeMembership({ ...parts, members, askLinks, ownState, knowsRights, mayRejoin });
   const { directory, registry, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
@@ -150,6 +152,12 @@ function createLoop(
     { ...env, ...hooks, nodeLog: storage.nodeLog, metrics: metrics.shard, onLoopDelay, onFailed: lifecycle.fail },
     { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
   );
+}
+
+async function isNextToRejoin(node: Pick<RunningNode, 'cluster' | 'data' | 'replicas'>): Promise<boolean> {
+  if (!node.replicas.openAll()) return false;
+  const survey = await node.cluster.survey();
+  return nextToRejoin({ ...survey, askedNodes: survey.health.nodes.map(({ nodeId }) => nodeId) }) === node.data.nodeId;
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSeed } from '../run-kinds.js';
-import { dealtIncidents } from './incidents.js';
+import { incidentNames } from './incident-knobs.js';
 
-for (const incident of dealtIncidents) {
+for (const incident of incidentNames) {
   test(`the cluster keeps its guarantees with the incident "${incident}"`, async () => {
     const { violations, faults } = await runSeed(4, { fixed: { incidents: 1, incident } });
     assert.deepEqual(violations, []);

@@ -17,11 +17,6 @@ const plans: Record<IncidentName, (incident: Incident) => Promise<void>> = {
   'all disks put back': putAllBack,
 };
 
-/** What a seed chooses from. After the others, a shard can need a recovery, so only the knob `incident` names them. */
-export const dealtIncidents: readonly IncidentName[] = incidentNames.filter(
-  (name) => name !== 'lost writes' && name !== 'all disks put back',
-);
-
 /** The operator takes a part of its actions before each incident. */
 export async function runIncidents(deps: IncidentDeps): Promise<void> {
   const { incidents = 0, incident, operatorActions } = deps.knobs;
@@ -29,7 +24,7 @@ export async function runIncidents(deps: IncidentDeps): Promise<void> {
   for (let number = 1; number <= incidents; number += 1) {
     await operator.actUntil(Math.floor((number * operatorActions) / (incidents + 1)));
     await settle();
-    const name = incident ?? pick(random, dealtIncidents);
+    const name = incident ?? pick(random, incidentNames);
     cluster.log.add('--', `an incident begins: ${name}`);
     await plans[name](new Incident(deps));
     await settle();

@@ -75,8 +75,7 @@ export async function putAllBack(incident: Incident): Promise<void> {
   putBack(incident, snapshots);
   const voters = incident.votersOf(DEFAULT_SHARD);
   const newest = [...snapshots.keys()].findLast((machine) => voters.includes(machine));
-  // A learner with more than the new leader would join anew, and some shard might then lack two voters.
-  const hung = chance(random, 0.3) && members.length === voters.length ? newest : undefined;
+  const hung = chance(random, 0.3) ? newest : undefined;
   if (hung !== undefined) await startAndHang(incident, hung);
   await incident.start(members, spread(random, 1, 5_000));
   await incident.expectServing(WAIT_MS_MAX);

@@ -64,7 +64,6 @@ const outdated: FixedKnobs = { targetShards: 2, nodes: 4, faults: ['clientReset'
 
 const meeting = (incident: IncidentName): FixedKnobs => ({ incidents: 1, incident });
 
-/** Without learners, which could be outvoted together with a voter. */
 const losing: FixedKnobs = { ...meeting('lost writes'), nodes: 3, logRetainBytes: LONG_LOG_BYTES };
 
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {

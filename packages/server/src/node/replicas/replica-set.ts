@@ -14,12 +14,7 @@ import type { PeersPart } from '../../cluster/cluster-parts.js';
 import { DiskError, isDiskFull } from '../../env/disk.js';
 import type { Timer } from '../../env/env.js';
 import { waitUntil } from '../../env/wait-until.js';
-import {
-  type AppliedMembers,
-  type CopiesAnswer,
-  type CopyReport,
-  copiesCall,
-} from '../../membership/calls/call-table.js';
+import { type AppliedMembers, type CopiesAnswer, copiesCall } from '../../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.js';
 import {
   isEnded,
@@ -28,6 +23,7 @@ import {
   type Placement,
   type ShardRecovery,
   type ShardRow,
+  SYSTEM_SHARD,
 } from '../../registry/placement.js';
 import { keyNames } from '../../recovery/damaged-values.js';
 import { beginSuccessor } from '../../recovery/new-epoch.js';
@@ -55,7 +51,7 @@ import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
 import { Splitter } from './splitter.js';
-import { logBehindStore, reportCopy, storedLog } from './stopped-replica.js';
+import { logBehindStore, reportCopies, reportCopy, storedLog } from './stopped-replica.js';
 
 export interface ReplicaSetDeps extends ShardsDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard' | 'changePlacement'>;
@@ -145,6 +141,25 @@ export class ReplicaSet implements PlacedInbox {
     return `acknowledged writes to ${[...this.#withLostWrites].sort().join(', ')} are lost: this node had them, but the other replicas went on without them. One of those may have started from an older disk snapshot or file backup. Check the data, and write again what is missing. A restart of this node ends this warning`;
   }
 
+  /**
+   * For an outvoted node, whose shards may need its votes until it joins anew. With a corrupt system shard, it cannot
+   * wait for a current registry. True if no replica is left to open.
+   */
+  openAll(): boolean {
+    const { data, loop, registry } = this.#deps;
+    if (this.#isCurrent) return !this.isOpening;
+    if (loop.shard(SYSTEM_SHARD)?.isServing === true) return this.#held.size === 0;
+    for (const row of registry.local().placement.shards.values()) {
+      const held = this.#held.get(row.id);
+      if (held?.kind === 'stored' && !this.#steps.has(row.id) && !row.corrupt.includes(data.nodeId))
+        this.#take(
+          row.id,
+          this.#opening.run(() => this.#open(row, held.log)),
+        );
+    }
+    return !this.isOpening;
+  }
+
   /** Call it when the transport is open. */
   start(): void {
     this.#deps.loop.inbox.placed = this;
@@ -174,22 +189,10 @@ export class ReplicaSet implements PlacedInbox {
   /** What this node has of a keyspace, for a recovery. */
   copies(keyspace: string): CopiesAnswer {
     const { nodes, placement } = this.#deps.registry.local();
-    const copies: CopyReport[] = [];
-    const damaged: number[] = [];
-    const busy: number[] = [];
-    // Also those without a row here: this registry may be behind.
-    for (const shard of new Set([...this.#held.keys(), ...placement.shards.keys()])) {
-      const row = placement.shards.get(shard);
-      const held = this.#held.get(shard);
-      if (row !== undefined && row.keyspace !== keyspace) continue;
-      const willFound = row?.origin === 'empty' && row.isStopped !== true && this.#mayFound(row);
-      if (held?.kind === 'stopped') copies.push(held.report);
-      else if (held?.kind === 'damaged') damaged.push(shard);
-      else if (held?.kind === 'running' && !held.replica.isRemoved)
-        copies.push(reportCopy(held.replica, held.store.store, !held.replica.isServing));
-      else if (held !== undefined || this.#steps.has(shard) || willFound) busy.push(shard);
-    }
-    return { copies, damaged, busy, connected: [...nodes.keys()].filter((id) => this.#deps.peers.isConnected(id)) };
+    const isBusy = (shard: number, row: ShardRow | undefined): boolean =>
+      this.#steps.has(shard) || (row?.origin === 'empty' && row.isStopped !== true && this.#mayFound(row));
+    const connected = [...nodes.keys()].filter((id) => this.#deps.peers.isConnected(id));
+    return { ...reportCopies(keyspace, placement.shards, this.#held, isBusy), connected };
   }
 
   /**
@@ -301,7 +304,7 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   #look(shard: number): void {
-    const step = this.#isClosed || this.#steps.has(shard) ? undefined : this.#nextStep(shard);
+    const step = this.#isCurrent && !this.#isClosed && !this.#steps.has(shard) ? this.#nextStep(shard) : undefined;
     if (step !== undefined) this.#take(shard, step());
   }
 
@@ -333,8 +336,7 @@ export class ReplicaSet implements PlacedInbox {
 
   /** An outvoted replica is set aside instead of deleted. Its tombstone ends its log, so that is saved before. */
   #keepLogFirst(shard: number, held: Held): Step | undefined {
-    if (held.kind === 'damaged' || this.#withLogKept.has(held)) return undefined;
-    if (held.kind !== 'stored' && !isOutvoted(held.store.corruption)) return undefined;
+    if (held.kind === 'damaged' || !this.#hasLogToKeep(held)) return undefined;
     return async () => {
       if (held.kind === 'running' && !held.replica.role.isSilent) return false;
       const { storage } = this.#deps;
@@ -347,6 +349,11 @@ export class ReplicaSet implements PlacedInbox {
       this.#withLogKept.add(held);
       return true;
     };
+  }
+
+  #hasLogToKeep(held: Held): boolean {
+    if (held.kind === 'damaged' || this.#withLogKept.has(held)) return false;
+    return held.kind === 'stored' || isOutvoted(held.store.corruption);
   }
 
   /** A failed step stops the node. */
@@ -533,7 +540,7 @@ export class ReplicaSet implements PlacedInbox {
     // Checked again, and nothing is awaited until the replica is silent: its log may grow at any time.
     if (proof === undefined || this.#isClosed || !isProof(proof)) return false;
     // It may have been outvoted meanwhile.
-    if (this.#keepLogFirst(row.id, held) !== undefined) return true;
+    if (this.#hasLogToKeep(held)) return true;
     if (options.storage === 'memory' && held.kind === 'running' && held.store.corruption?.hasLostWrites === true)
       this.#withLostWrites.add(row.keyspace);
     return this.#delete(row.id, held, { ...endOf(held), position: { index: proof.index, term: proof.term } });

@@ -1,7 +1,8 @@
 /** What a replica gives to the recovery of its shard: a report of how far it is, and the first state of a successor. */
 import { decodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
-import type { CopyReport } from '../../membership/calls/call-table.js';
+import type { CopiesAnswer, CopyReport } from '../../membership/calls/call-table.js';
+import type { ShardRow } from '../../registry/placement.js';
 import { isOlder } from '../../shard/log/log-order.js';
 import type { NodeLog } from '../../shard/log/node-log.js';
 import { readAll } from '../../shard/open/open-shard.js';
@@ -9,8 +10,32 @@ import type { Replica } from '../../shard/replica.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import type { KeptLog } from '../../storage/stores/kept-log.js';
 import type { LogPosition, LoadedShard, RecoveredShard } from '../../storage/wal/wal.js';
+import type { Held } from './held.js';
 
 const READ_BYTES = 1024 * 1024;
+
+/** What a node has of a keyspace. @param isBusy whether a shard without a replica here is about to get one */
+export function reportCopies(
+  keyspace: string,
+  rows: ReadonlyMap<number, ShardRow>,
+  all: ReadonlyMap<number, Held>,
+  isBusy: (shard: number, row: ShardRow | undefined) => boolean,
+): Omit<CopiesAnswer, 'connected'> {
+  const copies: CopyReport[] = [];
+  const damaged: number[] = [];
+  const busy: number[] = [];
+  // Also those without a row: this node's registry may be behind.
+  for (const shard of new Set([...all.keys(), ...rows.keys()])) {
+    const [row, held] = [rows.get(shard), all.get(shard)];
+    if (row !== undefined && row.keyspace !== keyspace) continue;
+    if (held?.kind === 'stopped') copies.push(held.report);
+    else if (held?.kind === 'damaged') damaged.push(shard);
+    else if (held?.kind === 'running' && !held.replica.isRemoved)
+      copies.push(reportCopy(held.replica, held.store.store, !held.replica.isServing));
+    else if (held !== undefined || isBusy(shard, row)) busy.push(shard);
+  }
+  return { copies, damaged, busy };
+}
 
 /** @param store ahead of the log if the replica stopped while it installed a snapshot */
 export function reportCopy(replica: Replica, store: RevisionStore, isCorrupt: boolean): CopyReport {

@@ -65,6 +65,8 @@ test('a follower stops only if the leader has committed another entry in the pla
     [{ index: 3, logTerm: 2, commit: 3 }, [4], 'unproven'],
     [{ index: 3, logTerm: 2, commit: 4 }, [4], 'majority'],
     [{ index: 3, logTerm: 1, commit: 6 }, [1, 2], 'majority'],
+    [{ index: 3, logTerm: 2, commit: 5 }, [3, 3, 4], 'unproven'],
+    [{ index: 3, logTerm: 2, commit: 6 }, [3, 3, 4], 'majority'],
     [{ index: 5, logTerm: 4, commit: 9 }, [], 'majority'],
     [{ index: 1, logTerm: 1, commit: 2 }, [4], 'majority'],
     [{ index: 3, logTerm: 1, commit: 3, term: 2 }, [], undefined],
@@ -79,4 +81,13 @@ test('a follower stops only if the leader has committed another entry in the pla
       JSON.stringify(fields),
     );
   }
+});
+
+test('a leader that has committed other entries only in earlier terms has not shown that it has a majority', () => {
+  const lost = replicaAs('follower');
+  const append = (fields: Partial<Message>) => lost.shownBy(message('MsgApp', { term: 4, logTerm: 3, ...fields }));
+  const first = { type: 'normal', index: 21, term: 4, data: new Uint8Array(0) } as const;
+  assert.equal(append({ index: 20, commit: 20, entries: [first] }), undefined);
+  assert.equal(append({ index: 5, commit: 20 }), 'unproven');
+  assert.equal(append({ index: 5, commit: 21 }), 'majority');
 });

@@ -31,6 +31,8 @@ export class LostEntries {
    * ever and commits nothing. Only for a while, because it may have a majority, and must then send its proof.
    */
   #ignored = { node: NO_NODE, ticksLeft: 0 };
+  /** The first entry that the latest leader is known to have appended itself. */
+  #leaderStart = { term: 0, index: 0 };
   readonly #electionTicks: number;
 
   constructor(raw: Pick<RawNode, 'basicStatus' | 'termAt'>, electionTicks: number) {
@@ -54,10 +56,13 @@ export class LostEntries {
     const { term, role, commit, lastIndex } = this.#raw.basicStatus();
     if (message.term < term) return undefined;
     if (type === 'MsgApp') {
+      this.#noteLeaderStart(message);
       // The core would acknowledge entries up to its commit index without comparing them.
       if (!this.#differs(message, commit, commit)) return undefined;
-      // A majority has committed other entries. Stopping its leaders, one after the other, would end the shard.
-      if (this.#differs(message, Math.min(commit, message.commit), commit)) return 'majority';
+      // Only a commit in the leader's own term shows a majority for its log. It may have won by a later term alone,
+      // with entries from before the others went on without it. Stopping all of those would end the shard.
+      const hasMajority = this.#leaderStart.term < message.term || message.commit >= this.#leaderStart.index;
+      if (hasMajority && this.#differs(message, Math.min(commit, message.commit), commit)) return 'majority';
       this.#ignored = { node: from, ticksLeft: IGNORED_TIMEOUTS * this.#electionTicks };
       return 'unproven';
     }
@@ -68,6 +73,12 @@ export class LostEntries {
     // A heartbeat commits only what this replica has acknowledged in its term.
     if (message.commit <= commit) return undefined;
     return message.commit > lastIndex || message.term > this.#acknowledgedTerm ? 'own' : undefined;
+  }
+
+  #noteLeaderStart({ term, index, logTerm, entries }: Message): void {
+    const own = logTerm === term ? index : entries.find((entry) => entry.term === term)?.index;
+    if (own !== undefined && (term > this.#leaderStart.term || own < this.#leaderStart.index))
+      this.#leaderStart = { term, index: own };
   }
 
   /**

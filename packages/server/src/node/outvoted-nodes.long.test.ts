@@ -1,0 +1,74 @@
+/** After disks were put back, the nodes that come late are outvoted. Every shard must keep its majority. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
+import { DiskCluster } from './replicas/testing/disk-cluster.js';
+
+/** Each transfer begins a term, and adds an entry. */
+async function handAround(cluster: DiskCluster, shard: number, leaders: readonly number[]): Promise<void> {
+  for (const to of leaders) {
+    const leader = await cluster.leader(shard);
+    if (leader === to) continue;
+    await cluster.drive(cluster.loop(leader).requests(shard).transferLeader(to, 2_000));
+    await cluster.led();
+  }
+  await cluster.pass(200);
+}
+
+async function serveUntil(cluster: DiskCluster, isDone: () => boolean): Promise<void> {
+  for (let round = 0; !isDone(); round += 1) {
+    assert.ok(round < 300, cluster.alarms.join('\n'));
+    await cluster.serve(200);
+  }
+}
+
+/** The ids that the machines' nodes have now; 0 for one that is not ready. */
+function readyIds({ machines }: DiskCluster): readonly number[] {
+  return machines.map(({ life }) => (life?.node?.status().isReady === true ? life.node.status().nodeId : 0));
+}
+
+test('a node that returns with a later term does not outvote the two that went on without it', async (t) => {
+  const cluster = await DiskCluster.of(t, { shards: 1 });
+  const older = cluster.snapshot(3);
+  cluster.machine(2).kill();
+  await cluster.write(1, 5);
+  for (const shard of cluster.shards) await handAround(cluster, shard, [1, 3, 1, 3, 1, 3, 1]);
+  cluster.machine(1).kill();
+  cluster.putBack(3, older);
+  for (const id of [2, 3]) await cluster.restart(id);
+  await cluster.write(2, 20);
+  await cluster.pass(200);
+  cluster.machine(1).start();
+  await serveUntil(cluster, () => readyIds(cluster).join() === '4,2,3');
+  assert.deepEqual(await cluster.counts(1), [20, 20]);
+});
+
+for (const shard of [DEFAULT_SHARD, SYSTEM_SHARD]) {
+  test(`two nodes that are outvoted in shard ${shard} join anew one after the other`, async (t) => {
+    const cluster = await DiskCluster.of(t, { nodes: 5, shards: 1 });
+    await cluster.create('small', 3, { shards: 8 });
+    const { shards, keyspaces } = cluster.registry(1).local().placement;
+    const small = keyspaces.get('small')?.shards ?? [];
+    for (const id of small) await cluster.settle(id, 3);
+    const pairs = small.map((id) => shards.get(id)?.planned ?? []);
+    const late = pairs[0]?.slice(-2) ?? [];
+    const early = cluster.ids.filter((id) => !late.includes(id));
+    const keys = Array.from({ length: 40 }, (_, at) => Buffer.from(`key-${at}`));
+    await cluster.drive(Promise.all(keys.map((key) => cluster.node(1).keyspace('small').put(key, key))));
+    await cluster.pass(200);
+
+    const older = early.map((id) => [id, cluster.snapshot(id)] as const);
+    await handAround(cluster, shard, early);
+    for (const id of late) cluster.machine(id).kill();
+    for (const [id, disk] of older) cluster.putBack(id, disk);
+    for (const id of early) await cluster.restart(id);
+    const [first = 0] = early;
+    await cluster.write(first, 10);
+    await cluster.drive(cluster.node(first).cluster.keyspaces.create('later', { replicas: 1 }));
+    for (const id of late) cluster.machine(id).start();
+
+    await serveUntil(cluster, () => readyIds(cluster).filter((id) => id > 5).length === 2);
+    for (const id of small) await cluster.settle(id, 3);
+    assert.equal((await cluster.drive(cluster.node(first).keyspace('small').count())).count, keys.length);
+  });
+}
