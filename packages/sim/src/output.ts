@@ -72,6 +72,7 @@ export class Totals {
   /** Faults and work of the usual runs and those with keyspaces. Other kinds must not hide what these miss. */
   readonly #covered = new Tally();
   #groups = 0;
+  #hasFixedIncident = false;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -82,6 +83,7 @@ export class Totals {
   add({ order, report, groupFailures }: Answer): void {
     const kind = kindOf(order.fixed).name;
     this.#runs.set(kind, this.#runsOf(kind) + 1);
+    if (order.fixed.incident !== undefined) this.#hasFixedIncident = true;
     this.#groups += order.groups.length;
     this.#failedGroups.push(...groupFailures.map(({ group, checker }) => `${group} (${checker})`));
     if (report.violations.length > 0) {
@@ -126,7 +128,10 @@ export class Totals {
   missing(): readonly string[] {
     const actions =
       this.#runsOf('operator') < SEEDS_FOR_ALL ? [] : operatorActions.map((action) => `operator: ${action}`);
-    const incidents = this.#runsOf('incidents') < SEEDS_FOR_ALL ? [] : incidentNames.map((name) => `incident: ${name}`);
+    const incidents =
+      this.#runsOf('incidents') < SEEDS_FOR_ALL || this.#hasFixedIncident
+        ? []
+        : incidentNames.map((name) => `incident: ${name}`);
     const notTaken = [...actions, ...incidents].filter((action) => this.#faults.count(action) === 0);
     if (Math.max(this.#runsOf('usual'), this.#runsOf('keyspaces')) < SEEDS_FOR_ALL) return notTaken;
     const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);

@@ -29,6 +29,14 @@ export function nextToRejoin(view: RejoinView): number | undefined {
     )?.[0];
 }
 
+/**
+ * For a node with damaged or older data. It must not help to elect leaders, so it stays only for shards that have one.
+ */
+export function isNeededByLeaders(nodeId: number, view: RejoinView): boolean {
+  const own = [...(view.reports.get(nodeId)?.values() ?? [])];
+  return own.some(({ shard, leader }) => leader !== undefined && isNeeded(nodeId, shard, view));
+}
+
 function isNeeded(nodeId: number, shard: number, { reports, placement, askedNodes }: RejoinView): boolean {
   const soundAt = (id: number) => [reports.get(id)?.get(shard) ?? []].flat().find(({ isCorrupt }) => !isCorrupt);
   const [newest] = askedNodes.flatMap((id) => soundAt(id) ?? []).sort((a, b) => b.appliedIndex - a.appliedIndex);

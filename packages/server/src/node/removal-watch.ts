@@ -34,7 +34,7 @@ export interface RemovalWatchDeps {
   /** The newest protocol that a node supports; undefined while it is not connected. */
   readonly protocolOf: (nodeId: number) => number | undefined;
   /** Whether the cluster can do without this node's replicas now; see `next-to-rejoin.ts`. */
-  readonly mayRejoin: () => Promise<boolean>;
+  readonly mayRejoin: (isOutvoted: boolean) => Promise<boolean>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -51,7 +51,7 @@ const CHECK_MS = 1_000;
  */
 const REMOVAL_NOTICE_MS = 250;
 
-/** A shorter wait of an outvoted node is normal: other replicas are opened, elected or repaired. */
+/** A shorter wait of a corrupt node is normal: other replicas are opened, elected or repaired. */
 const REFUSALS_TO_WARN = 10;
 
 export class RemovalWatch {
@@ -59,7 +59,7 @@ export class RemovalWatch {
   readonly #options: RemovalWatchOptions;
   readonly #timers = new Set<Timer>();
   readonly #corruptShards = new Set<number>();
-  /** For an outvoted node: how often it had to stay, or that it is finding out. */
+  /** For a corrupt node: how often it had to stay, or that it is finding out. */
   readonly #rejoin = { refusals: 0, isAsking: false };
   #isClosed = false;
   #isAsking = false;
@@ -160,19 +160,19 @@ export class RemovalWatch {
       }
       const message = `this node's data is corrupt (shard ${shard}: ${corruption.detail}); the node has to join again as a new node`;
       const failure = new NodeFailedError('corrupt', message);
-      if (isStarting || !isOutvoted(corruption)) fail(failure);
-      else this.#failUnlessNeeded(failure).catch(fail);
+      if (isStarting) fail(failure);
+      else this.#failUnlessNeeded(failure, isOutvoted(corruption)).catch(fail);
     }
     // A node outside all shards gets no updates of the registry, so it has to ask.
     if (this.#isLeaving && shards.every(({ isMember }) => !isMember)) this.suspectRemoval();
   }
 
-  async #failUnlessNeeded(failure: NodeFailedError): Promise<void> {
+  async #failUnlessNeeded(failure: NodeFailedError, wasOutvoted: boolean): Promise<void> {
     const { env, fail, mayRejoin } = this.#deps;
     const rejoin = this.#rejoin;
     if (rejoin.isAsking) return;
     rejoin.isAsking = true;
-    const mayGo = await mayRejoin();
+    const mayGo = await mayRejoin(wasOutvoted);
     rejoin.isAsking = false;
     if (this.#isClosed) return;
     if (mayGo) return fail(failure);

@@ -34,7 +34,7 @@ import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
 import { type ServedShard, ServedShards } from './served-shard.js';
 import { NodeMembership } from './membership.js';
-import { nextToRejoin } from './next-to-rejoin.js';
+import { isNeededByLeaders, nextToRejoin } from './next-to-rejoin.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
 import { RepairWait } from './repair-wait.js';
@@ -100,7 +100,8 @@ export function createNode(
   const askLinks = (nodeId: number, timeoutMs: number): Promise<LinkReport | undefined> =>
     fetchLinks(forCluster, nodeId, timeoutMs);
   const knowsRights = (): boolean => rights.local().isKnown;
-  const mayRejoin = (): Promise<boolean> => isNextToRejoin({ ...parts, replicas, cluster });
+  const mayRejoin = (isOutvoted: boolean): Promise<boolean> =>
+    isFreeToRejoin({ ...parts, replicas, cluster }, isOutvoted);
   const membership = new NodeMembership({ ...parts, members, askLinks, ownState, knowsRights, mayRejoin });
   const { directory, registry, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
@@ -154,10 +155,14 @@ function createLoop(
   );
 }
 
-async function isNextToRejoin(node: Pick<RunningNode, 'cluster' | 'data' | 'replicas'>): Promise<boolean> {
-  if (!node.replicas.openAll()) return false;
-  const survey = await node.cluster.survey();
-  return nextToRejoin({ ...survey, askedNodes: survey.health.nodes.map(({ nodeId }) => nodeId) }) === node.data.nodeId;
+async function isFreeToRejoin(
+  { cluster, data, replicas }: Pick<RunningNode, 'cluster' | 'data' | 'replicas'>,
+  isOutvoted: boolean,
+): Promise<boolean> {
+  if (isOutvoted && !replicas.openAll()) return false;
+  const survey = await cluster.survey();
+  const view = { ...survey, askedNodes: survey.health.nodes.map(({ nodeId }) => nodeId) };
+  return isOutvoted ? nextToRejoin(view) === data.nodeId : !isNeededByLeaders(data.nodeId, view);
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {

@@ -76,6 +76,8 @@ export async function findKeptData(
 ): Promise<readonly KeptData[]> {
   const found: KeptData[] = [];
   for (const folder of (await disk.list(root)).filter(isKeptFolder)) {
+    // A crash came before the move of its first replica.
+    if (!folder.startsWith('kept-node-') && (await isEmpty(disk, `${root}/${folder}/shards`))) continue;
     const keyspaces = new Set<string>();
     for (const shard of folder.startsWith('kept-node-') ? [] : await shardsIn(disk, `${root}/${folder}`)) {
       const identity = await readShardIdentity(disk, `${root}/${folder}/shards/shard-${shard}`).catch(unlessDamaged);
@@ -86,6 +88,10 @@ export async function findKeptData(
   for (const { path } of oldData)
     if ((await retiredName(disk, path)) === 'kept-node') found.push({ folder: undefined, keyspaces: [] });
   return found;
+}
+
+async function isEmpty(disk: Disk, path: string): Promise<boolean> {
+  return !(await disk.exists(path)) || (await disk.list(path).catch(unlessDamaged))?.length === 0;
 }
 
 async function shardsIn(disk: Disk, path: string): Promise<readonly number[]> {
