@@ -139,9 +139,9 @@ test('a power failure at any step of setting a replica aside loses none of its w
 
 test('a folder that a crash has left without a replica is not named', async (t) => {
   const cluster = await DiskCluster.of(t, { shards: 1 });
-  await cluster.machine(1).stop();
   for (const path of ['data/kept-2025-01-01', 'data/kept-2025-01-02/shards'])
-    await cluster.machine(1).disk.makeDir(path);
+    await cluster.drive(cluster.machine(1).disk.makeDir(path));
+  await cluster.machine(1).stop();
   await cluster.restart(1);
   assert.equal(warningOf(cluster, 1), '');
 });
