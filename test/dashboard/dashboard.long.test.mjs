@@ -92,6 +92,12 @@ test('the page of a node switches to another when it is killed; a fourth node jo
   await press(page, 'Add a node');
   await page.getByRole('dialog').getByRole('button', { name: 'Add a node' }).click();
   await card(page, 4).waitFor();
+  await page.getByRole('link', { name: 'Timeline' }).click();
+  await page
+    .getByText(/^Removed the replica of shard \d+ from node [123]/)
+    .first()
+    .waitFor({ timeout: 90_000 });
+  assert.equal(await page.getByText(/removed node/i).count(), 0);
 });
 
 test('on Kubernetes, the dialog says that the pod comes back, and Remove sends retire', { skip }, async (t) => {

@@ -62,3 +62,17 @@ test('other lines become sentences, without the fields that they repeat', () => 
     ],
   );
 });
+
+test('a replica that moves does not read as a node that is removed', () => {
+  const told = (shard: string, message: string): string | undefined => {
+    const lines = [{ atMs: 1, level: 'info', message, fields: { shard, changes: 'remove 1' } }];
+    return clusterEvents([{ nodeId: 2, startedMs: 0, lines }], 3)[0]?.message;
+  };
+  assert.equal(told('1', 'removed node 1'), 'Removed node 1');
+  assert.equal(told('7', 'removed node 1'), 'Removed the replica of shard 7 from node 1');
+  assert.equal(told('7', 'cannot remove node 1: why'), 'Cannot remove the replica of shard 7 from node 1: why');
+  assert.equal(
+    told('7', 'made node 4 a voter and made node 1 a learner'),
+    'Made the replica of shard 7 on node 4 a voter and made the replica of shard 7 on node 1 a learner',
+  );
+});

@@ -1,4 +1,5 @@
 /** What happened in a cluster, as sentences, for the dashboard and `kvorum top`. Pure. */
+import { isPlaced } from '../../registry/placement.js';
 import { logEvents } from '../../shard/log-events.js';
 import { type Line, mergedLines } from './merged-lines.js';
 
@@ -23,7 +24,7 @@ export function clusterEvents(nodes: readonly NodeLines[], nowMs: number): reado
   const others = mergedLines(nodes)
     .filter(({ event }) => event !== logEvents.roleChanged)
     .map(({ atMs, level, who, message, fields }) => {
-      const plain = message
+      const plain = aboutReplicas(message, fields)
         .replace(/^node started$/, `${who} started`)
         .replace(/^peer connected$/, `connected to node ${fields['peer']}`)
         .replace(/^connection with another node ended$/, `the connection to node ${fields['peer']} ended`);
@@ -36,6 +37,17 @@ export function clusterEvents(nodes: readonly NodeLines[], nowMs: number): reado
       return { atMs, level, who, message: sentence, fields: Object.fromEntries(details), isNewLeader: false };
     });
   return [...elections(nodes, nowMs).toReversed(), ...others].sort((a, b) => b.atMs - a.atMs);
+}
+
+/**
+ * The members of a keyspace's shard are replicas: a node that such a shard removes stays in the cluster. The text is
+ * changed here, so that it also holds for the lines of older nodes.
+ */
+function aboutReplicas(message: string, { shard, changes }: Line['fields']): string {
+  if (changes === undefined || !isPlaced(Number(shard))) return message;
+  return message
+    .replace(/\b(removed?) (node \d+)/g, `$1 the replica of shard ${shard} from $2`)
+    .replace(/\b(made|make) (node \d+)/g, `$1 the replica of shard ${shard} on $2`);
 }
 
 /** A node has learned the leader of a term. */
