@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { actionsFor, consequenceOf, questionOf } from '../../packages/dashboard/dist/actions.js';
-import { fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
+import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 
 test('on Kubernetes, the dialog says what happens to the pod', () => {
   const nodes = [1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), isAlive: true }));
@@ -35,15 +35,19 @@ test('the dialog heading is a complete question', () => {
   assert.equal(questionOf({ name: 'add', node: undefined }), 'Add a node?');
 });
 
-test('the dialog says what a removal does to the quorum', () => {
-  const voters = [1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), isAlive: nodeId !== 3 }));
-  const all = [...voters, { ...fakeMember(4, { membership: 'learner' }), isAlive: true }];
+test('the dialog promises a replacement only if the cluster would accept the learner', () => {
+  const hung = { problems: [{ code: 'DISK_HUNG', message: '' }] };
+  const withLearner = (member, health) => [
+    ...[1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), health: fakeHealth(nodeId) })),
+    { ...fakeMember(4, { membership: 'learner', ...member }), health: fakeHealth(4, health) },
+  ];
   for (const name of ['remove', 'retire']) {
     const textOf = (nodeId, nodes) => consequenceOf({ name, node: nodes[nodeId - 1] }, nodes, {});
-    assert.match(textOf(3, voters), /has 2 of 3 voters running, and needs 2\. No learner can replace/);
-    assert.match(textOf(2, all), /then has 2 of 3 voters running, and needs 2/);
-    assert.match(textOf(3, all), /then has 3 of 3 voters running, and needs 2/);
-    assert.match(textOf(4, all), /still has 2 of 3 voters running, and needs 2/);
+    assert.match(textOf(3, withLearner()), /A learner becomes a voter in its place/);
+    assert.match(textOf(4, withLearner()), /It is not a voter/);
+    assert.match(textOf(3, withLearner({ pin: 'learner' })), /No learner can replace/);
+    for (const health of [hung, { error: 'connection refused' }, { lagEntries: 5_000 }])
+      assert.match(textOf(3, withLearner({}, health)), /No learner can replace/);
   }
 });
 

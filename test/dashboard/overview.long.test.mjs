@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
+import { answerStop } from '../../packages/server/dist/cluster/health/can-stop.js';
+import { diagnose } from '../../packages/server/dist/cluster/health/diagnose.js';
 import { nameOf } from '../../packages/server/dist/cluster/health/words.js';
 import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
@@ -139,6 +141,42 @@ test('a removal that fails after its pod has stopped says why', { skip }, async 
   await remove.click();
   await page.getByRole('dialog').getByText('no quorum').waitFor();
   assert.ok(await remove.isDisabled());
+});
+
+test('the dialog of a removal says what can-stop says, also when all nodes answer', { skip }, async (t) => {
+  const { page } = await openThreeNodes(t);
+  const voters = [1, 2, 3];
+  const shard = { shard: 1, keyspace: 'default', voters, votersOutgoing: [], votersNext: voters, faults: new Map() };
+  await page.route('**/cluster/can-stop?nodes=3', (route) =>
+    route.fulfill({ json: answerStop({ serving: [shard], loading: [] }, new Map(), [3], false) }),
+  );
+  await press(page, 'Remove node 3');
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText('You can stop node 3: every shard keeps a working majority.').waitFor();
+  shard.brokenLinks = [[1, 2]];
+  await dialog.getByText('no voter would reach a majority; nodes 1 and 2 have no connection').waitFor();
+  shard.faults.set(2, 'hung');
+  await dialog.getByText('1 of 3 voters would work, and 2 are needed; node 2 has a disk that hangs').waitFor();
+  // A removal may be the repair, and the cluster refuses one that does harm.
+  assert.ok(await dialog.getByRole('button', { name: 'Remove' }).isEnabled());
+});
+
+test('a node whose disk hangs says so on its card and in the diagram, until the disk answers', { skip }, async (t) => {
+  const { page, members, health } = await openThreeNodes(t);
+  const report = (hungId) => {
+    const answers = members.map(({ nodeId, isLeader }) => {
+      const problems = nodeId === hungId ? [{ code: 'DISK_HUNG', message: 'the disk hangs' }] : [];
+      const log = { leader: 1, appliedIndex: 9, lastIndex: 9, isLogHung: nodeId === hungId };
+      return [nodeId, { stats: { ...log, isReady: true, role: isLeader ? 'leader' : 'follower', problems } }];
+    });
+    const { nodes, problems } = diagnose({ members, wantedVoters: 3, removed: [] }, new Map(answers));
+    Object.assign(health, { nodes, problems });
+  };
+  report(2);
+  await page.locator('.card.away').getByRole('heading', { name: 'Node 2 disk hangs' }).waitFor();
+  assert.deepEqual(await page.locator('.picture .role').allTextContents(), ['leader', 'disk hangs', 'follower']);
+  report(undefined);
+  await page.locator('.card:not(.away)').getByRole('heading', { name: 'Node 2 follower' }).waitFor();
 });
 
 test('on a phone, the labels in the diagram do not overlap', { skip }, async (t) => {

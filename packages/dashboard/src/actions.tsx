@@ -1,4 +1,5 @@
 /** Actions on nodes: their buttons, and the dialog that explains the consequences and asks for confirmation. */
+import { isSpare } from '@kvorum/server/internal/cluster/health/spares.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { RequestError, messageOf, send } from './request.js';
@@ -56,7 +57,7 @@ export function actionsFor(
   ];
 }
 
-/** What an action does. Whether the cluster survives a stop or a kill, only the nodes can say. */
+/** What an action does. Whether the cluster works without a node, only the nodes can say. */
 export function consequenceOf(
   { name, node }: Action,
   nodes: readonly Node[],
@@ -75,28 +76,19 @@ export function consequenceOf(
     add: `A new node joins the cluster. It becomes a voter if the cluster has too few voters.${share}`,
     start: `${who} starts, and copies the data that it has missed.`,
     'transfer-leader': `${who} becomes the leader. Writes wait for a moment; no write is lost.`,
-    retire: `${who} stops, and leaves the cluster for good. This works only for the pod with the highest number. ${votersWithout(node, nodes)}${moves}`,
-    remove: `This removes node ${node?.nodeId} from the cluster; its data is not used again.${pod} ${votersWithout(node, nodes)}${moves}`,
+    retire: `${who} stops, and leaves the cluster for good. This works only for the pod with the highest number. ${replacementOf(node, nodes)}${moves}`,
+    remove: `This removes node ${node?.nodeId} from the cluster; its data is not used again.${pod} ${replacementOf(node, nodes)}${moves}`,
     stop: `${who} finishes its requests and stops.${restart}`,
     kill: `${who} is killed at once, as in a crash.${restart}`,
   }[name];
 }
 
-function quorumOf(voters: number): number {
-  return Math.floor(voters / 2) + 1;
-}
-
-/** Describes the quorum after a removal. The cluster refuses a removal that would weaken it. */
-function votersWithout(node: Node | undefined, nodes: readonly Node[]): string {
-  const voters = nodes.filter(({ membership }) => membership === 'voter');
-  const alive = voters.filter(({ isAlive, isHung }) => isAlive && !isHung).length;
-  const figures = (up: number): string =>
-    `${up} of ${voters.length} voters running, and needs ${quorumOf(voters.length)}`;
-  if (node?.membership !== 'voter') return `It is not a voter: the cluster still has ${figures(alive)}.`;
-  if (nodes.some(({ membership, pin, isAlive }) => membership === 'learner' && pin !== 'learner' && isAlive)) {
-    return `A learner becomes a voter in its place: the cluster then has ${figures(node.isAlive && !node.isHung ? alive : alive + 1)}.`;
-  }
-  return `The cluster has ${figures(alive)}. No learner can replace this voter, so the removal is refused unless there are more voters than configured.`;
+/** The cluster refuses a removal that would weaken it. */
+function replacementOf(node: Node | undefined, nodes: readonly Node[]): string {
+  if (node?.membership !== 'voter') return 'It is not a voter.';
+  return nodes.some(({ health, ...member }) => health !== undefined && isSpare({ ...member, health }))
+    ? 'A learner becomes a voter in its place.'
+    : 'No learner can replace this voter, so the removal is refused unless there are more voters than configured.';
 }
 
 /** The heading of the confirmation dialog. */
@@ -161,7 +153,9 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
   const isPossible =
     node === undefined ? hasLeader(nodes) : now !== undefined && actionsFor(now, nodes, runner).includes(name);
   const stops = name === 'stop' || name === 'kill';
-  const answer = useStopAnswer(stops && !state.isBusy ? node?.nodeId : undefined);
+  const removes = name === 'remove' || name === 'retire';
+  const answer = useStopAnswer((stops || removes) && !state.isBusy ? node?.nodeId : undefined);
+  const isAdvised = isPossible && (stops || (removes && !state.isBusy));
   const nodeName = `node ${node?.nodeId}`;
   const isConfirmed = !stops || answer?.canStop === true || typed.trim().toLowerCase() === nodeName;
   useEffect(() => dialog.current?.showModal(), []);
@@ -194,14 +188,15 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
         ) : (
           <p>The cluster has changed. Close this dialog to see what you can do now.</p>
         )}
-        {stops && isPossible && <StopAdvice answer={answer} />}
-        {answer?.canStop === false && (
+        {removes && isAdvised && <p>Until the removal is done:</p>}
+        {isAdvised && <StopAdvice answer={answer} />}
+        {stops && answer?.canStop === false && (
           <label>
             To confirm, type “<b>{nodeName}</b>”
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
           </label>
         )}
-        {state.isBusy && (name === 'remove' || name === 'retire') && <RemovalNote />}
+        {state.isBusy && removes && <RemovalNote />}
         {state.problem && (
           <p class="danger" role="alert">
             {state.problem}

@@ -1,7 +1,7 @@
 /** Decides which nodes a cluster cannot do without, before the shards' leaders are asked. Pure. */
 import { oddUpTo } from '../options/voters.js';
 import type { ClusterMember, ClusterView, NodeHealth } from '../membership/cluster-service.js';
-import { isFreeLearner, isSpare } from './health/node-warnings.js';
+import { isFreeLearner, isSpare } from './health/spares.js';
 
 interface Other extends ClusterMember {
   readonly health: NodeHealth;

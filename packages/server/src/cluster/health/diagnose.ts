@@ -12,7 +12,8 @@ import { summaryOf, zoneSummary } from './health-summary.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
 import { keyspaceWarnings } from './keyspace-warnings.js';
 import { hasMajority, neededZones, type ShardVotes, survivalOf } from './survival.js';
-import { type Absence, isAway, isSpare, nodeWarnings, type Situation } from './node-warnings.js';
+import { type Absence, isAway, nodeWarnings, type Situation } from './node-warnings.js';
+import { isSpare } from './spares.js';
 import { memoryWarnings } from './memory-warnings.js';
 
 /** A node's answer, or why there is none. */

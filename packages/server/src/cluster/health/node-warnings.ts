@@ -2,23 +2,19 @@
  * Health warnings about the nodes. Pure. Every sentence says what to do, and no problem is reported twice: consequences
  * of a missing quorum are left out.
  */
-import { hasWarning, type Warning, warn } from '../../env/warnings.js';
+import { type Warning, warn } from '../../env/warnings.js';
 import type { AwaitedNode } from '../../membership/calls/call-table.js';
 import type { ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
+import { isFreeLearner, isSpare } from './spares.js';
 import { counted, listed, nameOf, roughTime, warnOf } from './words.js';
 
 /** Clocks that differ by more than this cause a warning, in milliseconds. */
 const CLOCKS_APART_MS = 10_000;
 /** Entries behind the leader that cause a warning. */
 const LAGGING_ENTRIES = 10_000;
-/**
- * A learner can replace a voter if it is at most this far behind. The stats of different nodes are from slightly
- * different moments.
- */
-const CAUGHT_UP_ENTRIES = 1_000;
 
 /**
  * `starting`: it will answer. `gone`: another node runs at its address, so it never will. `stopped`: its machine
@@ -310,20 +306,4 @@ function wayOut({ nodeId, membership }: Seen, nodes: readonly Seen[]): string {
 
 export function isAway({ health }: Seen): boolean {
   return health.error !== undefined;
-}
-
-/** Whether it is a learner that can replace a voter. */
-export function isSpare(member: ClusterMember & Pick<Seen, 'health'>): boolean {
-  if (hasWarning(member.health, 'DISK_HUNG')) return false;
-  const { error, lagEntries = Number.POSITIVE_INFINITY } = member.health;
-  return isFreeLearner(member) && error === undefined && lagEntries <= CAUGHT_UP_ENTRIES;
-}
-
-/** Whether it can become a voter once it has caught up. */
-export function isFreeLearner({
-  membership,
-  state,
-  pin,
-}: Pick<ClusterMember, 'membership' | 'state' | 'pin'>): boolean {
-  return membership === 'learner' && state === 'active' && pin !== 'learner';
 }
