@@ -2,7 +2,7 @@
  * Connects a client to a node in the same process: the node's gRPC methods, called without a connection. So a program
  * gets the same results, errors and retries with an embedded node as with a remote one.
  */
-import type { AttemptOptions, Channel, ClientClock, ClientDeps } from '@kvorum/client';
+import type { AttemptOptions, Channel, ClientDeps } from '@kvorum/client';
 import type { KeyPage } from '@kvorum/client/internal/base/deps.js';
 import {
   CallError,
@@ -20,7 +20,8 @@ import { kvStatus } from '../api/grpc/kv-errors.js';
 import { kvRows } from '../api/grpc/kv-service-table.js';
 import { listHeaders, listOptions } from '../api/grpc/list.js';
 import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
-import type { Clock, Env } from '../env/env.js';
+import { clientClock } from '../env/client-clock.js';
+import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { Execute } from '../service/execute.js';
@@ -63,15 +64,6 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
 /** The list of servers never changes. */
 export function ownClientOptions(strictJson: boolean | undefined): ResolvedClientOptions {
   return resolveClientOptions({ refreshMs: 3_600_000, strictJson });
-}
-
-export function clientClock(clock: Clock): ClientClock {
-  return {
-    nowMs: () => clock.nowMs(),
-    wallMs: () => clock.wallMs(),
-    schedule: (delayMs, run) => clock.setTimer(delayMs, run),
-    defer: (run) => clock.defer(run),
-  };
 }
 
 /** The node accepts all calls itself, and forwards them to the leader if necessary. */

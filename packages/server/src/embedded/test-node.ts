@@ -5,6 +5,7 @@ import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options
 import { Client } from '@kvorum/client/internal/client.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
 import { assert } from '@kvorum/core/base/assert.js';
+import { clientClock } from '../env/client-clock.js';
 import type { Clock, Env } from '../env/env.js';
 import { noProbe } from '../env/no-probe.js';
 import { Turn } from '../env/real-clock.js';
@@ -17,7 +18,7 @@ import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import { ADDRESS, clientClock, ownClientDeps, ownClientOptions } from './own-client.js';
+import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
 import { TestTime, TICK_MS } from './test-time.js';
 
 /** A `Kv` whose time stands still between calls of `advance`. */

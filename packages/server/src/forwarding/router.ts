@@ -138,7 +138,7 @@ export class Router {
         throw error;
       });
     }
-    if (operation.name === operations.findKeyspace.name) return this.#describe(routed);
+    if (operation.name === operations.findKeyspace.name) return this.#describe(routed, request as object);
     const keyspace = findKeyspace(this.#deps.registry.local().placement, routed);
     return keyspace === undefined
       ? this.#dispatchLater(routed, request)
@@ -397,13 +397,13 @@ export class Router {
     return streaming.join(stream, decode(routed.encoded), original);
   }
 
-  async #describe(routed: Routed): Promise<KeyspaceView> {
+  async #describe(routed: Routed, { skipsShards }: { readonly skipsShards?: true }): Promise<KeyspaceView> {
     const found = await this.#find(routed, findShards);
     const nowMs = this.#deps.clock.nowMs();
     const waitMs = found.keyspace.isSharded === true ? SHARD_VIEW_MS : READ_ATTEMPT_MS;
     const untilMs = nowMs + Math.min(waitMs, (routed.untilMs - nowMs) / 2);
     return viewOfKeyspace(
-      found,
+      skipsShards === true ? { ...found, rows: [] } : found,
       ({ slots }) => this.#run({ ...routed, untilMs, slot: slots[0] }) as Promise<KeyspaceView>,
     );
   }

@@ -183,10 +183,10 @@ function throwStartError(error: unknown): never {
 
 async function openOpsPort(node: RunningNode): Promise<void> {
   const { backups, cluster, execute, guard, info, metrics, options, ports } = node;
-  const { clock, log } = node.env;
+  const { clock, log, random } = node.env;
   if (options.opsAddress === undefined) return;
   const isDiskFull = (): boolean => isNodeFull(node);
-  const services = { execute, guard, backups, info, cluster, clock, log, isDiskFull, metrics: metrics.http };
+  const services = { execute, guard, backups, info, cluster, clock, log, random, isDiskFull, metrics: metrics.http };
   const { drainTimeoutMs, strictHealth } = options;
   ports.opsPort = new OpsPort(services, options.opsAddress, {
     drainTimeoutMs,
@@ -198,11 +198,11 @@ async function openOpsPort(node: RunningNode): Promise<void> {
 
 async function openClientPort(node: RunningNode): Promise<void> {
   const { backups, cluster, execute, guard, info, metrics, ports, security, tracer } = node;
-  const { clock, log } = node.env;
+  const { clock, log, random } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, strictHealth } = node.options;
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
-  const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
+  const services = { execute, guard, backups, info, cluster, runner, clock, log, random, metrics, tracer };
   ports.clientPort = new ClientPort(
     {
       ...services,

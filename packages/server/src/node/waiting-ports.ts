@@ -64,6 +64,7 @@ export async function openWaitingPorts(
     info,
     clock,
     log,
+    random: env.random,
   };
   const opened: (ClientPort | OpsPort)[] = [];
   const close = async (): Promise<void> => {

@@ -1,9 +1,9 @@
 /** One call of `add` or `addMany`. Calls share their requests, so each watches its own signal and time limit. */
 import type { Scheduled } from '../../base/deps.js';
 import { ClientError, partlyDone } from '../../base/errors.js';
-import type { RecipeDeps } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { JobSettings, NewJob } from './new-job.js';
+import type { ProducerDeps } from './queue-prefix.js';
 
 /** A request with the same time limit fails first, because its error also says why. */
 const GRACE_MS = 10;
@@ -26,7 +26,7 @@ export class AddCall {
   #settle: { resolve(ids: string[]): void; reject(error: unknown): void } | undefined;
   #onFailure: (() => void) | undefined;
 
-  constructor({ clock, aborts }: RecipeDeps, jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline) {
+  constructor({ clock, aborts }: ProducerDeps, jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline) {
     this.jobs = jobs;
     this.settings = settings;
     this.#deadline = deadline;
@@ -38,7 +38,7 @@ export class AddCall {
   }
 
   /** For requests that end when the last of these calls has given up. All of them or none must have a time limit. */
-  static sharedDeadline(deps: RecipeDeps, calls: readonly AddCall[]): Deadline {
+  static sharedDeadline(deps: ProducerDeps, calls: readonly AddCall[]): Deadline {
     const isTimed = calls.some((call) => call.#timer !== undefined);
     const timeoutMs = isTimed ? calls.reduce((ms, call) => Math.max(ms, call.#deadline.leftMs ?? 0), 1) : undefined;
     if (calls.every((call) => call.#deadline.signal === undefined)) return new Deadline(deps, { timeoutMs });

@@ -14,7 +14,7 @@ import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import { type Txn, TxnBuilder } from '../../kv/txn.js';
-import { type RecipeDeps, wallMs } from '../recipe.js';
+import { wallMs } from '../recipe.js';
 import { AddCall } from './add-call.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { Deadline } from './deadline.js';
@@ -33,7 +33,7 @@ import {
   timeOfOrder,
 } from './job-keys.js';
 import type { JobSettings, NewJob } from './new-job.js';
-import { type QueueCall, withPrefix } from './queue-prefix.js';
+import { type ProducerDeps, type QueueCall, withPrefix } from './queue-prefix.js';
 
 interface PlacedJob extends NewJob {
   readonly keys: JobKeys;
@@ -55,13 +55,13 @@ const SMALL_JOB_BYTES = requestBytesMax - 6 * keyBytesMax;
 const chances = new WeakMap<Txn, number>();
 
 export class Adder {
-  readonly #deps: RecipeDeps;
+  readonly #deps: ProducerDeps;
   readonly #name: string;
   readonly #calls = new Batcher<AddCall>((calls) => this.#addAll(calls));
   /** Those with `timeoutMs`. Their requests may take longer than the other calls are allowed to wait. */
   readonly #timedCalls = new Batcher<AddCall>((calls) => this.#addAll(calls));
 
-  constructor(deps: RecipeDeps, name: string) {
+  constructor(deps: ProducerDeps, name: string) {
     this.#deps = deps;
     this.#name = name;
   }
@@ -118,7 +118,7 @@ export class Adder {
     }
   }
 
-  async #end({ deps, prefix, deadline }: QueueCall, priority: number): Promise<End> {
+  async #end({ deps, prefix, deadline }: QueueCall<ProducerDeps>, priority: number): Promise<End> {
     const { kv, random } = deps;
     const order = queueKey(prefix, 'order');
     // The keys of a queue named `QUEUE/order` come before `v`, and the times of four centuries after it.

@@ -7,7 +7,7 @@ import type { CallOptions } from '../../kv/call-options.js';
 import { wallMs } from '../recipe.js';
 import { keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
-import type { QueueCall } from './queue-prefix.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import { findJob, isHeld } from './stored-jobs.js';
 import { jsonOrText, letterOf } from './stored-values.js';
 
@@ -71,7 +71,7 @@ const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', 'signal', 'ti
 const PAGE_JOBS = 100;
 export const PAGE_JOBS_MAX = 1_000;
 
-export async function countJobs(call: QueueCall): Promise<QueueCounts> {
+export async function countJobs(call: QueueCall<ProducerDeps>): Promise<QueueCounts> {
   const { deps, prefix, deadline } = call;
   const revision = await revisionOf(call);
   const count = async (kind: QueuePart): Promise<number> =>
@@ -89,7 +89,7 @@ export async function countJobs(call: QueueCall): Promise<QueueCounts> {
   return { waiting: jobs - marked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
 }
 
-export async function oldestWaitingMs(call: QueueCall): Promise<number> {
+export async function oldestWaitingMs(call: QueueCall<ProducerDeps>): Promise<number> {
   return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
 }
 
@@ -127,13 +127,13 @@ export async function listJobs<T>(call: QueueCall, state: JobState, options: Job
   return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
 }
 
-async function revisionOf({ deps, prefix, deadline }: QueueCall): Promise<number> {
+async function revisionOf({ deps, prefix, deadline }: QueueCall<ProducerDeps>): Promise<number> {
   const any = deps.kv.list({ prefix, limit: 1, keysOnly: true, ...deadline.step() });
   await any.toArray();
   return any.revision();
 }
 
-function readerAt({ deps: { kv }, prefix, deadline }: QueueCall, revision: number): KeyReader {
+function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, revision: number): KeyReader {
   return {
     async list(range, limit) {
       const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
@@ -144,7 +144,10 @@ function readerAt({ deps: { kv }, prefix, deadline }: QueueCall, revision: numbe
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
-async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall, revision: number): Promise<Found[]> {
+async function heldJobs(
+  { deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>,
+  revision: number,
+): Promise<Found[]> {
   const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
   const taken = claims.flatMap((row) => {
     const token = nameIn(row.keyText(), queueKey(prefix, 'active'));

@@ -51,6 +51,11 @@ export class Job<T = unknown> {
     this.#parts = parts;
   }
 
+  /** The value as the JSON text that was stored. Unlike `value`, it has all digits of a 64-bit id from another language. */
+  get json(): string {
+    return this.#parts.hold.row.text();
+  }
+
   /**
    * Aborts when this worker no longer holds the job, or at its `timeLimit`. If the cluster is unreachable for too long,
    * it aborts before another worker can take the job.

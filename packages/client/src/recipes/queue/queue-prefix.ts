@@ -4,15 +4,21 @@ import { type RecipeDeps, refuseCache } from '../recipe.js';
 import { storedName } from '../stored-name.js';
 import type { Deadline } from './deadline.js';
 
+/** Enough to add and count jobs. A node has this much, too, for its HTTP routes. */
+export interface ProducerDeps
+  extends Omit<RecipeDeps, 'kv' | 'leaseForJobs' | 'canClaim' | 'waitUnclaimed' | 'strictJson' | 'historyEnded'> {
+  readonly kv: Pick<RecipeDeps['kv'], 'get' | 'getMany' | 'list' | 'count' | 'set' | 'txn'>;
+}
+
 /** What the requests of one call need. */
-export interface QueueCall {
-  readonly deps: RecipeDeps;
+export interface QueueCall<Deps = RecipeDeps> {
+  readonly deps: Deps;
   readonly prefix: string;
   readonly deadline: Deadline;
 }
 
 /** Rejects with INVALID_ARGUMENT in a cache. */
-export async function queuePrefix(deps: RecipeDeps, name: string, deadline?: Deadline): Promise<string> {
+export async function queuePrefix(deps: ProducerDeps, name: string, deadline?: Deadline): Promise<string> {
   const stored = await storedName(deps, name, deadline?.step());
   // With a tag in the prefix, the name needed no answer of a server.
   if (deps.prefix.slot !== undefined) await deps.isSharded(deadline?.step() ?? {});
@@ -21,11 +27,11 @@ export async function queuePrefix(deps: RecipeDeps, name: string, deadline?: Dea
 }
 
 /** Runs `use` again if its calls show that the keyspace was created again, and the queue has another prefix there. */
-export async function withPrefix<T>(
-  deps: RecipeDeps,
+export async function withPrefix<T, Deps extends ProducerDeps>(
+  deps: Deps,
   name: string,
   deadline: Deadline,
-  use: (call: QueueCall) => Promise<T>,
+  use: (call: QueueCall<Deps>) => Promise<T>,
 ): Promise<T> {
   for (;;) {
     const prefix = await queuePrefix(deps, name, deadline);

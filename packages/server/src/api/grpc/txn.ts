@@ -21,7 +21,7 @@ import { rowResponse } from './list.js';
 import type { MethodCall } from './method-row.js';
 import { lifetimeOf, sessionOf } from './requests.js';
 
-export async function runTxn(request: TxnRequest, call: MethodCall): Promise<Init<TxnResponse>> {
+export async function runTxn(request: TxnRequest, call: Pick<MethodCall, 'execute'>): Promise<Init<TxnResponse>> {
   const converted = { txn: txnOf(request.txn), options: { session: sessionOf(request) } };
   const result = await call.execute(operations.txn, request.keyspace, converted);
   return txnResponse(result, result.revision, result.isCompacted);

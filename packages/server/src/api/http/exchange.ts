@@ -93,6 +93,8 @@ export class Exchange implements Receiver {
   metricName = 'other';
   /** Set before the handler of the route runs. */
   caller: Caller = 'anonymous';
+  /** The history that a keyspace other than `default` must have. Default: the one in the request's header. */
+  historyId: string | undefined;
   /** The code of the error that ended the response, also after its status was sent. */
   errorCode: ErrorCode | undefined;
   /** Set if the route has its own form of errors. */
@@ -149,7 +151,8 @@ export class Exchange implements Receiver {
     timeoutMs?: number,
   ): Promise<Result> {
     const { keyspace = '' } = this;
-    const historyId = keyspace === '' ? undefined : this.request.headers[historyIdHeader]?.toString();
+    const historyId =
+      keyspace === '' ? undefined : (this.historyId ?? this.request.headers[historyIdHeader]?.toString());
     const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this };
     this.#timeoutMs = timeoutMs;
     return this.#context.execute(operation, request, call);

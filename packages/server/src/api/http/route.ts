@@ -1,6 +1,7 @@
 /** A row of the table of HTTP routes: which requests it takes, who may send them, and what answers them. */
 import type { Method } from '@kvorum/grpc';
 import type { KvorumError } from '@kvorum/protocol';
+import type { Env } from '../../env/env.js';
 import type { BackupService } from '../../recovery/backup-service.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
@@ -22,6 +23,7 @@ export interface RouteDeps extends ExchangeContext {
   readonly info: NodeInfo;
   readonly cluster: ClusterService;
   readonly backups: BackupService;
+  readonly random: Env['random'];
   /** Undefined: every caller is anonymous. */
   readonly identify?: Identify | undefined;
   readonly guard: Checks;
@@ -61,7 +63,7 @@ export interface Row<Query> {
   /** The label in metrics; default: the group, or `other`. */
   readonly name?: string;
   /** The label of a family of paths, also for requests with a wrong method. */
-  readonly group?: 'lease' | 'auth' | 'cluster' | 'demo' | 'ops';
+  readonly group?: 'lease' | 'queue' | 'auth' | 'cluster' | 'demo' | 'ops';
   /** The route takes only requests with this query parameter, such as `watch`. */
   readonly selector?: string;
   /** Further paths, without placeholders. */

@@ -14,13 +14,22 @@ import { leaseRoutes } from './lease-routes.js';
 import { listRoute } from './list-route.js';
 import { opsRoutes } from './ops-routes.js';
 import { mentions } from './query.js';
+import { queueRoutes } from './queue-routes.js';
 import type { Route } from './route.js';
 import { txnRoute } from './txn-route.js';
 import { uiRoute } from './ui-route.js';
 import { watchRoutes } from './watch-route.js';
 
 /** These also exist under `/ks/{name}`. */
-const dataRoutes: readonly Route[] = [...keyRoutes, listRoute, ...watchRoutes, txnRoute, ...leaseRoutes, compactRoute];
+const dataRoutes: readonly Route[] = [
+  ...keyRoutes,
+  listRoute,
+  ...watchRoutes,
+  txnRoute,
+  ...leaseRoutes,
+  ...queueRoutes,
+  compactRoute,
+];
 
 /** In the order in which errors list them. */
 export const routes: readonly Route[] = [

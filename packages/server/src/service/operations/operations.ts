@@ -52,8 +52,11 @@ export const operations = {
   waitUnclaimed,
   hashRecords,
 
-  /** Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others. */
-  findKeyspace: defineOperation<Record<string, never>, KeyspaceView | undefined>({
+  /**
+   * Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others.
+   * With `skipsShards`, it asks no other node, and knows only `historyId`, `isSharded` and `isCache`.
+   */
+  findKeyspace: defineOperation<{ readonly skipsShards?: true }, KeyspaceView | undefined>({
     name: 'findKeyspace',
     access: 'read',
     needs: 'user',

@@ -8,6 +8,7 @@ import type { BackupService } from '../../../recovery/backup-service.js';
 import { openBackup } from '../../../recovery/open-backup.js';
 import { EMPTY_REGISTRY } from '../../../registry/registry.js';
 import { createRealEnv } from '../../../env/real-env.js';
+import { createRealRandom } from '../../../env/real-random.js';
 import { createNodeMetrics, type NodeMetrics } from '../../../env/node-metrics.js';
 import { silentLog } from '../../../env/silent-log.js';
 import type { Clock, Log } from '../../../env/env.js';
@@ -84,6 +85,7 @@ export class TestApi {
         runner,
         clock,
         log,
+        random: createRealRandom(),
         metrics,
         isDiskFull: () => this.isDiskFull,
       },
