@@ -162,6 +162,11 @@ export function readTtl(text: string): number {
   );
 }
 
+/** A script may compute a delay of zero or less, which means now. */
+export function readDelay(text: string): number {
+  return /^(?:0|-\d+)(?:ms|[smhd])?$/.test(text) ? 0 : readTtl(text);
+}
+
 /** The id of a lease. */
 export function readLease(text: string): bigint {
   const id = /^[0-9]{1,20}$/.test(text) ? BigInt(text) : 0n;

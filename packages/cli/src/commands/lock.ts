@@ -143,10 +143,10 @@ async function hold(
       });
       if (!stopped.signal.aborted) throw held.signal.reason;
     } else if (stopped.signal.aborted) exitWith(exitCodes.interrupted.code);
-    else
-      exitWith(
-        await runLockedCommand(terminal, { words, held, ttlMs: flags.ttl, waitsForAll: flags.waitForAll === true }),
-      );
+    else {
+      const options = { words, held, ttlMs: flags.ttl, waitsForAll: flags.waitForAll === true };
+      exitWith(await runLockedCommand(terminal, { ...options, variables: { KVORUM_TOKEN: String(held.token) } }));
+    }
   } catch (error) {
     if (stopped.signal.aborted && error instanceof ClientError) exitWith(exitCodes.interrupted.code);
     else throw explainFailure(error);

@@ -14,8 +14,17 @@ import { CommandError, usageError } from '../command-error.js';
 import { readInput } from '../input.js';
 import { printLine, printLines, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, inKeyspace, limitOption, numberOption, readTtl } from './client-flags.js';
+import {
+  addDataFlags,
+  type ClientFlags,
+  inKeyspace,
+  limitOption,
+  numberOption,
+  readDelay,
+  readTtl,
+} from './client-flags.js';
 import { jobLines, jobTable, type QueueSummary, queueTable, repeatingTable, showText } from './queue-text.js';
+import { workCommand } from './queue-work.js';
 
 interface QueueFlags extends ClientFlags {
   readonly prefix?: string;
@@ -30,6 +39,7 @@ const EXAMPLES = `
 Examples:
   kvorum queue list
   kvorum queue add emails '{"to":"ann@example.org"}' --delay 10m
+  kvorum queue work emails -- python3 send_email.py
   kvorum queue show emails --state dead
   kvorum queue retry emails --all`;
 
@@ -39,11 +49,11 @@ const QUEUES_AT_ONCE = 16;
 
 export function queueCommand(terminal: Terminal): Command {
   const parent = new Command('queue')
-    .summary('show job queues; add, retry and pause their jobs')
+    .summary('show job queues; add, run, retry and pause their jobs')
     .description('Manages the queues that programs use with kv.queue(NAME).')
     .addHelpText('after', EXAMPLES);
   const commands = [listCommand, showCommand, addCommand, retryCommand].map((create) => create(terminal));
-  for (const command of [...commands, ...pauseCommands(terminal)]) {
+  for (const command of [...commands, ...pauseCommands(terminal), workCommand(terminal)]) {
     command.option('--prefix <text>', 'for queues that programs use below kv.prefix(TEXT)');
     parent.addCommand(addDataFlags(terminal, command, 'time limit for each answer (default: 10s)'));
   }
@@ -244,11 +254,6 @@ async function printJobs({ stdout, stderr }: Terminal, flags: ShowFlags, queue: 
 function notFound(what: string, name: string, id: string, flags: QueueFlags): CommandError {
   const message = `the queue ${showJson(name)}${inKeyspace(flags)} has no ${what} with the id ${showJson(id)}`;
   return new CommandError('failed', message, { code: 'NOT_FOUND' });
-}
-
-/** A script may compute a delay of zero or less, which means now. */
-function readDelay(text: string): number {
-  return /^(?:0|-\d+)(?:ms|[smhd])?$/.test(text) ? 0 : readTtl(text);
 }
 
 function readJob(bytes: Uint8Array): unknown {

@@ -30,6 +30,15 @@ const MARKS_VARIABLE = 'KVORUM_LOCK_MARKS';
 const GUARD_SCRIPT = 'while read -r line; do last=$line; done; [ -z "$last" ] || kill -s KILL -- $last';
 const TASKKILL_MS_MAX = 2_000;
 
+interface StartOptions {
+  /** One of several at once: it has a session of its own also in a terminal, and pipes as stdin and stderr. */
+  readonly isBackground?: boolean | undefined;
+  readonly list?: typeof listProcesses;
+}
+
+/** The latest list of any command. Without it, the cost of their looks would grow with the square of their number. */
+let latest: { readonly all: ReturnType<typeof listProcesses> } = { all: undefined };
+
 export class CommandProcesses {
   readonly first: ChildProcess;
   readonly #list: typeof listProcesses;
@@ -41,6 +50,8 @@ export class CommandProcesses {
   /** Nothing else is in kvorum's process group, so all that appears there is part of the command. */
   readonly #isGroupPrivate: boolean;
   readonly #guard: ChildProcess | undefined;
+  /** What {@link latest} was at the last look, or at the start. */
+  #seen = latest;
   /** The command's processes at the last look. */
   #rows: readonly ProcessRow[] = [];
   /** Their process groups, except kvorum's. */
@@ -52,12 +63,14 @@ export class CommandProcesses {
   /** The other programs of kvorum's pipeline at the last look. */
   #pipeline: readonly ProcessRow[] = [];
 
-  constructor([program = '', ...args]: readonly string[], env: Terminal['env'], list = listProcesses) {
+  constructor([program = '', ...args]: readonly string[], env: Terminal['env'], options: StartOptions) {
+    const { isBackground = false, list = listProcesses } = options;
     this.#list = list;
     this.#nohupCalls = nohupCalls([program, ...args]);
     const outerMarks = env[MARKS_VARIABLE];
     // An outer `kvorum lock` would not follow this command into a new session.
-    this.#hasOwnSession = process.platform !== 'win32' && outerMarks === undefined && !usesTerminal(env);
+    this.#hasOwnSession =
+      process.platform !== 'win32' && (isBackground || (outerMarks === undefined && !usesTerminal(env)));
     const before = this.#hasOwnSession ? [] : (list() ?? []);
     this.#own = before.find(({ pid }) => pid === process.pid);
     this.#isGroupPrivate = before.filter(({ group }) => group === process.pid).length === 1;
@@ -67,7 +80,7 @@ export class CommandProcesses {
     this.#guard = startGuard();
     try {
       this.first = startProgram(program, args, {
-        stdio: ['inherit', 'inherit', 'inherit', ...marked],
+        stdio: isBackground ? ['pipe', 'inherit', 'pipe'] : ['inherit', 'inherit', 'inherit', ...marked],
         detached: this.#hasOwnSession,
         // A `nohup` before kvorum does not make services of the command's processes.
         env: {
@@ -90,9 +103,12 @@ export class CommandProcesses {
   /**
    * Finds the processes that run now, and returns their ids. Throws if they cannot be listed right now.
    * @param onService if given, lets go of each service: it and its children are no longer returned or signalled
+   * @param isRoutine a list will do that another command has taken since the last look
    */
-  look(onService?: (pid: number) => void): readonly number[] {
-    const all = this.#list();
+  look(onService?: (pid: number) => void, isRoutine = false): readonly number[] {
+    if (!isRoutine || this.#seen === latest) latest = { all: this.#list() };
+    this.#seen = latest;
+    const { all } = latest;
     if (all === undefined) this.#groups = new Set([...this.#groups].filter((group) => send(-group, 0)));
     else this.#select(all);
     this.#findServices(onService);

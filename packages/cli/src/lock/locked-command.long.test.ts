@@ -312,7 +312,9 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
       t,
       `bash -c 'set -m; ./worker other-group & wait' & setsid ./worker detached & ./worker child`,
     );
-    const processes = new CommandProcesses(['sh', '-c', `cd '${rig.cwd}'; ./job 2>/dev/null`], process.env, listFromPs);
+    const processes = new CommandProcesses(['sh', '-c', `cd '${rig.cwd}'; ./job 2>/dev/null`], process.env, {
+      list: listFromPs,
+    });
     t.after(() => processes.close());
     const pids = await Promise.all(['child', 'other-group', 'detached'].map(rig.pidOf));
     await eventually('a list of processes', () => unlessLate(() => processes.look()));

@@ -1,4 +1,8 @@
-/** Runs the command of `kvorum lock` or `kvorum elect`, and stops all of it before another holder can start. */
+/**
+ * Runs the command of `kvorum lock`, `kvorum elect` or a job of `kvorum queue work`, and stops all of it before another
+ * holder can start.
+ */
+import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import { ClientError, type Lock } from '@kvorum/client';
 import { showOnOneLine } from '../bytes-text.js';
@@ -11,10 +15,14 @@ import { isNohup } from './services.js';
 
 export interface LockedCommandOptions {
   readonly words: readonly string[];
-  readonly held: Pick<Lock, 'name' | 'token' | 'signal'>;
+  /** Added to the environment. */
+  readonly variables: Readonly<Record<string, string>>;
+  readonly held: Pick<Lock, 'name' | 'signal'>;
   readonly ttlMs: number;
   /** Also waits for the services that the command has started. */
   readonly waitsForAll: boolean;
+  /** As for {@link CommandProcesses}. */
+  readonly isBackground?: boolean;
 }
 
 /**
@@ -39,7 +47,7 @@ const losses: Readonly<Partial<Record<string, string>>> = {
 
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 /** These would suspend kvorum, so that the lock would expire. */
-const suspendSignals: readonly NodeJS.Signals[] = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'];
+export const suspendSignals: readonly NodeJS.Signals[] = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'];
 /**
  * With those above, all that would end or suspend kvorum. Node.js ignores SIGPIPE and SIGXFSZ, and cannot handle
  * real-time signals or faults such as SIGSEGV: after those, the guard of {@link CommandProcesses} kills the command.
@@ -51,24 +59,21 @@ const otherSignals: readonly NodeJS.Signals[] = [
 
 /** Resolves when each process has ended or was let go, with the exit code of the first one as a shell gives it. */
 export async function runLockedCommand(terminal: Terminal, options: LockedCommandOptions): Promise<number> {
-  const { signal } = options.held;
-  signal.throwIfAborted();
+  options.held.signal.throwIfAborted();
   let command: LockedCommand | undefined;
-  const onLost = (): void => command?.onLost();
   const more = ['SIGQUIT' as const, ...suspendSignals, ...otherSignals].filter((name) => name in constants.signals);
   // Listens first, so that there is no moment in which a signal ends kvorum alone.
   const stopListening = terminal.control.onSignal((name) => command?.onSignal(name), more);
-  signal.addEventListener('abort', onLost);
   try {
     command = new LockedCommand(terminal, options);
     return await command.ended();
   } finally {
-    signal.removeEventListener('abort', onLost);
     stopListening();
   }
 }
 
-class LockedCommand {
+/** The constructor and `ended` throw a CommandError if the program cannot start. */
+export class LockedCommand {
   readonly #options: LockedCommandOptions;
   readonly #report: (text: string) => void;
   readonly #program: string;
@@ -86,23 +91,30 @@ class LockedCommand {
   #resumeTimer: NodeJS.Timeout | undefined;
 
   constructor({ env, control }: Terminal, options: LockedCommandOptions) {
-    const { words, held } = options;
+    const { words, variables, held, isBackground } = options;
     this.#options = options;
     this.#report = (text) => control.printNotice(`kvorum: ${text}`);
     this.#program = words[0] ?? '';
     this.#name = showOnOneLine(Buffer.from(held.name));
     try {
-      this.#processes = new CommandProcesses(words, { ...env, KVORUM_TOKEN: String(held.token) });
+      this.#processes = new CommandProcesses(words, { ...env, ...variables }, { isBackground });
     } catch (cause) {
       throw this.#cannotRun(cause);
     }
     this.#processes.first.once('error', (cause) => this.#end.resolve(this.#cannotRun(cause)));
     this.#processes.first.once('exit', (code, signal) => this.#onFirstExit(code, signal));
-    this.#lookAfter(LOOK_MS_MIN);
+    held.signal.addEventListener('abort', this.#onLost);
+    // In a session of its own, a process stays recognizable without its parent.
+    this.#lookAfter(isBackground === true ? LOOK_MS_MAX : LOOK_MS_MIN);
+  }
+
+  get first(): ChildProcess {
+    return this.#processes.first;
   }
 
   async ended(): Promise<number> {
     const end = await this.#end.promise;
+    this.#options.held.signal.removeEventListener('abort', this.#onLost);
     clearTimeout(this.#lookTimer);
     clearTimeout(this.#resumeTimer);
     this.#processes.close();
@@ -123,22 +135,22 @@ class LockedCommand {
     if (!this.#isStopping) return;
     // A stopped process handles no signal.
     this.#processes.resume();
-    if (this.#code !== undefined) this.#terminate(LEFT_BEHIND_GRACE_MS);
+    if (this.#code !== undefined) this.terminate();
   }
 
-  onLost(): void {
+  readonly #onLost = (): void => {
     const { held, ttlMs } = this.#options;
     const loss = held.signal.reason instanceof ClientError ? losses[held.signal.reason.code] : undefined;
     this.#report(`${this.#name} ${loss ?? 'is about to expire'}: stopping ${this.#program}`);
     // The first process has succeeded, but the work that it left running is cut short.
     if (this.#code === exitCodes.ok.code) this.#code = exitCodes.failed.code;
     this.#hasSentTerm = false;
-    this.#terminate(loss === undefined ? ttlMs * LOST_GRACE_PART : 0);
-  }
+    this.terminate(loss === undefined ? ttlMs * LOST_GRACE_PART : 0);
+  };
 
   #onFirstExit(code: number | null, signal: NodeJS.Signals | null): void {
     this.#code = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
-    if (this.#isStopping || signal !== null) this.#terminate(LEFT_BEHIND_GRACE_MS);
+    if (this.#isStopping || signal !== null) this.terminate();
     this.#check(0);
   }
 
@@ -153,7 +165,8 @@ class LockedCommand {
     }, RESUME_MS);
   }
 
-  #terminate(graceMs: number): void {
+  /** Sends SIGTERM, and SIGKILL to what is left after `graceMs`. */
+  terminate(graceMs = LEFT_BEHIND_GRACE_MS): void {
     this.#killAtMs = Math.min(this.#killAtMs, performance.now() + graceMs);
     if (!this.#hasSentTerm) {
       this.#hasSentTerm = true;
@@ -173,7 +186,7 @@ class LockedCommand {
 
   /** Also runs while the first process does, because a process is easier to recognize while its parent lives. */
   #check(lastDelayMs: number): void {
-    const pids = this.#look();
+    const pids = this.#look(this.#code === undefined && !this.#hasSentTerm);
     if (performance.now() >= this.#killAtMs) this.#processes.signal('SIGKILL');
     // A list of processes is not taken at one instant, so an empty one is confirmed.
     if (this.#code !== undefined && pids?.length === 0 && this.#look()?.length === 0) {
@@ -191,7 +204,7 @@ class LockedCommand {
   }
 
   /** Undefined if it is unknown which processes run. */
-  #look(): readonly number[] | undefined {
+  #look(isRoutine = false): readonly number[] | undefined {
     // Under `nohup`, every process of the command looks like a service.
     const waitsForAll = this.#options.waitsForAll || isNohup(this.#program);
     const hasEndedByItself = this.#code !== undefined && !this.#isStopping && !this.#hasSentTerm;
@@ -200,7 +213,7 @@ class LockedCommand {
         `process ${pid} was started with nohup, and runs on without the lock ${this.#name}; to wait for it: --wait-for-all`,
       );
     try {
-      return this.#processes.look(hasEndedByItself && !waitsForAll ? onService : undefined);
+      return this.#processes.look(hasEndedByItself && !waitsForAll ? onService : undefined, isRoutine);
     } catch (error) {
       this.#reportOnce('list', `cannot list the processes of ${this.#program}, trying again: ${wordsOf(error)}`);
       return undefined;

@@ -1,0 +1,65 @@
+/** `kvorum queue work`: runs a program for each job. */
+import { integer } from '@kvorum/server/options/option-kinds.js';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { usageError } from '../command-error.js';
+import type { WorkFlags } from '../queue-worker.js';
+import type { Terminal } from '../terminal.js';
+import { limitOption, numberOption, readDelay, readTtl, sameKeyspace } from './client-flags.js';
+import { wordsAfterDashes } from './run-on-change.js';
+
+/** Each running job has two processes and three file descriptors. */
+const CONCURRENCY_MAX = 1_000;
+const TIME_MS_MIN = 100;
+/** Timers of Node.js end at once above 24 days. */
+const TIME_MS_MAX = 24 * 86_400_000;
+
+const EXAMPLES = `
+Examples:
+  kvorum queue work emails -- python3 send_email.py
+  kvorum queue work videos --concurrency 4 --time-limit 1h -- ./convert
+
+The command gets the job's JSON on stdin, as it was added, and the variables
+KVORUM_QUEUE, KVORUM_JOB_ID and KVORUM_JOB_ATTEMPT. No shell runs it. With exit
+code 0 the job is done. Otherwise the attempt fails, and the end of stderr is
+the reason. If the command cannot start, the job keeps its attempt, and kvorum
+exits with code 2.
+
+The job is held until all processes of the command have ended. If it is lost,
+they are stopped as in kvorum lock.
+
+After Ctrl-C or SIGTERM, running jobs finish. A second signal sends them SIGTERM,
+and SIGKILL 10 s later or at a third; those jobs keep their attempts.`;
+
+export function workCommand(terminal: Terminal): Command {
+  return new Command('work')
+    .summary('run a program for each job')
+    .argument('<name>', 'name of the queue')
+    .argument('[command...]', 'after --: the command to run')
+    .addOption(
+      numberOption('--concurrency <n>', 'jobs at the same time (default: 1)', integer(1, CONCURRENCY_MAX, 'count')),
+    )
+    .addOption(limitOption('--attempts <n>', 'attempts until a job is a dead letter (default: 5)'))
+    .option('--backoff <duration>', 'delay after a failed attempt (default: 1s, doubling up to 5m)', readDelay)
+    .option('--time-limit <duration>', 'stop an attempt after this time, and fail it (default: no limit)', readTime)
+    .addOption(
+      new Option('--ttl <duration>', 'if this machine dies, other workers get its jobs after this time')
+        .argParser(readTime)
+        .default(30_000, '30s'),
+    )
+    .addHelpText('after', EXAMPLES)
+    .action(async (name: string, given: readonly string[], flags: WorkFlags, self: Command) => {
+      const words = wordsAfterDashes(self);
+      if (words.length === 0 || words.length !== given.length) {
+        const form = `${sameKeyspace('queue work', flags)} NAME -- COMMAND`;
+        throw usageError(`give the name of the queue, then "--" and the command: ${form}`);
+      }
+      const { runWorker } = await import('../queue-worker.js');
+      await runWorker(terminal, name, words, flags);
+    });
+}
+
+function readTime(text: string): number {
+  const ms = readTtl(text);
+  if (ms >= TIME_MS_MIN && ms <= TIME_MS_MAX) return ms;
+  throw new InvalidArgumentError('Allowed: a time from 100ms to 24d.');
+}

@@ -1,0 +1,227 @@
+/**
+ * The worker of `kvorum queue work`. Each job's program is in a session of its own, so Ctrl-C reaches only the worker.
+ * The worker never blocks on its output: it could neither keep its jobs nor stop their programs then.
+ */
+import { write } from 'node:fs';
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { Job } from '@kvorum/client';
+import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { explainFailure } from './client/client-failure.js';
+import { openClient } from './client/connection.js';
+import { CommandError, wordsOf } from './command-error.js';
+import type { ClientFlags } from './commands/client-flags.js';
+import { showText } from './commands/queue-text.js';
+import { createDeferred } from './deferred.js';
+import { LockedCommand, suspendSignals } from './lock/locked-command.js';
+import { codeOf } from './lock/process-table.js';
+import type { Terminal } from './terminal.js';
+
+export interface WorkFlags extends ClientFlags {
+  readonly prefix?: string;
+  readonly concurrency?: number;
+  readonly attempts?: number;
+  readonly backoff?: number;
+  readonly timeLimit?: number;
+  readonly ttl: number;
+}
+
+/** How much of the end of a program's stderr is kept for its job. */
+const TAIL_BYTES = 2_000;
+/** How long stderr may stay open after the program. A process that has detached keeps it for ever. */
+const LAST_OUTPUT_MS = 500;
+const FULL_PIPE_MS = 20;
+/** A program such as npx passes on the Ctrl-C that the worker has got from the terminal, too. */
+const SAME_SIGNAL_MS = 200;
+/** After a second signal, the time for giving jobs back. */
+const GIVE_BACK_MS = 3_000;
+/** The exit codes after SIGINT and SIGTERM, and after Ctrl-C on Windows. */
+const stoppedCodes: ReadonlySet<number> = new Set([130, 143, 0xc000013a]);
+
+/** Resolves after a signal, when the running jobs have ended. */
+export async function runWorker(
+  terminal: Terminal,
+  name: string,
+  words: readonly string[],
+  flags: WorkFlags,
+): Promise<void> {
+  const { prefix = '', concurrency, attempts, backoff, ttl } = flags;
+  const client = await openClient(terminal, flags, {});
+  const worker = new Worker(terminal, name, words, flags);
+  const stopListening = terminal.control.onSignal((signal) => worker.onSignal(signal), suspendSignals);
+  try {
+    const queue = client.prefix(prefix).queue(name, { attempts, backoff, timeout: ttl });
+    const working = queue.work((job) => worker.run(job), {
+      concurrency,
+      signal: worker.signal,
+      onError: (error, job) => worker.report(error, job),
+    });
+    await Promise.race([working, worker.interrupted]);
+  } catch (error) {
+    throw explainFailure(error);
+  } finally {
+    stopListening();
+    await client.close();
+    await worker.printed;
+  }
+  if (worker.failure !== undefined) throw worker.failure;
+}
+
+class Worker {
+  /** What the command ends with. */
+  failure: CommandError | undefined;
+  /** Resolves when all output so far is written. */
+  printed = Promise.resolve();
+  readonly #terminal: Terminal;
+  readonly #name: string;
+  readonly #words: readonly string[];
+  readonly #flags: WorkFlags;
+  readonly #stop = new AbortController();
+  readonly #interrupted = createDeferred<void>();
+  /** Each with the end of its processes. */
+  readonly #running = new Map<LockedCommand, Promise<number>>();
+  #signals = 0;
+  #signalAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(terminal: Terminal, name: string, words: readonly string[], flags: WorkFlags) {
+    const printNotice = (line: string): void => void this.#print(Buffer.from(`${line}\n`));
+    this.#terminal = { ...terminal, control: { ...terminal.control, printNotice } };
+    this.#name = name;
+    this.#words = words;
+    this.#flags = flags;
+  }
+
+  /** Aborts when no more jobs are to be taken. A job that rejects with its reason keeps its attempt. */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** Resolves some time after a second signal has ended all programs, also if no node answers. */
+  get interrupted(): Promise<void> {
+    return this.#interrupted.promise;
+  }
+
+  onSignal(signal: NodeJS.Signals): void {
+    if (signal === 'SIGTSTP') this.#say('a worker cannot be suspended, because it would lose its jobs; use Ctrl-C');
+    if (suspendSignals.includes(signal) || performance.now() - this.#signalAtMs < SAME_SIGNAL_MS) return;
+    this.#signalAtMs = performance.now();
+    this.#signals += 1;
+    this.#stop.abort();
+    const { size } = this.#running;
+    if (this.#signals === 1) {
+      const jobs = size === 1 ? '1 running job' : `${size} running jobs`;
+      if (size > 0) this.#say(`waiting for ${jobs}; to stop now, press Ctrl-C or send SIGTERM again`);
+      return;
+    }
+    this.failure ??= new CommandError('interrupted', 'stopped by a second signal; unfinished jobs will run again');
+    for (const command of this.#running.keys()) command.terminate(this.#signals === 2 ? undefined : 0);
+    void Promise.allSettled(this.#running.values())
+      .then(() => sleep(GIVE_BACK_MS, undefined, { ref: false }))
+      .then(() => this.#interrupted.resolve());
+  }
+
+  async run(job: Job): Promise<void> {
+    this.signal.throwIfAborted();
+    job.signal.throwIfAborted();
+    const { code, how, stderr, isOverdue } = await this.#runProgram(job).catch((error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+      this.failure ??= error;
+      this.#stop.abort();
+      throw this.signal.reason;
+    });
+    // A program that was told to stop may exit with 0 before its work is done.
+    if (job.signal.aborted) throw programError('the worker has lost the job', '');
+    if (isOverdue)
+      throw programError(`stopped at the time limit of ${showQuantity(this.#flags.timeLimit ?? 0, 'ms')}`, stderr);
+    // systemd signals all processes of a service at once.
+    if (how === undefined || (this.signal.aborted && stoppedCodes.has(code))) throw this.signal.reason;
+    if (code !== 0) throw programError(how, stderr);
+  }
+
+  report(error: unknown, job: Job | undefined): void {
+    const what =
+      job === undefined
+        ? 'cannot take a job, trying again'
+        : `job ${showText(job.id)} failed in attempt ${job.attempt}`;
+    this.#say(`${what}: ${showText(wordsOf(error))}`);
+  }
+
+  /** `how` is undefined if a second signal has stopped the program. */
+  async #runProgram(job: Job) {
+    const { ttl, timeLimit } = this.#flags;
+    // An id can have a null character, which no variable can.
+    const id = showText(job.id);
+    const command = new LockedCommand(this.#terminal, {
+      words: this.#words,
+      variables: { KVORUM_QUEUE: this.#name, KVORUM_JOB_ID: id, KVORUM_JOB_ATTEMPT: String(job.attempt) },
+      held: { name: `job ${id}`, signal: job.signal },
+      ttlMs: ttl,
+      waitsForAll: true,
+      isBackground: true,
+    });
+    const { first } = command;
+    // The program need not read its input.
+    first.stdin?.on('error', () => undefined).end(job.json);
+    const tail = { bytes: Buffer.alloc(0) };
+    const copied = this.#copy(first.stderr, tail);
+    let isOverdue = false;
+    const onOverdue = (): void => {
+      isOverdue = true;
+      command.terminate();
+    };
+    const timer = timeLimit === undefined ? undefined : setTimeout(onOverdue, timeLimit);
+    const ended = command.ended();
+    this.#running.set(command, ended);
+    const code = await ended.finally(() => {
+      clearTimeout(timer);
+      this.#running.delete(command);
+    });
+    const how = first.signalCode === null ? `exit code ${code}` : `killed by ${first.signalCode}`;
+    const isStopped = this.#signals > 1;
+    await Promise.race([copied, sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
+    await this.printed;
+    return { code, how: isStopped ? undefined : how, stderr: tail.bytes.toString('utf8'), isOverdue };
+  }
+
+  async #copy(stderr: Readable | null, tail: { bytes: Buffer }): Promise<void> {
+    try {
+      for await (const chunk of stderr ?? []) {
+        tail.bytes = Buffer.concat([tail.bytes, chunk]).subarray(-TAIL_BYTES);
+        await this.#print(chunk);
+      }
+    } catch (error) {
+      this.#say(`cannot read the stderr of ${this.#words[0]}: ${wordsOf(error)}`);
+    }
+  }
+
+  #say(text: string): void {
+    this.#terminal.control.printNotice(`kvorum: ${text}`);
+  }
+
+  #print(bytes: Buffer): Promise<void> {
+    this.printed = this.printed.then(() => writeToStderr(bytes));
+    return this.printed;
+  }
+}
+
+/** Most languages print the cause of a crash last. In place of the worker's own stack, the job gets more of stderr. */
+function programError(how: string, stderr: string): Error {
+  const text = stderr.trim();
+  const lastLine = text.slice(text.search(/[^\r\n]*$/)).trim();
+  return Object.assign(new Error(lastLine === '' ? how : `${how}: ${lastLine}`), {
+    stack: text === '' ? undefined : text,
+  });
+}
+
+/** Another thread writes it. The worker can continue without stderr. */
+async function writeToStderr(bytes: Buffer): Promise<void> {
+  for (let at = 0; at < bytes.length; ) {
+    try {
+      at += (await promisify(write)(process.stderr.fd, bytes, at)).bytesWritten;
+    } catch (error) {
+      if (codeOf(error) !== 'EAGAIN') return;
+      await sleep(FULL_PIPE_MS);
+    }
+  }
+}
