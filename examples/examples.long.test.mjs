@@ -115,5 +115,6 @@ test('every example is tested, and is in README.md', async () => {
     assert.ok(readme.includes(`(${name}`), `${name} is not in README.md`);
   }
   const { code, output } = await run(process.execPath, [join(folder, '..', 'scripts', 'example.mjs'), 'nothing']);
-  assert.deepEqual([code, output.trim().split(/\s+/).slice(-names.length)], [2, names.map(({ name }) => name)]);
+  const inJavaScript = names.map(({ name }) => name).filter((name) => !['go', 'python'].includes(name));
+  assert.deepEqual([code, output.trim().split(/\s+/).slice(-inJavaScript.length)], [2, inJavaScript]);
 });

@@ -1,14 +1,12 @@
 // `npm run example NAME [-- ARGUMENT…]`: installs and builds what is missing, then runs examples/NAME/main.mjs.
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { preparePackage } from './lib/prepare.mjs';
 import { root } from './lib/root.mjs';
 
 const folder = join(root, 'examples');
-const names = readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
-  entry.isDirectory() ? [entry.name] : [],
-);
+const names = readdirSync(folder).filter((entry) => existsSync(join(folder, entry, 'main.mjs')));
 const [name, ...args] = process.argv.slice(2);
 if (names.includes(name)) {
   await preparePackage();

@@ -120,6 +120,15 @@ export const parts = {
       ...inServer('api/etcd/ service/ membership/gossip transport/gossip/'),
     ],
   },
+  languages: {
+    needs: ['curl', 'python3', 'protobuf-compiler', 'go-example'],
+    tests: ['examples/languages.'],
+    after: [
+      ...within('examples', 'python/ go/'),
+      ...inPackages('protocol/proto/ cli/src/queue-worker. cli/src/commands/queue-work.'),
+      ...inServer('api/http/queue-routes.'),
+    ],
+  },
   dashboard: {
     needs: ['chromium', 'curl'],
     tests: ['test/dashboard/'],

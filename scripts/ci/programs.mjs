@@ -29,6 +29,8 @@ const debian = {
   procps: 'command -v ps',
   prometheus: 'command -v promtool',
   'prometheus-alertmanager': 'command -v prometheus-alertmanager',
+  'protobuf-compiler': 'command -v protoc',
+  python3: 'command -v python3',
   'python3-grpcio': '/usr/bin/python3 -c "import grpc"',
   'python3-pip': 'python3 -m pip --version',
   'qemu-user': 'command -v qemu-aarch64',
@@ -52,6 +54,8 @@ const others = {
   'etcd-mutex': () => fillGoCache('etcd-mutex'),
   'etcd-raft': () => fillGoCache('etcd-raft'),
   'memberlist-peer': () => fillGoCache('memberlist-peer'),
+  // Its own code needs the files that its test generates.
+  'go-example': () => runInstaller('go', '-C', join('examples', 'go'), 'build', 'tool', 'google.golang.org/grpc'),
   async etcd() {
     // This import needs the build.
     const { prepareEtcd } = await import('../../test/oracles/etcd/server.mjs');

@@ -1,0 +1,92 @@
+// Runs the commands in the READMEs of the examples in other languages, and compiles all .proto files for Go.
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startNode } from 'kvorum';
+import { eventually } from '../packages/cli/dist/testing/demo-process.js';
+import { root } from '../scripts/lib/root.mjs';
+import { mustRun } from '../scripts/lib/run.mjs';
+
+const PROTOS = join('packages', 'protocol', 'proto');
+const skipWithout = (...programs) => {
+  const missing = programs.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0);
+  return missing.length > 0 && `needs ${missing.join(', ')}`;
+};
+
+/** A copy of an example, with the .proto files where its README expects them. */
+function copyOf(t, name) {
+  const folder = mkdtempSync(join(tmpdir(), 'kvorum-example-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  for (const path of [join('examples', name), PROTOS])
+    cpSync(join(root, path), join(folder, path), { recursive: true });
+  return join(folder, 'examples', name);
+}
+
+/** Runs the README's commands, the last of which is a worker, until `isDone`. Resolves with their stdout. */
+async function play(t, name, isDone) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const cwd = copyOf(t, name);
+  const lines = /```sh\n(.*?)```/s
+    .exec(readFileSync(join(cwd, 'README.md'), 'utf8'))[1]
+    .replaceAll('localhost:2379', node.clientAddress);
+  const [before, worker] = lines.split('npx kvorum');
+  const options = { cwd, env: { ...process.env, KVORUM_ENDPOINTS: node.clientAddress, CGO_ENABLED: '0' } };
+  let output = await mustRun('sh', ['-ec', before], options);
+  const args = [join(root, 'lib', 'bin.js'), ...worker.trim().split(' ')];
+  const child = spawn(process.execPath, args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
+  t.after(() => child.kill('SIGKILL'));
+  const closed = once(child, 'close');
+  child.stdout.on('data', (chunk) => (output += chunk));
+  await eventually(
+    () => `the jobs; output: ${output}`,
+    () => isDone(node),
+  );
+  child.kill('SIGINT');
+  assert.deepEqual(await closed, [0, null]);
+  return { node, output };
+}
+
+test('python: a job keeps its 64-bit number, and an exception is the reason of a dead letter', {
+  skip: skipWithout('python3'),
+}, async (t) => {
+  const { node, output } = await play(t, 'python', async (kv) => (await kv.queue('emails').counts()).dead === 1);
+  assert.deepEqual(output.split('\n'), [
+    'added order-9007199254740993',
+    'already there: order-9007199254740993',
+    'added order-8',
+    'sent order 9007199254740993 to ann@example.org in attempt 1',
+    '',
+  ]);
+  const { error } = await node.queue('emails').get('order-8');
+  assert.equal(error, 'exit code 1: ValueError: nobody is no e-mail address');
+});
+
+test('go: the generated client stores the result of a job', {
+  skip: skipWithout('go', 'protoc', 'curl'),
+}, async (t) => {
+  const { output } = await play(t, 'go', (kv) => kv.get('invoices/9007199254740993'));
+  assert.match(output, /"added":true\}\ninvoices\/9007199254740993: 1250 cents\n$/);
+});
+
+test('go: every .proto file generates code that compiles', { skip: skipWithout('go', 'protoc') }, async (t) => {
+  const cwd = copyOf(t, 'go');
+  const options = { cwd, env: { ...process.env, CGO_ENABLED: '0' } };
+  const plugins = [];
+  for (const name of ['protoc-gen-go', 'protoc-gen-go-grpc']) {
+    const path = (await mustRun('go', ['tool', '-n', name], options)).trim().split('\n').at(-1);
+    plugins.push(`--plugin=${name}=${path}`);
+  }
+  const files = readdirSync(join(root, PROTOS), { recursive: true }).filter((path) => path.endsWith('.proto'));
+  await mustRun('protoc', ['-I', join(root, PROTOS), ...plugins, '--go_out=.', '--go-grpc_out=.', ...files], options);
+  await mustRun('go', ['build', './kvorum/...'], options);
+  // The packages of etcd import each other by etcd's own paths.
+  const etcd = join(cwd, 'go.etcd.io');
+  cpSync(join(cwd, 'go.sum'), join(etcd, 'go.sum'));
+  writeFileSync(join(etcd, 'go.mod'), readFileSync(join(cwd, 'go.mod'), 'utf8').replace('invoice', 'go.etcd.io'));
+  await mustRun('go', ['build', './...'], { ...options, cwd: etcd });
+});
