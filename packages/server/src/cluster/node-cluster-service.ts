@@ -102,7 +102,15 @@ export class NodeClusterService implements ClusterService {
     const placed = { keyspaces: this.keyspaces.describeAll(registry, reports), isRebalancePaused: isPaused };
     const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
     const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
-    const suggestions = [...suggestSettings(registry.cluster), ...suggestVoters(registry), ...(isWarned ? [] : resume)];
+    const ofNodes = [...answers].flatMap(([nodeId, answer]) =>
+      'stats' in answer ? (answer.stats.suggestions ?? []).map((text) => `node ${nodeId}: ${text}`) : [],
+    );
+    const suggestions = [
+      ...suggestSettings(registry.cluster),
+      ...suggestVoters(registry),
+      ...(isWarned ? [] : resume),
+      ...ofNodes,
+    ];
     const shards = {
       votes: this.keyspaces.votes(registry, reports).serving,
       areRightsOn: this.#parts.self.areRightsOn(),

@@ -61,6 +61,8 @@ export interface Disk {
   remove(path: string): Promise<void>;
   syncDir(path: string): Promise<void>;
   space(path: string): Promise<DiskSpace>;
+  /** Equal for paths on one file system. Missing if this disk cannot tell. */
+  deviceOf?(path: string): Promise<bigint>;
   /**
    * Takes an exclusive lock that the system releases when the process ends, in whatever way. Undefined if it is held,
    * by another process or by this one. Names in its directory that start with `path` belong to the lock.

@@ -38,6 +38,7 @@ export function createRealDisk(): Disk {
     remove: (path) => onDisk('remove', path, () => fs.rm(path, { recursive: true, force: true })),
     syncDir: (path) => onDisk('syncDir', path, () => syncDir(path)),
     space: (path) => onDisk('space', path, () => diskSpace(path)),
+    deviceOf: (path) => onDisk('space', path, async () => (await fs.stat(path, { bigint: true })).dev),
     lock: (path) => onDisk('lock', path, () => takeLock(path)),
     openLogWriter: openRealLogWriter,
   };

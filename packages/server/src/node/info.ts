@@ -159,6 +159,7 @@ export class RunningNodeInfo implements NodeInfo {
       shortage: this.#deps.storage.nodeLog.isNoSpace || options.storage === 'memory' ? undefined : budget.shortage,
       dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
       ...warningFields(this.#warnings('health', members)),
+      suggestions: this.#deps.backupSchedule?.suggestions(),
       ...(withReplicas ? this.#replicaReports() : {}),
     };
   }

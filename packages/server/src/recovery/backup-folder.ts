@@ -14,6 +14,8 @@ import { SNAPSHOT_CHUNK_BYTES_MAX } from '../storage/snapshots/snapshot-format.j
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 
 const UNFINISHED = '.part';
+/** One letter would be a drive of Windows. */
+const URL_START = /^[a-z][a-z\d+.-]+:\/\//i;
 /** One sync of a whole large file would keep the disk from the log for too long. */
 const SYNC_BYTES = 16 * 1024 * 1024;
 
@@ -61,6 +63,17 @@ export class BackupFolder {
       else await disk.remove(path);
     }
     return saved.sort((a, b) => b.number - a.number);
+  }
+
+  /** Why the backups here would not help as much as they seem to. Call it after {@link BackupFolder.scan}. */
+  async doubt(): Promise<string | undefined> {
+    const { disk, options } = this.#deps;
+    if (URL_START.test(this.#path))
+      return 'backupDir looks like a URL, but is used as the name of a local folder; give the path of another disk or a mounted share';
+    if (options.storage === 'memory' || disk.deviceOf === undefined) return undefined;
+    return (await disk.deviceOf(this.#path)) === (await disk.deviceOf(options.dataDir))
+      ? 'the backups are on the same disk as the data, and would be lost with it; mount another disk or a share at backupDir, or copy them elsewhere'
+      : undefined;
   }
 
   /** Durable when it resolves. */

@@ -40,7 +40,7 @@ class Rig extends ManualClock {
       () => new Promise(() => undefined),
     );
     const deps = { ...env, options, space, open, nodeId: 1, incarnation, isReady: () => this.isReady };
-    const schedule = new BackupSchedule(deps, 'saved');
+    const schedule = new BackupSchedule(deps, options.backupDir ?? 'saved');
     schedule.start();
     await new Promise(setImmediate);
     return schedule;
@@ -219,4 +219,22 @@ test('a lower backupKeep makes room for the next backup', async () => {
   await schedule.close();
   await rig.start({ backupKeep: 2 });
   assert.equal(await rig.after(1), '3 4');
+});
+
+test('a folder on the disk of the data, or one that looks like a URL, gives a suggestion and no warning', async () => {
+  const cases = [
+    ['saved', 'disk', 1n, /^the backups are on the same disk as the data/],
+    ['saved', 'disk', 2n, /^$/],
+    ['saved', 'memory', 1n, /^$/],
+    ['gs://bucket', 'disk', 2n, /^backupDir looks like a URL/],
+    ['C://saved', 'disk', 2n, /^$/],
+  ] as const;
+  for (const [folder, storage, device, expected] of cases) {
+    const rig = new Rig();
+    Object.assign(rig.disk, { deviceOf: async (path: string) => (path === folder ? device : 1n) });
+    const schedule = await rig.start({ backupDir: folder, storage });
+    assert.match(schedule.suggestions().join(), expected, folder);
+    assert.deepEqual(schedule.warnings(), []);
+    await schedule.close();
+  }
 });

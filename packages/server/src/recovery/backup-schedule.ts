@@ -39,6 +39,7 @@ export class BackupSchedule {
   #problem: string | undefined;
   /** Why old files are left. */
   #deleteProblem: string | undefined;
+  #doubt: string | undefined;
   #retryMs = RETRY_MS_MIN;
   #timer: Timer | undefined;
   #backup: Backup | undefined;
@@ -78,6 +79,11 @@ export class BackupSchedule {
     return warn('BACKUP_OVERDUE', `the scheduled backup is overdue (${last}): ${this.#problem ?? waiting}`);
   }
 
+  /** What may be a mistake, or intended. Without paths, too. */
+  suggestions(): readonly string[] {
+    return this.#doubt === undefined ? [] : [this.#doubt];
+  }
+
   #isOverdue(): boolean {
     const { clock, options } = this.#deps;
     const lateMsMax = Math.min(Math.max(options.backupEvery, LATE_MS_MIN), LATE_MS_MAX);
@@ -97,6 +103,7 @@ export class BackupSchedule {
     const { clock, isReady } = this.#deps;
     const saved = await this.#folder.scan();
     this.#follow(saved[0]);
+    this.#doubt = await this.#folder.doubt();
     if (clock.nowMs() >= this.#dueMs) {
       if (!isReady()) return RETRY_MS_MIN;
       await this.#save(saved);

@@ -24,7 +24,8 @@ import { resolveOptions } from '../options/resolve-options.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import { encodeBackupDetails } from '../storage/snapshots/backup-details.js';
 import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
-import { asUnusable, requireEmptyDirectory } from '../storage/directory/data-directory.js';
+import { asUnusable } from '../storage/directory/data-directory.js';
+import { requireRestorable } from '../storage/directory/restore-leftovers.js';
 import { FlushGate } from '../storage/stores/flush-gate.js';
 import type { ClockReading } from '../storage/directory/clock-reading.js';
 import { createRestoredDirectory, type RestoredContent } from '../storage/directory/founding-directory.js';
@@ -123,7 +124,7 @@ export async function restoreFrom(
   checkBump(bumpRevision);
   const { env, storeKind } = completeDeps(deps);
   try {
-    await requireEmptyDirectory(env.disk, dataDir);
+    await requireRestorable(env.disk, dataDir);
     const estimate = new MemoryEstimate();
     const source = await verify(bumpRevision, estimate.add);
     let content: BackupContent | undefined;

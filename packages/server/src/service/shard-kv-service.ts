@@ -15,6 +15,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Random } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { definite, type Failure } from '../shard/outcome.js';
+import type { ShardBackup } from '../shard/snapshots/backup-source.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { StoredSettings } from '../storage/snapshots/backup-details.js';
 import { HeldRevisions } from './held-revisions.js';
@@ -78,6 +79,7 @@ export class ShardKvService {
   readonly pool = new BytePool();
   readonly #options: ServiceOptions;
   #runningBackups = 0;
+  #lastBackup: Pick<ShardBackup, 'isStalled' | 'close'> | undefined;
 
   constructor(deps: WatchHubDeps & { readonly shard: ShardAccess; readonly random: Random }, options: ServiceOptions) {
     const { shard, clock } = deps;
@@ -120,18 +122,21 @@ export class ShardKvService {
   }
 
   async openBackup(isLinearizable: boolean, timeoutMs: number | undefined): Promise<Backup> {
+    if (this.#lastBackup?.isStalled() === true) this.#lastBackup.close();
     if (this.#runningBackups >= BACKUPS_MAX) {
       throw new KvorumError('TOO_MANY_REQUESTS', 'this node is already making a backup; try again when it is done');
     }
     this.#runningBackups += 1;
     const ended = (): void => {
       this.#runningBackups -= 1;
+      this.#lastBackup = undefined;
     };
     try {
       if (isLinearizable) await this.reader.barrier(timeoutMs);
       const settings = (await this.#options.settings?.(isLinearizable)) ?? {};
       const opened = await this.shard.openBackup({ settings, rights: this.#options.rights?.() }, ended);
       if (typeof opened === 'string') throw failureError(definite(opened), false);
+      this.#lastBackup = opened;
       const { revision, storeBytes, chunks, close } = opened;
       return { revision, bytesEstimate: storeBytes, chunks, close };
     } catch (error) {

@@ -270,6 +270,8 @@ const stats = {
   warnings: list(text, 'skip'),
   /** The same with codes; undefined if the node has an older version. */
   problems: orElse(list(object({ code: text, message: text, openMessage: optional(text) }), 'skip'), undefined),
+  /** Possible improvements that only the node itself can know. */
+  suggestions: optional(list(text, 'skip')),
   /** Undefined without `withReplicas`, or if the node has an older version. */
   replicas: orElse(list(object(replica)), undefined),
   /** The same for the system shard, which older versions would refuse in that list. */

@@ -15,6 +15,9 @@ import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 
+/** A backup whose reader has taken no chunk for this long makes room for another one. */
+export const BACKUP_STALL_MS = 60_000;
+
 /** A backup that can be read. */
 export interface ShardBackup {
   /** The backup's revision; all history that is not compacted is included. */
@@ -23,6 +26,8 @@ export interface ShardBackup {
   readonly storeBytes: number;
   /** Can be read once. Throws if that takes too long, or the shard stops. */
   readonly chunks: AsyncIterable<Uint8Array>;
+  /** Whether nobody has read it for {@link BACKUP_STALL_MS}. */
+  readonly isStalled: () => boolean;
   /** Releases everything; call it if the stream is not read to its end. Idempotent. */
   readonly close: () => void;
 }
@@ -72,10 +77,12 @@ export class BackupSource {
     const details = { wallClockMs: Math.max(0, Math.floor(clock.wallMs() - ageMs)), settings };
     const sendMsMax = snapshotSendMsMax(storeBytes);
     const close = this.#hold(source, sendMsMax, onEnded);
+    const progress = { readMs: clock.nowMs() };
     return {
       revision: meta.currentRevision,
       storeBytes,
-      chunks: this.#stream(source, { sendMsMax, details, rights }, close),
+      chunks: this.#stream(source, { sendMsMax, details, rights }, close, progress),
+      isStalled: () => clock.nowMs() - progress.readMs >= BACKUP_STALL_MS,
       close,
     };
   }
@@ -99,12 +106,18 @@ export class BackupSource {
     return end;
   }
 
-  async *#stream(source: StoreSnapshot, options: SnapshotEncoderOptions, end: () => void): AsyncGenerator<Uint8Array> {
+  async *#stream(
+    source: StoreSnapshot,
+    options: SnapshotEncoderOptions,
+    end: () => void,
+    progress: { readMs: number },
+  ): AsyncGenerator<Uint8Array> {
     const { clock, failpoints } = this.#deps;
     const chunks = this.#replica.guard.whileSound(encodeSnapshot(clock, source, this.#replica.shard, options));
     try {
       while (this.#running.has(end)) {
         const next = await chunks.next();
+        progress.readMs = clock.nowMs();
         if (next.done === true) {
           failpoints?.hit('backupAfterRead');
           return;

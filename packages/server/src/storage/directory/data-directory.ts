@@ -6,7 +6,6 @@ import { type Disk, DiskError, type DiskLock } from '../../env/disk.js';
 import type { Clock, Random } from '../../env/env.js';
 import type { Failpoints } from '../../env/failpoints.js';
 import { resourceErrorOf } from '../../env/resource-error.js';
-import { isNameOfDisk } from './names-of-disk.js';
 import type { ChecksummedFileError } from '../checksummed-file.js';
 
 /** Marks a data directory whose log has had content. */
@@ -91,18 +90,6 @@ export async function lockDirectory(
     await lock.release();
     throw error;
   }
-}
-
-/** Files that a lock may leave in an otherwise empty directory. */
-const LOCK_NAME = /^\.?LOCK/;
-
-/** Fails with DATA_DIR_NOT_EMPTY unless the directory is missing or empty. */
-export async function requireEmptyDirectory(disk: Disk, path: string): Promise<void> {
-  const names = (await disk.exists(path)) ? await disk.list(path) : [];
-  const found = names.find((name) => !LOCK_NAME.test(name) && !isNameOfDisk(name));
-  if (found === undefined) return;
-  const what = `"${path}" is not empty (it contains "${found}"); a restore needs an empty or new directory`;
-  throw new DataDirectoryError('DATA_DIR_NOT_EMPTY', path, what);
 }
 
 /** 8 random bytes as 16 hex digits: an incarnation, or the id of a new cluster. */

@@ -12,14 +12,9 @@
  */
 import { replaceFile } from '../../env/replace-file.js';
 import type { BackupDetails } from '../snapshots/backup-details.js';
-import {
-  DataDirectoryError,
-  type DataDirectoryDeps,
-  randomHexId,
-  lockDirectory,
-  requireEmptyDirectory,
-} from './data-directory.js';
+import { DataDirectoryError, type DataDirectoryDeps, randomHexId, lockDirectory } from './data-directory.js';
 import { PeerIdentities, type IncarnationStore } from './peer-identities.js';
+import { beginRestore, endRestore, requireRestorable } from './restore-leftovers.js';
 import { restoredClusterId } from './restored-cluster-id.js';
 import { type RestoredData, writeRestored } from './restored-data.js';
 import {
@@ -71,8 +66,8 @@ export interface RestoredContent extends Pick<RestoredData, 'origin' | 'rights'>
 
 /**
  * Creates a directory around stores restored from a backup; it must be missing or empty. FORMAT comes last, so an
- * interrupted restore leaves no valid data directory; after a failure its files are removed. Resolves with the id of
- * the new cluster. Fails with {@link DataDirectoryError}, DiskError or the errors of `fill`.
+ * interrupted restore leaves no valid data directory, and can be repeated; after a failure its files are removed.
+ * Resolves with the id of the new cluster. Fails with {@link DataDirectoryError}, DiskError or the errors of `fill`.
  */
 export async function createRestoredDirectory(
   deps: DataDirectoryDeps,
@@ -91,21 +86,22 @@ export async function createRestoredDirectory(
   };
   const isNew = !(await disk.exists(path));
   let isEmptied = false;
-  const lock = await lockDirectory(disk, path, requireEmptyDirectory);
+  const lock = await lockDirectory(disk, path, requireRestorable);
   try {
-    await requireEmptyDirectory(disk, path);
+    await beginRestore(disk, path);
     try {
       failpoints?.hit('restoreBeforeFill');
       await fill(`${path}/shards`);
       await writeRestored(deps, path, restored);
       failpoints?.hit('restoreAfterFill');
     } catch (error) {
-      await disk.remove(`${path}/shards`);
+      await endRestore(disk, path, false);
       isEmptied = true;
       throw error;
     }
     await createFounding(deps, path, founder, restored);
     failpoints?.hit('restoreAfterCreate');
+    await endRestore(disk, path, true);
     return (await readFounding(deps, path, founder)).clusterId;
   } finally {
     await lock.release();

@@ -27,6 +27,7 @@ import {
 } from './member-files.js';
 import { isNameOfDisk } from './names-of-disk.js';
 import type { NodeOfData, OldData } from './old-data.js';
+import { RESTORING } from './restore-leftovers.js';
 import type { RestoredData } from './restored-data.js';
 import { isHexId, ChecksummedFileError } from '../checksummed-file.js';
 
@@ -344,6 +345,12 @@ async function withLock(
 async function refuseForeign(disk: Disk, path: string): Promise<void> {
   const names = await disk.list(path);
   if (names.includes('FORMAT') || (await disk.exists(`${path}/${NEXT}/FORMAT`))) return;
+  if (names.includes(RESTORING))
+    throw new DataDirectoryError(
+      'DATA_DIR_FOREIGN',
+      path,
+      `a restore into "${path}" has not finished; run kvorum restore again`,
+    );
   const foreign = names.find((name) => !OWN_BEFORE_FORMAT.test(name) && !isNameOfDisk(name));
   if (foreign === undefined) return;
   const what = `"${path}" is not empty (it contains "${foreign}"), and is not a kvorum data directory`;
