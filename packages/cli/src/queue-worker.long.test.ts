@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { hasProc, rowFromProc } from './lock/process-table.js';
+import { CommandProcesses } from './lock/command-processes.js';
+import { hasProc, listProcesses, rowFromProc } from './lock/process-table.js';
 import { eventually, script } from './testing/demo-process.js';
 import { run } from './testing/run.js';
 
@@ -229,6 +230,27 @@ esac`,
     );
     assert.equal(worker.output(), '');
   });
+});
+
+test('commands that look at their processes together share one list', { skip }, async () => {
+  let lists = 0;
+  const list = () => {
+    lists += 1;
+    return listProcesses();
+  };
+  const all = Array.from(
+    { length: 10 },
+    () => new CommandProcesses(['cat'], process.env, { isBackground: true, list }),
+  );
+  const look = () => all.map((processes) => processes.look());
+  assert.deepEqual(
+    look(),
+    all.map(({ first }) => [first.pid]),
+  );
+  await Promise.all(all.map(({ first }) => first.stdin?.end() && once(first, 'exit')));
+  assert.deepEqual(look().flat(), []);
+  for (const processes of all) processes.close();
+  assert.equal(lists, 2);
 });
 
 test('kvorum queue work refuses wrong arguments before it connects', async () => {

@@ -27,8 +27,8 @@ exits with code 2.
 The job is held until all processes of the command have ended. If it is lost,
 they are stopped as in kvorum lock.
 
-After Ctrl-C or SIGTERM, running jobs finish. A second signal sends them SIGTERM,
-and SIGKILL 10 s later or at a third; those jobs keep their attempts.`;
+After Ctrl-C or SIGTERM, running jobs finish. A second signal sends them
+SIGTERM, and SIGKILL 10 s later or at a third; those jobs keep their attempts.`;
 
 export function workCommand(terminal: Terminal): Command {
   return new Command('work')

@@ -101,12 +101,12 @@ export class CommandProcesses {
   }
 
   /**
-   * Finds the processes that run now, and returns their ids. Throws if they cannot be listed right now.
+   * Finds the processes, and returns their ids. It uses a list that another command has taken since the last look, or
+   * else takes one. Throws if they cannot be listed right now.
    * @param onService if given, lets go of each service: it and its children are no longer returned or signalled
-   * @param isRoutine a list will do that another command has taken since the last look
    */
-  look(onService?: (pid: number) => void, isRoutine = false): readonly number[] {
-    if (!isRoutine || this.#seen === latest) latest = { all: this.#list() };
+  look(onService?: (pid: number) => void): readonly number[] {
+    if (this.#seen === latest) latest = { all: this.#list() };
     this.#seen = latest;
     const { all } = latest;
     if (all === undefined) this.#groups = new Set([...this.#groups].filter((group) => send(-group, 0)));

@@ -83,6 +83,8 @@ export class LockedCommand {
   readonly #reported = new Set<string>();
   /** The exit code of the first process, once it has ended. */
   #code: number | undefined;
+  /** Whether the last check has found that process ended, and no other. */
+  #isEmpty = false;
   #isStopping = false;
   #hasSentTerm = false;
   /** From then on, every process that is found gets SIGKILL. */
@@ -151,7 +153,7 @@ export class LockedCommand {
   #onFirstExit(code: number | null, signal: NodeJS.Signals | null): void {
     this.#code = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
     if (this.#isStopping || signal !== null) this.terminate();
-    this.#check(0);
+    this.#lookAfter(0);
   }
 
   /** A suspended command would go on beside the next holder after `fg`, which continues all processes at once. */
@@ -186,11 +188,14 @@ export class LockedCommand {
 
   /** Also runs while the first process does, because a process is easier to recognize while its parent lives. */
   #check(lastDelayMs: number): void {
-    const pids = this.#look(this.#code === undefined && !this.#hasSentTerm);
+    const pids = this.#look();
     if (performance.now() >= this.#killAtMs) this.#processes.signal('SIGKILL');
-    // A list of processes is not taken at one instant, so an empty one is confirmed.
-    if (this.#code !== undefined && pids?.length === 0 && this.#look()?.length === 0) {
-      this.#end.resolve(this.#code);
+    const wasEmpty = this.#isEmpty;
+    this.#isEmpty = this.#code !== undefined && pids?.length === 0;
+    if (this.#code !== undefined && this.#isEmpty) {
+      // A list of processes is not taken at one instant, so an empty one is confirmed. Other commands can share the next.
+      if (wasEmpty) this.#end.resolve(this.#code);
+      else this.#lookAfter(0);
       return;
     }
     if (this.#code !== undefined && pids?.[0] !== undefined && lastDelayMs === LOOK_MS_MAX) {
@@ -204,7 +209,7 @@ export class LockedCommand {
   }
 
   /** Undefined if it is unknown which processes run. */
-  #look(isRoutine = false): readonly number[] | undefined {
+  #look(): readonly number[] | undefined {
     // Under `nohup`, every process of the command looks like a service.
     const waitsForAll = this.#options.waitsForAll || isNohup(this.#program);
     const hasEndedByItself = this.#code !== undefined && !this.#isStopping && !this.#hasSentTerm;
@@ -213,7 +218,7 @@ export class LockedCommand {
         `process ${pid} was started with nohup, and runs on without the lock ${this.#name}; to wait for it: --wait-for-all`,
       );
     try {
-      return this.#processes.look(hasEndedByItself && !waitsForAll ? onService : undefined, isRoutine);
+      return this.#processes.look(hasEndedByItself && !waitsForAll ? onService : undefined);
     } catch (error) {
       this.#reportOnce('list', `cannot list the processes of ${this.#program}, trying again: ${wordsOf(error)}`);
       return undefined;
