@@ -107,10 +107,11 @@ const ROWS = {
   'the name of a repeating job': ['client/src/recipes/queue/repeating.ts', 'NAME_BYTES_MAX'],
   'the value of a repeating job, as JSON': ['client/src/recipes/queue/repeating.ts', 'VALUE_BYTES_MAX'],
   "jobs in one page of a queue's `list`": ['client/src/recipes/queue/job-lists.ts', 'PAGE_JOBS_MAX'],
-  "characters of a failed job's error in its dead letter": [
+  "characters of a failed job's error, in a backoff or a dead letter": [
     'client/src/recipes/queue/reason.ts',
     'REASON_CHARACTERS_MAX',
   ],
+  'characters of the `stack` of a dead letter': ['client/src/recipes/queue/reason.ts', 'STACK_CHARACTERS_MAX'],
   'shortest lease of the client': ['client/src/kv/leases.ts', 'TTL_MS_MIN'],
   'changes of one revision in a watch': ['client/src/watch/limits.ts', 'WATCH_HELD_BYTES_MAX'],
   'characters of one line, row or member of a file for `kvorum import`': [

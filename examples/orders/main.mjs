@@ -20,7 +20,7 @@ async function work(cron = '30 2 * * *') {
   const stop = new AbortController();
   const { signal } = stop;
   for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
-  await reports.repeat('nightly', { prefix: 'orders/' }, { cron, timeZone: 'Europe/Berlin' });
+  await reports.repeat('nightly', { prefix: 'orders/' }, { cron, timeZone: 'Europe/Berlin', overlap: 'skip' });
   await Promise.all([
     confirmations.work(({ value }) => console.log(`confirmed order ${value.number} to ${value.to}`), { signal }),
     reports.work(async ({ value }) => console.log(`orders so far: ${await kv.count(value)}`), { signal }),

@@ -128,7 +128,17 @@ const rows: Record<Exclude<keyof Kv, Unlimited>, readonly Row[]> = {
       timed((kv, name, limits) => kv.queue(name)[method]('a', limits), withLetter),
     ),
     ...(
-      ['counts', 'oldestWaitingMs', 'deadLetters', 'retryAll', 'repeating', 'pause', 'resume', 'isPaused'] as const
+      [
+        'counts',
+        'oldestWaitingMs',
+        'deadLetters',
+        'retryAll',
+        'deleteDeadLetters',
+        'repeating',
+        'pause',
+        'resume',
+        'isPaused',
+      ] as const
     ).map((method) => timed((kv, name, limits) => kv.queue(name)[method](limits), withLetter)),
   ],
   rateLimit: [

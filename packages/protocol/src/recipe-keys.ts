@@ -24,6 +24,7 @@ const queueParts = [
   'uncounted',
   'pause',
   'repeat',
+  'rate',
 ] as const;
 export type QueuePart = (typeof queueParts)[number] | 'look';
 

@@ -1,6 +1,6 @@
 /**
  * Eight worker processes empty a queue in a sharded keyspace with rights, while processes are killed. Two are old ones
- * without claims, and one is of the last release.
+ * without claims, one is of the last release, and two new ones have a rate.
  */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
@@ -17,6 +17,7 @@ const OLD_WORKERS = 2;
 const CONCURRENCY = 20;
 /** Each adds its part of the jobs, and kills a worker. Every second one also kills the leader. */
 const ROUNDS = 8;
+const RATE = { limit: 100, per: 200 };
 const TICK_MS = 1_000;
 const PREFIX = 'queues/{jobs}/';
 
@@ -38,7 +39,14 @@ export async function requireQueueUnderKills(lab, { old, last }, jobs) {
     const path = join(lab.root, `worker-${all.length}.jsonl`);
     writeFileSync(path, '');
     const child = fork(new URL('./queue-worker.mjs', import.meta.url), [
-      JSON.stringify({ library, addresses, token, path, concurrency: CONCURRENCY }),
+      JSON.stringify({
+        library,
+        addresses,
+        token,
+        path,
+        concurrency: CONCURRENCY,
+        rate: at >= WORKERS - 2 ? RATE : undefined,
+      }),
     ]);
     all.push({ child, path, isOld, ended: once(child, 'exit') });
     return all.at(-1);

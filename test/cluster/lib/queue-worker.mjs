@@ -2,7 +2,7 @@
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const { library, addresses, token, path, concurrency } = JSON.parse(process.argv[2]);
+const { library, addresses, token, path, concurrency, rate } = JSON.parse(process.argv[2]);
 const file = openSync(path, 'a');
 /** This clock is the same in all processes. */
 const note = (event, job, more) =>
@@ -22,6 +22,6 @@ const run = async (job) => {
   note('succeeded', job);
 };
 const onError = (error, job) => note('failed', job, { error: String(error) });
-await queue.work(run, { concurrency, signal: stop.signal, onError });
+await queue.work(run, { concurrency, ...(rate && { rate }), signal: stop.signal, onError });
 await client.close();
 process.exit(0);

@@ -30,7 +30,8 @@ export const sharedQueue = {
     assert.ok(await node.start(), 'the upgraded node starts');
     await requireEachState(await lab.client());
     const counts = await requireSharing(lab, versions, 'new-node');
-    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first`;
+    const takenOver = await requireWorkersOfBoth(lab, versions[LAST_RELEASE]);
+    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver}`;
     if (jobs === 0) return summary;
     await lab.destroy(1);
     const releases = { old: versions[KEYSPACES_COMMIT], last: versions[LAST_RELEASE] };
@@ -62,6 +63,84 @@ async function requireEachState(client) {
   }
   assert.deepEqual(attempts, { dead: 1, retried: 2, held: 2, waiting: 1, delayed: 1 });
   assert.equal(await client.count({ prefix: 'queues/stored/' }), 0);
+}
+
+/**
+ * `work` of the last release, beside new workers with a rate and a repeating job that skips. Each version takes over the
+ * jobs of the other one's crash, and its failed jobs and dead letters.
+ */
+async function requireWorkersOfBoth(lab, last) {
+  const name = 'both';
+  const rate = { limit: 20, per: 200 };
+  const [oldQueue, newQueue] = [(await lab.client(last)).queue(name), (await lab.client()).queue(name)];
+  /** The signal of each job's latest run. It aborts before another worker may get the job. */
+  const running = new Map();
+  const [done, problems] = [[], []];
+  const by = { old: 0, new: 0 };
+  const stop = new AbortController();
+  const workers = [];
+  const start = async (version, run) => {
+    const client = await lab.client(version === 'old' ? last : undefined);
+    const checked = async (job) => {
+      if (running.get(job.id)?.aborted === false) problems.push(`job ${job.id} is held twice`);
+      running.set(job.id, job.signal);
+      await run(job, version).finally(() => running.delete(job.id));
+    };
+    const onError = (error) => error.message === 'it failed' || problems.push(error);
+    const options = { concurrency: 5, signal: stop.signal, onError, ...(version === 'new' && { rate }) };
+    const working = client.queue(name, { timeout: '3s', attempts: 6, backoff: 50 }).work(checked, options);
+    return { client, working };
+  };
+  let areAllGood = false;
+  const run = async ({ value, attempt }, version) => {
+    await sleep(20);
+    if (value === 'tick') return;
+    if (!areAllGood && (value % 50 === 1 || (value % 7 === 0 && attempt < 4))) throw new Error('it failed');
+    done.push(value);
+    by[version] += 1;
+  };
+  const all = Array.from({ length: 2 * JOBS }, (_, value) => value);
+  await oldQueue.addMany(all.slice(0, JOBS));
+  await newQueue.addMany(all.slice(JOBS));
+  // The first five jobs are in both crashes.
+  for (const version of ['old', 'new']) {
+    let begun = 0;
+    const { client } = await start(version, () => new Promise(() => (begun += 1)));
+    await untilSo(() => begun === 5);
+    await client.close();
+    await untilSo(async () => (await newQueue.counts()).waiting === all.length);
+  }
+  await newQueue.repeat('tick', 'tick', { every: 100, overlap: 'skip' });
+  try {
+    workers.push(await start('new', run), await start('new', run));
+    await untilSo(() => by.new > 0);
+    workers.push(await start('old', run));
+    const dead = all.filter((value) => value % 50 === 1);
+    await untilSo(async () => done.length + (await newQueue.counts()).dead >= all.length);
+    for (const queue of [oldQueue, newQueue]) {
+      const letters = (await queue.deadLetters()).map(({ value, error }) => [value, error]);
+      assert.deepEqual(
+        letters,
+        dead.map((value) => [value, 'it failed']),
+      );
+    }
+    areAllGood = true;
+    assert.equal(await oldQueue.retryAll(), dead.length);
+    await untilSo(() => done.length >= all.length);
+    assert.equal((await newQueue.repeating())[0].overlap, 'skip', 'old workers keep the option');
+    assert.ok(await oldQueue.removeRepeating('tick'));
+    await untilSo(async () => Object.values(await newQueue.counts()).every((count) => count === 0));
+  } finally {
+    stop.abort();
+    await Promise.all(workers.map(({ working }) => working));
+  }
+  assert.deepEqual([done.toSorted((a, b) => a - b), problems], [all, []]);
+  assert.ok(by.old > 0, 'the old worker has worked');
+  return `after a crash of each, ${by.old} by a worker of ${LAST_RELEASE} and ${by.new} by new ones with a rate`;
+}
+
+async function untilSo(isSo) {
+  assert.ok(await until(WAIT_MS, async () => (await isSo()) || undefined), `not so in time: ${isSo}`);
 }
 
 /** Some jobs are delayed, some have an id, some fail once, and some become dead letters. */

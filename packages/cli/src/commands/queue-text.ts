@@ -39,13 +39,14 @@ export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
 }
 
 export function repeatingTable(repeating: readonly RepeatingJob[]): readonly string[] {
-  const rows = repeating.map(({ name, every, cron, timeZone, nextAtMs, value }) => [
+  const rows = repeating.map(({ name, every, cron, timeZone, overlap, nextAtMs, value }) => [
     showText(name),
     showText(every === undefined ? `${cron} (${timeZone})` : `every ${showQuantity(every, 'ms')}`),
+    overlap === 'skip' ? 'skip' : 'allow',
     showTime(nextAtMs) ?? '-',
     cut(showJson(value)),
   ]);
-  return formatTable(['REPEATING', 'SCHEDULE', 'NEXT', 'VALUE'], rows);
+  return formatTable(['REPEATING', 'SCHEDULE', 'OVERLAP', 'NEXT', 'VALUE'], rows);
 }
 
 export function jobLines(job: JobInfo): readonly string[] {
@@ -59,6 +60,7 @@ export function jobLines(job: JobInfo): readonly string[] {
     backoff: job.backoff && showQuantity(job.backoff, 'ms'),
     value: showJson(job.value),
     error: job.error && showOnTerminal(Buffer.from(job.error)),
+    stack: job.stack && showOnTerminal(Buffer.from(job.stack)),
   };
   const rows = Object.entries(fields).flatMap(([name, shown]) => (shown === undefined ? [] : [[name, String(shown)]]));
   return formatTable(['id', showText(job.id)], rows);

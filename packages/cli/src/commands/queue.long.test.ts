@@ -23,7 +23,7 @@ test('adds, shows, pauses and retries', async (t) => {
     'a\n',
   );
   assert.equal(await ok('queue add q 1 --id a --delay -5s --json'), '{"id":"a","added":false}\n');
-  await node.queue('q').repeat('nightly', 1, { cron: '30 2 * * *' });
+  await node.queue('q').repeat('nightly', 1, { cron: '30 2 * * *', overlap: 'skip' });
   for (const id of 'bc') await node.json.set(`queues/q/dead/${id}`, { value: 'v', error: 'no\n at x', time: 1.8e12 });
   assert.match(await ok('queue pause q'), / yes\n$/);
   assert.deepEqual((await ok('queue show q --limit 1')).split('\n'), [
@@ -35,8 +35,8 @@ test('adds, shows, pauses and retries', async (t) => {
     'b    dead     0         YYYY-MM-DDThh:mm:ssZ  "v"           no',
     '(there are more jobs; list them with --state)',
     '',
-    'REPEATING  SCHEDULE          NEXT                  VALUE',
-    'nightly    30 2 * * * (UTC)  YYYY-MM-DDThh:mm:ssZ  1',
+    'REPEATING  SCHEDULE          OVERLAP  NEXT                  VALUE',
+    'nightly    30 2 * * * (UTC)  skip     YYYY-MM-DDThh:mm:ssZ  1',
     '',
   ]);
   assert.match(await ok('queue show q a'), /\nattempts allowed {2}2\nbackoff +5s\n/);
@@ -49,6 +49,18 @@ test('adds, shows, pauses and retries', async (t) => {
   assert.equal(await ok('queue retry q --all --json'), '{"retried":1}\n');
   await ok('queue resume q');
   assert.equal(await node.queue('q').isPaused(), false);
+});
+
+test('shows the stack of a dead letter, and deletes dead letters by age or all', async (t) => {
+  const { node, ok } = await start(t);
+  const letter = { value: 1, error: 'no', stack: 'Error: no\n    at send (mail.js:1:1)' };
+  for (const [id, time] of Object.entries({ old: Date.now() - 7_200_000, new: Date.now(), unknown: undefined }))
+    await node.json.set(`queues/q/dead/${id}`, { ...letter, time });
+  await node.queue('q').add('waiting');
+  assert.match(await ok('queue show q old'), /\nstack +Error: no\n +at send \(mail.js:1:1\)\n$/);
+  assert.equal(await ok('queue delete-dead q --older-than 1h'), 'dead letters deleted: 1\n');
+  assert.equal(await ok('queue delete-dead q --all --json'), '{"deleted":2}\n');
+  assert.deepEqual(await node.queue('q').counts(), { waiting: 1, delayed: 0, active: 0, dead: 0 });
 });
 
 test('--max-age fails for an old job', async (t) => {
@@ -87,7 +99,7 @@ test('no control character of a program reaches the terminal', async (t) => {
   const text = 'a\u001b[2J\u009b\r';
   const queue = node.queue(text);
   await queue.add(text, { id: text });
-  await (await queue.take())?.bury(text);
+  await (await queue.take())?.bury(new Error(text));
   await queue.repeat(text, text, { every: '1h' });
   for (const line of [
     'list',
@@ -108,7 +120,16 @@ test('wrong arguments change nothing', async (t) => {
   const adds = ['hello', '-', '[12345678901234567890]', '1 --delay 5', '1 --priority 10', '1 --id='].map(
     (rest) => `add q ${rest}`,
   );
-  for (const line of [...adds, 'pause ', 'retry q', 'retry q a --all', 'show q a --limit 1', 'show q --state done']) {
+  const deletes = ['', ' --all --older-than 1d', ' --older-than 7', ' a --all'].map((rest) => `delete-dead q${rest}`);
+  for (const line of [
+    ...adds,
+    ...deletes,
+    'pause ',
+    'retry q',
+    'retry q a --all',
+    'show q a --limit 1',
+    'show q --state done',
+  ]) {
     assert.equal((await kvorum(`queue ${line}`)).code, 2, line);
   }
   assert.equal(await node.count(), 0);

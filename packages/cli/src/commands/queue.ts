@@ -49,10 +49,12 @@ const QUEUES_AT_ONCE = 16;
 
 export function queueCommand(terminal: Terminal): Command {
   const parent = new Command('queue')
-    .summary('show job queues; add, run, retry and pause their jobs')
+    .summary('show job queues; add, run, retry, delete and pause their jobs')
     .description('Manages the queues that programs use with kv.queue(NAME).')
     .addHelpText('after', EXAMPLES);
-  const commands = [listCommand, showCommand, addCommand, retryCommand].map((create) => create(terminal));
+  const commands = [listCommand, showCommand, addCommand, retryCommand, deleteDeadCommand].map((create) =>
+    create(terminal),
+  );
   for (const command of [...commands, ...pauseCommands(terminal), workCommand(terminal)]) {
     command.option('--prefix <text>', 'for queues that programs use below kv.prefix(TEXT)');
     parent.addCommand(addDataFlags(terminal, command, 'time limit for each answer (default: 10s)'));
@@ -150,6 +152,19 @@ function retryCommand(terminal: Terminal): Command {
         throw notFound('dead letter', name, id, flags);
       });
       print(terminal, flags, { retried }, [`dead letters retried: ${retried}`]);
+    });
+}
+
+function deleteDeadCommand(terminal: Terminal): Command {
+  return namedCommand('delete-dead', 'delete dead letters')
+    .option('--older-than <duration>', 'those that failed at least this long ago, such as 7d', readTtl)
+    .option('--all', 'all dead letters of the queue')
+    .addHelpText('after', '\nExample:\n  kvorum queue delete-dead emails --older-than 7d')
+    .action(async (name: string, flags: QueueFlags & { readonly all?: boolean; readonly olderThan?: number }) => {
+      const { all, olderThan } = flags;
+      if ((olderThan === undefined) === (all === undefined)) throw usageError('give either --older-than or --all');
+      const deleted = await withKv(terminal, flags, (kv) => kv.queue(name).deleteDeadLetters({ olderThan }));
+      print(terminal, flags, { deleted }, [`dead letters deleted: ${deleted}`]);
     });
 }
 

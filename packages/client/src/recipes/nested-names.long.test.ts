@@ -13,7 +13,20 @@ after(async () => {
   await node.close();
 });
 
-const KINDS = ['jobs', 'marks', 'tries', 'dead', 'oversized', 'active', 'order', 'ids', 'look', 'options', 'uncounted'];
+const KINDS = [
+  'jobs',
+  'marks',
+  'tries',
+  'dead',
+  'oversized',
+  'active',
+  'order',
+  'ids',
+  'look',
+  'options',
+  'uncounted',
+  'rate',
+];
 const nothing = { waiting: 0, delayed: 0, active: 0, dead: 0 };
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 

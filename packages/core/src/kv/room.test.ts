@@ -11,6 +11,7 @@ const keyOf = (rest: string) => new TextEncoder().encode(`shop/queues/mail/${res
 const stamp = { session: 1, sequence: 1, firstUnacknowledged: 1 };
 const ofUser = (command: Uint8Array) => withCaller(command, { id: 7, isRoot: false });
 const put = (rest: string): Operation => ({ kind: 'put', key: keyOf(rest), value, lease: 0n, ttlMs: undefined });
+const count = (rest: string): Operation => ({ kind: 'increment', key: keyOf(rest), by: 1, min: 0, max: 9, ttlMs: 1 });
 const remove: Operation = { kind: 'delete', key: keyOf('jobs/1'), rangeEnd: undefined };
 const range = { prefix: keyOf('jobs/'), marks: keyOf('marks/'), tries: undefined, namesKey: undefined };
 const claim = (lease: bigint): Operation => ({ kind: 'claim', ...range, limit: 1, value, lease });
@@ -21,7 +22,9 @@ for (const [name, command, expected] of [
   ['a job that is done', txn([remove]), 'none'],
   ['a claim', txn([remove, claim(1n)]), 'reserve'],
   ['the take of an old client', txn([put('marks/1'), put('tries/1'), put('active/1')]), 'reserve'],
-  ['its look at the queue', encodePut(keyOf('look/now'), value, { ttlMs: 1 }), 'reserve'],
+  ['a take with a rate', txn([put('marks/1'), count('rate/1000')]), 'reserve'],
+  ['another counter', txn([put('marks/1'), count('sent/1000')]), 'room'],
+  ['a look at the queue', encodePut(keyOf('look/now'), value, { ttlMs: 1 }), 'reserve'],
   ['a look with a lease', ofUser(encodePut(keyOf('look/now'), value, { lease: 1n, session: stamp })), 'reserve'],
   ['a look that stays', encodePut(keyOf('look/now'), value), 'room'],
   ['the room for a long reason', encodePut(keyOf('look/1'), keyOf('a'), { lease: 1n }), 'room'],

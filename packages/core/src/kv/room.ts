@@ -14,7 +14,7 @@ import { hasOperation, type Operation, storesData, type Transaction } from './tr
 /** `lease` is a grant that may be a worker's: those of earlier versions look like all others. */
 export type RoomNeeded = 'none' | 'reserve' | 'lease' | 'room';
 
-const WORKER_PARTS = ['/marks/', '/tries/', '/active/', '/uncounted/', '/dead/', '/oversized/'];
+const WORKER_PARTS = ['/marks/', '/tries/', '/active/', '/uncounted/', '/dead/', '/oversized/', '/rate/'];
 /** A worker puts this key, without a value, to learn how far its watch is. */
 const LOOK_KEY_END = '/look/now';
 /** The highest 12 bits of the id that a worker chooses for its lease. */

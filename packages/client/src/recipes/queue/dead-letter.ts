@@ -1,21 +1,30 @@
 /** Lists, retries and deletes the dead letters of a queue. */
 import { keyAfter } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, partlyDone } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
-import type { CallOptions } from '../../kv/call-options.js';
-import type { RecipeDeps } from '../recipe.js';
+import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
+import { type RecipeDeps, wallMs } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
 import { type JobKeys, keysOf, nameIn } from './job-keys.js';
 import type { QueueCall } from './queue-prefix.js';
 import { findJob } from './stored-jobs.js';
-import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites } from './stored-values.js';
+import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites, type Writes } from './stored-values.js';
 
 interface StoredLetter extends Letter {
   readonly keys: JobKeys;
+  readonly modRevision: number;
 }
 
-/** How many letters `retryAll` has in memory. */
+/** The options of a queue's `deleteDeadLetters`. */
+export interface DeleteDeadLettersOptions extends CallOptions {
+  /** Only those that failed at least this long ago. Those without `failedAtMs` then stay. */
+  readonly olderThan?: Duration | undefined;
+}
+
+const deleteNames: ReadonlySet<string> = new Set(['olderThan', 'signal', 'timeoutMs']);
+/** How many letters a call for all of them has in memory. */
 const PAGE_LETTERS = 126;
 
 /** A job that is no longer retried, because it ran out of attempts or was buried. */
@@ -40,6 +49,11 @@ export class DeadLetter<T = unknown> {
   /** When the last attempt failed, in milliseconds since 1970. Workers of earlier versions don't store it. */
   get failedAtMs(): number | undefined {
     return this.#letter.failedAtMs;
+  }
+
+  /** The stack of that error, if it had one and there was room. Workers of earlier versions don't store it. */
+  get stack(): string | undefined {
+    return this.#letter.stack;
   }
 
   /** Returns the job to the queue and resets its attempt count. */
@@ -73,12 +87,32 @@ export async function retryLetter(call: QueueCall, id: string): Promise<boolean>
   return letters.length > 0 && change(deps.kv, letters, retryWrites, deadline.step());
 }
 
+export function retryAllLetters(call: QueueCall): Promise<number> {
+  return changeAll(call, 'retried', retryWrites, () => true);
+}
+
+/** Checks the options, and returns the call that deletes the letters. */
+export function deletingLetters(options: DeleteDeadLettersOptions): (call: QueueCall) => Promise<number> {
+  checkOptions(options, deleteNames);
+  const ageMs = options.olderThan === undefined ? undefined : durationMs('olderThan', options.olderThan);
+  return (call) => {
+    const nowMs = wallMs(call.deps);
+    const isWanted = ({ failedAtMs = nowMs }: Letter): boolean => ageMs === undefined || nowMs - failedAtMs >= ageMs;
+    return changeAll(call, 'deleted', deleteWrites, isWanted);
+  };
+}
+
 /** Leaves the letters that are written after it began, so it ends even if all jobs fail again. */
-export async function retryAllLetters({ deps: { kv }, prefix, deadline }: QueueCall): Promise<number> {
-  let retried = 0;
-  const retry = async (letters: readonly StoredLetter[]): Promise<void> => {
-    if (await change(kv, letters, retryWrites, deadline.step())) retried += letters.length;
-    else if (letters.length > 1) await Promise.all(letters.map((letter) => retry([letter])));
+async function changeAll(
+  { deps: { kv }, prefix, deadline }: QueueCall,
+  verb: string,
+  writesOf: typeof retryWrites,
+  isWanted: (letter: Letter) => boolean,
+): Promise<number> {
+  let changed = 0;
+  const apply = async (letters: readonly StoredLetter[]): Promise<void> => {
+    if (await change(kv, letters, writesOf, deadline.step(), true)) changed += letters.length;
+    else if (letters.length > 1) await Promise.all(letters.map((letter) => apply([letter])));
   };
   const page = (start?: Uint8Array): Promise<KeyValue[]> =>
     kv.list({ prefix: queueKey(prefix, 'dead'), start, limit: PAGE_LETTERS, ...deadline.step() }).toArray();
@@ -86,15 +120,15 @@ export async function retryAllLetters({ deps: { kv }, prefix, deadline }: QueueC
     let rows = await page();
     const began = rows[0]?.revision ?? 0;
     for (;;) {
-      const older = rows.filter(({ modRevision }) => modRevision <= began);
-      for (const chunk of chunksOf(lettersIn(older, prefix), sizeOf)) await retry(chunk);
+      const letters = lettersIn(rows, prefix).filter((letter) => letter.modRevision <= began && isWanted(letter));
+      for (const chunk of chunksOf(letters, (letter) => sizeOf(writesOf(letter.keys, letter)))) await apply(chunk);
       const last = rows[PAGE_LETTERS - 1];
-      if (last === undefined) return retried;
+      if (last === undefined) return changed;
       rows = await page(keyAfter(last.key));
     }
   } catch (error) {
-    if (retried === 0 || !(error instanceof ClientError)) throw error;
-    throw partlyDone(error, `at least ${retried} dead letters were retried; repeat the call for the others`);
+    if (changed === 0 || !(error instanceof ClientError)) throw error;
+    throw partlyDone(error, `at least ${changed} dead letters were ${verb}; repeat the call for the others`);
   }
 }
 
@@ -102,20 +136,24 @@ function lettersIn(rows: readonly KeyValue[], prefix: string): StoredLetter[] {
   return rows.flatMap((row) => {
     const name = nameIn(row.keyText(), queueKey(prefix, 'dead'));
     const letter = letterOf(row.text());
-    return name === undefined || letter === undefined ? [] : { ...letter, keys: keysOf(prefix, name) };
+    return name === undefined || letter === undefined
+      ? []
+      : { ...letter, keys: keysOf(prefix, name), modRevision: row.modRevision };
   });
 }
 
-/** False, and nothing is written, if one of the letters is gone. */
+/** False, and nothing is written, if one of the letters is gone, or with `isExact` if its job has died again. */
 async function change(
   kv: RecipeDeps['kv'],
   letters: readonly StoredLetter[],
   writesOf: typeof retryWrites,
   options: CallOptions,
+  isExact = false,
 ): Promise<boolean> {
   const txn = kv.txn();
   for (const letter of letters) {
-    txn.if(letter.keys.dead, 'version', '>', 0);
+    if (isExact) txn.if(letter.keys.dead, 'modRevision', '=', letter.modRevision);
+    else txn.if(letter.keys.dead, 'version', '>', 0);
     for (const { key, value } of writesOf(letter.keys, letter)) {
       if (value === undefined) txn.delete(key);
       else txn.set(key, value);
@@ -124,7 +162,8 @@ async function change(
   return (await txn.commit(options)).succeeded;
 }
 
-function sizeOf(letter: StoredLetter): Size {
-  const { keys, json = '' } = letter;
-  return { operations: retryWrites(keys, letter).length, characters: json.length + 4 * keys.oversized.length };
+/** Each key counts twice, which leaves room for the comparison. */
+function sizeOf(writes: Writes): Size {
+  const characters = writes.reduce((sum, { key, value = '' }) => sum + 2 * key.length + value.length, 0);
+  return { operations: writes.length, characters };
 }

@@ -40,7 +40,8 @@ export interface Claim {
   readonly history: History;
   /** Empty until the answer has come. */
   names: readonly string[];
-  hasSuspects: boolean;
+  /** Its jobs whose last attempt left no result. */
+  readonly crashed: Hold[];
   /** Its jobs whose end has not been reported. */
   open: number;
 }
@@ -54,7 +55,11 @@ export class Hold {
   readonly take: number;
   readonly attempt: number;
   /** Whether the last attempt left no result, so that this job may have crashed its worker. */
-  readonly isSuspect: boolean;
+  readonly hasCrashed: boolean;
+  /** How many of its attempts left no result. */
+  readonly crashes: number;
+  /** Whether one further crash was not counted; see `turns.ts`. */
+  readonly wasSpared: boolean;
   /** The modRevision of the job's `mark` and `tries`. */
   readonly revision: number;
   readonly claim: Claim;
@@ -79,15 +84,17 @@ export class Hold {
   #controller: AbortController | undefined = undefined;
   #stopListening: (() => void) | undefined = undefined;
 
-  constructor(parts: HoldParts, { counted, ended }: Tries, aborts: AbortListeners) {
+  constructor(parts: HoldParts, { counted, ended, failed, wasSpared }: Tries, aborts: AbortListeners) {
     this.keys = parts.keys;
     this.row = parts.row;
     this.take = parts.take;
     this.attempt = Math.max(1, counted);
-    this.isSuspect = counted > 1 && ended < parts.take - 1;
+    this.hasCrashed = counted > 1 && ended < parts.take - 1;
+    this.crashes = Math.max(0, this.attempt - 1 - failed);
+    this.wasSpared = wasSpared;
     this.revision = parts.revision;
     this.claim = parts.claim;
-    this.claim.hasSuspects ||= this.isSuspect;
+    if (this.hasCrashed) this.claim.crashed.push(this);
     this.place = parts.place;
     this.own = parts.own;
     this.hasRecord = parts.take > 1;
@@ -109,11 +116,16 @@ export class Hold {
   }
 
   /** The key `uncounted` with which this take has the given outcome, even if this program dies. */
-  record(outcome: 'not begun' | 'begun' | 'failed'): Write {
-    const { keys, take, attempt, isSuspect } = this;
-    const count = take - attempt + (outcome === 'not begun' ? 1 : 0);
-    const isEnded = outcome === 'failed' || (outcome === 'not begun' && !isSuspect);
-    return { key: keys.uncounted, value: JSON.stringify({ count, ended: isEnded ? take : 0 }) };
+  record(outcome: 'not begun' | 'begun' | 'spared' | 'failed'): Write {
+    const { keys, take, attempt, hasCrashed, crashes, wasSpared } = this;
+    const isEnded = outcome === 'failed' || (outcome === 'not begun' && !hasCrashed);
+    const fields = {
+      count: take - attempt + Number(outcome === 'not begun' || outcome === 'spared'),
+      ended: isEnded ? take : 0,
+      failed: attempt - 1 - crashes + Number(outcome === 'failed'),
+      spared: wasSpared || outcome === 'spared' ? 1 : undefined,
+    };
+    return { key: keys.uncounted, value: JSON.stringify(fields) };
   }
 
   /** Frees the job, with the attempts that it had before. */

@@ -15,6 +15,7 @@ import { Endings, isTransient, mayHaveHappened, RUN_JOBS_MIN, spanOf, type Taker
 import { endOf, type QueueHead } from './free-jobs.js';
 import { type Change, type Claim, Hold, type SharedLease } from './hold.js';
 import { type JobKeys, keysOf, type OwnOptions, ownOptionsOf, pauseKey, type Tries, triesOf } from './job-keys.js';
+import { type Rate, rateKey } from './rate.js';
 
 /** A transaction that is taking jobs. */
 export interface Take {
@@ -32,8 +33,8 @@ export interface Outcome {
   readonly isShort?: boolean;
   /** If the chosen jobs were not taken: what the queue looks like now. */
   readonly head?: QueueHead;
-  /** A revision at which the queue was paused. */
-  readonly pausedAt?: number | undefined;
+  /** Nothing can be taken until this key changes after this revision: the queue is paused, or its rate is used up. */
+  readonly blocked?: { readonly key: string; readonly revision: number } | undefined;
 }
 
 /** What the answer to a take says about its jobs. The rest has to be read. */
@@ -53,7 +54,7 @@ const CONTENDED_CLAIMS = 16;
 const REPEAT_MS = 1_000;
 /** With these errors, the servers no longer know their answer to a transaction. */
 const unanswered: ReadonlySet<string> = new Set(['COMPACTED', 'SESSION_EXPIRED']);
-const firstTry: Tries = { counted: 1, ended: 0 };
+const firstTry: Tries = { counted: 1, ended: 0, failed: 0, wasSpared: false };
 
 export class Holder {
   readonly #deps: RecipeDeps;
@@ -114,7 +115,7 @@ export class Holder {
       if (!succeeded) {
         // A claim that follows this one fails too, and so on, so the next one must not depend on any.
         this.#contendedUntil = this.#claims + 1;
-        return { holds: [], pausedAt: results[0] === undefined ? undefined : revision };
+        return { holds: [], blocked: results[0] === undefined ? undefined : { key: pauseKey(prefix), revision } };
       }
       const [options, { keys, areNeighbours }] = results.slice(-2) as [TxnRows, ClaimResult];
       const jobs = keys.map(({ row, tries }) => ({
@@ -129,15 +130,19 @@ export class Holder {
     });
   }
 
-  /** Like {@link Holder.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone. */
-  take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take): Take {
-    const [chosen = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 3);
+  /**
+   * Like {@link Holder.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone.
+   * Its outcome rejects with OUT_OF_BOUNDS if they exceed the rate.
+   */
+  take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take, rate?: Rate): Take {
+    const [chosen = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 4);
     return this.#begin(chosen.length, chosen, shared, async (claim) => {
-      const { succeeded, results, revision } = await this.#taking(chosen, claim, earlier).commit();
+      const { succeeded, results, revision } = await this.#taking(chosen, claim, earlier, rate).commit();
       if (!succeeded) {
         this.#contendedUntil = this.#claims + CONTENDED_CLAIMS;
         const [paused, marks, jobs] = results as [KeyValue | undefined, TxnRows, TxnRows];
-        return { holds: [], head: { from: chosen[0]?.name ?? '', jobs, marks }, pausedAt: paused && revision };
+        const blocked = paused && { key: pauseKey(shared.prefix), revision };
+        return { holds: [], head: { from: chosen[0]?.name ?? '', jobs, marks }, blocked };
       }
       const [options, listed, ...sets] = results as [TxnRows, TxnRows, ...SetResult[]];
       const rows = new Map(listed.rows.map((row) => [row.keyText(), row]));
@@ -189,7 +194,7 @@ export class Holder {
   }
 
   /** Stores whether the attempt counts if this program dies. False if it no longer holds the job. */
-  async record(hold: Hold, outcome: 'not begun' | 'begun'): Promise<boolean> {
+  async record(hold: Hold, outcome: 'not begun' | 'begun' | 'spared'): Promise<boolean> {
     const { keys, claim } = hold;
     const { key, value } = hold.record(outcome);
     if (hold.isLost) return false;
@@ -220,7 +225,7 @@ export class Holder {
     this.#claims += 1;
     const token = `${shared.lease.id}.${this.#claims}`;
     const key = queueKey(shared.prefix, 'active', token);
-    const claim = { shared, token, key, history: this.#deps.history(), names: [], hasSuspects: false, open: 0 };
+    const claim = { shared, token, key, history: this.#deps.history(), names: [], crashed: [], open: 0 };
     return { count, jobs, claim, outcome: this.#outcomeOf(claim, send) };
   }
 
@@ -248,7 +253,12 @@ export class Holder {
   }
 
   /** The results of success are options, values, marks and tries. Those of failure are the pause, marks and jobs. */
-  #taking(jobs: readonly JobKeys[], { shared: { lease, prefix }, token, key }: Claim, earlier: Take | undefined): Txn {
+  #taking(
+    jobs: readonly JobKeys[],
+    { shared: { lease, prefix }, token, key }: Claim,
+    earlier?: Take,
+    rate?: Rate,
+  ): Txn {
     const isContended = this.#claims <= this.#contendedUntil;
     const txn = guarded(this.#txn(), prefix, earlier);
     // Usually the jobs are neighbours. Values that this list leaves out are read afterwards.
@@ -260,6 +270,7 @@ export class Holder {
     for (const { job, mark } of jobs) txn.if(job, 'version', '>', 0).set(mark, token, { lease });
     for (const { tries } of jobs) txn.set(tries, '');
     txn.set(key, jobs.map(({ name }) => name).join('/'), { lease });
+    if (rate) txn.increment(rateKey(prefix, rate), { by: jobs.length, max: rate.limit, ttl: rate.perMs });
     txn.else().get(pauseKey(prefix));
     const head = { limit: jobs.length + HEAD_ROWS, keysOnly: true };
     txn.list({ ...head, start: jobs[0]?.mark, end: endOf(queueKey(prefix, 'marks')) });

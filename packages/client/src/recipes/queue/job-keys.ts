@@ -13,7 +13,10 @@ export interface JobKeys {
   readonly id: string;
   /** Holds the value as JSON. */
   readonly job: string;
-  /** Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. */
+  /**
+   * Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. In a
+   * backoff, it can hold `{ error, time }` as JSON.
+   */
   readonly mark: string;
   /** Written by each worker that takes the job, so its version is the number of takes. */
   readonly tries: string;
@@ -21,7 +24,7 @@ export interface JobKeys {
   readonly uncounted: string;
   /** Holds the job's {@link OwnOptions} as JSON, if it has any. It stays beside a dead letter. */
   readonly options: string;
-  /** Holds the dead letter: `{ value, error, time }` as JSON. Earlier clients write no time. */
+  /** Holds the dead letter: `{ value, error, time, stack }` as JSON. Earlier clients write no time or stack. */
   readonly dead: string;
   /** Exists beside a dead letter that has no room for the value. The value then stays in `job`, marked for ever. */
   readonly oversized: string;
@@ -46,6 +49,9 @@ export interface Tries {
   readonly counted: number;
   /** The last version of `tries` whose worker reported an end, or 0. */
   readonly ended: number;
+  /** The attempts whose worker reported a failure. */
+  readonly failed: number;
+  readonly wasSpared: boolean;
 }
 
 /** Where a job is in its queue. The fields are compared in this order. */
@@ -135,11 +141,21 @@ export function ownOptionsOf(options: KeyValue | undefined): OwnOptions {
   return { attempts: numberIn(options, 'attempts') || undefined, backoff: numberIn(options, 'backoff') };
 }
 
-/** `uncounted` holds `{ count, ended }` as JSON. Earlier clients leave it behind when they delete `tries`. */
+/**
+ * `uncounted` holds `{ count, ended, failed, spared }` as JSON. Some earlier clients write only the first two, and others
+ * leave the key behind when they delete `tries`.
+ */
 export function triesOf(tries: KeyValue | undefined, uncounted: KeyValue | undefined): Tries {
-  if (tries === undefined) return { counted: 0, ended: 0 };
-  const row = uncounted !== undefined && uncounted.modRevision >= tries.createRevision ? uncounted : undefined;
-  return { counted: Math.max(0, tries.version - (numberIn(row, 'count') ?? 0)), ended: numberIn(row, 'ended') ?? 0 };
+  const row = tries && uncounted && uncounted.modRevision >= tries.createRevision ? uncounted : undefined;
+  const [count = 0, ended = 0, failed, spared] = ['count', 'ended', 'failed', 'spared'].map((field) =>
+    numberIn(row, field),
+  );
+  return {
+    counted: Math.max(0, (tries?.version ?? 0) - count),
+    ended,
+    failed: failed ?? Math.max(0, ended - count),
+    wasSpared: spared === 1,
+  };
 }
 
 /** Undefined unless the field is an integer from 0: a key that was edited by hand must not stop the queue. */

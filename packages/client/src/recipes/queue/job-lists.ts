@@ -44,10 +44,12 @@ export interface JobInfo<T = unknown> {
   readonly attempts?: number;
   /** The job's own option in milliseconds, if `add` was given one. */
   readonly backoff?: number;
-  /** Of a dead letter: why the last attempt failed. */
+  /** Of a dead letter, or of a job in a backoff if there was room: why the last attempt failed. */
   readonly error?: string;
-  /** Of a dead letter: when that was. Workers of earlier versions don't store it. */
+  /** When that was. Workers of earlier versions don't store it. */
   readonly failedAtMs?: number;
+  /** Of a dead letter: the stack of that error, if it had one and there was room. */
+  readonly stack?: string;
 }
 
 /** The options of a queue's `list`. */
@@ -172,12 +174,14 @@ async function infoOf<T>(
   const json = letter?.json ?? job?.text();
   if (json === undefined) return undefined;
   const { priority, dueAtMs } = placeOf(name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
+  const failure = letter ?? (mark && letterOf(mark.text()));
   const details = {
     dueAtMs: expiresAtMs ?? dueAtMs,
     attemptsMade: letter ? undefined : triesOf(tries, uncounted).counted,
     ...ownOptionsOf(options),
-    error: letter?.error,
-    failedAtMs: letter?.failedAtMs,
+    error: failure?.error,
+    failedAtMs: failure?.failedAtMs,
+    stack: failure?.stack,
   };
   const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
   return {

@@ -9,13 +9,13 @@ import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
 import type { Holder } from './holder.js';
-import { reasonOf, shortReason } from './reason.js';
+import { reasonOf, shortReason, stackOf } from './reason.js';
 
 /** Options of a job's `retry`. */
 export interface RetryOptions extends CallOptions {
   /** How long to wait before the next attempt. Zero or less: not at all. */
   readonly delay?: Duration | undefined;
-  /** Why the job failed. Stored with the dead letter. */
+  /** Why the job failed. Stored with the dead letter, or for the time of the delay. */
   readonly error?: unknown;
 }
 
@@ -31,6 +31,7 @@ export interface JobParts<T> {
 }
 
 const retryNames: ReadonlySet<string> = new Set(['delay', 'error', 'signal', 'timeoutMs']);
+const NO_REASON = 'the worker called retry() without giving a reason';
 /** The rest of a transaction is room for the keys. */
 const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
 
@@ -76,7 +77,7 @@ export class Job<T = unknown> {
   /** Returns the job to the queue, or makes it a dead letter if this was the last attempt. */
   async retry(options: RetryOptions = {}): Promise<void> {
     checkOptions(options, retryNames);
-    const { delay = 0, error = 'the worker called retry() without giving a reason' } = options;
+    const { delay = 0, error = NO_REASON } = options;
     const delayMs = durationMs('delay', delay, 0);
     await this.#end(() => failing(this.#parts, error, () => delayMs), options);
   }
@@ -92,7 +93,7 @@ export class Job<T = unknown> {
   /** Makes the job a dead letter, without further attempts. Text is stored as it is, unless there is no room. */
   async bury(error: unknown, options: CallOptions = {}): Promise<void> {
     const reason = typeof error === 'string' ? error : reasonOf(error);
-    await this.#end(() => burying(this.#parts, reason), limitsIn(options));
+    await this.#end(() => burying(this.#parts, reason, stackOf(error)), limitsIn(options));
   }
 
   #end(change: Parameters<Holder['end']>[1], options: CallOptions): Promise<void> {
@@ -138,38 +139,47 @@ export async function failing(
   const { holder, hold, attemptsMax } = parts;
   const own = await holder.ownOptions(hold);
   const delayMs = delayOf(own.backoff);
-  if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error));
-  const { sets, deletes } = freeing(hold, delayMs);
-  // Without the record, the job has the same attempts, but is a suspect.
-  return { sets: [...sets, { ...hold.record('failed'), isOptional: true }], deletes };
+  if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error), stackOf(error));
+  const note = delayMs === 0 || error === NO_REASON ? '' : `{${failureFields(parts, reasonOf(error))}}`;
+  const room = note === '' ? undefined : await takeRoom(parts, note);
+  const { sets, deletes } = freeing(hold, delayMs, room === undefined ? '' : note);
+  // Without the record, the job has the same attempts, but this one counts as a crash.
+  return { sets: [...sets, { ...hold.record('failed'), isOptional: true }], deletes: [...deletes, room] };
 }
 
-function freeing({ keys }: Hold, ttl: number): Required<Pick<Change, 'sets' | 'deletes'>> {
+function freeing({ keys }: Hold, ttl: number, note = ''): Required<Pick<Change, 'sets' | 'deletes'>> {
   if (ttl === 0) return { sets: [], deletes: [keys.mark] };
-  return { sets: [{ key: keys.mark, value: '', ttl }], deletes: [] };
+  return { sets: [{ key: keys.mark, value: note, ttl }], deletes: [] };
+}
+
+/** Without room, the letter gets a short reason, and no stack. */
+async function burying(parts: JobParts<unknown>, reason: string, stack: string | undefined): Promise<Change> {
+  const short = shortReason(reason);
+  const whole = failureFields(parts, reason, stack);
+  const room = short === reason && stack === undefined ? undefined : await takeRoom(parts, whole);
+  return letterChange(parts, room === undefined ? failureFields(parts, short) : whole, room);
 }
 
 /**
- * Long reasons must not use up the reserve that workers have where a disk, the memory or a quota is full. So an ordinary
- * write first takes the room for such a reason. If that is refused, the letter gets a short one.
+ * Errors must not use up the reserve that workers have where a disk, the memory or a quota is full. So an ordinary write
+ * first takes the room for their text. Resolves with its key, which the ending must delete; undefined if it is refused.
  */
-async function burying(parts: JobParts<unknown>, reason: string): Promise<Change> {
-  const { keys, claim } = parts.hold;
-  const { prefix, lease } = claim.shared;
-  const short = shortReason(reason);
-  if (short === reason) return letterChange(parts, reason);
-  const room = queueKey(prefix, 'look', keys.name);
-  // The letter's own transaction meets any other error again, and handles it.
-  const isFull = await parts.deps.kv.set(room, reason, { lease }).then(
-    () => false,
-    (error: unknown) => error instanceof ClientError && error.code === 'NO_SPACE',
+function takeRoom({ deps, hold }: JobParts<unknown>, text: string): Promise<string | undefined> {
+  const { prefix, lease } = hold.claim.shared;
+  const key = queueKey(prefix, 'look', hold.keys.name);
+  // The ending meets any other error again, and handles it.
+  return deps.kv.set(key, text, { lease }).then(
+    () => key,
+    (error: unknown) => (error instanceof ClientError && error.code === 'NO_SPACE' ? undefined : key),
   );
-  return isFull ? letterChange(parts, short) : letterChange(parts, reason, room);
 }
 
-function letterChange({ deps, hold, isJson }: JobParts<unknown>, reason: string, room?: string): Change {
+function failureFields({ deps }: JobParts<unknown>, error: string, stack?: string): string {
+  return JSON.stringify({ error, time: wallMs(deps), stack }).slice(1, -1);
+}
+
+function letterChange({ hold, isJson }: JobParts<unknown>, rest: string, room?: string): Change {
   const { mark, tries, uncounted, dead, oversized, order, group } = hold.keys;
-  const rest = `"error":${JSON.stringify(reason)},"time":${wallMs(deps)}`;
   // From the stored text, because the job may have changed its `value`.
   const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},${rest}}`;
   if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {

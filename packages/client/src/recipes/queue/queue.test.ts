@@ -130,6 +130,59 @@ test('retryAll returns each dead letter once, with its exact text', async (t) =>
   assert.equal((await kv.get('queues/q/jobs/99'))?.text(), json);
 });
 
+test('a job shows its last error during a backoff, and a dead letter also the stack', async (t) => {
+  const { kv, queue } = await start(t);
+  const id = await queue.add('v', { attempts: 3 });
+  const shown = async (state: JobState) => (await queue.list(state)).jobs.map(({ error, stack }) => [error, stack]);
+  await (await next(queue)).retry({ delay: '1s', error: new Error('x'.repeat(5_000)) });
+  assert.deepEqual(await shown('delayed'), [[`${'x'.repeat(4_095)}…`, undefined]]);
+  await kv.advance('1s');
+  const second = await next(queue);
+  assert.deepEqual(await shown('active'), [[undefined, undefined]]);
+  await second.retry({ delay: '1s', error: 'second' });
+  assert.equal((await queue.get(id))?.error, 'second');
+  await kv.advance('1s');
+  const error = new Error('third');
+  await (await next(queue)).retry({ error });
+  assert.deepEqual(await shown('dead'), [['third', error.stack]]);
+  assert.equal((await queue.deadLetters())[0]?.stack, error.stack);
+  await queue.retry(id);
+  assert.equal((await queue.get(id))?.value, 'v');
+  await (await next(queue)).done();
+  assert.equal(await kv.count(), 0);
+});
+
+test('deleteDeadLetters deletes the older ones or all, frees their ids, and leaves everything else', async (t) => {
+  const { kv, queue } = await start(t);
+  const bury = async (into: Queue, ...ids: string[]) => {
+    await into.addMany(ids, { id: String, attempts: 2 });
+    for (const _ of ids) await (await next(into)).bury('why');
+  };
+  await bury(queue, ...Array.from({ length: 300 }, (_, at) => `old ${at}`));
+  await queue.add('x'.repeat(1_200_000));
+  await (await next(queue)).bury('too large for its letter');
+  await bury(kv.queue('q/dead'), 'nested');
+  await kv.json.set('queues/q/dead/0', { value: 'of an earlier version', error: 'why' });
+  await kv.advance('1h');
+  await bury(queue, 'new');
+  await queue.add('waiting', { id: 'waiting' });
+  assert.equal(await queue.deleteDeadLetters({ olderThan: '61m' }), 0);
+  const [one, other] = await Promise.all([1, 2].map(() => queue.deleteDeadLetters({ olderThan: '1h' })));
+  assert.deepEqual([(one ?? 0) + (other ?? 0), await valuesIn(queue, 'dead')], [301, ['of an earlier version', 'new']]);
+  assert.deepEqual([await queue.deleteDeadLetters(), await queue.remove('waiting')], [2, true]);
+  assert.deepEqual([await kv.queue('q/dead').deleteDeadLetters(), await kv.count()], [1, 0]);
+});
+
+test('deleteDeadLetters leaves a letter whose job has died again in the meantime', async (t) => {
+  const { node, tap, queue } = await tapped(t);
+  const other = await connect(node.clientAddress ?? '', { session: false });
+  t.after(() => other.close());
+  await other.json.set('queues/q/dead/a', { value: 1, error: 'old', time: 5 });
+  tap.onRequest = (method) =>
+    method === 'Txn' && other.json.set('queues/q/dead/a', { value: 1, error: 'new', time: Date.now() });
+  assert.deepEqual([await queue.deleteDeadLetters({ olderThan: '1d' }), (await queue.counts()).dead], [0, 1]);
+});
+
 test('onDuplicate gets the ids that were dropped', async (t) => {
   const { queue } = await start(t);
   const dropped: string[] = [];
@@ -231,9 +284,14 @@ test('wrong arguments fail, and write nothing', async (t) => {
     ['cursor', 'list', 'dead', { cursor: 1 }],
     ['options', 'pause', true],
     ['count', 'retryAll', { count: 1 }],
+    ['age', 'deleteDeadLetters', { age: '1d' }],
+    ...[-1, Number.NaN, null, new Date()].map(
+      (olderThan) => ['olderThan', 'deleteDeadLetters', { olderThan }] as const,
+    ),
     ['name', 'repeat', 'n'.repeat(257), 1, every],
     ['value', 'repeat', 'r', 'v'.repeat(65_535), every],
     ['options', 'repeat', 'r', every],
+    ...[false, 'Skip', null].map((overlap) => ['overlap', 'repeat', 'r', 1, { ...every, overlap }] as const),
     ...[{}, { every: 99 }, { ...every, cron: '@daily' }].map(
       (options) => ['every', 'repeat', 'r', 1, options] as const,
     ),

@@ -10,7 +10,14 @@ import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
 import { Adder } from './adder.js';
-import { type DeadLetter, listDeadLetters, retryAllLetters, retryLetter } from './dead-letter.js';
+import {
+  type DeadLetter,
+  type DeleteDeadLettersOptions,
+  deletingLetters,
+  listDeadLetters,
+  retryAllLetters,
+  retryLetter,
+} from './dead-letter.js';
 import { Deadline } from './deadline.js';
 import type { Job } from './job.js';
 import { pauseKey, repeatKey } from './job-keys.js';
@@ -28,6 +35,7 @@ import {
 } from './job-lists.js';
 import { type AddManyOptions, addNames, type AddOptions, checkId, type NewJob, settingsOf } from './new-job.js';
 import { type QueueCall, withPrefix } from './queue-prefix.js';
+import { checkRate } from './rate.js';
 import {
   checkRepeatName,
   listRepeating,
@@ -39,7 +47,7 @@ import {
 import { removeJob } from './stored-jobs.js';
 import { Taker } from './taker.js';
 import { Ticker } from './ticker.js';
-import { Consumer, type QueueOptions, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
+import { Consumer, type QueueOptions, type Rules, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
 
 export type { QueueOptions, TakeOptions, WorkOptions };
 
@@ -50,7 +58,7 @@ const REMEMBERED_MAX = 256;
 export class Queue<T = unknown> {
   readonly #deps: RecipeDeps;
   readonly #name: string;
-  readonly #consumer: Consumer<T>;
+  readonly #rules: Rules;
   readonly #parts: Parts;
 
   /** Use {@link Kv.queue}. */
@@ -59,7 +67,7 @@ export class Queue<T = unknown> {
     this.#deps = deps;
     this.#name = checkName(name);
     this.#parts = partsOf(deps, name, rules.timeoutMs);
-    this.#consumer = new Consumer(deps, this.#parts.taker, rules);
+    this.#rules = rules;
   }
 
   /** Adds a job. Its value is stored as JSON. Resolves with the job's id. */
@@ -107,10 +115,11 @@ export class Queue<T = unknown> {
   }
 
   /**
-   * Creates or replaces a repeating job. While `work` runs anywhere, each tick adds exactly one job, with the id
-   * `NAME@TIME`. Missed ticks become one job. The same schedule keeps its next tick, so call this at every start.
+   * Creates or replaces a repeating job. While `work` runs anywhere, each tick adds one job, with the id `NAME@TIME`,
+   * unless `overlap` skips it. Missed ticks become one job. The same schedule keeps its next tick, so call this at every
+   * start. That also pulls back a tick that a wrong clock has moved far into the future.
    * @example
-   * await reports.repeat('nightly', { days: 1 }, { cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
+   * await reports.repeat('nightly', { days: 1 }, { cron: '30 2 * * *', timeZone: 'Europe/Berlin', overlap: 'skip' });
    */
   async repeat(name: string, value: T, options: RepeatOptions): Promise<void> {
     checkRepeatName(name);
@@ -138,7 +147,7 @@ export class Queue<T = unknown> {
    * `retry()` or `bury()`, or until it dies.
    */
   take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
-    return this.#consumer.take(options);
+    return new Consumer<T>(this.#deps, this.#parts.taker, this.#rules).take(options);
   }
 
   /**
@@ -147,9 +156,12 @@ export class Queue<T = unknown> {
    * @example
    * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
    */
-  work(run: (job: Job<T>) => unknown, options: WorkOptions = {}): Promise<void> {
-    const ticker = new Ticker(this.#deps, this.#name, this.#parts.adder);
-    return this.#consumer.work(run, options, [(signal) => ticker.run(signal)]);
+  async work(run: (job: Job<T>) => unknown, options: WorkOptions = {}): Promise<void> {
+    const [deps, name, rules] = [this.#deps, this.#name, this.#rules];
+    const ticker = new Ticker(deps, name, this.#parts.adder);
+    const rate = options?.rate === undefined ? undefined : checkRate(options.rate);
+    const taker = rate === undefined ? this.#parts.taker : new Taker(deps, name, rules.timeoutMs, rate);
+    return new Consumer<T>(deps, taker, rules).work(run, options, [(signal) => ticker.run(signal)]);
   }
 
   /** Stops all workers from taking jobs, until `resume`. Running jobs go on, and jobs can still be added. */
@@ -214,6 +226,16 @@ export class Queue<T = unknown> {
   /** Retries all dead letters that exist now, and resolves with their number. Not atomic. */
   retryAll(options: CallOptions = {}): Promise<number> {
     return this.#call(options, retryAllLetters);
+  }
+
+  /**
+   * Deletes all dead letters that exist now, or the older ones, and resolves with their number. Not atomic.
+   * @example
+   * await emails.deleteDeadLetters({ olderThan: '7d' });
+   */
+  async deleteDeadLetters(options: DeleteDeadLettersOptions = {}): Promise<number> {
+    const deleting = deletingLetters(options);
+    return this.#call({ signal: options.signal, timeoutMs: options.timeoutMs }, deleting);
   }
 
   async #call<Result>(options: CallOptions, use: (call: QueueCall) => Promise<Result>): Promise<Result> {

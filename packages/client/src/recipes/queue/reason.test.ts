@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { REASON_CHARACTERS_MAX, reasonOf, shortReason } from './reason.js';
+import { REASON_CHARACTERS_MAX, reasonOf, shortReason, STACK_CHARACTERS_MAX, stackOf } from './reason.js';
 
 test('a reason names what went wrong, whatever was thrown', () => {
   const refused = new Error('connect ECONNREFUSED');
@@ -32,6 +32,16 @@ test('a reason names what went wrong, whatever was thrown', () => {
     ['x'.repeat(REASON_CHARACTERS_MAX + 1), `${'x'.repeat(REASON_CHARACTERS_MAX - 1)}…`],
   ];
   for (const [thrown, reason] of cases) assert.equal(reasonOf(thrown), reason);
+});
+
+test('a stack is cut to its limit, and keeps its calls behind a long message', () => {
+  const error = new Error('no');
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  assert.equal(stackOf(error), error.stack);
+  for (const thrown of ['text', null, { stack: 7 }, proxy]) assert.equal(stackOf(thrown), undefined);
+  assert.equal(stackOf({ stack: 'x'.repeat(9_999) })?.length, STACK_CHARACTERS_MAX);
+  assert.match(stackOf(new Error('x'.repeat(9_999))) ?? '', /^Error: x{1016}…\n {4}at .*reason\.test/);
 });
 
 test('a short reason has at most 40 bytes as JSON, and no half characters', () => {

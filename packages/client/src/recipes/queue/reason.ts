@@ -1,8 +1,9 @@
-/** Turns whatever a job has thrown into the text of its dead letter. */
+/** Turns whatever a job has thrown into the text of its dead letter, and its stack. */
 import { toBytes } from '../../base/bytes.js';
 
 /** Longer text is cut, so that the letter can be stored. */
 export const REASON_CHARACTERS_MAX = 4_096;
+export const STACK_CHARACTERS_MAX = 4_096;
 /** As JSON, with its quotes. With a reason of this size, a letter is less than twice as large as the smallest job. */
 const SHORT_REASON_BYTES = 42;
 /** How many errors a reason names. This bound also ends cycles. */
@@ -31,7 +32,20 @@ export function reasonOf(thrown: unknown): string {
   } catch {
     text = 'the job threw a value that cannot be read';
   }
-  return text.length > REASON_CHARACTERS_MAX ? `${text.slice(0, REASON_CHARACTERS_MAX - 1)}…` : text;
+  return cut(text, REASON_CHARACTERS_MAX);
+}
+
+/** Undefined if what was thrown has none. A long message is cut, so that it leaves room for the calls. */
+export function stackOf(thrown: unknown): string | undefined {
+  try {
+    const { stack }: { readonly stack?: unknown } = Object(thrown);
+    if (typeof stack !== 'string' || stack === '') return undefined;
+    const callsAt = stack.length > STACK_CHARACTERS_MAX ? Math.max(0, stack.indexOf('\n    at ')) : 0;
+    return cut(cut(stack.slice(0, callsAt), STACK_CHARACTERS_MAX / 4) + stack.slice(callsAt), STACK_CHARACTERS_MAX);
+  } catch {
+    // Its reason says that the value cannot be read.
+    return undefined;
+  }
 }
 
 /** For a letter that has no room for more. */
@@ -41,6 +55,10 @@ export function shortReason(reason: string): string {
   const characters = Array.from(reason.slice(0, SHORT_REASON_BYTES));
   while (!fits(`${characters.join('')}…`)) characters.pop();
   return `${characters.join('')}…`;
+}
+
+function cut(text: string, charactersMax: number): string {
+  return text.length > charactersMax ? `${text.slice(0, charactersMax - 1)}…` : text;
 }
 
 /** Unlike `JSON.stringify`, it accepts cycles and bigints. */

@@ -2,7 +2,7 @@
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
-import { ClientError } from '../../base/errors.js';
+import { ClientError, invalidArgument } from '../../base/errors.js';
 import type { CallOptions } from '../../kv/call-options.js';
 import { nameIn, repeatKey } from './job-keys.js';
 import { checkId, checkJobOptions, jobOptionNames, type JobOptions } from './new-job.js';
@@ -11,22 +11,31 @@ import { checkSchedule, nextTick, type Schedule } from './schedule.js';
 import { repeatOf, type StoredRepeat } from './stored-values.js';
 
 /** The options of `repeat`: a schedule, and the options of each job. */
-export type RepeatOptions = Schedule & JobOptions & CallOptions;
+export type RepeatOptions = Schedule &
+  JobOptions &
+  CallOptions & {
+    /** With `'skip'`, a tick adds nothing while the last one's job is waiting, delayed or active. Default: `'allow'`. */
+    readonly overlap?: 'allow' | 'skip' | undefined;
+  };
 
 /** A repeating job with the options that `repeat` was given. Times are in milliseconds. */
 export type RepeatingJob<T = unknown> = Schedule<number> &
   JobOptions & {
     readonly name: string;
     readonly value: T;
+    /** Missing for the default. */
+    readonly overlap?: 'skip';
     /** The next tick, in milliseconds since 1970. It is in the past if no worker has run since then. */
     readonly nextAtMs: number;
   };
 
-const repeatNames: ReadonlySet<string> = new Set([...jobOptionNames, 'every', 'cron', 'timeZone']);
+const repeatNames: ReadonlySet<string> = new Set([...jobOptionNames, 'every', 'cron', 'timeZone', 'overlap']);
 /** The name and the time of a tick form the id of its job. */
 const NAME_BYTES_MAX = 256;
 /** Each tick writes the value again, and every worker receives it. */
 const VALUE_BYTES_MAX = 64 * 1024;
+/** A tick that is this far beyond the second one from now is the work of a wrong clock. A slow one is off by less. */
+const AHEAD_MS_MAX = 3_600_000;
 
 export function checkRepeatName(name: string): void {
   checkId(name, 'name', NAME_BYTES_MAX);
@@ -41,11 +50,17 @@ export function newRepeat(json: string, options: RepeatOptions, nowMs: number): 
     throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
   }
   const schedule = checkSchedule(options);
+  const { overlap = 'allow' } = options;
+  if (overlap !== 'allow' && overlap !== 'skip') {
+    const given = typeof overlap === 'string' ? JSON.stringify(overlap) : `of type ${typeof overlap}`;
+    throw invalidArgument('overlap', `overlap is ${given}; allowed: 'allow' or 'skip'`);
+  }
   const value: unknown = JSON.parse(json);
-  return { ...schedule, ...checkJobOptions(options), nextAtMs: nextTick(schedule, nowMs), value };
+  const own = { ...checkJobOptions(options), ...(overlap === 'skip' && { overlap }) };
+  return { ...schedule, ...own, nextAtMs: nextTick(schedule, nowMs), value };
 }
 
-/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one. */
+/** Keeps the next tick if the schedule is the same, so that a restart neither skips nor repeats one, unless it is far too late. */
 export async function storeRepeat(
   { deps, prefix, deadline }: QueueCall,
   name: string,
@@ -56,11 +71,20 @@ export async function storeRepeat(
     const row = await deps.kv.get(key, deadline.step());
     const old = (row && repeatOf(row.text())) ?? wanted;
     const isSame = old.every === wanted.every && old.cron === wanted.cron && old.timeZone === wanted.timeZone;
-    const text = JSON.stringify({ ...wanted, nextAtMs: (isSame ? old : wanted).nextAtMs });
+    const isTooLate = isSame && old.nextAtMs > nextTick(wanted, wanted.nextAtMs) + AHEAD_MS_MAX;
+    const text = JSON.stringify({ ...wanted, nextAtMs: (isSame && !isTooLate ? old : wanted).nextAtMs });
     if (text === row?.text()) return;
     const txn = deps.kv.txn().if(key, 'modRevision', '=', row?.modRevision ?? 0);
-    if ((await txn.set(key, text).commit(deadline.step())).succeeded) return;
+    if (!(await txn.set(key, text).commit(deadline.step())).succeeded) continue;
+    if (isTooLate) warnOfClock(name, old.nextAtMs, wanted.nextAtMs);
+    return;
   }
+}
+
+function warnOfClock(name: string, fromMs: number, toMs: number): void {
+  const [from, to] = [fromMs, toMs].map((ms) => new Date(ms).toISOString());
+  const message = `kvorum: the next tick of the repeating job ${JSON.stringify(name)} was at ${from}, too late for its schedule, and is now at ${to}; check the clocks of this machine and of the workers`;
+  process.emitWarning(message, { code: 'KVORUM_TICK_PULLED_BACK' });
 }
 
 export async function listRepeating<T>({ deps, prefix, deadline }: QueueCall): Promise<RepeatingJob<T>[]> {

@@ -11,6 +11,7 @@ export interface Letter {
   readonly error: string;
   /** Earlier clients store no time. */
   readonly failedAtMs: number | undefined;
+  readonly stack: string | undefined;
 }
 
 /** The writes of a transaction. Those without a value delete their key. */
@@ -19,6 +20,7 @@ export type Writes = readonly { readonly key: string; readonly value?: string }[
 export type StoredRepeat = Schedule<number> &
   OwnOptions & {
     readonly priority: number;
+    readonly overlap?: 'skip';
     readonly nextAtMs: number;
     readonly value: unknown;
   };
@@ -27,14 +29,19 @@ const BEFORE_JOB = '{"value":';
 /** The latest time that a `Date` can hold. */
 const DATE_MS_MAX = 8.64e15;
 
-/** Undefined for a value that no queue has written. */
+/** Also reads the mark of a job in a backoff. Undefined for a value that has no error. */
 export function letterOf(text: string): Letter | undefined {
-  const { value, error, time } = fieldsOf(text);
+  const { value, error, time, stack } = fieldsOf(text);
   if (typeof error !== 'string') return undefined;
   const end = text.lastIndexOf(`,"error":${JSON.stringify(error)}`);
   // Editing by hand may have changed the spaces.
   const json = text.startsWith(BEFORE_JOB) && end > 0 ? text.slice(BEFORE_JOB.length, end) : JSON.stringify(value);
-  return { json, error, failedAtMs: isTime(time) ? time : undefined };
+  return {
+    json,
+    error,
+    failedAtMs: isTime(time) ? time : undefined,
+    stack: typeof stack === 'string' ? stack : undefined,
+  };
 }
 
 /** Returns a dead letter to its place in the queue. */

@@ -3,6 +3,7 @@
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
  *
  * From feature level 5 on, the server chooses the jobs. Before, `free-jobs.ts` finds them, and workers compete for them.
+ * So do workers with a rate, because their transaction must know how many jobs it counts.
  *
  * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
  * work on one half while this program works on the other.
@@ -19,8 +20,9 @@ import { RUN_JOBS_MIN } from './endings.js';
 import { FreeJobs } from './free-jobs.js';
 import type { Claim, Hold, SharedLease } from './hold.js';
 import { Holder, type Outcome, rangeOf, type Take } from './holder.js';
-import { keysOf, pauseKey } from './job-keys.js';
+import { keysOf } from './job-keys.js';
 import { queuePrefix } from './queue-prefix.js';
+import { type Rate, rateKey } from './rate.js';
 
 export interface Wish {
   /** The deadline on the client's clock, or infinity. */
@@ -62,11 +64,14 @@ const CANCEL_GRACE_MS = 1_000;
 /** An overdue caller checks this often that the servers answer, and gives them this long. */
 const PROBE_EVERY_MS = 1_000;
 const PROBE_TIMEOUT_MS = 2_500;
+/** The lease has ended, or another worker has used up the rate. The next round deals with both. */
+const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
 export class Taker {
   readonly holder: Holder;
   readonly #deps: RecipeDeps;
   readonly #name: string;
+  readonly #rate: Rate | undefined;
   /** Only the loop changes these two, at the start of a round. */
   #prefix: string;
   #free: FreeJobs;
@@ -91,9 +96,10 @@ export class Taker {
   #caughtUpMs = Number.NEGATIVE_INFINITY;
   #losses = 0;
 
-  constructor(deps: RecipeDeps, name: string, timeoutMs: number) {
+  constructor(deps: RecipeDeps, name: string, timeoutMs: number, rate?: Rate) {
     this.#deps = deps;
     this.#name = name;
+    this.#rate = rate;
     this.#prefix = recipePrefix('queue', name);
     this.holder = new Holder(deps, timeoutMs, {
       isRunning: () => this.#isRunning,
@@ -222,7 +228,7 @@ export class Taker {
         const isPassing =
           needsNewRead(error) ||
           needsNewKeys(error, this.#deps, history) ||
-          (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
+          (error instanceof ClientError && passingCodes.has(error.code));
         if (!isPassing) for (const waiter of this.#waiters) this.#leave(waiter).reject(error);
       }
     }
@@ -237,7 +243,7 @@ export class Taker {
       this.#free = this.#newFreeJobs();
     }
     // The server cannot pass over lost jobs.
-    const isClaiming = (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
+    const isClaiming = this.#rate === undefined && (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
     if (isClaiming !== this.#isClaiming) this.#free = this.#newFreeJobs();
     this.#isClaiming = isClaiming;
     const mayHaveJobs = await (isClaiming ? this.#mayHaveJobs() : this.#findJobs());
@@ -246,7 +252,7 @@ export class Taker {
     // After a wait, there are usually few jobs, so a second claim would be empty.
     const expectsFew = isClaiming && this.#shortage !== undefined;
     this.#shortage = mayHaveJobs ? undefined : { holds: [] };
-    if (mayHaveJobs) await this.#serve(expectsFew);
+    if (mayHaveJobs) await (this.#rate === undefined ? this.#serve(expectsFew) : this.#serveWithin(this.#rate));
     if (this.#shortage !== undefined && history === this.#deps.history()) await this.#wait(this.#shortage);
   }
 
@@ -269,7 +275,7 @@ export class Taker {
   }
 
   /** Resolves when a job may be free, or a waiter needs a new round. */
-  async #wait({ holds, pausedAt }: Outcome): Promise<void> {
+  async #wait({ holds, blocked }: Outcome): Promise<void> {
     // A claim also ends at 1 MiB, so only an empty one shows that no job is free.
     if (holds.length > 0 && this.#overdue.size > 0) return;
     for (const waiter of this.#overdue) if (waiter.catchUp <= this.#catchUp) this.#leave(waiter).resolve(undefined);
@@ -277,10 +283,10 @@ export class Taker {
     this.#sleep = new AbortController();
     const { signal } = this.#sleep;
     try {
-      if (pausedAt !== undefined) {
-        const watched = { key: pauseKey(this.#prefix), fromRevision: pausedAt + 1 };
+      if (blocked !== undefined) {
         await watchUntil(this.#deps, {
-          ...watched,
+          key: blocked.key,
+          fromRevision: blocked.revision + 1,
           isEnough: () => true,
           endMs: Number.POSITIVE_INFINITY,
           signals: [signal],
@@ -325,6 +331,16 @@ export class Taker {
     }
   }
 
+  /** Takes as many jobs as the window has room for. */
+  async #serveWithin(rate: Rate): Promise<void> {
+    const key = rateKey(this.#prefix, rate);
+    const counter = await this.#deps.kv.get(key);
+    // The take reports a value that is not a number.
+    const room = rate.limit - (Number(counter?.text()) || 0);
+    if (counter !== undefined && room < 1) this.#shortage = { holds: [], blocked: { key, revision: counter.revision } };
+    else await this.#send(await this.holder.lease(this.#prefix), Math.min(room, CLAIM_KEYS_MAX))?.done;
+  }
+
   /** Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or none should follow. */
   async #sendWhenFull(lease: SharedLease, size: number, earlier: Serving): Promise<Serving | undefined> {
     while (
@@ -357,7 +373,7 @@ export class Taker {
     const taking = new Set(earlier?.jobs.map(({ name }) => name));
     const names = this.#free.known(taking.size + count).filter((name) => !taking.has(name));
     const wanted = names.slice(0, count).map((name) => keysOf(this.#prefix, name));
-    return wanted.length === 0 ? undefined : this.holder.take(wanted, lease, earlier);
+    return wanted.length === 0 ? undefined : this.holder.take(wanted, lease, earlier, this.#rate);
   }
 
   /** Undefined if there are no waiters, or no jobs to ask for. */
@@ -385,8 +401,8 @@ export class Taker {
     try {
       if (earlier !== undefined) await Promise.allSettled([earlier, take.outcome]);
       const outcome = await take.outcome;
-      const { holds, head, isShort, pausedAt } = outcome;
-      if (isShort === true || pausedAt !== undefined) this.#shortage ??= outcome;
+      const { holds, head, isShort, blocked } = outcome;
+      if (isShort === true || blocked !== undefined) this.#shortage ??= outcome;
       if (!this.#isClaiming) for (const { keys } of holds) this.#free.drop(keys.name);
       this.#losses = head === undefined || this.#free.dropTaken(head) ? 0 : this.#losses + 1;
       for (const [at, hold] of holds.entries()) this.#hand(hold, waiters[at]);

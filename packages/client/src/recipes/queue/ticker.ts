@@ -11,9 +11,9 @@ import { type LiveKeys, liveKeys } from '../live-keys.js';
 import { pause, type RecipeDeps, wallMs } from '../recipe.js';
 import type { Adder } from './adder.js';
 import { Deadline } from './deadline.js';
-import { nameIn } from './job-keys.js';
+import { keysOf, nameIn, pointerOf } from './job-keys.js';
 import { type JobSettings, settingsOf } from './new-job.js';
-import { queuePrefix } from './queue-prefix.js';
+import { type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
 import { checkSchedule, nextTick } from './schedule.js';
 import { repeatOf } from './stored-values.js';
 
@@ -24,7 +24,9 @@ interface Entry {
 }
 
 interface Tick {
+  readonly name: string;
   readonly id: string;
+  readonly skipsOverlap: boolean;
   readonly json: Uint8Array;
   readonly settings: JobSettings;
   /** The next value of the key. */
@@ -34,6 +36,9 @@ interface Tick {
 /** Timers don't notice when the wall clock is set, or the machine is suspended. */
 const SLEEP_MS_MAX = 3_600_000;
 const TICKS_AT_ONCE = 32;
+/** How many ids that begin like those of ticks are read, to find one that is. */
+const IDS_READ = 8;
+const tickTime = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/;
 
 export class Ticker {
   readonly #deps: RecipeDeps;
@@ -98,9 +103,12 @@ export class Ticker {
     const ticks = first.flatMap((entry) =>
       entry.row ? { entry, row: entry.row, ...this.#tickOf(entry.row, live, nowMs) } : [],
     );
-    const add = async ({ entry, row, id, json, settings, following }: (typeof ticks)[number]): Promise<void> => {
+    const add = async ({ entry, row, ...tick }: (typeof ticks)[number]): Promise<void> => {
+      const { id, json, settings, following, skipsOverlap } = tick;
       const txn = this.#deps.kv.txn().if(row.key, 'modRevision', '=', row.modRevision);
-      await this.#adder.addTo(txn, { id, json }, settings, deadline);
+      const isSkipped =
+        skipsOverlap && (await withPrefix(this.#deps, this.#name, deadline, (call) => overlaps(call, tick)));
+      if (!isSkipped) await this.#adder.addTo(txn, { id, json }, settings, deadline);
       if (live.history !== this.#deps.history()) return;
       const { succeeded, results } = await txn
         .set(row.key, following)
@@ -122,6 +130,8 @@ export class Ticker {
       const repeat = repeatOf(row.text());
       if (repeat === undefined) throw invalidArgument('value', 'its key has no valid value; call repeat() again');
       return {
+        name,
+        skipsOverlap: repeat.overlap === 'skip',
         id: `${name}@${new Date(repeat.nextAtMs).toISOString()}`,
         json: toBytes('value', JSON.stringify(repeat.value)),
         settings: settingsOf(repeat),
@@ -133,6 +143,24 @@ export class Ticker {
       throw invalidArgument('repeat', `this worker skips the repeating job ${JSON.stringify(name)}: ${error.message}`);
     }
   }
+}
+
+/**
+ * Whether the job of the last tick is waiting, delayed or active. It is found by its id, so it does not matter which
+ * version has added it, or with which schedule. After a wrong clock, its time can be later than that of this tick.
+ */
+async function overlaps({ deps: { kv }, prefix, deadline }: QueueCall, { name, id }: Tick): Promise<boolean> {
+  const [first, own] = [pointerOf(prefix, `${name}@`), pointerOf(prefix, id)];
+  const isUnfinished = async (start: string, end: string): Promise<boolean> => {
+    const rows = await kv.list({ start, end, reverse: true, limit: IDS_READ, ...deadline.step() }).toArray();
+    const last = rows.find((row) => tickTime.test(row.keyText().slice(first.length)));
+    if (last === undefined) return false;
+    const keys = keysOf(prefix, last.text());
+    const [job, dead] = await kv.getMany([keys.job, keys.dead], { revision: last.revision, ...deadline.step() });
+    return job !== undefined && dead === undefined;
+  };
+  // A colon comes after all digits.
+  return (await Promise.all([isUnfinished(`${first}0`, own), isUnfinished(own, `${first}:`)])).includes(true);
 }
 
 /** An invalid value is due at once, which reports it. */

@@ -1,10 +1,16 @@
 /**
- * Decides when the jobs of a worker start. After a crash, nobody knows which job has caused it. So the suspects run one
- * at a time, and a job that waits for its turn has stored that its attempt has not begun.
+ * Decides when the jobs of a worker start. After a crash, nobody knows which job has caused it, and usually none has. A
+ * job becomes a suspect with its second crash, or if it has only one attempt left after a crash. Suspects run one at a
+ * time, and a job that waits for its turn has stored that its attempt has not begun.
  *
- * The last attempt of a suspect runs without any other job, so that a new job cannot make it a dead letter. Jobs can
- * take hours, so it waits for the others, and they wait for it, only for a limited time.
+ * The last attempt of a suspect runs without any other job, so that another job cannot make it a dead letter.
+ *
+ * Jobs can take hours, or wait for each other to fill a batch, so every wait has a limit. Before a job starts beside a
+ * last attempt, that attempt is *spared*: it does not count if the program dies. A job is spared only once, or one that
+ * crashes late would never become a dead letter. Afterwards it goes behind the other suspects.
  */
+import type { Scheduled } from '../../base/deps.js';
+import { Deferred } from '../../kv/key-list.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import type { Hold } from './hold.js';
 import type { Taker } from './taker.js';
@@ -13,75 +19,119 @@ export class Turns {
   readonly #deps: RecipeDeps;
   readonly #taker: Taker;
   readonly #patienceMs: number;
-  /** Resolves when the latest suspect has left. */
-  #suspects: Promise<unknown> = Promise.resolve();
-  readonly #onLeave = new Map<Hold, () => void>();
-  /** Resolves when all waiting jobs have stored that they wait. */
+  readonly #attemptsMax: number;
+  /** The suspects that wait, each with the function that gives it its turn. */
+  readonly #line = new Map<Hold, () => void>();
+  /** The suspect that the line waits for. It has a timer once it runs. */
+  #current: { readonly hold: Hold; readonly timer?: Scheduled } | undefined = undefined;
+  /** Resolves when all that a crash must not count is stored. */
   #recorded: Promise<unknown> = Promise.resolve();
-  /** The suspects that have not stored it yet. */
-  readonly #unrecorded = new Set<Hold>();
-  /** Set while a suspect keeps other jobs from starting. */
-  #alone: Promise<void> | undefined = undefined;
-  /** The running jobs that are no suspects. */
+  /** How many of these writes must be done before any job starts. */
+  #unrecorded = 0;
+  /** Set while the current suspect keeps other jobs from starting. */
+  #alone: Deferred<void> | undefined = undefined;
+  /** A last attempt that is running, and can be spared. */
+  #toSpare: Hold | undefined = undefined;
+  /** The running jobs that are no suspects, and that no suspect has waited for yet. */
   readonly #others = new Set<Hold>();
   #onNoOthers: (() => void) | undefined = undefined;
 
-  constructor(deps: RecipeDeps, taker: Taker, patienceMs: number) {
+  constructor(deps: RecipeDeps, taker: Taker, rules: { readonly timeoutMs: number; readonly attempts: number }) {
     this.#deps = deps;
     this.#taker = taker;
-    this.#patienceMs = patienceMs;
+    this.#patienceMs = rules.timeoutMs;
+    this.#attemptsMax = rules.attempts;
   }
 
   /** True if the job can start at once. Otherwise it must {@link Turns.wait}. Each job must {@link Turns.leave}. */
   enter(hold: Hold): boolean {
     // Any job may crash the program at once, so suspects must store first that they wait.
-    if (hold.claim.hasSuspects || this.#unrecorded.size > 0 || this.#alone !== undefined) return false;
+    if (this.#unrecorded > 0 || this.#alone !== undefined || this.#toSpare !== undefined) return false;
+    if (hold.claim.crashed.some((other) => this.#isSuspect(other))) return false;
     this.#others.add(hold);
     return true;
   }
 
   /** False if the job must not start, because it is lost or its worker stops. */
-  async wait(hold: Hold, isLastAttempt: boolean): Promise<boolean> {
-    const { holder } = this.#taker;
-    if (hold.isSuspect) this.#unrecorded.add(hold);
-    const recording = holder.record(hold, 'not begun').finally(() => this.#unrecorded.delete(hold));
-    this.#recorded = Promise.allSettled([this.#recorded, recording]).then(() => undefined);
-    const earlier = this.#suspects;
-    const left = new Promise<void>((resolve) => this.#onLeave.set(hold, resolve));
-    if (hold.isSuspect) this.#suspects = earlier.then(() => left);
-    if (!(await recording)) return false;
-    if (hold.isSuspect) await earlier;
-    else {
-      while (this.#alone !== undefined) await this.#alone;
-      this.#others.add(hold);
-    }
-    if (hold.isSuspect && isLastAttempt) await this.#untilAlone(left);
-    // Jobs that arrive meanwhile must also store first that they wait.
-    for (let recorded: Promise<unknown> | undefined; recorded !== this.#recorded; ) {
-      recorded = this.#recorded;
-      await Promise.all([recorded, this.#taker.answered()]);
-      if (hold.stop?.aborted === true || !(await holder.record(hold, 'begun'))) return false;
-    }
-    return true;
+  async wait(hold: Hold): Promise<boolean> {
+    if (this.#isSuspect(hold)) return this.#waitInLine(hold);
+    if (!(await this.#record(hold, 'not begun', false))) return false;
+    while (this.#alone !== undefined) await this.#alone.promise;
+    this.#others.add(hold);
+    return this.#begin(hold);
   }
 
   leave(hold: Hold): void {
     if (this.#others.delete(hold) && this.#others.size === 0) this.#onNoOthers?.();
-    this.#onLeave.get(hold)?.();
-    this.#onLeave.delete(hold);
+    if (this.#toSpare === hold) this.#toSpare = undefined;
+    this.#line.delete(hold);
+    if (this.#current?.hold === hold) this.#endTurn();
   }
 
-  #untilAlone(left: Promise<void>): Promise<void> {
-    const noOthers = new Promise<void>((resolve) => {
-      this.#onNoOthers = resolve;
-      if (this.#others.size === 0) resolve();
-    });
-    const started = pause(this.#deps, this.#patienceMs, noOthers);
-    const alone = started.then(async () => {
-      await pause(this.#deps, this.#patienceMs, left);
-      if (this.#alone === alone) this.#alone = undefined;
-    });
-    this.#alone = alone;
-    return started;
+  #isSuspect(hold: Hold): boolean {
+    return hold.hasCrashed && (hold.crashes > 1 || this.#isLast(hold));
+  }
+
+  #isLast({ attempt, own }: Hold): boolean {
+    return attempt >= (own?.attempts ?? this.#attemptsMax);
+  }
+
+  async #waitInLine(hold: Hold): Promise<boolean> {
+    const turn = new Promise<void>((resolve) => this.#line.set(hold, resolve));
+    if (!(await this.#record(hold, 'not begun', true))) return false;
+    // By now, the suspects that were taken with it are in the line, too.
+    if (this.#current === undefined) this.#nextTurn();
+    await turn;
+    if (this.#isLast(hold)) await this.#untilAlone();
+    if (!(await this.#begin(hold))) return false;
+    if (this.#isLast(hold) && !hold.wasSpared) this.#toSpare = hold;
+    this.#current = { hold, timer: this.#deps.clock.schedule(this.#patienceMs, () => this.#endTurn()) };
+    return true;
+  }
+
+  #endTurn(): void {
+    this.#current?.timer?.cancel();
+    this.#alone?.resolve();
+    this.#alone = undefined;
+    this.#nextTurn();
+  }
+
+  #nextTurn(): void {
+    const [first] = this.#line.keys();
+    const hold = [...this.#line.keys()].find(({ wasSpared }) => !wasSpared) ?? first;
+    this.#current = hold && { hold };
+    if (hold === undefined) return;
+    this.#line.get(hold)?.();
+    this.#line.delete(hold);
+  }
+
+  async #untilAlone(): Promise<void> {
+    this.#alone = new Deferred();
+    if (this.#others.size === 0) return;
+    await pause(this.#deps, this.#patienceMs, new Promise((resolve) => (this.#onNoOthers = resolve)));
+    this.#others.clear();
+  }
+
+  async #begin(hold: Hold): Promise<boolean> {
+    const isStopping = (): boolean => hold.stop?.aborted === true;
+    const spared = isStopping() ? undefined : this.#toSpare;
+    if (spared !== undefined) {
+      this.#toSpare = undefined;
+      await this.#record(spared, 'spared', true);
+    }
+    // Jobs that arrive meanwhile must also store first that they wait.
+    for (let recorded: Promise<unknown> | undefined; recorded !== this.#recorded; ) {
+      recorded = this.#recorded;
+      await Promise.all([recorded, this.#taker.answered()]);
+      if (isStopping() || !(await this.#taker.holder.record(hold, 'begun'))) return false;
+    }
+    return true;
+  }
+
+  #record(hold: Hold, outcome: 'not begun' | 'spared', isUrgent: boolean): Promise<boolean> {
+    this.#unrecorded += Number(isUrgent);
+    const recording = this.#taker.holder.record(hold, outcome).finally(() => (this.#unrecorded -= Number(isUrgent)));
+    this.#recorded = Promise.allSettled([this.#recorded, recording]).then(() => undefined);
+    return recording;
   }
 }

@@ -1,108 +1,13 @@
 /** What counts against a job, and what stops a worker. In virtual time. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
-import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { Deferred } from '../../kv/key-list.js';
 import { failure } from '../../testing/client-error.js';
+import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import type { Job } from './job.js';
-import type { QueueOptions, WorkOptions } from './worker.js';
-
-const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
-const never = (): Promise<never> => new Promise(() => undefined);
-
-async function setUp(t: TestContext, rules: QueueOptions = {}) {
-  const node = await testNode();
-  t.after(() => node.close());
-  const kv = node.prefix('app/');
-  const queue = kv.queue<number>('q', rules);
-  /** Each as `VALUE#ATTEMPT`. */
-  const runs: string[] = [];
-  const errors: string[] = [];
-  const start = (run: (job: Job<number>) => unknown, options: WorkOptions = {}) => {
-    const own = node.prefix('app/');
-    const stop = new AbortController();
-    let isDead = false;
-    const noted = (job: Job<number>): unknown =>
-      isDead ? never() : runs.push(`${job.value}#${job.attempt}`) && run(job);
-    const onError = (error: unknown): unknown => errors.push(String(error));
-    const working = own.queue<number>('q', rules).work(noted, { signal: stop.signal, onError, ...options });
-    const crash = (): Promise<never> => {
-      isDead = true;
-      return own.close().then(never);
-    };
-    return { stop, working, crash };
-  };
-  const takeTime = (wait: string) => kv.queue('empty').take({ wait }).catch(never);
-  const keys = async () => (await kv.list().toArray()).map((row) => row.keyText().split('/')[2]);
-  const dead = async () => (await queue.deadLetters()).map(({ value }) => value);
-  return { node, kv, queue, runs, errors, start, takeTime, keys, dead };
-}
-
-for (const [jobs, concurrency, attempts, bad] of [
-  [10, 10, 5, [4]],
-  [10, 10, 2, [0]],
-  [3, 1, 3, [1]],
-  [30, 5, 2, [2, 6, 7, 13, 29]],
-  [70, 70, 2, [0, 69]],
-] as const) {
-  test(`of ${jobs} jobs with ${attempts} attempts, ${concurrency} at once, only those that crash their worker die`, async (t) => {
-    const { node, queue, runs, start, takeTime, keys, dead } = await setUp(t, { attempts, timeout: '1s' });
-    await queue.addMany(numbers(jobs));
-    const isBad = (value: number): boolean => bad.some((one) => one === value);
-    const done = new Set<number>();
-    for (let hasCrashed = true; hasCrashed; ) {
-      hasCrashed = false;
-      const worker = start(
-        async ({ value, signal }) => {
-          hasCrashed ||= isBad(value);
-          await (isBad(value) ? worker.crash() : takeTime('10ms'));
-          if (!signal.aborted) done.add(value);
-        },
-        { concurrency },
-      );
-      await node.advance('5s');
-    }
-    assert.deepEqual([await dead(), done.size, await keys()], [bad, jobs - bad.length, bad.map(() => 'dead')]);
-    assert.deepEqual(
-      runs.filter((run) => run.startsWith(`${bad[0]}#`)),
-      numbers(attempts).map((at) => `${bad[0]}#${at + 1}`),
-    );
-  });
-}
-
-test('jobs that have failed run together, suspects do not, and those that wait keep their attempts', async (t) => {
-  const { node, queue, runs, start, takeTime } = await setUp(t, { backoff: 0, timeout: '1s' });
-  await queue.addMany([0, 1]);
-  const first = start(({ attempt }) => (attempt === 1 ? assert.fail('no') : never()), { concurrency: 3 });
-  await node.advance(0);
-  assert.deepEqual(runs.splice(0), ['0#1', '1#1', '0#2', '1#2']);
-  void first.crash();
-  await node.advance('2s');
-  await queue.add(2);
-  const second = start(() => takeTime('1h'), { concurrency: 3 });
-  await node.advance('1m');
-  second.stop.abort();
-  await node.advance('1h');
-  assert.deepEqual([runs.sort(), (await queue.take())?.attempt], [['0#3', '2#1'], 3]);
-});
-
-test('the last attempt of a suspect waits for other jobs, and holds them back, each for at most the timeout', async (t) => {
-  const { node, queue, runs, start } = await setUp(t, { attempts: 2 });
-  await queue.add(0);
-  const first = start((): unknown => first.crash());
-  await node.advance(0);
-  await queue.add(1);
-  start(never, { concurrency: 3 });
-  await node.advance('31s');
-  await queue.add(2);
-  for (const expected of [['0#1', '1#1'], ['0#2'], ['2#1']]) {
-    await node.advance('25s');
-    assert.deepEqual(runs.splice(0), expected);
-  }
-});
 
 const afterAbort = (errorOf: (signal: AbortSignal) => unknown) => async (signal: AbortSignal) => {
   await once(signal, 'abort');
@@ -204,6 +109,7 @@ test('in a full keyspace, failed jobs wait for their backoff, and count each att
   for (const attempt of [1, 2]) {
     await node.advance('9s');
     assert.deepEqual([errors.splice(0), (await queue.counts()).delayed], [[attempt, attempt, attempt], 3]);
+    assert.ok((await queue.list('delayed')).jobs.every(({ error }) => error === undefined));
   }
   await node.advance('9s');
   assert.deepEqual([errors, await queue.counts()], [[], { waiting: 0, delayed: 0, active: 1, dead: 0 }]);
@@ -232,8 +138,11 @@ for (const [attempts, repeats] of [
       [runs, await queue.counts()],
       [attempts * added, { waiting: 0, delayed: 0, active: 0, dead: added }],
     );
-    assert.equal((await queue.deadLetters()).at(-1)?.error, 'the service is down\nthe service is d…');
+    const { error, stack } = (await queue.deadLetters()).at(-1) ?? assert.fail();
+    assert.deepEqual([error, stack], ['the service is down\nthe service is d…', undefined]);
     await assert.rejects(queue.add(0), { code: 'NO_SPACE' });
+    assert.equal(await queue.deleteDeadLetters(), added);
+    await queue.add(0);
   });
 }
 
@@ -285,6 +194,10 @@ test('wrong arguments and an aborted signal change nothing', async (t) => {
     ['onError', () => queue.work(never, { onError: wrong })],
     ['concurrency', () => queue.work(never, { concurrency: 0 })],
     ['timeLimit', () => queue.work(never, { timeLimit: 0 })],
+    ['rate', () => queue.work(never, { rate: wrong })],
+    ['max', () => queue.work(never, { rate: { max: 1, duration: 1 } as never })],
+    ['limit', () => queue.work(never, { rate: { limit: 0, per: '1s' } })],
+    ['per', () => queue.work(never, { rate: { limit: 1, per: 0 } })],
     ['timeoutMs', () => queue.take({ timeoutMs: wrong })],
     ['timeoutMs', () => job.done({ timeoutMs: wrong })],
     ['delay', () => job.postpone(undefined as never)],

@@ -8,6 +8,8 @@ import { Line } from './batches.js';
 import type { Hold } from './hold.js';
 import { failing, finishing, Job, type JobParts } from './job.js';
 import { Leftovers } from './leftovers.js';
+import type { WorkRate } from './rate.js';
+import { reasonOf } from './reason.js';
 import type { Taker, Wish } from './taker.js';
 import { Turns } from './turns.js';
 
@@ -25,7 +27,7 @@ export interface QueueOptions {
 }
 
 /** The checked {@link QueueOptions}. */
-interface Rules {
+export interface Rules {
   readonly timeoutMs: number;
   readonly attempts: number;
   readonly backoff: (attempt: number, error: unknown) => Duration;
@@ -54,11 +56,19 @@ export interface WorkOptions {
    */
   readonly timeLimit?: Duration | undefined;
   /**
+   * Limits the attempts of all workers of this queue that have a rate with the same `per`. Jobs beyond it stay in the
+   * queue, and keep their attempts.
+   */
+  readonly rate?: WorkRate | undefined;
+  /**
    * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then rejects
    * with the signal's reason, or with an AbortError, keeps its attempts.
    */
   readonly signal?: AbortSignal | undefined;
-  /** Called when a job fails or can't be taken. Default: `console.warn`, which also gets this function's errors. */
+  /**
+   * Called when a job fails, becomes a dead letter after a crash, or can't be taken. Default: `console.warn`, which also
+   * gets this function's errors.
+   */
   readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
 }
 
@@ -85,12 +95,11 @@ interface Taken<T> {
   readonly job: Job<T>;
   readonly hold: Hold;
   readonly parts: JobParts<T>;
-  readonly isLastAttempt: boolean;
 }
 
 const queueNames: ReadonlySet<string> = new Set(['timeout', 'attempts', 'backoff']);
 const takeNames: ReadonlySet<string> = new Set(['wait', 'signal', 'timeoutMs']);
-const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'signal', 'onError']);
+const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'rate', 'signal', 'onError']);
 /** The default delay after a failed attempt: it doubles each time, up to the maximum. */
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 300_000;
@@ -143,7 +152,7 @@ export class Consumer<T> {
       wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency },
       starts: new Line(),
       timeLimitMs: timeLimit === undefined ? undefined : durationMs('timeLimit', timeLimit),
-      turns: concurrency === 1 ? undefined : new Turns(this.#deps, this.#taker, this.#rules.timeoutMs),
+      turns: concurrency === 1 ? undefined : new Turns(this.#deps, this.#taker, this.#rules),
       ended: stop.signal,
       leftovers: new Leftovers(this.#deps.kv),
       sweepMs: Number.NEGATIVE_INFINITY,
@@ -184,7 +193,7 @@ export class Consumer<T> {
   }
 
   /** Takes the first job that can run. Those before it become dead letters. */
-  async #take(wish: Wish, timeoutMs?: Duration): Promise<Taken<T> | undefined> {
+  async #take(wish: Wish, timeoutMs?: Duration, report?: Worker<T>['report']): Promise<Taken<T> | undefined> {
     const deps = this.#deps;
     const { holder } = this.#taker;
     const attemptsMax = this.#rules.attempts;
@@ -193,20 +202,25 @@ export class Consumer<T> {
       if (hold === undefined) return undefined;
       if (wish.isWorker) hold.stop = wish.signal;
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
-      let burying: Promise<void>;
+      let dying: Job;
+      let error: unknown;
       try {
         const parts = { deps, holder, hold, attemptsMax, value: hold.row.json<T>(), isJson: true };
         const job = new Job(parts);
-        const left = (hold.own?.attempts ?? attemptsMax) - hold.attempt;
-        if (left >= 0) return { job, hold, parts, isLastAttempt: left === 0 };
-        burying = job.bury(
+        if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job, hold, parts };
+        dying = job;
+        error = new ClientError(
+          'LEASE_NOT_FOUND',
           `attempt ${hold.attempt - 1} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
-          call,
         );
-      } catch (error) {
-        burying = new Job({ deps, holder, hold, attemptsMax, value: hold.row.text(), isJson: false }).bury(error, call);
+      } catch (notJson) {
+        dying = new Job({ deps, holder, hold, attemptsMax, value: hold.row.text(), isJson: false });
+        error = notJson;
       }
-      await burying.finally(() => this.#taker.stoppedWorking(hold));
+      // The stack would be that of this function.
+      await dying.bury(reasonOf(error), call).finally(() => this.#taker.stoppedWorking(hold));
+      // Only one worker can bury a job, so only one reports it.
+      report?.(error, dying);
     }
   }
 
@@ -217,13 +231,13 @@ export class Consumer<T> {
     while (wish.signal?.aborted !== true && worker.denial === undefined) {
       let taken: Taken<T> | undefined;
       try {
-        taken = await this.#take(wish);
+        taken = await this.#take(wish, undefined, report);
         if (taken === undefined) continue;
-        const { hold, isLastAttempt } = taken;
+        const { hold } = taken;
         if (hold.keys.name === hold.claim.names[0]) this.#sweepIfDue(worker);
         // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
         await worker.starts.after(deleting);
-        const hasTurn = turns === undefined || turns.enter(hold) || (await turns.wait(hold, isLastAttempt));
+        const hasTurn = turns === undefined || turns.enter(hold) || (await turns.wait(hold));
         if (hasTurn && !hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
         else await this.#leave(worker, hold);
       } catch (error) {
