@@ -45,10 +45,10 @@ export class Job<T = unknown> {
   readonly attempt: number;
   readonly #parts: JobParts<T>;
 
-  constructor(parts: JobParts<T>) {
+  constructor(parts: JobParts<T>, attempt = parts.hold.attempt) {
     this.id = parts.hold.keys.id;
     this.value = parts.value;
-    this.attempt = parts.hold.attempt;
+    this.attempt = attempt;
     this.#parts = parts;
   }
 

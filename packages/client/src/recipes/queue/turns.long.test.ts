@@ -155,9 +155,10 @@ test('a job that becomes a dead letter without running reaches one onError, once
   void first.crash();
   await kv.set('queues/q/jobs/text', 'no JSON');
   const told: string[] = [];
-  const onError = (error: unknown, job: Job | undefined): unknown => told.push(`${job?.id} ${String(error)}`);
+  const onError = (error: unknown, job: Job | undefined): unknown =>
+    told.push(`${job?.id}#${job?.attempt} ${String(error)}`);
   for (const concurrency of [1, 1, 5]) start(never, { concurrency, onError });
   await node.advance('1m');
   assert.deepEqual(await dead(), [0, 1, 'no JSON']);
-  assert.match(told.sort().join('\n'), /^0 .*attempt 1 left no result.*\n1 .*left no result.*\ntext .*JSON.*$/);
+  assert.match(told.sort().join('\n'), /^0#1 .*attempt 1 left no result.*\n1#1 .*left no result.*\ntext#1 .*JSON.*$/);
 });

@@ -206,12 +206,11 @@ export class Consumer<T> {
       let error: unknown;
       try {
         const parts = { deps, holder, hold, attemptsMax, value: hold.row.json<T>(), isJson: true };
-        const job = new Job(parts);
-        if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job, hold, parts };
-        dying = job;
+        if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job: new Job(parts), hold, parts };
+        dying = new Job(parts, hold.attempt - 1);
         error = new ClientError(
           'LEASE_NOT_FOUND',
-          `attempt ${hold.attempt - 1} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
+          `attempt ${dying.attempt} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
         );
       } catch (notJson) {
         dying = new Job({ deps, holder, hold, attemptsMax, value: hold.row.text(), isJson: false });
