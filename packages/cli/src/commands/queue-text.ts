@@ -1,6 +1,7 @@
 /** What `kvorum queue` prints for people. Names, ids, values and errors come from programs, so all are escaped. */
 import type { JobInfo, QueueCounts, RepeatingJob } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { storedTexts } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { showJson, showOnOneLine, showOnTerminal } from '../bytes-text.js';
 import { formatTable } from '../output.js';
 
@@ -24,13 +25,13 @@ export function queueTable(queues: readonly QueueSummary[]): readonly string[] {
 
 /** The time is when a job is due, or when a dead letter failed. */
 export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
-  const rows = jobs.map(({ id, state, priority, dueAtMs, failedAtMs, value, error = '' }) => [
-    showText(id),
-    state,
-    String(priority),
-    showTime(state === 'dead' ? failedAtMs : dueAtMs) ?? '-',
-    cut(showJson(value)),
-    cut(showText(error.split('\n', 1).join(''))),
+  const rows = jobs.map((job) => [
+    showText(job.id),
+    job.state,
+    String(job.priority),
+    showTime(job.state === 'dead' ? job.failedAtMs : job.dueAtMs) ?? '-',
+    cut(showValue(job)),
+    cut(showText((job.error ?? '').split('\n', 1).join(''))),
   ]);
   return formatTable(
     ['JOB', 'STATE', 'PRIORITY', 'TIME', 'VALUE', jobs.some(({ error }) => error) ? 'ERROR' : ''],
@@ -58,12 +59,27 @@ export function jobLines(job: JobInfo): readonly string[] {
     'attempts made': job.attemptsMade,
     'attempts allowed': job.attempts,
     backoff: job.backoff && showQuantity(job.backoff, 'ms'),
-    value: showJson(job.value),
+    value: showValue(job),
     error: job.error && showOnTerminal(Buffer.from(job.error)),
     stack: job.stack && showOnTerminal(Buffer.from(job.stack)),
   };
   const rows = Object.entries(fields).flatMap(([name, shown]) => (shown === undefined ? [] : [[name, String(shown)]]));
   return formatTable(['id', showText(job.id)], rows);
+}
+
+/** A job for `--json`. */
+export function jobJson(job: JobInfo): string {
+  return showJson({ ...job, value: null }).replace('"value":null', () => `"value":${showValue(job)}`);
+}
+
+/** Like `showJson`, but numbers stay as they are stored, so that a 64-bit id is not rounded. */
+function showValue(job: JobInfo): string {
+  const text = storedTexts.get(job);
+  // The value of a job that is not JSON is its text.
+  if (text === undefined || text === job.value) return showJson(job.value);
+  return text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, (_, string?: string) =>
+    string === undefined ? '' : showJson(JSON.parse(string)),
+  );
 }
 
 export function showText(text: string): string {

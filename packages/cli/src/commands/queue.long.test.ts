@@ -134,3 +134,16 @@ test('wrong arguments change nothing', async (t) => {
   }
   assert.equal(await node.count(), 0);
 });
+
+test('show keeps the digits of numbers that another language has added', async (t) => {
+  const { node, ok } = await start(t);
+  const body = '{\n  "id": 18446744073709551615,\n  "to": "\\u00e4 \\" $& \u009b"\n}';
+  await fetch(`http://${node.clientAddress}/queues/q/jobs?id=a`, { method: 'POST', body });
+  await node.set('queues/q/jobs/by-hand', 'not "json');
+  for (const line of ['q', 'q a', 'q --state waiting'].flatMap((each) => [each, `${each} --json`])) {
+    const out = await ok(`queue show ${line}`);
+    assert.ok(out.includes('{"id":18446744073709551615,"to":"ä \\" $& \\u009b"}'), out);
+    if (line.endsWith('--json')) for (const json of out.trim().split('\n')) JSON.parse(json);
+  }
+  assert.match(await ok('queue show q by-hand --json'), /"value":"not \\"json"/);
+});

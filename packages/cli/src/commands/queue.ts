@@ -23,7 +23,7 @@ import {
   readDelay,
   readTtl,
 } from './client-flags.js';
-import { jobLines, jobTable, type QueueSummary, queueTable, repeatingTable, showText } from './queue-text.js';
+import { jobJson, jobLines, jobTable, type QueueSummary, queueTable, repeatingTable, showText } from './queue-text.js';
 import { workCommand } from './queue-work.js';
 
 interface QueueFlags extends ClientFlags {
@@ -111,7 +111,7 @@ function showCommand(terminal: Terminal): Command {
         if (id === undefined) return printQueue(terminal, flags, queue, await summaryOf(kv, name));
         const job = await queue.get(id);
         if (job === undefined) throw notFound('job', name, id, flags);
-        print(terminal, flags, job, jobLines(job));
+        print(terminal, flags, jobJson(job), jobLines(job));
       });
     });
 }
@@ -196,8 +196,9 @@ function withKv<T>(terminal: Terminal, flags: QueueFlags, run: (kv: Kv) => Promi
   return withClient(terminal, flags, (client) => run(client.prefix(flags.prefix ?? '')));
 }
 
-function print({ stdout }: Terminal, { json }: QueueFlags, result: object, lines: readonly string[]): void {
-  printLines(stdout, json === true ? [showJson(result)] : lines);
+/** @param result an object, or its JSON */
+function print({ stdout }: Terminal, { json }: QueueFlags, result: object | string, lines: readonly string[]): void {
+  printLines(stdout, json === true ? [typeof result === 'string' ? result : showJson(result)] : lines);
 }
 
 /** Skips the rest of each large folder, so the number of jobs does not matter. */
@@ -243,7 +244,8 @@ async function printQueue(terminal: Terminal, flags: ShowFlags, queue: Queue, su
   const pages = await Promise.all(jobStates.map((state) => queue.list(state, { limit: flags.limit ?? JOBS_SHOWN })));
   const jobs = pages.flatMap((page) => page.jobs);
   const repeating = await queue.repeating();
-  print(terminal, flags, { ...summary, jobs, repeating }, [
+  const json = `${showJson(summary).slice(0, -1)},"jobs":[${jobs.map(jobJson).join()}],"repeating":${showJson(repeating)}}`;
+  print(terminal, flags, json, [
     ...queueTable([summary]),
     ...(jobs.length === 0 ? [] : ['', ...jobTable(jobs)]),
     ...(pages.some(({ cursor }) => cursor !== undefined) ? ['(there are more jobs; list them with --state)'] : []),
@@ -257,7 +259,7 @@ async function printJobs({ stdout, stderr }: Terminal, flags: ShowFlags, queue: 
   do {
     const page = await queue.list(state, { cursor, limit: Math.min(left, PAGE_JOBS_MAX) });
     const lines =
-      flags.json === true ? page.jobs.map(showJson) : jobTable(page.jobs).slice(cursor === undefined ? 0 : 1);
+      flags.json === true ? page.jobs.map(jobJson) : jobTable(page.jobs).slice(cursor === undefined ? 0 : 1);
     for (const line of lines) await printPaced(stdout, `${line}\n`);
     left -= page.jobs.length;
     ({ cursor } = page);

@@ -72,6 +72,8 @@ export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satis
 const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', 'signal', 'timeoutMs']);
 const PAGE_JOBS = 100;
 export const PAGE_JOBS_MAX = 1_000;
+/** For the command: the text of each job's `value`, whose numbers are not rounded. */
+export const storedTexts = new WeakMap<JobInfo, string>();
 
 export async function countJobs(call: QueueCall<ProducerDeps>): Promise<QueueCounts> {
   const { deps, prefix, deadline } = call;
@@ -184,13 +186,15 @@ async function infoOf<T>(
     stack: failure?.stack,
   };
   const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
-  return {
+  const info: JobInfo<T> = {
     id: keys.id,
     state: letter ? 'dead' : stateOf(mark, tries),
     value: jsonOrText(json) as T,
     priority,
     ...known,
   };
+  storedTexts.set(info, json);
+  return info;
 }
 
 function stateOf(mark: KeyValue | undefined, tries: KeyValue | undefined): JobState {
