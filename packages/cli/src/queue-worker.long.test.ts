@@ -102,19 +102,25 @@ describe('kvorum queue work', { skip, concurrency: 2 }, () => {
       t,
       `case $KVORUM_JOB_ID in
 loud) seq 100000 >&2; printf 'the cause\\n\\n' >&2; exit 3;;
+node) exec '${process.execPath}' -e 'throw Object.assign(new Error("boom"), { code: 1 })';;
+go) printf 'panic: boom\\n\\ngoroutine 1 [running]:\\nmain.main()\\n\\t/main.go:4 +0x25\\n' >&2; exit 2;;
 killed) kill -TERM $$;;
 slow) echo started >&2; trap 'exit 0' TERM; ./wait slow 2>/dev/null & wait;;
 esac`,
     );
     const reasons = {
       loud: 'exit code 3: the cause',
+      node: 'exit code 1: Error: boom',
+      go: 'exit code 2: panic: boom',
       killed: 'killed by SIGTERM',
       slow: 'stopped at the time limit of 5s: started',
     };
     for (const id of Object.keys(reasons)) await rig.queue.add(1, { id });
     const worker = rig.work('--attempts 1 --concurrency 3 --time-limit 5s -- ./job');
-    await rig.counted({ dead: 3 });
+    await rig.counted({ dead: 5 });
     assert.deepEqual(Object.fromEntries((await rig.queue.deadLetters()).map(({ id, error }) => [id, error])), reasons);
+    assert.match((await rig.queue.get('loud'))?.stack ?? '', /^[\d\n]{1900,2000}the cause$/);
+    assert.equal((await rig.queue.get('killed'))?.stack, undefined);
     assert.equal(isRunning(await rig.pidOf('slow')), false);
     await worker.printed('\n99999\n100000\nthe cause\n');
   });
@@ -210,6 +216,33 @@ esac`,
     await eventually('the end of the program', () => !isRunning(first));
   });
 
+  test('with a rate, the other jobs wait', async (t) => {
+    const rig = await setUp(t, '');
+    await rig.queue.addMany([1, 2, 3, 4, 5]);
+    const worker = rig.work('--concurrency 5 --rate 2/1h -- ./job');
+    await rig.counted({ waiting: 3 });
+    worker.child.kill('SIGTERM');
+    assert.equal(await worker.code, 0);
+    await rig.counted({ waiting: 3 });
+  });
+
+  test('a worker whose user has only another queue exits, and runs nothing', async (t) => {
+    const rig = await setUp(t, 'echo ran');
+    await rig.queue.add(1);
+    for (const [path, body] of Object.entries({
+      roles: { name: 'other' },
+      'roles/other/grant': { access: 'readwrite', prefix: 'queues/q2/' },
+      users: { name: 'ann', password: 'secret-ann', roles: ['other'] },
+      enable: { password: 'secret-root' },
+    }))
+      await fetch(`http://${rig.node.clientAddress}/auth/${path}`, { method: 'POST', body: JSON.stringify(body) });
+    rig.write('password', 'secret-ann');
+    const worker = rig.work('--user ann --password-file password -- ./job');
+    assert.equal(await worker.code, 9);
+    await worker.printed('queues/q/');
+    assert.doesNotMatch(worker.output(), /^ran$/m);
+  });
+
   test('it runs as many programs at once as it may, and each job once', async (t) => {
     const rig = await setUp(t, 'read n; echo $n >>started; [ $n -ge 20 ] || exec ./wait $n');
     const values = Array.from({ length: 60 }, (_, at) => at);
@@ -263,6 +296,7 @@ test('kvorum queue work refuses wrong arguments before it connects', async () =>
     'q x -- ./job',
     'q --concurrency 0 -- a',
     'q --ttl 30 -- a',
+    'q --rate 10 -- a',
     'q --time-limit 30d -- a',
   ])
     assert.equal((await run(['queue', 'work', ...line.split(' ')])).code, 2, line);

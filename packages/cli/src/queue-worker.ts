@@ -6,7 +6,7 @@ import { write } from 'node:fs';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { Job } from '@kvorum/client';
+import { ClientError, type Job, type WorkOptions } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { explainFailure } from './client/client-failure.js';
 import { openClient } from './client/connection.js';
@@ -24,6 +24,7 @@ export interface WorkFlags extends ClientFlags {
   readonly attempts?: number;
   readonly backoff?: number;
   readonly timeLimit?: number;
+  readonly rate?: WorkOptions['rate'];
   readonly ttl: number;
 }
 
@@ -39,6 +40,9 @@ const GIVE_BACK_MS = 3_000;
 /** The exit codes after SIGINT and SIGTERM, and after Ctrl-C on Windows. */
 const stoppedCodes: ReadonlySet<number> = new Set([130, 143, 0xc000013a]);
 
+/** What Node.js, Java, Go and Rust print after the cause of a crash: mostly calls. */
+const AFTER_CAUSE = /^(?:\s|\}?$|Node\.js v\d|goroutine \d|\S+\(.*\)$|exit status \d|note: run with )/;
+
 /** Resolves after a signal, when the running jobs have ended. */
 export async function runWorker(
   terminal: Terminal,
@@ -46,7 +50,7 @@ export async function runWorker(
   words: readonly string[],
   flags: WorkFlags,
 ): Promise<void> {
-  const { prefix = '', concurrency, attempts, backoff, ttl } = flags;
+  const { prefix = '', concurrency, rate, attempts, backoff, ttl } = flags;
   const client = await openClient(terminal, flags, {});
   const worker = new Worker(terminal, name, words, flags);
   const stopListening = terminal.control.onSignal((signal) => worker.onSignal(signal), suspendSignals);
@@ -54,6 +58,7 @@ export async function runWorker(
     const queue = client.prefix(prefix).queue(name, { attempts, backoff, timeout: ttl });
     const working = queue.work((job) => worker.run(job), {
       concurrency,
+      rate,
       signal: worker.signal,
       onError: (error, job) => worker.report(error, job),
     });
@@ -140,10 +145,9 @@ class Worker {
   }
 
   report(error: unknown, job: Job | undefined): void {
-    const what =
-      job === undefined
-        ? 'cannot take a job, trying again'
-        : `job ${showText(job.id)} failed in attempt ${job.attempt}`;
+    // The client's own errors can be about an earlier attempt.
+    const when = error instanceof ClientError ? '' : ` in attempt ${job?.attempt}`;
+    const what = job === undefined ? 'cannot take a job, trying again' : `job ${showText(job.id)} failed${when}`;
     this.#say(`${what}: ${showText(wordsOf(error))}`);
   }
 
@@ -205,10 +209,10 @@ class Worker {
   }
 }
 
-/** Most languages print the cause of a crash last. In place of the worker's own stack, the job gets more of stderr. */
+/** In place of the worker's own stack, the job gets the end of stderr. */
 function programError(how: string, stderr: string): Error {
   const text = stderr.trim();
-  const lastLine = text.slice(text.search(/[^\r\n]*$/)).trim();
+  const lastLine = text.split(/[\r\n]/).findLast((line) => !AFTER_CAUSE.test(line)) ?? '';
   return Object.assign(new Error(lastLine === '' ? how : `${how}: ${lastLine}`), {
     stack: text === '' ? undefined : text,
   });

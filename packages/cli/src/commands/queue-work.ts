@@ -38,6 +38,11 @@ export function workCommand(terminal: Terminal): Command {
     .addOption(
       numberOption('--concurrency <n>', 'jobs at the same time (default: 1)', integer(1, CONCURRENCY_MAX, 'count')),
     )
+    .option(
+      '--rate <n/duration>',
+      'attempts of all workers with this flag, such as 100/1m (default: no limit)',
+      readRate,
+    )
     .addOption(limitOption('--attempts <n>', 'attempts until a job is a dead letter (default: 5)'))
     .option('--backoff <duration>', 'delay after a failed attempt (default: 1s, doubling up to 5m)', readDelay)
     .option('--time-limit <duration>', 'stop an attempt after this time, and fail it (default: no limit)', readTime)
@@ -56,6 +61,12 @@ export function workCommand(terminal: Terminal): Command {
       const { runWorker } = await import('../queue-worker.js');
       await runWorker(terminal, name, words, flags);
     });
+}
+
+function readRate(text: string): WorkFlags['rate'] {
+  const [, limit, per] = /^([1-9]\d{0,8})\/(\d.*)$/.exec(text) ?? [];
+  if (per !== undefined) return { limit: Number(limit), per: readTtl(per) };
+  throw new InvalidArgumentError('Allowed: a number, a slash and a time, such as 10/1s or 100/1m.');
 }
 
 function readTime(text: string): number {
