@@ -280,7 +280,8 @@ test('commands that look at their processes together share one list', { skip }, 
     look(),
     all.map(({ first }) => [first.pid]),
   );
-  await Promise.all(all.map(({ first }) => first.stdin?.end() && once(first, 'exit')));
+  for (const { first } of all) first.stdin?.end();
+  await Promise.all(all.map(({ first }) => once(first, 'exit')));
   assert.deepEqual(look().flat(), []);
   for (const processes of all) processes.close();
   assert.equal(lists, 2);

@@ -47,7 +47,9 @@ async function start(t: TestContext) {
   const open = (user: string | undefined, method: string, path: string, more = {}, address = node.clientAddress) =>
     new Promise<IncomingMessage>((resolve, reject) => {
       const headers = user === undefined ? more : { ...more, Authorization: `Bearer ${tokenOf(user)}` };
-      request(`http://${address}${path}`, { method, headers, agent: false }, resolve).on('error', reject).end();
+      // Unlike a value, a job cannot be empty.
+      const body = path.endsWith('/jobs') ? '1' : undefined;
+      request(`http://${address}${path}`, { method, headers, agent: false }, resolve).on('error', reject).end(body);
     });
   const call = async (...asked: Parameters<typeof open>) => {
     const response = await open(...asked);
