@@ -18,7 +18,8 @@ export const exitCodes = {
   diskFailed: { code: 5, meaning: 'the disk failed; the node stopped to protect the data' },
   dataDamaged: {
     code: 6,
-    meaning: 'stored data or a backup is damaged, or differs between nodes',
+    meaning:
+      'stored data or a backup is damaged, or differs between nodes; or the data directory is a copy of a running node',
   },
   unavailable: {
     code: 7,

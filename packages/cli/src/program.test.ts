@@ -168,6 +168,7 @@ const startFailures: [keyof typeof exitCodes, Error, RegExp][] = [
     /kvorum backup on a running node, and kvorum restore to create a new cluster/,
   ],
   ['diskFailed', nodeError('write failed: EIO', { name: 'DiskError', code: 'EIO' }), /Check the disk/],
+  ['dataDamaged', nodeError('node 2 already runs', { code: 'DATA_DIR_COPY' }), /from starting this copy again/],
   ['dataDamaged', nodeError('segment 3 is damaged', { code: 'WAL_DAMAGED' }), /with --join OTHER-NODE/],
   ['internal', new TypeError('surprise'), /Please report it/],
 ];

@@ -26,7 +26,8 @@ const startExits: Readonly<Record<string, ExitName>> = {
   DATA_DIR_OTHER_NODE: 'cannotStart',
   DATA_DIR_OTHER_CLUSTER: 'cannotStart',
   DATA_DIR_FOREIGN: 'cannotStart',
-  DATA_DIR_COPY: 'cannotStart',
+  // The systemd unit does not restart after this code. A copy that tries again and again gets in when its original stops.
+  DATA_DIR_COPY: 'dataDamaged',
   DATA_DIR_DAMAGED: 'dataDamaged',
   DATA_DIR_UNUSABLE: 'cannotStart',
   OPEN_FILES_LIMIT: 'cannotStart',
@@ -46,6 +47,7 @@ const hints: Readonly<Record<string, string>> = {
   EACCES: 'Choose a port above 1023, or give kvorum the capability CAP_NET_BIND_SERVICE.',
   DATA_DIR_LOCKED: 'Stop the process that uses the directory, or choose another directory with --data-dir.',
   DATA_DIR_NEWER_FORMAT: 'Start the newer version of kvorum that wrote the data.',
+  DATA_DIR_COPY: 'Keep Docker or any other supervisor from starting this copy again.',
   WAL_VERSION: 'Start the newer version of kvorum that wrote the data.',
   DATA_DIR_OTHER_NODE: 'Start the node with the --node-id that the directory belongs to, or choose another --data-dir.',
   DATA_DIR_OTHER_CLUSTER: 'Check --cluster-name and --peers, or choose another --data-dir.',

@@ -10,12 +10,6 @@ import { DataDirectoryError } from '../storage/directory/data-directory.js';
 import type { NodeOfData } from '../storage/directory/old-data.js';
 import type { Run } from '../transport/admitted-runs.js';
 
-/**
- * How long a node tries to connect to the address that it is about to use, in milliseconds. Every start does that, and
- * the name of a pod can still lead to its former, silent address.
- */
-const OWN_ADDRESS_CONNECT_MS = 100;
-
 const OTHER_USE =
   'To add a node, start it with an empty directory and the option join. For a second cluster, use kvorum backup and kvorum restore';
 
@@ -38,7 +32,7 @@ export async function refuseMarkedCopy({ disk }: Env, dataDir: string): Promise<
 /** Fails with a DataDirectoryError if the node answers at the address `at`, or with a DiskError. */
 export async function refuseCopy(env: Env, node: StartingNode, at: string): Promise<void> {
   const { nodeId, incarnation, dataDir, address, savedAddress } = node;
-  if ((await findRun(env, at, incarnation, at === address ? OWN_ADDRESS_CONNECT_MS : undefined)) === undefined) return;
+  if ((await findRun(env, at, incarnation, at === address)) === undefined) return;
   const what = `node ${nodeId} already runs at ${at}, and the data directory ${dataDir} is a copy of its directory`;
   // A directory that stays at its address may be the original, so it starts again when the other process has ended.
   if (address === savedAddress) {
@@ -54,7 +48,7 @@ export async function refuseCopy(env: Env, node: StartingNode, at: string): Prom
 /** For `health`, on a node that refuses this process. */
 export function secondProcessWarning({ nodeId, peerAddress }: Run): string {
   const where = peerAddress === '' ? '' : ` (it gives the address ${peerAddress})`;
-  return `a second process runs as node ${nodeId}, from a copy of its data directory${where}. Stop it, or it takes over with old data when node ${nodeId} stops`;
+  return `a second process runs as node ${nodeId}, from a copy of its data directory${where}. Stop it, or it can take over with old data when node ${nodeId} stops`;
 }
 
 function markOf(dataDir: string): string {

@@ -87,7 +87,7 @@ export class NodeMembership {
     this.runId = `${env.clock.wallMs()}/${env.clock.nowMs()}`;
     this.finder = {
       registeredAddress: (id) => directory.registeredAddress(id),
-      runAt: (address, wanted) => findRun(env, address, wanted),
+      runAt: (address, wanted, isRoutine) => findRun(env, address, wanted, isRoutine),
     };
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';

@@ -24,15 +24,40 @@ function setUp(running: Record<string, string>) {
     onReplaced: () => (seen.replaced += 1),
     onWrongAddress: (_, address) => seen.wrong.push(address),
   });
-  const admits = async (runId: string, peerAddress: string): Promise<boolean> =>
-    (await runs.check({ nodeId: 1, incarnation: incarnationOf(1), runId, peerAddress })) === undefined;
-  return { seen, admits };
+  const admits = async (runId: string, peerAddress: string, isDialed = false): Promise<boolean> =>
+    (await runs.check({ nodeId: 1, incarnation: incarnationOf(1), runId, peerAddress }, isDialed)) === undefined;
+  return { seen, admits, runs };
 }
 
-test('a node that restarts at its address is admitted without a question, also in an older version', async () => {
+test('a node that was reached at its address is admitted without a question, also in an older version', async () => {
   const { seen, admits } = setUp({});
-  assert.deepEqual([await admits('x', 'a:1'), await admits('y', 'a:1'), await admits('', '')], [true, true, true]);
+  assert.ok((await admits('x', 'a:1', true)) && (await admits('y', 'a:1', true)) && (await admits('', '', true)));
   assert.deepEqual(seen.asked, []);
+});
+
+test('a node that restarts at its address is admitted if it answers there, or nobody does', async () => {
+  for (const answers of [true, false]) {
+    const running: Record<string, string> = {};
+    const { admits } = setUp(running);
+    for (const runId of ['x', 'y', '']) {
+      if (answers) running['a:1'] = runId;
+      assert.ok(await admits(runId, runId === '' ? '' : 'a:1'));
+    }
+  }
+});
+
+test('copies with the address of their original are refused at first sight, and also while it is silent', async () => {
+  const running: Record<string, string> = { 'a:1': 'x' };
+  const { admits, runs } = setUp(running);
+  const copies = async () => [await admits('copy', 'a:1'), await admits('other', 'a:1')];
+  assert.deepEqual(await copies(), [false, false]);
+  assert.equal(runs.refused().length, 1);
+  delete running['a:1'];
+  assert.deepEqual(await copies(), [false, false]);
+  assert.ok(await admits('restarted', 'a:1'));
+  // Two machines had one IP address, and the operator has stopped the one that got the packets.
+  running['a:1'] = 'copy';
+  assert.deepEqual(await copies(), [true, false]);
 });
 
 test('a process at a new address is admitted after one question, if nobody or that process answers', async () => {

@@ -63,7 +63,7 @@ export class PeerHandshakes {
       lookup: (nodeId: number) => this.#lookup(nodeId),
       admit: (hello: Hello) => this.#admit(hello),
       register: async (hello: Hello) => {
-        const refusal = await this.#deps.runs.check(hello);
+        const refusal = await this.#deps.runs.check(hello, role.kind === 'dialer');
         // The node may have stopped during the check, and then must not write.
         if (refusal === undefined && !link.isClosing) await this.#register(hello.nodeId, hello.incarnation);
         return refusal;

@@ -1,7 +1,7 @@
 /** Copies of data directories beside their cluster, and the ordinary events that look like them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Connection } from '../../env/network.js';
+import { type Connection, NetworkError } from '../../env/network.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
@@ -156,6 +156,30 @@ for (const number of numbers) {
         // Their gossip hears of the clone first.
         assert.equal(await start(world, world.machine(other), { join: CLONE }), undefined);
         await world.pass(12_000);
+        await assertWhole(world);
+      }
+      assert.deepEqual(linesOf(world, from, /^10.0.9.9: peer connected/), []);
+    }));
+
+  test(`a clone with the address of node ${number} stays out while each node restarts`, (t) =>
+    inCluster(async (world) => {
+      const clone = cloneOf(world, number);
+      const { host } = world.machine(number);
+      cut(world, CLONE, host);
+      assert.equal(await start(world, clone, { advertisePeerAddress: `${host}:2380` }), undefined);
+      const from = world.lines.length;
+      await world.pass(6_000);
+      for (const machine of numbers.map((one) => world.machine(one))) {
+        machine.kill();
+        await world.pass(6_000);
+        // The original answers, but the clone is the first to connect.
+        const { network } = world.machine(number).life?.env ?? {};
+        const dialing =
+          network && t.mock.method(network, 'connect', () => Promise.reject(new NetworkError('later', 'ETIMEDOUT')));
+        assert.equal(await start(world, machine), undefined);
+        await world.pass(6_000);
+        dialing?.mock.restore();
+        await world.pass(6_000);
         await assertWhole(world);
       }
       assert.deepEqual(linesOf(world, from, /^10.0.9.9: peer connected/), []);
