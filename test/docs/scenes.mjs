@@ -173,7 +173,7 @@ export const keyspaceScenes = {
       assert.match(await run(step), like(shown(`keyspaces: ${step}`)));
     await see('kvorum keyspace describe carts');
     await run('kvorum demo kill');
-    await here.until(line('keyspaces: kvorum health'), /node 4 .* is missing as a replica of keyspace/, { code: 1 });
+    await here.until(line('keyspaces: kvorum health'), /^- node 4 .*^Codes: .*REPLICA_MISSING/ms, { code: 1 });
     assert.match(await run('kvorum keyspace alter'), /^keyspace orders is set to 1 replica\nAfter \d moves? /);
     assert.match(await here.run(`echo sessions | ${line('keyspaces: kvorum keyspace drop')}`), /sessions was dropped$/);
     await demo.stop();

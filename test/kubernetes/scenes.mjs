@@ -41,8 +41,11 @@ export const scenes = [
       assert.equal(await quiet(story, GET), 'world');
       assert.equal((await story.type('kubectl get pods')).match(/ 1\/1 +Running /g).length, 3);
       const health = await story.shell(`${story.typed.take('kubectl exec kvorum-0 -- kvorum health')}; echo "exit $?"`);
-      if (hasOnlySlowDisks(health)) assert.match(health, /It keeps working if one more voter fails\.$/m);
-      else assert.match(health, /^The cluster is healthy\. It keeps working if one voter fails\.$.*^exit 0$/ms);
+      assert.ok(/^exit 0$/m.test(health) || hasOnlySlowDisks(health), health);
+      assert.match(
+        await story.shell('kubectl exec kvorum-0 -- kvorum health --json || true'),
+        /"toleratedFailures":1\b/,
+      );
       assert.equal((await story.type(MEMBERS)).match(/ (leader|voter) /g).length, 3);
     },
   },

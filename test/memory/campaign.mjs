@@ -68,11 +68,12 @@ async function addUser(cluster, name) {
   return JSON.parse(await cluster.ask('POST', '/auth/tokens', { name, user: name })).token;
 }
 
-/** Root types those commands in the warnings of `health` that match. */
+/** Root types those commands in the warnings about limits that match. */
 async function typePrinted(cluster, pattern) {
-  const { warnings } = JSON.parse(await cluster.ask('GET', '/cluster/health'));
-  console.log(warnings.map((warning) => `  health: ${warning}`).join('\n'));
-  const printed = warnings.flatMap((warning) => warning.match(/(?<=kvorum ).*?(?= &&|\. |$)/g) ?? []);
+  const { problems } = JSON.parse(await cluster.ask('GET', '/cluster/health'));
+  console.log(problems.map(({ code, message }) => `  health: ${code}: ${message}`).join('\n'));
+  const aboutLimits = problems.filter(({ code }) => /^(MEMORY|MANY)_/.test(code));
+  const printed = aboutLimits.flatMap(({ message }) => message.match(/(?<=kvorum ).*?(?= &&|\. |$)/g) ?? []);
   const commands = new Set(printed.filter((command) => pattern.test(command)));
   assert.ok(commands.size > 0, `health prints no command like ${pattern}; was the run too short to reach the limits?`);
   for (const command of commands) {

@@ -112,8 +112,8 @@ async function requireSlotsNamed(lab, stopped) {
   let output;
   const isNamed = await until(NOTICED_MS, async () => {
     output = await kvorum(['health'], { endpoint: lab.anyAddress(), code: 1 });
-    const named = /no majority for slots (.*) of keyspace/.exec(output)?.[1].match(/\d+-\d+/g);
-    return named?.join() === wanted || undefined;
+    const named = /^- .*?\bslots (.*)/m.exec(output)?.[1].match(/\b\d+-\d+\b/g);
+    return (/^Codes: .*KEYSPACE_DOWN/m.test(output) && named?.join() === wanted) || undefined;
   });
   assert.ok(isNamed, `health does not name the slots ${wanted}:\n${output}`);
   return output;

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { hasOnlySlowDisks } from '../testing/slow-disks.js';
 import { typeLine } from '../testing/typed-lines.js';
 
 const WAIT_MS = 40_000;
@@ -38,11 +37,7 @@ async function machines(t: TestContext) {
     `kvorum serve --data-dir '${dataDir(id)}' --client-address ${address(id, 0)} --peer-address ${address(id, 1)}`;
   const health = (id: number) => `kvorum health -e ${address(id, 0)}`;
   const isHealthy = () =>
-    printed(
-      health(1),
-      /It keeps working/,
-      (output) => /The cluster is healthy/.test(output) || hasOnlySlowDisks(output),
-    );
+    printed(`${health(1)} --json`, /"toleratedFailures":1/, (output) => !/"code":"(?!SLOW_DISK|DEGRADED)/.test(output));
   return {
     ...{ address, dataDir, own, health, run, printed },
     /** Resolves with node 1, and with the empty nodes that run in place of the others. */
@@ -96,7 +91,7 @@ test('--peers: the directory of a refused node is no vote, and the others return
   const peers = ids.map((id) => `${id}=${address(id, 1)}`).join(',');
   const { survivor, empty } = await cluster.loseMajority((id) => `${own(id)} --node-id ${id} --peers ${peers}`);
   for (const { ended } of empty) assert.match((await ended).output, /run kvorum health on a running node/);
-  const report = await printed(health(1), /no quorum/);
+  const report = await printed(health(1), /^Codes: .*NO_QUORUM/m);
   await survivor.stop('SIGTERM');
   const ofBoth = await run(`kvorum recover --plan --data-dir '${dataDir(2)}' --data-dir '${dataDir(1)}'`);
   assert.ok(ofBoth.endsWith(`To recover: kvorum recover --apply --data-dir '${dataDir(1)}'\n`), ofBoth);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FakeCluster } from './testing/fake-cluster.js';
 import { EMPTY_REGISTRY } from '../registry/registry.js';
+import { messagesOf } from '../testing/warnings.js';
 import { HEALTHS_MAX, MEMBER_CHANGES_MAX } from './limits.js';
 import { NodeClusterService } from './node-cluster-service.js';
 
@@ -70,17 +71,20 @@ test('a node at the address of a former one does not count as that one', async (
 test('a starting node is not reported as too old', async () => {
   const cluster = new FakeCluster([1, 2, 3]);
   cluster.starting.add(3);
-  const { warnings } = await cluster.service(1).health();
-  assert.deepEqual(warnings, ['node 3 (10.0.0.3:2380) is starting: wait a moment']);
+  const { problems } = await cluster.service(1).health();
+  assert.deepEqual(
+    problems.map(({ code, nodeId }) => [code, nodeId]),
+    [['NODE_STARTING', 3]],
+  );
 });
 
 test('a new cluster is not healthy before it has its wanted voters, nor before its registry is written', async () => {
   const cluster = new FakeCluster([1]);
   cluster.registry = EMPTY_REGISTRY;
   cluster.wantedVoters = 3;
-  const { status, warnings } = await cluster.service(1).health();
+  const { status, problems } = await cluster.service(1).health();
   assert.equal(status, 'degraded');
-  assert.match(warnings.join(), /^the cluster should have 3 voters, but has 1: start 2 more nodes with --join/);
+  assert.match(messagesOf({ problems }, 'TOO_FEW_VOTERS'), /3 voters.* 2 more nodes with --join/);
 });
 
 test('without a registry changes are refused as retryable, with the reason', async () => {

@@ -219,7 +219,8 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     await rig.setFree(4, 9.5 * MIB);
     await rig.pass(4_000);
     assert.deepEqual(rig.voters, [1, 2, 3]);
-    assert.match(await rig.warnings(), /^node 4 .*still close to diskReserveBytes.*free another 1 MiB$/);
+    assert.match(await rig.warnings('DISK_ALMOST_FULL'), /^node 4 .* 1 MiB$/);
+    assert.equal(await rig.warnings(), await rig.warnings('DISK_ALMOST_FULL'));
     await rig.setFree(4, 20 * MIB);
     await rig.untilVoters(4);
   },
@@ -304,19 +305,17 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     const kv = rig.node(rig.roles[0]).keyspace(rig.keyspace);
     for (let round = 0; round < 9; round += 1)
       await rig.drive(Promise.all(Array.from({ length: 1_000 }, () => kv.openSession())));
-    assert.match(
-      await rig.warnings(),
-      new RegExp(`^node .*: 9000 of 10000 client sessions are in use${rig.named}\\. .*$`),
-    );
+    assert.match(await rig.warnings('MANY_SESSIONS'), new RegExp(`^node .*: 9000 of 10000 .*${rig.named}\\. .*$`));
+    assert.equal(await rig.warnings(), await rig.warnings('MANY_SESSIONS'));
   },
 
   async 'after a restart, a node is ready only when it has caught up'(rig) {
     const [, behind] = rig.roles;
     await rig.restartBehind(behind);
     await rig.pass(1_000);
-    const { isReady, warnings } = rig.node(behind).status();
-    const warning = "1 replica is still catching up after this node's start; wait before you stop another node";
-    assert.deepEqual([isReady, warnings], [false, [warning]]);
+    const { isReady, problems } = rig.node(behind).status();
+    assert.deepEqual([isReady, problems.map(({ code }) => code)], [false, ['CATCHING_UP']]);
+    assert.match(problems[0]?.message ?? '', /^1 replica /);
     await rig.until(() => rig.node(behind).status().isReady, 'the node');
     assert.equal(rig.replica(behind).machine?.keyCount, 100);
   },

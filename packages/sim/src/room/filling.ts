@@ -1,6 +1,7 @@
 /** One keyspace that is filled: what its program does with the real client, and what the operator does about it. */
 import { type Client, ClientError, type Kv, type SetOptions } from '@kvorum/client';
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import type { WarningCode } from '@kvorum/server/internal/env/warnings.js';
 import type { CreateKeyspaceOptions } from '@kvorum/server/internal/membership/keyspace-service.js';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
 import { withoutClaims } from '../api-clients/without-claims.js';
@@ -126,13 +127,14 @@ export class Filling {
     return false;
   }
 
-  /** Ends the run unless a warning of `health` names these remedies, in this order. */
-  expectAdvice(...remedies: readonly string[]): Promise<void> {
+  /** Ends the run unless `health` has a warning with one of the codes, which names these remedies in this order. */
+  expectAdvice(codes: readonly WarningCode[], ...remedies: readonly string[]): Promise<void> {
     const { signals } = this.deps;
-    const pattern = new RegExp(remedies.join('.*'), 'i');
+    const pattern = new RegExp(remedies.join('.*'));
     return signals.reach('health gives advice', async () => {
-      const { warnings = [] } = (await signals.health()) ?? {};
-      return warnings.some((text) => pattern.test(text)) ? undefined : `no ${pattern} in: ${warnings.join('; ')}`;
+      const { problems = [], warnings = [] } = (await signals.health()) ?? {};
+      const isGiven = problems.some(({ code, message }) => codes.some((one) => one === code) && pattern.test(message));
+      return isGiven ? undefined : `no ${codes.join(' or ')} with ${pattern} in: ${warnings.join('; ')}`;
     });
   }
 

@@ -2,6 +2,7 @@
  * The operator fills memory, a quota or a cache, and then does what `health` advises. Writes must resume, all nodes must
  * become ready, and history must stay wherever giving it up would not help.
  */
+import { START_WORKERS } from '@kvorum/server/internal/cluster/health/words.js';
 import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import type { Knobs } from '../knobs.js';
@@ -20,7 +21,7 @@ const MEMORY_SHARE_MAX = 1.7;
 const COMPACTS_WITHIN_MS = 3_000;
 const PAUSES_WITHIN_MS = 3_000;
 const COMPACT_AGAIN_MS = 60_000;
-const START_WORKERS = 'start its workers';
+const MEMORY_CODES = ['MEMORY_FULL', 'MEMORY_ALMOST_FULL'] as const;
 
 /** Each resolves with the keys that must still be there. */
 const plans: Record<Shortage, (filling: Filling) => Promise<Keys | undefined>> = {
@@ -90,7 +91,7 @@ async function fillMemoryWithJobs(filling: Filling): Promise<Keys> {
   while (!(await isWarned())) await filling.untilRefused(1, keys.step);
   filling.disturb(5_000);
   if (!(await filling.untilRefused(10 * STEPS, backlog.step))) script.end('limits hold', 'no job is refused');
-  await filling.expectAdvice(START_WORKERS, 'kvorum del');
+  await filling.expectAdvice(MEMORY_CODES, START_WORKERS, 'kvorum del');
   await backlog.work();
   await expectMemoryKept(filling);
   await expectRecovery(filling);
@@ -113,7 +114,7 @@ async function fillQuotaWithJobs(filling: Filling, failing: number): Promise<und
   const backlog = new Backlog(filling, { nameBytes: 0, valueBytes, jobs: 32, failing });
   await filling.untilRefused(2 * STEPS, backlog.step);
   await expectSize(filling, 'bytes', maxBytes);
-  await filling.expectAdvice(START_WORKERS, 'delete keys');
+  await filling.expectAdvice(['QUOTA_ALMOST_FULL'], START_WORKERS);
   await backlog.work();
   if (failing > 0) await freeQuota(filling, maxBytes, QUEUES, false);
 }
@@ -174,7 +175,7 @@ function longKeys(filling: Filling): Keys {
 /** Either of the remedies that `health` names. */
 async function freeMemory(filling: Filling): Promise<void> {
   const flag = filling.keyspace === 'default' ? '' : ` --keyspace ${filling.keyspace}`;
-  await filling.expectAdvice('memoryBytes', `kvorum del PREFIX --prefix${flag} && kvorum compact${flag}`);
+  await filling.expectAdvice(MEMORY_CODES, 'memoryBytes', `kvorum del PREFIX --prefix${flag} && kvorum compact${flag}`);
   if (chance(filling.deps.random, 0.25)) return filling.setMemory([]);
   await filling.deleteKeys(JUNK);
   // The command says to try again later. A delete that timed out leaves a list that holds its revision.
@@ -184,7 +185,7 @@ async function freeMemory(filling: Filling): Promise<void> {
 
 async function freeQuota(filling: Filling, maxBytes: number, prefix: string, isFull = true): Promise<void> {
   const { keyspace } = filling;
-  if (isFull) await filling.expectAdvice('delete keys', `kvorum keyspace alter ${keyspace} --max-bytes`);
+  if (isFull) await filling.expectAdvice(['QUOTA_ALMOST_FULL'], `kvorum keyspace alter ${keyspace} --max-bytes`);
   if (chance(filling.deps.random, 0.5)) await filling.deleteKeys(prefix);
   else await filling.atNode('raise', ({ node }) => node.cluster.keyspaces.alter(keyspace, { maxBytes: 32 * maxBytes }));
 }

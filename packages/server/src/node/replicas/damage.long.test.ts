@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { hasChecksums } from '@kvorum/core/kv/record-checksums.js';
+import type { WarningCode } from '../../env/warnings.js';
+import { messagesOf } from '../../testing/warnings.js';
 import { applyRecovery, planRecovery, saveRecoverable } from '../../recovery/recover.js';
 import { readSaved } from '../../recovery/saved-keyspaces.js';
 import { operations } from '../../service/operations/operations.js';
@@ -42,7 +44,7 @@ async function setUp(
       source.scan(2, 0, (_main, _sub, record) => record.fill(0x39, -1).length === 0);
       source.close();
     },
-    warnings: (id: number) => cluster.node(id).status().warnings.join(),
+    warning: (id: number, code: WarningCode) => messagesOf(cluster.node(id).status(), code),
   };
 }
 
@@ -84,7 +86,7 @@ for (const keyspace of ['default', 'orders']) {
   }
 
   test(`${keyspace}: the only copy serves its other keys, also after a restart, until the value is replaced`, async (t) => {
-    const { cluster, shard, kv, read, damage, warnings } = await setUp(t, keyspace, 1);
+    const { cluster, shard, kv, read, damage, warning } = await setUp(t, keyspace, 1);
     const compare = { key, rangeEnd: undefined, target: 'value', result: 'equal', operand: value } as const;
     const uses: readonly (() => Promise<unknown>)[] = [
       () => kv(1).increment(key),
@@ -100,13 +102,13 @@ for (const keyspace of ['default', 'orders']) {
       // Long enough for a background check.
       await cluster.pass(1_500);
       assert.equal(await read(1, other), '1000', round);
-      assert.match(warnings(1), /has damaged values on this node \(modRevision 2\)/);
+      assert.match(warning(1, 'VALUES_DAMAGED'), /\(modRevision 2\)/);
       await cluster.machine(1).stop();
       await cluster.restart(1);
       await cluster.drive(cluster.node(1).ready());
     }
     await cluster.drive(kv(1).compact((await cluster.drive(kv(1).put(key, value))).revision));
-    await cluster.until(() => warnings(1) === '', 'the end of the warning');
+    await cluster.until(() => cluster.node(1).status().problems.length === 0, 'the end of the warning');
     const { store, meta, rows } = await cluster.drive(backUp(cluster.node(1), keyspace, shard));
     assert.deepEqual([meta.featureLevel, rows], [4, 2]);
     store.scan(0, 0, (_main, _sub, record) => !hasChecksums(record) || assert.fail('a checksum in a backup'));
@@ -171,8 +173,7 @@ for (const keyspace of ['default', 'orders']) {
       [undefined, undefined, '1000'],
     );
     if (keyspace === 'default') return;
-    const { warnings } = await cluster.drive(cluster.node(2).cluster.health());
-    assert.match(warnings.join(), /set aside replicas of orders/);
+    assert.match(messagesOf(await cluster.drive(cluster.node(2).cluster.health()), 'DATA_KEPT'), /orders/);
   });
 }
 
@@ -226,13 +227,13 @@ for (const keyspaces of [[], ['orders']]) {
 }
 
 test('after damage in the system shard, the node says how to get its only copies back', async (t) => {
-  const { cluster, shard, holder, read, warnings } = await setUp(t, 'orders', 3, 1);
+  const { cluster, shard, holder, read, warning } = await setUp(t, 'orders', 3, 1);
   const machine = cluster.machine(holder);
   const { source } = cluster.replica(holder, 0)?.state.openSnapshot() ?? assert.fail();
   source.scan(2, 0, (_main, _sub, record) => record.fill(0x39, -1).length === 0);
   source.close();
   await joinsAnew(cluster, holder);
-  assert.match(warnings(holder), /only copy of shards of orders: .* --save FILE --data-dir \/.*data,/);
+  assert.match(warning(holder, 'ONLY_COPY'), /orders: .* --save FILE --data-dir \/.*data,/);
   await machine.stop();
   await cluster.drive(saveRecoverable({ dataDirs: ['data'], file: 'saved' }, machine.offline()));
   await cluster.restart(holder);
@@ -244,7 +245,7 @@ test('after damage in the system shard, the node says how to get its only copies
   }
   await cluster.drive(node.restoreKeyspace('orders', file(), { shard }));
   assert.equal(await read(holder), '1000');
-  await cluster.until(() => !warnings(holder).includes('only copy'), 'the end of the warning');
+  await cluster.until(() => warning(holder, 'ONLY_COPY') === '', 'the end of the warning');
 });
 
 test('a node with a replaced disk, and the others, log each refusal at its address once', async (t) => {

@@ -154,7 +154,7 @@ test('a shard that cannot be repaired does not keep a new node waiting, and heal
     const node = await world.start(3, patient);
     await ready(world, 3);
     assert.deepEqual(votersOf(node), [1, 2, 4]);
-    assert.match((await world.drive(node.cluster.health())).summary, /keyspace orders is partly down/);
+    assert.match(messagesOf(await world.drive(node.cluster.health()), 'KEYSPACE_DOWN'), /slots .* orders/);
   }));
 
 test('a new node that does not know the keyspaces yet claims no tolerance', () =>
