@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { startCluster } from '../testing/cluster.js';
 
 test('nodes of a real cluster report their health to each other, and transfer leadership whichever is asked', async (t) => {
-  const cluster = await startCluster(3);
+  // `ready` waits only five election timeouts for the system shard, and a replica is behind after three. With the usual
+  // 100 ms, a busy machine passes both, and health rightly says that no node may fail.
+  const cluster = await startCluster(3, { heartbeatMs: 100, electionTimeoutMs: 1_000 });
   t.after(() => cluster.close());
   const leader = await cluster.leader();
   const [asked, other] = await cluster.followers();
