@@ -82,12 +82,8 @@ export class Links {
     return staleMs >= (CUT_OFF_PERIODS - 1) * this.periodMs && this.#isStale();
   }
 
-  get report(): LinkReport {
-    return { connected: this.#deps.connected(), isCutOff: this.isCutOff };
-  }
-
   get own(): Reach {
-    return reachOf(this.#options.nodeId, this.report);
+    return reachOf(this.#options.nodeId, { connected: this.#deps.connected(), isCutOff: this.isCutOff });
   }
 
   /**

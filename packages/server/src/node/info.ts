@@ -150,7 +150,7 @@ export class RunningNodeInfo implements NodeInfo {
       gossipHealthScore: sockets?.gossip?.healthScore,
       gossipKeys: sockets?.gossip?.keys?.view,
       awaited: lifecycle.state === 'forming' ? away : undefined,
-      ...this.#deps.membership.links.report,
+      isCutOff: this.#deps.membership.links.isCutOff,
       ...this.#deps.faults.report(),
       wallMs: this.#deps.env.clock.wallMs(),
       isNoSpace: isNodeFull(this.#deps),

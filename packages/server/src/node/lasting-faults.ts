@@ -9,8 +9,6 @@ import type { NodeParts } from './node-parts.js';
 const LOG_HUNG_MS = 10_000;
 /** The same for a store, which writes much more at once. */
 const STORE_HUNG_MS = 30_000;
-/** Nodes that run connect within this time. */
-const CONNECT_MS = 5_000;
 
 export interface LastingFaultsDeps extends Pick<NodeParts, 'env' | 'ports' | 'storage'> {
   readonly directory: Pick<NodeDirectory, 'peers'>;
@@ -35,10 +33,14 @@ export class LastingFaults {
     );
   }
 
-  report(): Pick<NodeStats, 'longUnconnected' | 'isLogHung'> {
-    const long = [...this.#unconnectedSinceMs].filter(([, sinceMs]) => this.#ageMs(sinceMs) >= CONNECT_MS);
-    const isLogHung = this.#ageMs(this.#deps.storage.nodeLog.syncStartedMs) >= LOG_HUNG_MS;
-    return { longUnconnected: long.map(([id]) => id), isLogHung };
+  report(): Pick<NodeStats, 'links' | 'isLogHung' | 'isStoreHung'> {
+    const { directory, ports, storage } = this.#deps;
+    const links = [...directory.peers().keys()].map((nodeId) => ({
+      nodeId,
+      brokenMs: ports.transport?.isConnected(nodeId) ? undefined : this.#ageMs(this.#unconnectedSinceMs.get(nodeId)),
+    }));
+    const isLogHung = this.#ageMs(storage.nodeLog.syncStartedMs) >= LOG_HUNG_MS;
+    return { links, isLogHung, isStoreHung: this.#ageMs(storage.gate.commitStartedMs) >= STORE_HUNG_MS };
   }
 
   warnings(): readonly Warning[] {

@@ -13,6 +13,7 @@ const faultWords: Readonly<Record<VoterFault, string>> = {
   noReplica: 'has no running replica',
   corrupt: 'has a corrupt replica',
   hung: 'has a disk that hangs',
+  storeHung: 'has a disk that hangs',
   behind: 'has not caught up with a leader',
   full: 'has no room for more data',
 };

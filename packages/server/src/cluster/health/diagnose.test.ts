@@ -384,7 +384,9 @@ test('nodes that report no links count as connected', () => {
       learners: [],
     };
     const replicas = [{ ...replica, keys: 0, bytes: 0, historyBytes: 0, isCorrupt: false, sending: [] }];
-    const answers = new Map(links.map((connected, at) => [at + 1, well({ connected, replicas })]));
+    const answers = new Map(
+      links.map((ids, at) => [at + 1, well({ links: ids?.map((nodeId) => ({ nodeId })), replicas })]),
+    );
     const votes = unplacedVotes(EMPTY_REGISTRY, reportsOf(answers), () => [1, 2, 3]);
     return diagnose(view(three), answers, undefined, { votes, areRightsOn: false }).toleratedFailures;
   };

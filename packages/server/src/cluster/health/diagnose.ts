@@ -104,9 +104,9 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
     const stats = answer !== undefined && 'stats' in answer ? answer.stats : undefined;
-    const { gossipKeys: ring, dataDir, longUnconnected, isLogHung } = stats ?? {};
+    const { gossipKeys: ring, dataDir, links, isLogHung } = stats ?? {};
     const clockAheadMs = answer !== undefined && 'stats' in answer ? answer.clockAheadMs : undefined;
-    const reported = { ring, dataDir, longUnconnected, isLogHung, clockAheadMs };
+    const reported = { ring, dataDir, links, isLogHung, clockAheadMs };
     return {
       ...member,
       ...reported,

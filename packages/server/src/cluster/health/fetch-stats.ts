@@ -6,6 +6,7 @@ import { healthCall, historyCall, type NodeIdentity } from '../../membership/cal
 import { type AnswerCall, answerCall, stillStarting } from '../../membership/calls/peer-calls.js';
 import type { ClusterMember, MemberHistory } from '../../membership/cluster-service.js';
 import type { ClusterParts } from '../cluster-parts.js';
+import { connectedIn } from '../keyspaces/keyspace-view.js';
 import type { NodeAnswer } from './diagnose.js';
 
 const OTHER_NODE = 'OTHER_NODE';
@@ -39,8 +40,8 @@ export async function fetchLinks(
 ): Promise<LinkReport | undefined> {
   const answer = await fetchStats(parts, { nodeId, incarnation: '' }, timeoutMs);
   if (!('stats' in answer)) return undefined;
-  const { connected, isCutOff = false } = answer.stats;
-  return connected && { connected, isCutOff };
+  const { links, isCutOff = false } = answer.stats;
+  return links && { connected: connectedIn(links), isCutOff };
 }
 
 /** With replicas, and how far the member's wall clock is ahead of this node's, unless the answer was too slow to tell. */

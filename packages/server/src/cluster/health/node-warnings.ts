@@ -3,7 +3,7 @@
  * of a missing quorum are left out.
  */
 import { type Warning, warn } from '../../env/warnings.js';
-import type { AwaitedNode } from '../../membership/calls/call-table.js';
+import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
 import type { ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { shellWord } from '../../options/shell-word.js';
@@ -13,6 +13,8 @@ import { counted, listed, nameOf, roughTime, warnOf } from './words.js';
 
 /** Clocks that differ by more than this cause a warning, in milliseconds. */
 const CLOCKS_APART_MS = 10_000;
+/** Nodes that run connect within this time, in milliseconds. */
+const CONNECT_MS = 5_000;
 /** Entries behind the leader that cause a warning. */
 const LAGGING_ENTRIES = 10_000;
 
@@ -29,7 +31,7 @@ export interface Seen extends ClusterMember {
   readonly ring?: RingView | undefined;
   readonly absence: Absence | undefined;
   readonly dataDir?: string | undefined;
-  readonly longUnconnected?: readonly number[] | undefined;
+  readonly links?: NodeStats['links'];
   readonly isLogHung?: boolean | undefined;
   readonly clockAheadMs?: number | undefined;
 }
@@ -133,8 +135,10 @@ const rules: readonly Rule[] = [
     if (awaited !== undefined) return [];
     const up = nodes.filter((node) => !isAway(node));
     // Both must have waited, because one of them may just have started. Older versions do not tell.
+    const hasWaited = ({ links }: Seen, other: Seen) =>
+      links?.some(({ nodeId, brokenMs = 0 }) => nodeId === other.nodeId && brokenMs >= CONNECT_MS);
     const isBroken = (a: Seen, b: Seen): boolean => {
-      const reports = [a.longUnconnected?.includes(b.nodeId), b.longUnconnected?.includes(a.nodeId)];
+      const reports = [hasWaited(a, b), hasWaited(b, a)];
       return reports.includes(true) && !reports.includes(false);
     };
     return up.flatMap((node) => {

@@ -7,10 +7,13 @@ import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import type { NodeRow } from '../../registry/registry.js';
 
 /**
- * Why a voter does not help its shard. `hung`: its log has something to write, and makes no progress. `behind`: it is
- * catching up, or hears no leader. `full`: it takes no puts.
+ * Why a voter does not help its shard. `hung`: its log has something to write, and makes no progress. `storeHung`:
+ * the same for a store. `behind`: it is catching up, or hears no leader. `full`: it takes no puts.
  */
-export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'hung' | 'behind' | 'full';
+export type VoterFault = 'away' | 'noReplica' | 'corrupt' | 'hung' | 'storeHung' | 'behind' | 'full';
+
+/** A voter with one of these still votes. */
+const VOTING_FAULTS: ReadonlySet<VoterFault> = new Set(['storeHung', 'behind', 'full']);
 
 export type Link = readonly [nodeId: number, nodeId: number];
 
@@ -47,9 +50,9 @@ export function survivalOf(shards: readonly ShardVotes[], without: readonly numb
   };
 }
 
-/** Whether a shard can elect a leader as it is. A voter that is behind or full still votes. */
+/** Whether a shard can elect a leader as it is. */
 export function hasMajority(shard: ShardVotes): boolean {
-  const faults = new Map([...shard.faults].filter(([, fault]) => fault !== 'behind' && fault !== 'full'));
+  const faults = new Map([...shard.faults].filter(([, fault]) => !VOTING_FAULTS.has(fault)));
   return spareVoters({ ...shard, faults, votersBetween: shard.voters, votersNext: shard.voters }, []) >= 0;
 }
 

@@ -1,7 +1,7 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
 import { slotCount } from '@kvorum/protocol';
 import { finalVoters } from '../../autopilot/plan-step.js';
-import type { ReplicaReport } from '../../membership/calls/call-table.js';
+import type { NodeStats, ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import { isSameQuota, shardQuota } from '../../placement/quotas.js';
 import {
@@ -22,12 +22,14 @@ import { hasMajority, type Link, type ShardVotes, survivalOf, type VoterFault } 
 
 /** For a replica that does not know the age of its state. The reports are from slightly different moments. */
 const BEHIND_ENTRIES = 100;
+const MISSING_FAULTS: readonly (VoterFault | undefined)[] = ['away', 'noReplica', 'hung'];
 
 /** With what its node says about its storage and its links. */
 export interface SeenReplica extends ReplicaReport {
   readonly isFull?: boolean | undefined;
   readonly isInMemory?: boolean;
-  readonly isHung?: boolean | undefined;
+  readonly isLogHung?: boolean | undefined;
+  readonly isStoreHung?: boolean | undefined;
   /** Nodes that have answered, too, but that its node has no connection to. None if its version does not tell. */
   readonly unreached?: readonly number[];
 }
@@ -54,15 +56,38 @@ export function reportsOf(answers: ReadonlyMap<number, NodeAnswer>): Reports {
   return new Map(
     [...answers].flatMap(([nodeId, answer]) => {
       if ('error' in answer) return [];
-      const { replicas, systemReplica, dataDir, isNoSpace, isLogHung, connected = answered } = answer.stats;
+      const { replicas, systemReplica, dataDir, isNoSpace, isLogHung, isStoreHung, links } = answer.stats;
+      const connected = links === undefined ? answered : connectedIn(links);
       const unreached = answered.filter((id) => id !== nodeId && !connected.includes(id));
       const ofNode = { isFull: isNoSpace, isInMemory: dataDir === undefined };
       const seen = replicas?.map((replica): SeenReplica => ({ ...replica, ...ofNode })).concat(systemReplica ?? []);
-      return [
-        [nodeId, seen && new Map(seen.map((replica) => [replica.shard, { ...replica, isHung: isLogHung, unreached }]))],
-      ];
+      const faults = { isLogHung, isStoreHung, unreached };
+      return [[nodeId, seen && new Map(seen.map((replica) => [replica.shard, { ...replica, ...faults }]))]];
     }),
   );
+}
+
+export function connectedIn(links: NonNullable<NodeStats['links']>): readonly number[] {
+  return links.flatMap(({ nodeId, brokenMs }) => (brokenMs === undefined ? nodeId : []));
+}
+
+/**
+ * What keeps a voter from working, apart from being behind or full: those depend on the other voters.
+ * @param corrupt the nodes that the registry names
+ */
+export function faultOf(
+  nodeId: number,
+  shard: number,
+  corrupt: readonly number[],
+  reports: Reports,
+): VoterFault | undefined {
+  const own = reports.get(nodeId)?.get(shard);
+  if (corrupt.includes(nodeId) || own?.isCorrupt) return 'corrupt';
+  if (!reports.has(nodeId)) return 'away';
+  // Every node has the system shard, but older versions do not report it.
+  if (shard !== SYSTEM_SHARD && reports.get(nodeId)?.has(shard) === false) return 'noReplica';
+  if (own?.isLogHung) return 'hung';
+  return own?.isStoreHung ? 'storeHung' : undefined;
 }
 
 /** Among these nodes of a shard. It is enough that one end reports it. */
@@ -197,16 +222,11 @@ function seeShard(
   const { keys = 0, bytes = 0, historyBytes = 0 } = newest ?? {};
   const replicas = ascending([...voters, ...votersOutgoing]);
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
-  // Every node has the system shard, but older versions do not report it.
-  const lacksReplica = (nodeId: number): boolean => id !== SYSTEM_SHARD && reports.get(nodeId)?.has(id) === false;
-  const isHung = (nodeId: number): boolean => reportOf(nodeId)?.isHung === true;
-  const missing = replicas.filter((nodeId) => !reports.has(nodeId) || lacksReplica(nodeId) || isHung(nodeId));
+  const missing = replicas.filter((nodeId) => MISSING_FAULTS.includes(faultOf(nodeId, id, [], reports)));
   const faults = new Map<number, VoterFault>();
   for (const nodeId of replicas) {
-    if (corrupt.includes(nodeId)) faults.set(nodeId, 'corrupt');
-    else if (isHung(nodeId)) faults.set(nodeId, 'hung');
-    else if (missing.includes(nodeId)) faults.set(nodeId, reports.has(nodeId) ? 'noReplica' : 'away');
-    else if (isBehind(nodeId, reportOf(nodeId), sound)) faults.set(nodeId, 'behind');
+    const fault = faultOf(nodeId, id, row.corrupt, reports);
+    if (fault !== undefined || isBehind(nodeId, reportOf(nodeId), sound)) faults.set(nodeId, fault ?? 'behind');
   }
   const full = replicas.filter((nodeId) => !faults.has(nodeId) && reportOf(nodeId)?.isFull === true);
   // Where puts are refused already, a stop makes nothing worse, and the operator may need it to enlarge a disk.

@@ -42,9 +42,9 @@ const stats: Example = {
     gossipHealthScore: 0,
     gossipKeys: { generation: 0, keys: [fingerprint] },
     awaited: [{ nodeId: 2, obstacle: '' }],
-    connected: [3],
+    links: [{ nodeId: 2, brokenMs: 0.5 }],
     isCutOff: false,
-    ...{ longUnconnected: [2], isLogHung: false, wallMs: 5 },
+    ...{ isLogHung: false, isStoreHung: true, wallMs: 5 },
     isNoSpace: false,
     dataDir: 'data',
     warnings: ['the disk is slow'],
@@ -55,7 +55,7 @@ const stats: Example = {
       (name) => [name, undefined],
     ),
   ),
-  optional: ['connected', 'isCutOff', 'longUnconnected', 'isLogHung', 'wallMs'],
+  optional: ['links', 'isCutOff', 'isLogHung', 'isStoreHung', 'wallMs'],
   refused: [{ nodeId: 0 }, { appliedIndex: -1 }, { lastIndex: 2 ** 53 }],
 };
 

@@ -248,14 +248,14 @@ const stats = {
   gossipKeys: orElse(object(ringView), undefined),
   /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
   awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
-  /** The other nodes that it has a connection to; undefined if the node has an older version. */
-  connected: optional(list(count(1))),
+  /** Its peers, with the time for which it has had no connection, if so; undefined if the node has an older version. */
+  links: optional(list(object({ nodeId: count(1), brokenMs: optional(number) }))),
   /** No majority has confirmed its copy of the system shard for a long time. */
   isCutOff: optional(boolean),
-  /** The nodes that it has lacked for longer than it takes to connect. */
-  longUnconnected: optional(list(count(1))),
   /** A write to its log does not end, so it can neither vote nor acknowledge entries. */
   isLogHung: optional(boolean),
+  /** A write to a store does not end, so it applies entries only until its memory for them is used up. */
+  isStoreHung: optional(boolean),
   wallMs: optional(number),
   /** Its disk or memory is full; undefined if the node has an older version. */
   isNoSpace: orElse(boolean, undefined),

@@ -3,7 +3,7 @@
  * to other nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends
  * on it.
  */
-import { brokenLinksOf, type Reports } from '../../cluster/keyspaces/keyspace-view.js';
+import { brokenLinksOf, faultOf, type Reports } from '../../cluster/keyspaces/keyspace-view.js';
 import { survivalOf, type VoterFault } from '../../cluster/health/survival.js';
 import type { RecentHealth } from '../../cluster/health/recent-health.js';
 import { type Warning, warn } from '../../env/warnings.js';
@@ -173,14 +173,14 @@ export class DiskGuard {
     const { nodes, placement } = registry.local();
     const { corrupt = [], keyspace = '' } = placement.shards.get(shard) ?? {};
     const others = [...voters, ...votersOutgoing].filter((id) => id !== raw.id);
-    const reports: Reports = recentHealth.get(ASK_VOTERS_MS)?.reports ?? new Map();
+    // A survey may be seconds old, so this node's own connections say who is away, and the registry who is full.
+    const surveyed = recentHealth.get(ASK_VOTERS_MS)?.reports;
+    const present = others.filter((id) => ports.transport?.isConnected(id));
+    const reports: Reports = new Map(present.map((id) => [id, surveyed?.get(id)]));
     const faults = new Map<number, VoterFault>();
     for (const id of others) {
-      const { isHung, isCorrupt } = reports.get(id)?.get(shard) ?? {};
-      if (ports.transport?.isConnected(id) !== true) faults.set(id, 'away');
-      else if (isCorrupt || corrupt.includes(id)) faults.set(id, 'corrupt');
-      else if (isHung) faults.set(id, 'hung');
-      else if (isFull(nodes.get(id))) faults.set(id, 'full');
+      const fault = faultOf(id, shard, corrupt, reports);
+      if (fault !== undefined || isFull(nodes.get(id))) faults.set(id, fault ?? 'full');
     }
     const brokenLinks = brokenLinksOf(shard, others, reports);
     const votes = { shard, keyspace, voters, votersOutgoing, votersNext: voters, faults, brokenLinks };

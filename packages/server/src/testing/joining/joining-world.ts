@@ -79,7 +79,7 @@ export async function inWorld(run: (world: JoiningWorld) => Promise<void>): Prom
 export function hideLinks(t: TestContext, ...ids: readonly number[]): void {
   const encode = healthCall.answer.encode.bind(healthCall.answer);
   t.mock.method(healthCall.answer, 'encode', (stats: NodeStats) =>
-    encode(ids.includes(stats.nodeId) ? { ...stats, connected: undefined, isCutOff: undefined } : stats),
+    encode(ids.includes(stats.nodeId) ? { ...stats, links: undefined, isCutOff: undefined } : stats),
   );
 }
 

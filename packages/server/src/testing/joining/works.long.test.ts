@@ -5,6 +5,7 @@ import { hasWarning } from '../../env/warnings.js';
 import type { ClusterHealth } from '../../membership/cluster-service.js';
 import { infoOf, type KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
+import type { StoreBatch } from '../../storage/revision-store.js';
 import { messagesOf } from '../warnings.js';
 import { JoiningWorld } from './joining-world.js';
 
@@ -64,6 +65,18 @@ class Rig extends JoiningWorld {
     return this.machine(id).disk.faults.stall({ operation: 'append' });
   }
 
+  /** The same for the stores. */
+  hangStores(t: TestContext, ids: readonly number[]): () => void {
+    let release = (): void => undefined;
+    const promise = new Promise<void>((resolve) => (release = resolve));
+    for (const { state } of ids.flatMap((id) => [...(this.machine(id).life?.shards?.all ?? [])])) {
+      const { store } = state.store;
+      const commit = store.commit.bind(store);
+      t.mock.method(store, 'commit', (batch: StoreBatch) => promise.then(() => commit(batch)));
+    }
+    return release;
+  }
+
   sever(a: number, b: number): void {
     this.network.cut(`10.0.0.${a}`, `10.0.0.${b}`);
     this.network.cut(`10.0.0.${b}`, `10.0.0.${a}`);
@@ -118,6 +131,33 @@ test('with two disks that hang, the cluster is down, and nobody is told to recov
   assert.match(messagesOf(health, 'KEYSPACE_DOWN'), /disk of node 2 .* node 3 /);
   assert.doesNotMatch(health.warnings.join(), /kvorum recover/);
   assert.equal(await rig.gauge(1, 'kvorum_keyspace_has_majority'), 0);
+});
+
+test('a follower whose store hangs does not work, and an idle one does', async (t) => {
+  const rig = await Rig.begin(t);
+  await rig.pass(40_000);
+  const release = rig.hangStores(t, [3]);
+  await rig.pass(35_000);
+  assert.deepEqual(await rig.stoppable(), [1, 2, 3]);
+  await rig.write();
+  await rig.pass(45_000);
+  assert.deepEqual(await rig.verdict(), ['degraded', 0, ['DISK_HUNG']]);
+  assert.deepEqual(await rig.stoppable(), [3]);
+  const { obstacles } = await rig.drive(rig.node(1).cluster.canStop({ nodes: [2] }));
+  assert.match(obstacles[0]?.message ?? '', /node 3 has a disk that hangs/);
+  release();
+  await rig.pass(2_000);
+  assert.deepEqual(await rig.verdict(), ['ok', 1, []]);
+});
+
+test('two followers whose stores hang still vote, so the cluster is not called down', async (t) => {
+  const rig = await Rig.begin(t);
+  const release = rig.hangStores(t, [2, 3]);
+  await rig.write();
+  await rig.pass(45_000);
+  assert.deepEqual(await rig.verdict(), ['degraded', 0, ['DISK_HUNG']]);
+  await rig.drive(rig.node(1).put('still', 'written'));
+  release();
 });
 
 test('a disk that takes seconds for each write, but makes progress, does not hang', async (t) => {
