@@ -1,4 +1,5 @@
 /** What `kvorum recover` prints. Its commands can be typed as they are. */
+import { isKeptFolder } from '@kvorum/server/internal/storage/directory/kept-data.js';
 import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { ALL_SLOTS, areSameSlots, type Slots, slotsText } from '@kvorum/server/internal/storage/slot-ranges.js';
@@ -94,6 +95,11 @@ export function formatSaved(
     ),
     ...lost.map((one) => `The keyspace ${nameOf(one)} in ${one.path} cannot be used: ${one.problem}`),
     ...unreadable.map(({ path, problem }) => `${path} cannot be used: ${problem}`),
+    ...directories.flatMap(({ path }) =>
+      saved.isKept !== true && isKeptFolder(path)
+        ? `${path} was set aside, and may have writes that are not saved. To get them: kvorum recover --save FILE --data-dir ${shellWord(path)}`
+        : [],
+    ),
     ...(found.length === 0 ? [] : saved.isKept === true ? keptLines(keyspaces, file) : survivorLines(file)),
   ];
 }

@@ -127,7 +127,7 @@ export const warningTable = {
   ],
   KEPT_DATA_TAKES_ROOM: [
     'A disk with such data has no room for replicas.',
-    '[Move the folder to another disk](#data-that-was-set-aside).',
+    '[Save it to another disk, then delete it](#data-that-was-set-aside).',
   ],
   ONLY_COPY: [
     'The old data of a node has the only copy of a shard.',

@@ -217,7 +217,7 @@ export class RemovalWatch {
     if (this.#isLooking || directory.keptData.length === 0) return;
     this.#isLooking = true;
     try {
-      await directory.lookForKeptData();
+      await directory.forgetDeletedData();
     } catch (error) {
       // Such as too many open files. The warning stays until a later try succeeds.
       if (!(error instanceof DiskError)) throw error;

@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { assert } from '@kvorum/core/base/assert.js';
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { KvorumError } from '@kvorum/protocol';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { RAISE_BY_MAX, raiseByDefault } from '../storage/snapshots/restored-state.js';
@@ -30,7 +31,7 @@ import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import { asUnusable, DataDirectoryError, lockDirectory, STARTED } from '../storage/directory/data-directory.js';
 import { requireAccess } from '../storage/directory/directory-access.js';
 import { NEXT, settleMoves } from '../storage/directory/directory-moves.js';
-import { isKeptFolder } from '../storage/directory/kept-data.js';
+import { closeKeptFolder, isKeptFolder } from '../storage/directory/kept-data.js';
 import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
 import { readRestored, type RestoredData } from '../storage/directory/restored-data.js';
 import type { StoreKind } from '../storage/revision-store.js';
@@ -128,7 +129,8 @@ export async function planRecovery(given: readonly string[], deps: RecoveryDeps 
  * Writes the best copy of each keyspace but `default` to a new backup file, also from folders with older data. Changes
  * nothing else. For survivors whose directories the recovery could not reach. Without any copy it writes no file.
  *
- * Given only folders `kept-…`, it writes their keyspaces as `kept-NAME`, also `default`, and their node may run.
+ * Given a folder `kept-…`, it writes its keyspaces as `kept-NAME`, also `default`, and its node may run. That node then
+ * adds no more replicas to the folder.
  */
 export async function saveRecoverable(
   { dataDirs: given, acceptCorrupt = false, file }: Omit<RecoveryOptions, 'raiseBy'> & { readonly file: string },
@@ -138,7 +140,12 @@ export async function saveRecoverable(
   const { disk } = complete.env;
   const dataDirs = given.map(withoutSlash);
   const isKept = dataDirs.every(isKeptFolder);
+  if (isKept && new Set(dataDirs).size > 1) {
+    const message = 'one file has room for only one copy of a shard; save each folder kept-… to a file of its own';
+    throw new KvorumError('INVALID_ARGUMENT', message);
+  }
   const save = async () => {
+    for (const folder of isKept ? dataDirs : []) await closeKeptFolder(disk, folder);
     const surveyed = { ...(await surveyWithFolders(complete, dataDirs)), ...(isKept && { isKept }) };
     const { directories } = surveyed;
     const found = isKept ? planKept(directories, placementIn(directories)) : placedIn(directories, acceptCorrupt);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Failpoint } from '../../env/failpoints.js';
+import { hasWarning } from '../../env/warnings.js';
 import { planRecovery, saveRecoverable } from '../../recovery/recover.js';
 import { readSaved } from '../../recovery/saved-keyspaces.js';
 import { misreadPut } from '../../testing/misread.js';
@@ -107,6 +108,7 @@ const points: readonly (readonly [Failpoint, number])[] = [
   ['replicaBeforeTombstone', 1],
   ['replicaAfterTombstone', 1],
   ['identityBeforeRename', 1],
+  ['identityBeforeRename', 2],
   ['moveBeforeRename', 1],
   ['moveBeforeSync', 1],
   ['moveAfterSync', 1],
@@ -212,5 +214,33 @@ test('a node says when kept data takes the room that replicas need', async (t) =
   const { freeBytes, totalBytes } = await disk.space('data');
   disk.capacityBytes = totalBytes - freeBytes + (3 << 18);
   await cluster.until(() => takesRoom() !== '', 'the warning');
-  assert.match(takesRoom(), /move \S*data\/kept-[\d-]+ to another disk/);
+  assert.match(takesRoom(), /data, save kept-[\d-]+ with kvorum recover --save/);
 });
+
+for (const keyspace of ['orders', 'default']) {
+  test(`${keyspace}: health says so if the disk has no room for the new copy beside the kept one`, async (t) => {
+    const cluster = await outvote(t, keyspace, { node: { diskReserveBytes: 16 << 20 } });
+    const value = new Uint8Array(1 << 18);
+    for (let n = 0; n < 24; n += 1)
+      await cluster.drive(
+        cluster
+          .node(2)
+          .keyspace(keyspace)
+          .put(Buffer.from(`${n}`), value),
+      );
+    await cluster.serve(3_000);
+    const machine = cluster.machine(1);
+    machine.start();
+    const { freeBytes, totalBytes } = await machine.disk.space('data');
+    machine.disk.capacityBytes = totalBytes - freeBytes + (19 << 20);
+    const takesRoom = async () =>
+      hasWarning(await cluster.drive(cluster.node(2).cluster.health()), 'KEPT_DATA_TAKES_ROOM');
+    for (let round = 0; !(await takesRoom()); round += 1) {
+      assert.ok(round < 40, (await cluster.drive(cluster.node(2).cluster.health())).warnings.join('\n'));
+      await cluster.serve(500);
+    }
+    machine.disk.capacityBytes = Number.POSITIVE_INFINITY;
+    await awaitRepair(cluster);
+    assert.equal(await takesRoom(), false);
+  });
+}

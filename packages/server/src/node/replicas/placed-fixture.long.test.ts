@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { createReadStream } from 'node:fs';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
+import { saveRecoverable } from '../../recovery/recover.js';
 import { createKv } from '../../service/kv-facade.js';
 import { readLog } from '../../storage/wal/recover.js';
 import { readFixture, unpackFiles } from '../../testing/fixtures.js';
@@ -33,4 +36,24 @@ test('a directory with a shard that a split has sealed opens, and both children 
   await node.ready();
   for (const key of ['a', 'b'].map((text) => new TextEncoder().encode(text)))
     assert.deepEqual((await node.keyspace('halved').get(key)).kv?.value, key);
+});
+
+test('a folder that was set aside gives the keys in its file LOG', async (t) => {
+  const root = await temporaryDirectory();
+  const [folder, file] = [`${root}/kept-2026-01-31`, `${root}/saved`];
+  const files = JSON.parse(await readFixture('kept.json.gz')) as Record<string, string>;
+  assert.ok(Buffer.from(files['shards/shard-2/LOG'] ?? '', 'base64').includes('first'));
+  await unpackFiles(folder, files);
+  await assert.rejects(saveRecoverable({ dataDirs: [folder, `${folder}-2`], file }), { code: 'INVALID_ARGUMENT' });
+  await saveRecoverable({ dataDirs: [folder], file });
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  await node.ready();
+  await node.restoreKeyspace('kept-orders', createReadStream(file));
+  while ((await node.cluster.keyspaces.describe('kept-orders')).state !== 'active') await setImmediate();
+  assert.deepEqual(
+    (await node.keyspace('kept-orders').get(Buffer.from('first'))).kv?.value,
+    new TextEncoder().encode('first'),
+  );
+  assert.equal((await node.keyspace('kept-orders').count()).count, 2);
 });

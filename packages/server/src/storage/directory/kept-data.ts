@@ -8,6 +8,9 @@
  * ```
  * The file CORRUPT of a replica is the mark. It is durable before the repair begins, so what a crash leaves is set
  * aside, too.
+ *
+ * Replicas that are set aside together share a folder. A person deletes a folder after saving it, so a save closes it to
+ * further replicas, by removing its file OPEN under its lock.
  */
 import { type Disk, DiskError } from '../../env/disk.js';
 import type { Clock } from '../../env/env.js';
@@ -17,7 +20,18 @@ import { ChecksummedFileError } from '../checksummed-file.js';
 import { isOutvoted, readCorruption } from '../stores/corruption-mark.js';
 import { datedName, move, type MovesDeps } from './directory-moves.js';
 import type { OldData } from './old-data.js';
-import { readShardIdentity } from './shard-identity.js';
+import { readShardIdentity, type ShardIdentity } from './shard-identity.js';
+
+/** A replica that is set aside this long after the one before belongs to another repair, in milliseconds. */
+const SAME_REPAIR_MS = 10 * 60_000;
+
+type KeepDeps = MovesDeps & { readonly clock: Pick<Clock, 'wallMs'> };
+
+/** Where this process has last set a replica aside. */
+export interface LastKept {
+  readonly folder: string;
+  readonly atMs: number;
+}
 
 /** One folder with such data. */
 export interface KeptData {
@@ -50,22 +64,31 @@ export async function retiredName(disk: Disk, path: string): Promise<'removed' |
 }
 
 /**
- * Moves a closed replica of the node at `path` to a folder of today that lacks its shard. Durable when it resolves.
- * Calls must not overlap.
+ * Moves a closed replica of the node at `path` to the last folder, or to a new one. Durable when it resolves. Calls must
+ * not overlap.
  */
 export async function keepReplica(
-  deps: MovesDeps & { readonly clock: Pick<Clock, 'wallMs'> },
-  root: string,
-  path: string,
-  shard: number,
-): Promise<void> {
+  deps: KeepDeps,
+  { root, path, shard }: { readonly root: string; readonly path: string; readonly shard: number },
+  last: LastKept | undefined,
+): Promise<LastKept> {
   const { disk, clock } = deps;
+  const isRecent = last !== undefined && Math.abs(clock.wallMs() - last.atMs) < SAME_REPAIR_MS;
+  if (isRecent && (await addTo(deps, last.folder, path, shard))) return { folder: last.folder, atMs: clock.wallMs() };
   const dated = `${root}/${datedName(clock, 'kept')}`;
   let folder = dated;
-  for (let count = 2; await disk.exists(`${folder}/shards/shard-${shard}`); count += 1) folder = `${dated}-${count}`;
+  // A folder without replicas is from an attempt that has failed.
+  for (let count = 2; !(await isEmpty(disk, `${folder}/shards`)); count += 1) folder = `${dated}-${count}`;
   await disk.makeDir(`${folder}/shards`);
   await replaceFile(deps, `${folder}/IDENTITY`, await disk.readFile(`${path}/IDENTITY`), 'identity');
+  await replaceFile(deps, `${folder}/OPEN`, new Uint8Array(0), 'identity');
   await move(deps, `${path}/shards`, `${folder}/shards`, [`shard-${shard}`]);
+  return { folder, atMs: clock.wallMs() };
+}
+
+/** No repair adds to the folder after this. Call it with the folder locked. */
+export function closeKeptFolder(disk: Disk, folder: string): Promise<void> {
+  return disk.remove(`${folder}/OPEN`);
 }
 
 /** Reads as far as damage allows. Fails on problems of the machine. */
@@ -76,14 +99,11 @@ export async function findKeptData(
 ): Promise<readonly KeptData[]> {
   const found: KeptData[] = [];
   for (const folder of (await disk.list(root)).filter(isKeptFolder)) {
+    const isOfNode = folder.startsWith('kept-node-');
     // A crash came before the move of its first replica.
-    if (!folder.startsWith('kept-node-') && (await isEmpty(disk, `${root}/${folder}/shards`))) continue;
-    const keyspaces = new Set<string>();
-    for (const shard of folder.startsWith('kept-node-') ? [] : await shardsIn(disk, `${root}/${folder}`)) {
-      const identity = await readShardIdentity(disk, `${root}/${folder}/shards/shard-${shard}`).catch(unlessDamaged);
-      if (identity !== undefined) keyspaces.add(identity.keyspace);
-    }
-    found.push({ folder, keyspaces: [...keyspaces].sort() });
+    if (!isOfNode && (await isEmpty(disk, `${root}/${folder}/shards`))) continue;
+    const identities = isOfNode ? [] : await identitiesIn(disk, `${root}/${folder}`);
+    found.push({ folder, keyspaces: [...new Set(identities.flatMap((identity) => identity?.keyspace ?? []))].sort() });
   }
   for (const { path } of oldData)
     if ((await retiredName(disk, path)) === 'kept-node') found.push({ folder: undefined, keyspaces: [] });
@@ -92,6 +112,37 @@ export async function findKeptData(
 
 async function isEmpty(disk: Disk, path: string): Promise<boolean> {
   return !(await disk.exists(path)) || (await disk.list(path).catch(unlessDamaged))?.length === 0;
+}
+
+/** False if the folder is closed, or may have some of the replica's slots: a save takes only one copy of each. */
+async function addTo(deps: KeepDeps, folder: string, path: string, shard: number): Promise<boolean> {
+  const { disk } = deps;
+  const lock = await disk.lock(`${folder}/LOCK`).catch(unlessDamaged);
+  if (lock === undefined) return false;
+  try {
+    const own = await identityOf(disk, path, shard);
+    const others = await identitiesIn(disk, folder);
+    if (!others.every((other) => areApart(own, other)) || !(await disk.exists(`${folder}/OPEN`))) return false;
+    await move(deps, `${path}/shards`, `${folder}/shards`, [`shard-${shard}`]);
+    return true;
+  } finally {
+    await lock.release();
+  }
+}
+
+function areApart(a: ShardIdentity | undefined, b: ShardIdentity | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  return a.keyspace !== b.keyspace || a.slots[1] <= b.slots[0] || b.slots[1] <= a.slots[0];
+}
+
+async function identitiesIn(disk: Disk, path: string): Promise<readonly (ShardIdentity | undefined)[]> {
+  const identities: (ShardIdentity | undefined)[] = [];
+  for (const shard of await shardsIn(disk, path)) identities.push(await identityOf(disk, path, shard));
+  return identities;
+}
+
+function identityOf(disk: Disk, path: string, shard: number): Promise<ShardIdentity | undefined> {
+  return readShardIdentity(disk, `${path}/shards/shard-${shard}`).catch(unlessDamaged);
 }
 
 async function shardsIn(disk: Disk, path: string): Promise<readonly number[]> {

@@ -11,7 +11,7 @@ import { replaceFile } from '../../env/replace-file.js';
 import { DataDirectoryError, type DataDirectoryDeps, lockDirectory, refusedFile } from './data-directory.js';
 import { NEXT, renameFolder, retireOldData, settleMoves } from './directory-moves.js';
 import { createFounding, drawOwnCluster, type Founder, type FoundingContent } from './founding-directory.js';
-import { findKeptData, keepReplica, type KeptData, retiredName } from './kept-data.js';
+import { findKeptData, keepReplica, type KeptData, type LastKept, retiredName } from './kept-data.js';
 import { PeerIdentities, type IncarnationStore } from './peer-identities.js';
 import {
   adaptRestored,
@@ -90,10 +90,12 @@ export interface MemberData {
    * overlap.
    */
   retireOldData(old: OldData): Promise<string>;
-  /** What repairs have set aside, as of the last call of {@link lookForKeptData}. */
+  /** What repairs have set aside. */
   readonly keptData: readonly KeptData[];
-  /** Call it after the start, and now and then while there is such data: a person may delete it. */
+  /** Call it after the start. */
   lookForKeptData(): Promise<void>;
+  /** Call it now and then while there is such data: a person may delete it. Reads only the names of the folders. */
+  forgetDeletedData(): Promise<void>;
   /** Sets a closed replica aside. Durable when it resolves. */
   keepReplica(shard: number): Promise<void>;
   /** Waits for a running change, so that the next process finds a complete directory. Idempotent. */
@@ -110,6 +112,7 @@ class MemberDirectory implements MemberData {
   identity: MemberIdentity | undefined;
   oldData: readonly OldData[];
   keptData: readonly KeptData[] = [];
+  #lastKept: LastKept | undefined;
   #changing: Promise<unknown> = Promise.resolve();
   #isClosed = false;
   /** From the next start on. */
@@ -201,9 +204,16 @@ class MemberDirectory implements MemberData {
     return this.#changeInTurn(() => this.#findKeptData());
   }
 
+  forgetDeletedData(): Promise<void> {
+    return this.#changeInTurn(async () => {
+      const names = await this.#deps.disk.list(this.#root);
+      this.keptData = this.keptData.filter(({ folder }) => folder === undefined || names.includes(folder));
+    });
+  }
+
   keepReplica(shard: number): Promise<void> {
     return this.#changeInTurn(async () => {
-      await keepReplica(this.#deps, this.#root, this.#path, shard);
+      this.#lastKept = await keepReplica(this.#deps, { root: this.#root, path: this.#path, shard }, this.#lastKept);
       await this.#findKeptData();
     });
   }

@@ -79,6 +79,10 @@ export class MemoryDirectory implements MemberData {
     return Promise.resolve();
   }
 
+  forgetDeletedData(): Promise<void> {
+    return Promise.resolve();
+  }
+
   keepReplica(): Promise<void> {
     return Promise.reject(new Error('a node without a disk was asked to set a replica aside'));
   }
