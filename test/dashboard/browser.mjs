@@ -1,6 +1,7 @@
 // Debian's Chromium, and a node or a demo for it to open. A test file calls `useNode` or `useDemo` once.
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before } from 'node:test';
@@ -78,6 +79,31 @@ export async function open(t, { node: at = 0, path = '', ...looks } = {}) {
   const page = await newPage(t, looks);
   await page.goto(`http://127.0.0.1:${port + at}/ui/${path}`);
   return page;
+}
+
+/**
+ * Checks the page for screen readers and for its width: on a phone and on a desk, light and dark. Saves screenshots
+ * if the variable SCREENSHOTS names a folder.
+ */
+export async function checkLooks(page, name) {
+  await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+  for (const width of [375, 1280]) {
+    for (const colorScheme of ['dark', 'light']) {
+      await page.setViewportSize({ width, height: 900 });
+      await page.emulateMedia({ colorScheme });
+      const look = `${name}-${width}-${colorScheme}`;
+      const folder = process.env.SCREENSHOTS;
+      if (folder) await page.screenshot({ path: join(folder, `${look}.png`), fullPage: true });
+      const { violations } = await page.evaluate(() => globalThis.axe.run());
+      const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+      assert.deepEqual(
+        serious.map(({ id, nodes }) => `${id}: ${nodes[0].html}`),
+        [],
+        look,
+      );
+      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${look} is too wide`);
+    }
+  }
 }
 
 export const openKeys = (t, query) => open(t, { path: `#keys?${query}` });

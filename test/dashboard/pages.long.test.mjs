@@ -33,6 +33,7 @@ test('every page works with a screen reader and on a phone, and nothing is cut o
     ['#keyspaces?keyspace=users', 375, 'dark'],
     ['#keys?keyspace=shop&key=/kv/config/features', 1440, 'light'],
     ['#coordination?keyspace=shop', 375, 'dark'],
+    ['#queues?keyspace=shop', 375, 'light'],
     ['#timeline', 1440, 'dark'],
     ['#charts', 375, 'light'],
   ]) {

@@ -1,40 +1,17 @@
 // The dashboard of a node whose rights are on.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
-import { node, open, press, skip, useNode } from './browser.mjs';
+import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
 const PASSWORD = 'a long password';
-const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
 async function signIn(page, user, password = PASSWORD) {
   await page.getByLabel('User', { exact: true }).fill(user);
   await page.getByLabel('Password').fill(password);
   await press(page, 'Sign in');
-}
-
-/** Also on a phone, in the dark scheme. */
-async function checkLooks(page, name) {
-  await page.evaluate(axe);
-  for (const [width, colorScheme] of [
-    [375, 'dark'],
-    [1280, 'light'],
-  ]) {
-    await page.setViewportSize({ width, height: 900 });
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await page.evaluate(() => globalThis.axe.run());
-    const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
-    assert.deepEqual(
-      serious.map(({ id }) => id),
-      [],
-      name,
-    );
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`);
-  }
 }
 
 const linksOf = (page) => page.getByRole('navigation', { name: 'Pages' }).getByRole('link').allTextContents();
@@ -99,7 +76,10 @@ test('a user sees only their keys and actions, and signs in again when the token
   const page = await open(t);
   await signIn(page, 'ann');
   await listed(page).getByText('app/a').waitFor();
-  assert.deepEqual([await linksOf(page), await listed(page).allTextContents()], [['Keys', 'Coordination'], ['app/a']]);
+  assert.deepEqual(
+    [await linksOf(page), await listed(page).allTextContents()],
+    [['Keys', 'Queues', 'Coordination'], ['app/a']],
+  );
   await page.getByLabel('Prefix').fill('o');
   await page.getByText('You may not list these keys').waitFor();
   await page.getByLabel('Grant').selectOption('from m/1 to m/3');
@@ -125,7 +105,15 @@ test('a user sees only their keys and actions, and signs in again when the token
   await page.getByRole('link', { name: 'Overview' }).click();
   await page.getByRole('heading', { name: 'Recent events' }).waitFor();
   await checkLooks(page, 'overview');
-  assert.deepEqual(await linksOf(page), ['Overview', 'Keys', 'Coordination', 'Keyspaces', 'Timeline', 'Charts']);
+  assert.deepEqual(await linksOf(page), [
+    'Overview',
+    'Keys',
+    'Queues',
+    'Coordination',
+    'Keyspaces',
+    'Timeline',
+    'Charts',
+  ]);
   assert.equal(await page.locator('article button').count(), 0);
 
   await rights.post('roles/ann/grant', { access: 'read', prefix: 'queues/mail/' });
@@ -133,17 +121,67 @@ test('a user sees only their keys and actions, and signs in again when the token
     await queue.add(1);
     await (await queue.take()).bury('failed');
   }
-  await page.getByRole('link', { name: 'Coordination' }).click();
+  await page.reload();
+  await page.getByRole('heading', { name: '2 dead letters in the queues that you may read' }).waitFor();
+  await page.getByRole('link', { name: 'Queues' }).click();
   const queues = page.getByRole('region', { name: 'Queues' }).locator('tbody tr');
   await queues.getByText('mail').waitFor();
-  assert.deepEqual(await queues.allTextContents(), ['mail0001']);
-  assert.deepEqual(await page.locator('main h2, main button').allTextContents(), ['Queues', 'Leases']);
+  assert.deepEqual(await queues.allTextContents(), ['mail0001–']);
   await page.getByLabel('Prefix').fill('other/');
-  await page.getByText('You may not read the recipes with this prefix.').waitFor();
+  await page.getByText('You may not read the queues with this prefix.').waitFor();
   await page.getByLabel('Prefix').fill('app/');
+  await page.getByRole('row', { name: /^own/ }).getByRole('link', { name: '1' }).click();
   await press(page, 'Retry');
-  await page.getByRole('row', { name: 'own 1 0 0 0' }).waitFor();
+  await page.getByText('None.').waitFor();
+  assert.equal((await node.prefix('app/').queue('own').counts()).waiting, 1);
+  await page.getByRole('link', { name: 'Coordination' }).click();
+  await page.getByRole('heading', { name: 'Leases' }).waitFor();
+  assert.deepEqual(await page.locator('main h2').allTextContents(), ['Locks', 'Elections', 'Leases']);
   assert.deepEqual(await page.locator('p.danger').allTextContents(), []);
+});
+
+test('a user with one queue sees only that, and changes it only with the right to', { skip }, async (t) => {
+  const rights = rightsOf(t, node.clientAddress);
+  await rights.enable();
+  await node.cluster.keyspaces.create('jobs', { shards: 2 });
+  const [own, other] = ['mail', 'mail2'].map((name) => node.keyspace('jobs').queue(name));
+  for (const queue of [own, other]) {
+    await queue.addMany(['first', 'second']);
+    await (await queue.take()).bury('it failed');
+  }
+  const grant = { keyspace: 'jobs', prefix: 'queues/{mail}/' };
+  await rights.addUser('joe', [{ access: 'read', ...grant }], PASSWORD);
+  const page = await open(t, { path: '#queues' });
+  await signIn(page, 'joe');
+  const denied = [];
+  page.on('response', (response) => response.status() === 403 && denied.push(response.url()));
+  await page.getByRole('row', { name: /^mail 1 0 0 1 / }).waitFor();
+  assert.equal(await page.locator('tbody tr').count(), 1);
+  await page.locator('a.danger').click();
+  await page.getByText('it failed').waitFor();
+  await page.locator('.figures dd').getByText(/ s$/).waitFor();
+  assert.deepEqual([await page.locator('main button').count(), denied], [0, []]);
+  await page.evaluate(() => (location.hash = location.hash.replace('mail', 'mail2')));
+  await page.getByText('You may not read this queue.').waitFor();
+
+  await rights.post('roles/joe/grant', { access: 'readwrite', ...grant });
+  await page.goBack();
+  await page.reload();
+  page.once('dialog', (dialog) => dialog.accept());
+  await press(page, 'Retry all');
+  await page.getByText('Retried 1 dead letter.').waitFor();
+  // The page still shows the button, so it is the node that refuses.
+  const revoke = async (route) => {
+    await rights.post('roles/joe/revoke', { access: 'write', ...grant });
+    await route.continue();
+  };
+  await page.route('**/txn', revoke);
+  await press(page, 'Pause');
+  await page
+    .getByRole('alert')
+    .getByText(/^“Pause” failed: .*joe/)
+    .waitFor();
+  assert.deepEqual([await own.isPaused(), (await other.counts()).dead], [false, 1]);
 });
 
 test('anonymous starts at its keyspace, and can sign in with a token', { skip }, async (t) => {

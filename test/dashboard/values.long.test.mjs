@@ -122,77 +122,31 @@ test('a key whose first read fails is loaded later', { skip }, async (t) => {
   assert.equal(await page.getByText('no quorum').count(), 0);
 });
 
-test('coordination shows who holds, waits and leads, and retries a dead letter as it was', { skip }, async (t) => {
+test('coordination shows who holds, waits and leads, also below a prefix', { skip }, async (t) => {
   const lock = await node.lock('a/<b>');
   const waiting = node.lock('a/<b>');
   const leadership = await node.elect('boss', 'ann');
-  const queue = node.queue('mail');
-  await queue.addMany(Array.from({ length: 300 }, (_, at) => ({ at, error: ',"error":"' })));
-  await (await queue.take()).bury('it "failed"');
   // The search for prefixes must get past a large folder, and past the other keys of its own.
   await node.setMany(['big/', 'é/a'].flatMap((start) => Array.from({ length: 450 }, (_, at) => [start + at, ''])));
-  const nested = node.prefix('é/').queue('work');
-  await nested.addMany([1, 2, 3, 4, 5, 6]);
-  await nested.take();
-  for (let job = 0; job < 3; job += 1) await (await nested.take()).retry({ delay: '1h' });
+  const nested = await node.prefix('é/').lock('work');
   const page = await open(t, { path: '#coordination' });
   const times = String.raw`\d\d:\d\d:\d\d or earlier \d+ s of \d+ s`;
   const locked = page.getByRole('row', { name: new RegExp(`^a/<b> lease \\d+ ${times} ${lock.token} 1: lease`) });
   const lease = (await locked.getByRole('link').first().textContent()).slice('lease '.length);
   await page.getByRole('row', { name: new RegExp(`^boss ann ${times} ${leadership.token} 0$`) }).waitFor();
   await page.getByRole('region', { name: 'Leases' }).getByRole('cell', { name: lease, exact: true }).waitFor();
-  await page.getByRole('row', { name: 'mail 299 0 0 1' }).waitFor();
-  await page.getByRole('cell', { name: 'it "failed"' }).waitFor();
-  await press(page, 'Retry');
-  await page.getByRole('row', { name: 'mail 300 0 0 0' }).waitFor();
   await page.getByRole('link', { name: 'é/', exact: true }).click();
-  await page.getByRole('row', { name: 'work 2 1 3 0' }).waitFor();
-  const { value, attempt } = await node.queue('mail').take();
-  assert.deepEqual([value, attempt], [{ at: 0, error: ',"error":"' }, 1]);
+  await page.getByRole('cell', { name: 'work', exact: true }).waitFor();
+  await nested.release();
   await lock.release();
   await (await waiting).release();
 });
 
-test('a queue in a sharded keyspace shows its jobs as text, and deletes a dead letter', { skip }, async (t) => {
+test('a lock in a sharded keyspace is shown without its tag', { skip }, async (t) => {
   await node.cluster.keyspaces.create('shop', { shards: 2 });
-  const kv = node.keyspace('shop');
-  const lock = await kv.lock('report');
-  const queue = kv.queue('mails');
-  await queue.add({ to: 'nobody' }, { id: 'a/<b>', attempts: 1 });
-  await (await queue.take()).bury('<i>no</i>');
-  const [dead] = await kv.list({ prefix: 'queues/{mails}/dead/' }).toArray();
-  await kv.json.set(dead.key, { ...dead.json(), time: new Date(2027, 0, 15, 2, 30).getTime() });
-  await queue.add('<img src=x>', { id: 'usual' });
-  await queue.add({ to: 'ann' }, { id: 'urgent', priority: 9 });
-  await queue.add(3, { id: 'later', priority: 2, delay: '1h' });
-  await queue.repeat('at/night', 4, { cron: '30 2 * * *', timeZone: 'Europe/Berlin' });
-  await queue.pause();
+  const lock = await node.keyspace('shop').lock('report');
   const page = await open(t, { path: '#coordination?keyspace=shop' });
   await page.getByRole('cell', { name: 'report', exact: true }).waitFor();
-  await page.getByRole('row', { name: 'mails (paused) 2 0 1 1' }).waitFor();
-  await page.getByText('Jobs of mails').click();
-  await page.getByText(/^The oldest job has waited/).waitFor();
-  await page.getByRole('region', { name: 'Dead letters of mails' }).getByText('2027-01-15 02:30:00').waitFor();
-  const cellsOf = async (title) => {
-    const cells = await page
-      .getByRole('region', { name: `${title} of mails` })
-      .locator('td')
-      .allTextContents();
-    return cells.join('|').replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/g, 'TIME');
-  };
-  assert.deepEqual(await Promise.all(['Waiting jobs', 'Delayed jobs', 'Repeating jobs', 'Dead letters'].map(cellsOf)), [
-    'urgent|TIME|9|{"to":"ann"}|usual|TIME|0|"<img src=x>"',
-    'later|TIME|2|3',
-    'at/night|30 2 * * * (Europe/Berlin)|TIME|4',
-    'Retry Delete|a/<b>|TIME|{"to":"nobody"}|<i>no</i>',
-  ]);
-  page.once('dialog', (dialog) => dialog.accept());
-  await press(page, 'Delete');
-  await page.getByRole('row', { name: 'mails (paused) 2 0 1 0' }).waitFor();
-  assert.deepEqual(
-    (await kv.list().toArray()).filter((row) => row.keyText().includes('<b>')),
-    [],
-  );
   await lock.release();
 });
 

@@ -1,6 +1,7 @@
 /** The client: it owns the connections and the parts of its keyspaces. Its calls are in `kv-view.ts`. */
 import type { ClientDeps } from './base/deps.js';
-import { checkTimeout, type ResolvedClientOptions } from './base/options.js';
+import { checkTimeout } from './base/integer-options.js';
+import type { ResolvedClientOptions } from './base/options.js';
 import { Keyspaces } from './keyspaces.js';
 import type { CallOptions } from './kv/call-options.js';
 import { KvView } from './kv-view.js';

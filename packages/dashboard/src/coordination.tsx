@@ -1,145 +1,43 @@
-/** The Coordination page: the locks, elections, queues and leases of a keyspace. */
+/** The Coordination page: the locks, elections and leases of a keyspace. */
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { prefixBeforeRecipe } from '@kvorum/protocol/internal/recipe-keys.js';
+import { recipeFolders } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clockTime, count, duration } from './format.js';
 import { baseOf, keyPath, type Row, showKey } from './key.js';
-import { grantsFor, mayUse, type Me, useMe } from './me.js';
+import { type Me, useMe } from './me.js';
 import { hashOf, keysOf } from './place.js';
-import { Queues } from './queues.js';
-import {
-  type Claim,
-  findPrefixes,
-  type Folder,
-  kinds,
-  leaseOf,
-  type Listed,
-  readAll,
-  readClaims,
-  showName,
-} from './recipes.js';
-import { messageOf, requestJson } from './request.js';
-import { POLL_MS, Section, TEXT_CHARS } from './section.js';
+import { RecipePage, type RecipePlace } from './recipe-page.js';
+import { type Claim, type Folder, leaseOf, type Listed, readAll, readClaims, showName } from './recipes.js';
+import { requestJson } from './request.js';
+import { Section, TEXT_CHARS } from './section.js';
 import { Table } from './table.js';
 
 const LEASES_MAX = 100;
 /** How many leases are read to find those of the owners. */
 const CLAIM_LEASES_MAX = 2_000;
-const PREFIXES_SHOWN = 30;
 const WAITERS_SHOWN = 3;
 
-/** The prefix itself if the user may read all of it, or else the granted prefixes within it. */
-function readableIn(me: Me, keyspace: string, prefix: string): readonly string[] {
-  if (mayUse(me, 'read', keyspace, prefix)) return [prefix];
-  const granted = new Set(grantsFor(me, 'read', keyspace).flatMap((grant) => grant.prefix ?? []));
-  const within = [...granted].filter((each) => each.startsWith(prefix)).sort();
-  return within.filter((each) => !within.some((other) => other !== each && each.startsWith(other)));
-}
-
-/** Recipes can be below any prefix. */
-export function maySeeRecipes(me: Me, keyspace: string): boolean {
-  return readableIn(me, keyspace, '').length > 0;
-}
-
-interface InKeyspace {
-  readonly keyspace: string;
-}
-
-function hashOfRecipes(keyspace: string, prefix: string): string {
-  return `#coordination?${new URLSearchParams({ keyspace, prefix })}`;
-}
-
-export function Coordination(props: {
-  readonly keyspace: string | undefined;
-  /** What the client was given in `prefix()`. */
-  readonly prefix: string | undefined;
-  readonly keyspaces: readonly string[];
-}): JSX.Element {
+export function Coordination(place: RecipePlace): JSX.Element {
   const me = useMe();
-  const allowed = props.keyspaces.filter((name) => maySeeRecipes(me, name));
-  const keyspace = props.keyspace ?? allowed[0] ?? 'default';
-  const choices = [...new Set([...allowed, keyspace])];
-  const granted = readableIn(me, keyspace, '').map((each) => prefixBeforeRecipe(each) ?? each);
-  const prefix = props.prefix ?? granted.sort()[0] ?? '';
-  const [elections, locks, queues] = kinds.map((kind): Folder | undefined => {
-    const readable = readableIn(me, keyspace, prefix + kind);
-    return readable.length === 0 ? undefined : { keyspace, prefix: prefix + kind, readable };
-  });
   return (
-    <>
-      <div class="buttons title">
-        <h1>Coordination</h1>
-        {choices.length > 1 && (
-          <select
-            aria-label="Keyspace"
-            value={keyspace}
-            onChange={({ currentTarget }) => location.assign(`#coordination?keyspace=${currentTarget.value}`)}
-          >
-            {choices.map((name) => (
-              <option key={name}>{name}</option>
-            ))}
-          </select>
-        )}
-        <input
-          type="search"
-          aria-label="Prefix"
-          placeholder="Prefix, as in kv.prefix()"
-          value={prefix}
-          onInput={({ currentTarget }) => location.replace(hashOfRecipes(keyspace, currentTarget.value))}
-        />
-      </div>
-      <Prefixes key={keyspace} keyspace={keyspace} current={prefix} />
-      <div key={`${keyspace} ${prefix}`}>
-        {!(locks ?? elections ?? queues) && <p class="panel">You may not read the recipes with this prefix.</p>}
-        {locks && <Claims folder={locks} title="Locks" owner="Held by" />}
-        {elections && <Claims folder={elections} title="Elections" owner="Leader" />}
-        {queues && <Queues folder={queues} />}
-        {maySeeLeases(me) && <Leases keyspace={keyspace} />}
-      </div>
-    </>
+    <RecipePage
+      {...place}
+      page="coordination"
+      title="Coordination"
+      kinds={[recipeFolders.lock, recipeFolders.election]}
+    >
+      {([locks, elections], keyspace) => (
+        <>
+          {locks && <Claims folder={locks} title="Locks" owner="Held by" />}
+          {elections && <Claims folder={elections} title="Elections" owner="Leader" />}
+          {maySeeLeases(me) && <Leases keyspace={keyspace} />}
+        </>
+      )}
+    </RecipePage>
   );
 }
 
 function maySeeLeases(me: Me): boolean {
   return me.isRoot || me.user !== null;
-}
-
-/** Links to the other prefixes that had recipes when the page was opened. */
-function Prefixes({ keyspace, current }: InKeyspace & { readonly current: string }): JSX.Element | null {
-  const readable = readableIn(useMe(), keyspace, '');
-  const [found, setFound] = useState<readonly string[]>([]);
-  const [problem, setProblem] = useState<string>();
-  useEffect(() => {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const search = async (): Promise<void> => {
-      try {
-        setFound([...new Set((await Promise.all(readable.map((each) => findPrefixes(keyspace, each)))).flat())]);
-        setProblem(undefined);
-      } catch (error) {
-        setProblem(messageOf(error));
-        if (timer !== undefined) timer = setTimeout(() => void search(), POLL_MS);
-      }
-    };
-    timer = setTimeout(() => void search());
-    return () => {
-      clearTimeout(timer);
-      timer = undefined;
-    };
-  }, []);
-  const others = found.filter((prefix) => prefix !== current);
-  if (problem !== undefined) return <p class="danger">Other prefixes cannot be searched: {problem}</p>;
-  if (others.length === 0) return null;
-  return (
-    <p class="prefixes">
-      Other prefixes with recipes:{' '}
-      {others.slice(0, PREFIXES_SHOWN).map((prefix) => (
-        <a key={prefix} href={hashOfRecipes(keyspace, prefix)}>
-          {prefix === '' ? 'no prefix' : showKey({ key: prefix })}
-        </a>
-      ))}
-      {others.length > PREFIXES_SHOWN && '…'}
-    </p>
-  );
 }
 
 interface Held extends Claim {
@@ -215,7 +113,7 @@ async function readLeases(keyspace: string, limit: number): Promise<readonly Lea
   return (await requestJson<{ readonly leases: readonly Lease[] }>(`${baseOf(keyspace)}/leases?limit=${limit}`)).leases;
 }
 
-function Leases({ keyspace }: InKeyspace): JSX.Element {
+function Leases({ keyspace }: { readonly keyspace: string }): JSX.Element {
   const read = async (): Promise<Listed<Lease>> => {
     const leases = await readLeases(keyspace, LEASES_MAX + 1);
     return { items: leases.slice(0, LEASES_MAX), hasMore: leases.length > LEASES_MAX };

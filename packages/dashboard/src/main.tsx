@@ -5,7 +5,7 @@ import type { Runner } from './actions.js';
 import { messageOf, RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { type Cluster, followCluster, type LiveState } from './cluster.js';
-import { Coordination, maySeeRecipes } from './coordination.js';
+import { Coordination } from './coordination.js';
 import { hashWithLoad, resumeLoad } from './demo-load.js';
 import { hasDrafts } from './edited-key.js';
 import { Keys } from './keys.js';
@@ -14,13 +14,18 @@ import { Keyspaces } from './keyspaces.js';
 import { grantsFor, type Me, MeContext, startOf, useMe } from './me.js';
 import { Overview } from './overview.js';
 import { type KeyPlace, keyPlaceOf, keyspaceOf } from './place.js';
+import { QueuePage } from './queue-page.js';
+import { Queues } from './queues.js';
+import { maySeeRecipes } from './recipes.js';
 import { type Session, SignIn, useSession } from './sign-in.js';
+import { queueAt } from './stored-queues.js';
 import { Timeline } from './timeline.js';
 import { Users } from './users.js';
 
 const pages = {
   '': 'Overview',
   keys: 'Keys',
+  queues: 'Queues',
   coordination: 'Coordination',
   keyspaces: 'Keyspaces',
   timeline: 'Timeline',
@@ -35,7 +40,7 @@ function pagesOf(me: Me): readonly Page[] {
   const grants = grantsFor(me, 'read');
   const mayOpen = (page: Page): boolean => {
     if (page === 'keys') return grants.length > 0;
-    if (page === 'coordination') return grants.some(({ keyspace }) => maySeeRecipes(me, keyspace));
+    if (page === 'queues' || page === 'coordination') return grants.some(({ keyspace }) => maySeeRecipes(me, keyspace));
     return page !== 'users' && me.abilities.includes('observe');
   };
   return (Object.keys(pages) as Page[]).filter((page) => me.isRoot || mayOpen(page));
@@ -49,10 +54,14 @@ interface Place {
   readonly keyspace: string | undefined;
   /** Only if the address has one. */
   readonly prefix: string | undefined;
+  /** The queue whose page is open, and the state of the jobs that it lists. */
+  readonly queue: string | undefined;
+  readonly state: string | undefined;
 }
 
 function placeOf(hash: string, me: Me): Place {
   const [name, query] = hash.slice(1).split('?');
+  const given = new URLSearchParams(query);
   const allowed = pagesOf(me);
   const keys = keyPlaceOf(query);
   const start =
@@ -61,7 +70,9 @@ function placeOf(hash: string, me: Me): Place {
     page: allowed.find((page) => page === name) ?? allowed[0],
     keys: start || keys,
     keyspace: keyspaceOf(query),
-    prefix: new URLSearchParams(query).get('prefix') ?? undefined,
+    prefix: given.get('prefix') ?? undefined,
+    queue: given.get('queue') || undefined,
+    state: given.get('state') ?? undefined,
   };
 }
 
@@ -183,11 +194,19 @@ interface ContentProps {
   readonly onLateFailure: (text: string) => void;
 }
 
-function Content({ place: { page, keys, keyspace, prefix }, cluster, ...acting }: ContentProps): JSX.Element {
+function Content({ place, cluster, ...acting }: ContentProps): JSX.Element {
+  const { page, keys, keyspace, prefix, state } = place;
   const me = useMe();
   if (page === undefined)
     return <p class="panel">You may neither read keys nor observe the cluster. Ask root for a role.</p>;
-  if (page === 'keys' || page === 'coordination') {
+  if (page === 'queues' && place.queue !== undefined) {
+    const queue = queueAt(keyspace ?? 'default', prefix ?? '', place.queue);
+    return (
+      <QueuePage key={`${keyspace} ${queue.prefix}`} queue={queue} state={state} onLateFailure={acting.onLateFailure} />
+    );
+  }
+  if (page === 'keys' || page === 'queues' || page === 'coordination') {
+    const Recipes = page === 'queues' ? Queues : Coordination;
     const granted = new Set(grantsFor(me, 'read').map((grant) => grant.keyspace));
     const all = cluster?.health.keyspaces.map(({ name }) => name) ?? [];
     const keyspaces = me.isRoot ? all : [...granted];
@@ -198,7 +217,7 @@ function Content({ place: { page, keys, keyspace, prefix }, cluster, ...acting }
         {page === 'keys' ? (
           <Keys place={keys} keyspaces={keyspaces} />
         ) : (
-          <Coordination keyspace={keyspace} prefix={prefix} keyspaces={keyspaces} />
+          <Recipes keyspace={keyspace} prefix={prefix} keyspaces={keyspaces} />
         )}
       </>
     );

@@ -12,6 +12,7 @@ import {
   NEEDS_LEADER,
 } from './actions.js';
 import { type Cluster, type Node, nodesOf } from './cluster.js';
+import { DeadLetters } from './dead-letters.js';
 import { DemoLoad, mayRunLoad } from './demo-load.js';
 import { Figures } from './figures.js';
 import { bytes, count, duration, milliseconds } from './format.js';
@@ -59,6 +60,7 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           {!hasLeader(nodes) && <span class="quiet"> {NEEDS_LEADER}</span>}
         </p>
       )}
+      {runner && <DeadLetters keyspaces={keyspaces} />}
       <section class="panel">
         <Picture nodes={nodes} />
       </section>

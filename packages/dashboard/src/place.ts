@@ -51,6 +51,16 @@ export function hashOfKeyspace(name: string): string {
   return `#keyspaces?keyspace=${name}`;
 }
 
+/** @param prefix what the client was given in `prefix()` */
+export function hashOfRecipes(page: 'coordination' | 'queues', keyspace: string, prefix: string): string {
+  return `#${page}?${new URLSearchParams({ keyspace, prefix })}`;
+}
+
+/** `#queues?keyspace=shop&prefix=&queue=emails&state=dead` */
+export function hashOfQueue(queue: Readonly<Record<'keyspace' | 'below' | 'name', string>>, state = 'waiting'): string {
+  return `${hashOfRecipes('queues', queue.keyspace, queue.below)}&${new URLSearchParams({ queue: queue.name, state })}`;
+}
+
 /** Only a valid name, because it becomes a part of paths. @param query what follows the `?` */
 export function keyspaceOf(query: string | undefined): string | undefined {
   const name = new URLSearchParams(query).get('keyspace') ?? '';

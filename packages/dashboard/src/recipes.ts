@@ -6,6 +6,7 @@ import {
   untaggedName,
 } from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, endOf, percent, type Row, showKey } from './key.js';
+import { grantsFor, mayUse, type Me } from './me.js';
 import { requestRows } from './request.js';
 
 const CANDIDATES_MAX = 2_000;
@@ -13,11 +14,13 @@ export const KEYS_PER_REQUEST = 200;
 const SEARCH_REQUESTS_MAX = 30;
 
 /** The folders of the recipes, in the order of their keys. */
-export const kinds = Object.values(recipeFolders);
+const kinds = Object.values(recipeFolders);
 
 /** Where the recipes of one kind are. */
 export interface Folder {
   readonly keyspace: string;
+  /** What the client was given in `prefix()`, such as `app/`. */
+  readonly below: string;
   /** Such as `app/locks/`. */
   readonly prefix: string;
   /** The prefixes within it that the user may read: itself, or those of single recipes. */
@@ -36,6 +39,25 @@ export interface Listed<T> {
   readonly hasMore: boolean;
 }
 
+/** The prefix itself if the user may read all of it, or else the granted prefixes within it. */
+export function readableIn(me: Me, keyspace: string, prefix: string): readonly string[] {
+  if (mayUse(me, 'read', keyspace, prefix)) return [prefix];
+  const granted = new Set(grantsFor(me, 'read', keyspace).flatMap((grant) => grant.prefix ?? []));
+  const within = [...granted].filter((each) => each.startsWith(prefix)).sort();
+  return within.filter((each) => !within.some((other) => other !== each && each.startsWith(other)));
+}
+
+/** Recipes can be below any prefix. */
+export function maySeeRecipes(me: Me, keyspace: string): boolean {
+  return readableIn(me, keyspace, '').length > 0;
+}
+
+/** Undefined if the user may read nothing in it. */
+export function folderOf(me: Me, keyspace: string, below: string, kind: string): Folder | undefined {
+  const readable = readableIn(me, keyspace, below + kind);
+  return readable.length === 0 ? undefined : { keyspace, below, prefix: below + kind, readable };
+}
+
 export function keysWith(keyspace: string, prefix: string): string {
   return `${baseOf(keyspace)}/kv/?prefix=${percent(binaryOf({ key: prefix }))}`;
 }
@@ -50,7 +72,16 @@ export async function readAll<T>({ readable }: Folder, read: (part: string) => P
  * Looks for recipes that were made with `prefix()`. Within a large folder it jumps to where its recipes would be, so it
  * can miss those of deeper folders.
  */
-export async function findPrefixes(keyspace: string, below: string): Promise<readonly string[]> {
+export async function findPrefixes(
+  keyspace: string,
+  readable: readonly string[],
+  wanted: readonly string[],
+): Promise<readonly string[]> {
+  const found = await Promise.all(readable.map((below) => findPrefixesBelow(keyspace, below, wanted)));
+  return [...new Set(found.flat())];
+}
+
+async function findPrefixesBelow(keyspace: string, below: string, wanted: readonly string[]): Promise<string[]> {
   const found = new Set<string>();
   const first = binaryOf({ key: below });
   const end = endOf(first);
@@ -58,7 +89,10 @@ export async function findPrefixes(keyspace: string, below: string): Promise<rea
   for (let step = 0; start !== undefined && step < SEARCH_REQUESTS_MAX; step += 1) {
     const range = `keys&limit=${KEYS_PER_REQUEST}&end=${percent(end)}&start=${percent(start)}`;
     const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
-    for (const prefix of rows.flatMap(({ key = '' }) => prefixBeforeRecipe(key) ?? [])) found.add(prefix);
+    for (const { key = '' } of rows) {
+      const prefix = prefixBeforeRecipe(key);
+      if (prefix !== undefined && wanted.some((kind) => key.startsWith(kind, prefix.length))) found.add(prefix);
+    }
     const last = rows[KEYS_PER_REQUEST - 1];
     start = last && afterFolderOf(binaryOf(last), first.length);
     if (start === '' || (start !== undefined && end !== '' && start >= end)) break;

@@ -56,7 +56,11 @@ export async function requestJson<T>(path: string, options?: RequestInit): Promi
 
 /** The rows of a list, without its cursor. */
 export async function requestRows(path: string): Promise<readonly Row[]> {
-  const lines = (await (await request(path)).text()).split('\n');
+  return rowsOf(await request(path));
+}
+
+export async function rowsOf(response: Response): Promise<readonly Row[]> {
+  const lines = (await response.text()).split('\n');
   return lines.flatMap((line) => (line === '' ? [] : JSON.parse(line))).filter((row) => 'modRevision' in row);
 }
 

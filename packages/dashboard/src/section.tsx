@@ -1,10 +1,14 @@
-/** A panel of the Coordination page, which reads its contents again and again. */
+/** A panel that reads its contents again and again. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Listed } from './recipes.js';
 import { messageOf } from './request.js';
 
 export const POLL_MS = 2_000;
+/** The pause after a slow read is this many times as long as the read, so that a page cannot keep a node busy. */
+const PAUSE_FACTOR = 4;
+/** But it lasts at most this many usual pauses, because the read may only have waited for an election. */
+const PAUSES_MAX = 15;
 /** Longer values are cut. */
 export const TEXT_CHARS = 120;
 
@@ -12,14 +16,12 @@ interface SectionProps<T> {
   readonly title: string;
   /** Gets the items of the last read. */
   readonly read: (known: readonly T[]) => Promise<Listed<T>>;
-  /** Reads again at once when this changes. */
-  readonly version?: number;
   readonly children: (items: readonly T[]) => ComponentChildren;
 }
 
 /** Keeps its items up to date, and says when it cannot. */
-export function Section<T>({ title, read, version, children }: SectionProps<T>): JSX.Element {
-  const [listed, problem] = usePolled<Listed<T>>((known) => read(known?.items ?? []), version);
+export function Section<T>({ title, read, children }: SectionProps<T>): JSX.Element {
+  const [listed, problem] = usePolled<Listed<T>>((known) => read(known?.items ?? []));
   return (
     <section class="panel coordination">
       <h2>{title}</h2>
@@ -32,33 +34,43 @@ export function Section<T>({ title, read, version, children }: SectionProps<T>):
   );
 }
 
-/** The last result of `read`, which gets the one before, and why it is not up to date. */
+/**
+ * The last result of `read`, which gets the one before, and why it is not up to date.
+ * @param version reads again at once when this changes
+ */
 export function usePolled<T>(
-  read: (known: T | undefined) => Promise<T>,
-  version?: number,
+  read: (known: T | undefined, signal: AbortSignal) => Promise<T>,
+  version?: number | string,
+  everyMs = POLL_MS,
 ): [result: T | undefined, problem: string | undefined] {
   const [result, setResult] = useState<T>();
   const [problem, setProblem] = useState<string>();
   useEffect(() => {
-    let isStopped = false;
+    const stop = new AbortController();
+    const { signal } = stop;
     let known = result;
+    /** Resolves with the pause before the next read. */
+    const readOnce = async (): Promise<number> => {
+      const startMs = performance.now();
+      try {
+        known = await read(known, signal);
+        signal.throwIfAborted();
+        setResult(known);
+        setProblem(undefined);
+        return Math.min(PAUSES_MAX * everyMs, Math.max(everyMs, PAUSE_FACTOR * (performance.now() - startMs)));
+      } catch (error) {
+        if (!signal.aborted) setProblem(`This is not up to date: ${messageOf(error)}. Trying again …`);
+        return everyMs;
+      }
+    };
     const poll = async (): Promise<void> => {
-      while (!isStopped) {
-        try {
-          const now = document.hidden ? undefined : await read(known);
-          known = now ?? known;
-          if (now !== undefined && !isStopped) setResult(now);
-          setProblem(undefined);
-        } catch (error) {
-          setProblem(`This is not up to date: ${messageOf(error)}. Trying again …`);
-        }
-        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      while (!signal.aborted) {
+        const pauseMs = document.hidden ? POLL_MS : await readOnce();
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }
     };
     void poll();
-    return () => {
-      isStopped = true;
-    };
+    return () => stop.abort();
   }, [version]);
   return [result, problem];
 }

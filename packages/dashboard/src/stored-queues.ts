@@ -1,184 +1,128 @@
-/** Reads queues, and changes their dead letters. The meaning of their keys and values comes from the client. */
-import { type JobKeys, keysOf, nameIn, pauseKey, placeOf } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { type Found, JobSearch, type KeyRange } from '@kvorum/client/internal/recipes/queue/job-search.js';
+/** Finds, reads and changes queues. The meaning of their keys and values comes from the client. */
+import { type JobKeys, nameIn, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import {
-  type Letter,
+  countJobs,
+  type JobInfo,
+  type JobState,
+  listJobs,
+  oldestWaitingMs,
+  type QueueCounts,
+} from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import {
   letterOf,
   repeatOf,
   type retryWrites,
   type StoredRepeat,
 } from '@kvorum/client/internal/recipes/queue/stored-values.js';
-import { queueKey, queueNameIn, type QueuePart, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
-import { baseOf, binaryOf, bytesOf, endOf, percent, type Row } from './key.js';
-import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed } from './recipes.js';
-import { request, requestJson, requestRows, sendTxn } from './request.js';
+import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { baseOf, binaryOf, endOf, percent, type Row } from './key.js';
+import { callOf, type LargeRows, type Queue } from './queue-calls.js';
+import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
+import { requestJson, requestRows, sendTxn } from './request.js';
 
-const QUEUES_MAX = 50;
-/** Of each kind, in each queue. */
-export const JOBS_MAX = 20;
-/** How many marks are read to tell active jobs from delayed ones. */
-const MARKS_MAX = 5_000;
+/** Of queues, and of jobs. */
+export const PAGE_ITEMS = 20;
+/** A request finds up to 200 small queues, and a large one takes a few. */
+const SEARCH_REQUESTS_MAX = 1_000;
 
-export interface DeadLetter extends Letter {
-  readonly keys: JobKeys;
-  readonly modRevision: number;
-}
-
-export interface Job {
-  readonly keys: JobKeys;
-  readonly priority: number;
-  readonly dueAtMs: number | undefined;
-  /** The start of its value. */
-  readonly preview: string;
-}
-
-/** The first jobs of a queue. */
-export interface Jobs {
-  readonly waiting: readonly Job[];
-  readonly delayed: readonly Job[];
-  readonly repeating: readonly (StoredRepeat & { readonly name: string })[];
-  readonly oldestWaitingMs: number;
-}
-
-export interface Queue {
-  readonly name: string;
-  /** The prefix of its keys. */
-  readonly prefix: string;
-  readonly waiting: number;
-  readonly active: number;
-  readonly delayed: number;
-  /** False if some active jobs may be counted as delayed. */
-  readonly isExact: boolean;
-  readonly dead: number;
+export interface Summary extends QueueCounts {
   readonly isPaused: boolean;
-  /** The first in the order of delivery. */
-  readonly letters: readonly DeadLetter[];
 }
 
-/**
- * Skips the rest of each large folder, so the number of jobs does not matter.
- * @param known the result of the last read
- */
-export async function readQueues(folder: Folder, part: string, known: readonly Queue[]): Promise<Listed<Queue>> {
-  const { keyspace, prefix } = folder;
-  const names = new Set<string>();
+/** The value stays text, because parsing would round its numbers. It may be cut off. */
+export type Job = JobInfo<{ readonly json: string; readonly keys: JobKeys }>;
+
+export type Repeat = StoredRepeat & { readonly name: string };
+
+export interface Page<T> {
+  readonly items: readonly T[];
+  /** Of the next page. Undefined on the last. */
+  readonly cursor: string | undefined;
+  readonly rows: LargeRows;
+}
+
+export function queueAt(keyspace: string, below: string, name: string): Queue {
+  return { keyspace, below, name, prefix: below + recipePrefix('queue', name) };
+}
+
+/** Skips the rest of each large folder, so the number of jobs does not matter. */
+export function findQueues(folder: Folder): Promise<Listed<Queue>> {
+  const { keyspace, prefix, below } = folder;
   const queueOf = ({ key = '' }: Row): string | undefined => queueNameIn(key.slice(prefix.length));
-  let start: string | undefined = binaryOf({ key: part });
-  const end = endOf(start);
-  for (let step = 0; start !== undefined && names.size <= QUEUES_MAX && step < 4 * QUEUES_MAX; step += 1) {
-    const range = `keys&limit=${KEYS_PER_REQUEST}&end=${percent(end)}&start=${percent(start)}`;
-    const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
-    for (const name of rows.flatMap((row) => queueOf(row) ?? [])) names.add(name);
-    const last = rows[KEYS_PER_REQUEST - 1];
-    start = last && (queueOf(last) ? endOf(binaryOf(last).replace(/[^/]+$/, '')) : `${binaryOf(last)}\0`);
-  }
-  const items: Queue[] = [];
-  // A grant on a part of a queue's keys is not enough to count its jobs.
-  for (const name of [...names].slice(0, QUEUES_MAX).filter((each) => `${prefix}${each}/`.startsWith(part))) {
-    const letters = known.find((queue) => queue.name === name)?.letters ?? [];
-    items.push({ name, ...(await readQueue(keyspace, `${prefix}${name}/`, letters)) });
-  }
-  return { items, hasMore: start !== undefined || names.size > QUEUES_MAX };
-}
-
-async function readQueue(keyspace: string, prefix: string, known: readonly DeadLetter[]): Promise<Omit<Queue, 'name'>> {
-  const count = (kind: QueuePart): Promise<number> => countOf(keysWith(keyspace, queueKey(prefix, kind)));
-  const [jobs, marks, dead, pauses] = await Promise.all([
-    count('jobs'),
-    count('marks'),
-    count('dead'),
-    countOf(keysIn(keyspace, only(pauseKey(prefix)))),
-  ]);
-  const oversized = dead === 0 ? 0 : await count('oversized');
-  const letters = dead === 0 ? [] : await readLetters(keyspace, prefix, known);
-  const marked = Math.min(jobs, marks);
-  const { held, isExact } = marked === 0 ? { held: 0, isExact: true } : await countHeld(keyspace, prefix);
-  const active = Math.min(marked, held);
-  const delayed = Math.max(0, marked - active - oversized);
-  return { prefix, waiting: jobs - marked, active, delayed, isExact, dead, letters, isPaused: pauses > 0 };
-}
-
-/** The mark of a held job has a lease. The `active` keys name such jobs, so the marks before and after are not read. */
-async function countHeld(keyspace: string, prefix: string): Promise<{ held: number; isExact: boolean }> {
-  const taken = await requestRows(`${keysWith(keyspace, queueKey(prefix, 'active'))}&limit=${MARKS_MAX}`);
-  const names = taken.flatMap(({ value = '' }) => value.split('/'));
-  const marks = names.map((name) => binaryOf({ key: queueKey(prefix, 'marks', name) })).sort();
-  const [first, last] = [marks[0], marks.at(-1)];
-  if (first === undefined || last === undefined) return { held: 0, isExact: true };
-  const range = `keys&lifetimes&limit=${MARKS_MAX}&start=${percent(first)}&end=${percent(last)}%00`;
-  const rows = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
-  const isExact = Math.max(taken.length, rows.length) < MARKS_MAX;
-  return { held: rows.filter(({ hasLease }) => hasLease).length, isExact };
-}
-
-/** Letters can be large, so their values are read only after a change. */
-async function readLetters(
-  keyspace: string,
-  prefix: string,
-  known: readonly DeadLetter[],
-): Promise<readonly DeadLetter[]> {
-  const folder = queueKey(prefix, 'dead');
-  const path = `${keysWith(keyspace, folder)}&limit=${JOBS_MAX}`;
-  const keys = await requestRows(`${path}&keys`);
-  const isKnown = ({ key, modRevision }: Row, at: number): boolean =>
-    key === known[at]?.keys.dead && modRevision === known[at]?.modRevision;
-  if (keys.length === known.length && keys.every(isKnown)) return known;
-  return (await requestRows(path)).flatMap(({ key = '', value = '', modRevision }) => {
-    const [name, letter] = [nameIn(key, folder), letterOf(value)];
-    return name === undefined || letter === undefined ? [] : { ...letter, keys: keysOf(prefix, name), modRevision };
+  return readAll(folder, async (part) => {
+    const names = new Set<string>();
+    let start: string | undefined = binaryOf({ key: part });
+    const end = endOf(start);
+    for (let step = 0; start !== undefined && start < end && step < SEARCH_REQUESTS_MAX; step += 1) {
+      const range = `keys&limit=${KEYS_PER_REQUEST}&end=${percent(end)}&start=${percent(start)}`;
+      const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
+      for (const name of rows.flatMap((row) => queueOf(row) ?? [])) names.add(name);
+      const last = rows[KEYS_PER_REQUEST - 1];
+      start = last && (queueOf(last) ? endOf(binaryOf(last).replace(/[^/]+$/, '')) : `${binaryOf(last)}\0`);
+    }
+    const queues = [...names].sort().map((name) => queueAt(keyspace, below, name));
+    // A grant on a part of a queue's keys is not enough to count its jobs.
+    return {
+      items: queues.filter((queue) => queue.prefix.startsWith(part)),
+      hasMore: start !== undefined && start < end,
+    };
   });
 }
 
-/** @param known the result of the last read, whose values are not read again */
-export async function readJobs(keyspace: string, prefix: string, known: Jobs | undefined): Promise<Jobs> {
-  const { headers } = await request(`${keysWith(keyspace, prefix)}&count`);
-  const pathOf = (range: KeyRange): string => `${keysIn(keyspace, range)}&revision=${headers.get('X-Kvorum-Revision')}`;
-  const list = async (range: KeyRange, limit: number) =>
-    (await requestRows(`${pathOf(range)}&keys&lifetimes${limit === 0 ? '' : `&limit=${limit}`}`)).map((row) => ({
-      key: row.key ?? new TextDecoder().decode(bytesOf(binaryOf(row))),
-      expiresAtMs: row.expiresAt === undefined ? undefined : Date.parse(row.expiresAt),
-    }));
-  const search = new JobSearch({ list, count: (range) => countOf(pathOf(range)) }, prefix);
-  const previews = new Map(known?.waiting.concat(known.delayed).map(({ keys, preview }) => [keys.name, preview]));
-  const jobOf = async ({ name, expiresAtMs }: Found): Promise<Job> => {
-    const keys = keysOf(prefix, name);
-    const { priority, dueAtMs } = placeOf(name, expiresAtMs ?? Date.now());
-    const preview = previews.get(name) ?? (await requestRows(`${pathOf(only(keys.job))}&preview`))[0]?.preview ?? '';
-    return { keys, priority, dueAtMs: expiresAtMs ?? dueAtMs, preview };
-  };
-  const [waiting, delayed, repeating, oldestWaitingMs] = await Promise.all([
-    search.waiting(JOBS_MAX).then((found) => Promise.all(found.map(jobOf))),
-    search.delayed(JOBS_MAX).then((found) => Promise.all(found.map(jobOf))),
-    readRepeating(keyspace, queueKey(prefix, 'repeat')),
-    search.oldestWaitingMs(Date.now()),
-  ]);
-  return { waiting, delayed, repeating, oldestWaitingMs };
+export async function readSummary(queue: Queue): Promise<Summary> {
+  const call = callOf(queue);
+  const [counts, [pause]] = await Promise.all([countJobs(call), call.deps.kv.getMany([pauseKey(queue.prefix)])]);
+  return { ...counts, isPaused: pause !== undefined };
 }
 
-async function readRepeating(keyspace: string, folder: string): Promise<Jobs['repeating']> {
-  return (await requestRows(`${keysWith(keyspace, folder)}&limit=${JOBS_MAX}`)).flatMap(({ key = '', value = '' }) => {
-    const [name, repeat] = [nameIn(key, folder), repeatOf(value)];
+/** Of the oldest waiting job. Behind thousands of delayed jobs this takes hundreds of requests, so counts do not wait for it. */
+export function readAgeMs(queue: Queue): Promise<number> {
+  return oldestWaitingMs(callOf(queue));
+}
+
+export async function countLetters({ keyspace, prefix }: Queue): Promise<number> {
+  const path = `${keysWith(keyspace, queueKey(prefix, 'dead'))}&count&shallow`;
+  return (await requestJson<{ readonly count: number }>(path)).count;
+}
+
+export async function readJobs(queue: Queue, state: JobState, after: string, known?: LargeRows): Promise<Page<Job>> {
+  const rows: LargeRows = new Map();
+  const options = { limit: PAGE_ITEMS, cursor: after };
+  const { jobs, cursor } = await listJobs(callOf(queue, known, rows), state, options, (json, keys) => ({ json, keys }));
+  return { items: jobs, cursor, rows };
+}
+
+export async function readRepeating(queue: Queue, after: string, known?: LargeRows): Promise<Page<Repeat>> {
+  const rows: LargeRows = new Map();
+  const { kv } = callOf(queue, known, rows).deps;
+  const prefix = queueKey(queue.prefix, 'repeat');
+  const listed = await kv
+    .list({ prefix, start: `${prefix}${after}\0`, limit: PAGE_ITEMS + 1, keysOnly: true })
+    .toArray();
+  const keys = listed.slice(0, PAGE_ITEMS).map((row) => row.keyText());
+  const items = (await kv.getMany(keys)).flatMap((row) => {
+    const [name, repeat] = [row && nameIn(row.keyText(), prefix), row && repeatOf(row.text())];
     return name === undefined || repeat === undefined ? [] : { ...repeat, name: unescapeName(name) };
   });
+  return { items, cursor: listed.length > PAGE_ITEMS ? keys.at(-1)?.slice(prefix.length) : undefined, rows };
 }
 
-/** Nothing happens if the letter has changed or is gone. */
-export async function changeLetter(keyspace: string, letter: DeadLetter, writesOf: typeof retryWrites): Promise<void> {
-  const { keys, modRevision } = letter;
+export async function setPaused({ keyspace, prefix }: Queue, isPaused: boolean): Promise<undefined> {
+  await sendTxn(keyspace, [], [isPaused ? { set: pauseKey(prefix), value: '' } : { delete: pauseKey(prefix) }]);
+}
+
+/** False, and nothing happens, if the letter is no longer the one that was read into `rows`. */
+export async function changeLetter(
+  { keyspace }: Queue,
+  keys: JobKeys,
+  rows: LargeRows,
+  writesOf: typeof retryWrites,
+): Promise<boolean> {
+  const row = rows.get(keys.dead);
+  const letter = letterOf(row?.value ?? '');
+  if (row === undefined || letter === undefined) return false;
   const writes = writesOf(keys, letter).map(({ key, value }) =>
     value === undefined ? { delete: key } : { set: key, value },
   );
-  await sendTxn(keyspace, [{ key: keys.dead, modRevision }], writes);
-}
-
-function keysIn(keyspace: string, { start, end }: KeyRange): string {
-  return `${baseOf(keyspace)}/kv/?start=${percent(binaryOf({ key: start }))}&end=${percent(binaryOf({ key: end }))}`;
-}
-
-function only(key: string): KeyRange {
-  return { start: key, end: `${key}\0` };
-}
-
-async function countOf(path: string): Promise<number> {
-  return (await requestJson<{ readonly count: number }>(`${path}&count`)).count;
+  return sendTxn(keyspace, [{ key: keys.dead, modRevision: row.modRevision }], writes);
 }

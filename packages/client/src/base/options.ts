@@ -1,6 +1,6 @@
 /** The options of a client, with their defaults and ranges. */
 import { ClientError } from './errors.js';
-import { readQuantity, wholeMs } from './quantity.js';
+import { HOUR_MS, integerOf, timeoutRange } from './integer-options.js';
 import { checkTls, type TlsOption } from './tls.js';
 
 /** All times are milliseconds, or text with a unit, such as `'5s'`. */
@@ -86,8 +86,6 @@ const defaults: ResolvedClientOptions = {
 };
 
 const tokenPattern = /^[!-~]+$/;
-const HOUR_MS = 3_600_000;
-const timeoutRange = [1, HOUR_MS] as const;
 /** Allowed integers, both ends included. */
 const ranges = [
   ['timeoutMs', ...timeoutRange],
@@ -139,22 +137,6 @@ function checkCredentials({ user, password, token }: ResolvedClientOptions): voi
     throw refused('token', 'token has characters that no token has; pass it as kvorum token create printed it');
   if (user !== undefined && password === undefined) throw refused('password', 'user needs the option password');
   if (user === undefined && password !== undefined) throw refused('user', 'password needs the option user');
-}
-
-/** The time limit of one call in milliseconds. Throws as {@link resolveClientOptions} does. */
-export function checkTimeout(timeoutMs: number | string): number {
-  return integerOf('timeoutMs', timeoutMs, ...timeoutRange);
-}
-
-/** A time may be text. A number without a unit needs no warning there, because the option's name has the unit. */
-function integerOf(name: string, given: number | string, min: number, max: number): number {
-  const isText = typeof given === 'string' && name.endsWith('Ms');
-  const read = isText ? readQuantity(given, 'ms') : given;
-  const value = typeof read === 'number' && name.endsWith('Ms') ? wholeMs(read) : read;
-  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
-  const shown = typeof given === 'string' ? JSON.stringify(given) : String(given);
-  const units = isText ? ", in milliseconds or like '5s'" : '';
-  throw refused(name, `${name} is ${shown}; allowed: an integer from ${min} to ${max}${units}`);
 }
 
 /** Drops undefined options, so that they get their defaults. */

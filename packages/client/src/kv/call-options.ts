@@ -5,7 +5,7 @@ import { checkRevision } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
 import { readNumber, readQuantity, wholeMs } from '../base/quantity.js';
-import { checkTimeout } from '../base/options.js';
+import { checkTimeout } from '../base/integer-options.js';
 import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
 

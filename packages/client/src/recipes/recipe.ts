@@ -75,7 +75,7 @@ export function checkCount(name: string, count: number): number {
 }
 
 /** Whole milliseconds since 1970, if the client has a wall clock. */
-export function wallMs({ clock }: Pick<RecipeDeps, 'clock'>): number {
+export function wallMs({ clock }: { readonly clock: Pick<ClientClock, 'nowMs' | 'wallMs'> }): number {
   return Math.floor(clock.wallMs?.() ?? clock.nowMs());
 }
 

@@ -9,6 +9,7 @@ import { type RecipeDeps, wallMs } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
 import { type JobKeys, keysOf, nameIn } from './job-keys.js';
 import type { QueueCall } from './queue-prefix.js';
+import type { QueueStore } from './queue-store.js';
 import { findJob } from './stored-jobs.js';
 import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites, type Writes } from './stored-values.js';
 
@@ -87,7 +88,7 @@ export async function retryLetter(call: QueueCall, id: string): Promise<boolean>
   return letters.length > 0 && change(deps.kv, letters, retryWrites, deadline.step());
 }
 
-export function retryAllLetters(call: QueueCall): Promise<number> {
+export function retryAllLetters(call: QueueCall<QueueStore>): Promise<number> {
   return changeAll(call, 'retried', retryWrites, () => true);
 }
 
@@ -104,7 +105,7 @@ export function deletingLetters(options: DeleteDeadLettersOptions): (call: Queue
 
 /** Leaves the letters that are written after it began, so it ends even if all jobs fail again. */
 async function changeAll(
-  { deps: { kv }, prefix, deadline }: QueueCall,
+  { deps: { kv }, prefix, deadline }: QueueCall<QueueStore>,
   verb: string,
   writesOf: typeof retryWrites,
   isWanted: (letter: Letter) => boolean,
@@ -144,7 +145,7 @@ function lettersIn(rows: readonly KeyValue[], prefix: string): StoredLetter[] {
 
 /** False, and nothing is written, if one of the letters is gone, or with `isExact` if its job has died again. */
 async function change(
-  kv: RecipeDeps['kv'],
+  kv: QueueStore['kv'],
   letters: readonly StoredLetter[],
   writesOf: typeof retryWrites,
   options: CallOptions,

@@ -6,11 +6,11 @@ import { type CallOptions, timeoutOf } from '../../kv/call-options.js';
 /** Without `timeoutMs`, each request has the client's default, and the call as a whole no limit. */
 export class Deadline {
   readonly signal: AbortSignal | undefined;
-  readonly #clock: ClientClock;
+  readonly #clock: Pick<ClientClock, 'nowMs'>;
   readonly #timeoutMs: number;
   readonly #endMs: number | undefined;
 
-  constructor({ clock }: { readonly clock: ClientClock }, options: CallOptions = {}) {
+  constructor({ clock }: { readonly clock: Pick<ClientClock, 'nowMs'> }, options: CallOptions = {}) {
     this.signal = options.signal;
     this.#clock = clock;
     this.#timeoutMs = timeoutOf(options, 0);

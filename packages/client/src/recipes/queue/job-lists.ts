@@ -5,9 +5,10 @@ import { invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { CallOptions } from '../../kv/call-options.js';
 import { wallMs } from '../recipe.js';
-import { keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
+import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
-import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+import type { QueueCall } from './queue-prefix.js';
+import type { QueueStore } from './queue-store.js';
 import { findJob, isHeld } from './stored-jobs.js';
 import { jsonOrText, letterOf } from './stored-values.js';
 
@@ -68,6 +69,9 @@ export interface JobPage<T = unknown> {
   readonly cursor: string | undefined;
 }
 
+/** Makes the `value` of a {@link JobInfo}. */
+type ToValue<T> = (json: string, keys: JobKeys) => T;
+
 export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satisfies readonly JobState[];
 const listNames: ReadonlySet<string> = new Set(['limit', 'cursor', 'signal', 'timeoutMs']);
 const PAGE_JOBS = 100;
@@ -75,7 +79,7 @@ export const PAGE_JOBS_MAX = 1_000;
 /** For the command: the text of each job's `value`, whose numbers are not rounded. */
 export const storedTexts = new WeakMap<JobInfo, string>();
 
-export async function countJobs(call: QueueCall<ProducerDeps>): Promise<QueueCounts> {
+export async function countJobs(call: QueueCall<QueueStore>): Promise<QueueCounts> {
   const { deps, prefix, deadline } = call;
   const revision = await revisionOf(call);
   const count = async (kind: QueuePart): Promise<number> =>
@@ -93,7 +97,7 @@ export async function countJobs(call: QueueCall<ProducerDeps>): Promise<QueueCou
   return { waiting: jobs - marked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
 }
 
-export async function oldestWaitingMs(call: QueueCall<ProducerDeps>): Promise<number> {
+export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<number> {
   return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
 }
 
@@ -102,7 +106,7 @@ export async function getJob<T>(call: QueueCall, id: string): Promise<JobInfo<T>
   const { keys } = await findJob(call, id, revision);
   if (keys === undefined) return undefined;
   const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
-  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs });
+  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, parsed);
 }
 
 export function checkListArguments(state: JobState, options: JobListOptions): void {
@@ -120,24 +124,29 @@ export function checkListArguments(state: JobState, options: JobListOptions): vo
 }
 
 /** The cursor is the name of the last job. */
-export async function listJobs<T>(call: QueueCall, state: JobState, options: JobListOptions): Promise<JobPage<T>> {
+export async function listJobs<T>(
+  call: QueueCall<QueueStore>,
+  state: JobState,
+  options: JobListOptions,
+  toValue: ToValue<T> = parsed,
+): Promise<JobPage<T>> {
   const { limit = PAGE_JOBS, cursor = '' } = options;
   const revision = await revisionOf(call);
   const found =
     state === 'active'
       ? (await heldJobs(call, revision)).filter(({ name }) => name > cursor).sort((a, b) => (a.name < b.name ? -1 : 1))
       : await new JobSearch(readerAt(call, revision), call.prefix)[state](limit + 1, `${cursor}\0`);
-  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf<T>(call, revision, job)));
+  const jobs = await Promise.all(found.slice(0, limit).map((job) => infoOf(call, revision, job, toValue)));
   return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
 }
 
-async function revisionOf({ deps, prefix, deadline }: QueueCall<ProducerDeps>): Promise<number> {
+async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStore>): Promise<number> {
   const any = deps.kv.list({ prefix, limit: 1, keysOnly: true, ...deadline.step() });
   await any.toArray();
   return any.revision();
 }
 
-function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, revision: number): KeyReader {
+function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): KeyReader {
   return {
     async list(range, limit) {
       const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
@@ -148,10 +157,7 @@ function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>, r
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
-async function heldJobs(
-  { deps: { kv }, prefix, deadline }: QueueCall<ProducerDeps>,
-  revision: number,
-): Promise<Found[]> {
+async function heldJobs({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): Promise<Found[]> {
   const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision, ...deadline.step() }).toArray();
   const taken = claims.flatMap((row) => {
     const token = nameIn(row.keyText(), queueKey(prefix, 'active'));
@@ -164,9 +170,10 @@ async function heldJobs(
 }
 
 async function infoOf<T>(
-  call: QueueCall,
+  call: QueueCall<QueueStore>,
   revision: number,
   { name, expiresAtMs }: Found,
+  toValue: ToValue<T>,
 ): Promise<JobInfo<T> | undefined> {
   const { deps, prefix, deadline } = call;
   const keys = keysOf(prefix, name);
@@ -189,12 +196,16 @@ async function infoOf<T>(
   const info: JobInfo<T> = {
     id: keys.id,
     state: letter ? 'dead' : stateOf(mark, tries),
-    value: jsonOrText(json) as T,
+    value: toValue(json, keys),
     priority,
     ...known,
   };
   storedTexts.set(info, json);
   return info;
+}
+
+function parsed<T>(json: string): T {
+  return jsonOrText(json) as T;
 }
 
 function stateOf(mark: KeyValue | undefined, tries: KeyValue | undefined): JobState {

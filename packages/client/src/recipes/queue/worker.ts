@@ -1,7 +1,7 @@
 /** `take` and `work` of a queue. */
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
-import { checkTimeout } from '../../base/options.js';
+import { checkTimeout } from '../../base/integer-options.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount, isCacheRefusal, pause, type RecipeDeps } from '../recipe.js';
 import { Line } from './batches.js';

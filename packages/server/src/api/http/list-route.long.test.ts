@@ -85,6 +85,14 @@ test('keys leaves out values, count returns only the number', async (t) => {
   assert.equal(count.headers['x-kvorum-revision'], '4');
 });
 
+test('a shallow count leaves out the keys with a further slash', async (t) => {
+  const api = await startTestApi(t);
+  await fill(api, ['a/1', 'a/2/x', 'a/3']);
+  assert.equal((await api.call('GET', '/kv/?prefix=a/&count&shallow')).text, '{"count":2,"revision":4}\n');
+  for (const query of ['prefix=a/', 'start=a&count'])
+    assert.equal((await api.call('GET', `/kv/?${query}&shallow`)).status, 400);
+});
+
 test('pages by cursor continue at the revision of the first page', async (t) => {
   const api = await startTestApi(t);
   await fill(api, ['k1', 'k2', 'k3', 'k4', 'k5', 'x']);

@@ -32,6 +32,7 @@ const parameters = {
   reverse: parseFlag,
   lifetimes: parseFlag,
   preview: parseFlag,
+  shallow: parseFlag,
 };
 type Query = QueryOf<typeof parameters>;
 const allKeys = new Uint8Array(0);
@@ -52,6 +53,8 @@ export const listRoute = route(
     if (query.prefix !== undefined) refuseBeside(query, 'prefix', ['start', 'end']);
     if (query.start !== undefined) checkBound(query.start, 'start');
     if (query.end !== undefined) checkBound(query.end, 'end');
+    if (query.shallow === true && (query.count !== true || query.prefix === undefined))
+      throw invalidWith('shallow', 'shallow works only with count and prefix', 'prefix=…&count&shallow');
     return query.count === true ? countKeys(exchange, query, prefix) : listKeys(exchange, query, prefix);
   },
 );
@@ -60,7 +63,7 @@ async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): 
   refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'reverse', 'lifetimes', 'preview']);
   const { count, revision } = await exchange.execute(
     operations.count,
-    { ...readOptions(query), prefix, from: query.start, end: query.end },
+    { ...readOptions(query), prefix, from: query.start, end: query.end, ...(query.shallow && { shallow: true }) },
     query.timeout,
   );
   exchange.sendJson(200, { count, revision }, ['X-Kvorum-Revision', String(revision)]);

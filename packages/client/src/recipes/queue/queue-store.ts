@@ -1,0 +1,24 @@
+/** The few calls that list jobs and retry dead letters. The dashboard has them, too, over HTTP. Types only. */
+import type { ClientClock } from '../../base/deps.js';
+import type { CallOptions } from '../../kv/call-options.js';
+import type { KeyList } from '../../kv/key-list.js';
+import type { ListOptions } from '../../kv/list.js';
+import type { Keys } from '../keys.js';
+
+type Range = Pick<ListOptions, 'prefix' | 'start' | 'end' | 'revision' | keyof CallOptions>;
+
+export interface QueueStore {
+  readonly kv: Pick<Keys, 'getMany'> & {
+    list(options: Range & Pick<ListOptions, 'limit' | 'keysOnly' | 'lifetimes'>): Pick<KeyList, 'toArray' | 'revision'>;
+    count(options: Range): Promise<number>;
+    txn(): {
+      if(key: string, target: 'version' | 'modRevision', operator: '=' | '>', operand: number): unknown;
+      set(key: string, value: string): unknown;
+      delete(key: string): unknown;
+      commit(options: CallOptions): Promise<{ readonly succeeded: boolean }>;
+    };
+  };
+  /** Leaves out the keys with a further slash. */
+  readonly countShallow: (options: { readonly prefix: string; readonly revision: number }) => Promise<number>;
+  readonly clock: Pick<ClientClock, 'nowMs' | 'wallMs'>;
+}

@@ -1,0 +1,175 @@
+/** The jobs of a queue in one state, page by page. */
+import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import type { JobState } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import type { ComponentChildren, JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { dateAndTime } from './format.js';
+import { Coloured } from './json.js';
+import { keyPath, showKey } from './key.js';
+import { Pager } from './pager.js';
+import { hashOf, keysOf } from './place.js';
+import type { LargeRows, Queue } from './queue-calls.js';
+import { TEXT_CHARS, usePolled } from './section.js';
+import { changeLetter, type Job, type Page, readJobs, readRepeating } from './stored-queues.js';
+
+/** Runs an action of the user. `run` may resolve with a sentence about its result. */
+export type Act = (title: string, run: () => Promise<string | undefined>) => void;
+
+/** The rest of a longer error is shown on demand. */
+const ERROR_CHARS = 500;
+
+interface JobsProps {
+  readonly queue: Queue;
+  readonly state: JobState;
+  /** Reads again at once when this changes. */
+  readonly version: number;
+  /** Undefined if the user may not change the queue. */
+  readonly act: Act | undefined;
+}
+
+export function Jobs({ queue, state, version, act }: JobsProps): JSX.Element {
+  const buttonsOf = ({ id, value: { keys } }: Job, rows: LargeRows): JSX.Element => {
+    const shown = showKey({ key: id });
+    const change = (title: string, done: string, writesOf: typeof retryWrites): void =>
+      act?.(title, async () =>
+        (await changeLetter(queue, keys, rows, writesOf))
+          ? `${done} ${shown}.`
+          : `Nothing was done, because the dead letter ${shown} has changed or is gone.`,
+      );
+    const remove = (): void => {
+      if (confirm(`Delete the dead letter ${shown}?`)) change('Delete', 'Deleted', deleteWrites);
+    };
+    return (
+      <span class="buttons">
+        <button type="button" onClick={() => change('Retry', 'Retried', retryWrites)}>
+          Retry
+        </button>
+        <button type="button" class="destructive" onClick={remove}>
+          Delete
+        </button>
+      </span>
+    );
+  };
+  return (
+    <Paged read={(after, known) => readJobs(queue, state, after, known)} version={version}>
+      {(job, rows) => (
+        <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows}>
+          {act && job.state === 'dead' && buttonsOf(job, rows)}
+        </JobItem>
+      )}
+    </Paged>
+  );
+}
+
+export function Repeating({ queue }: { readonly queue: Queue }): JSX.Element {
+  return (
+    <Paged read={(after, known) => readRepeating(queue, after, known)} version={0}>
+      {({ name, every, cron, timeZone, nextAtMs, value }) => (
+        <li key={name}>
+          <div>
+            <b>{showKey({ key: name })}</b>
+            <span class="quiet">
+              {every === undefined ? `${cron} (${timeZone})` : `every ${showQuantity(every, 'ms')}`}
+            </span>
+            <span class="quiet">next {dateAndTime(nextAtMs)}</span>
+          </div>
+          <Value json={JSON.stringify(value)} />
+        </li>
+      )}
+    </Paged>
+  );
+}
+
+interface PagedProps<T> {
+  readonly read: (after: string, known: LargeRows | undefined) => Promise<Page<T>>;
+  readonly version: number;
+  readonly children: (item: T, rows: LargeRows) => JSX.Element;
+}
+
+function Paged<T>({ read, version, children }: PagedProps<T>): JSX.Element {
+  const [starts, setStarts] = useState<readonly string[]>([]);
+  const after = starts.at(-1) ?? '';
+  const [page, problem] = usePolled<Page<T> & { readonly after: string }>(
+    async (known) => ({ ...(await read(after, known?.rows)), after }),
+    `${version} ${after}`,
+  );
+  const shown = page?.after === after ? page : undefined;
+  return (
+    <>
+      <Pager starts={starts} next={shown?.cursor} onChange={setStarts} />
+      {problem && <p class="danger">{problem}</p>}
+      {shown === undefined && !problem && <p class="quiet">Loading …</p>}
+      {shown?.items.length === 0 && <p class="quiet">{starts.length === 0 ? 'None.' : 'None on this page.'}</p>}
+      <ol class="jobs" aria-label="Jobs">
+        {shown?.items.map((item) => children(item, shown.rows))}
+      </ol>
+    </>
+  );
+}
+
+interface JobItemProps {
+  readonly queue: Queue;
+  readonly job: Job;
+  readonly rows: LargeRows;
+  /** Its buttons. */
+  readonly children: ComponentChildren;
+}
+
+function JobItem({ queue, job, rows, children }: JobItemProps): JSX.Element {
+  const { id, value, priority, dueAtMs, failedAtMs, attemptsMade, error, stack } = job;
+  const { keys, json } = value;
+  // The link leads to the key with the whole value.
+  const selected = keyPath({ key: rows.has(keys.job) ? keys.job : keys.dead });
+  const facts = [
+    job.state !== 'dead' && dueAtMs && `due ${dateAndTime(dueAtMs)}`,
+    failedAtMs && `failed ${dateAndTime(failedAtMs)}`,
+    priority > 0 && `priority ${priority}`,
+    attemptsMade && (job.state === 'active' ? `attempt ${attemptsMade}` : `attempts made: ${attemptsMade}`),
+  ];
+  return (
+    <li>
+      <div>
+        <a href={hashOf({ ...keysOf(queue.keyspace), prefix: queue.prefix, selected })}>{showKey({ key: id })}</a>
+        {facts.filter(Boolean).map((fact) => (
+          <span key={fact} class="quiet">
+            {fact}
+          </span>
+        ))}
+        {children}
+      </div>
+      <Value json={json} />
+      {error !== undefined && (
+        <p class="danger">
+          {job.state !== 'dead' && 'Last error: '}
+          {shortened(error, ERROR_CHARS)}
+        </p>
+      )}
+      {error !== undefined && error.length > ERROR_CHARS && <Folded title="Whole error" text={error} />}
+      {stack !== undefined && <Folded title="Stack" text={stack} />}
+    </li>
+  );
+}
+
+function Value({ json }: { readonly json: string }): JSX.Element {
+  return (
+    <code>
+      <Coloured text={shortened(json, TEXT_CHARS)} />
+    </code>
+  );
+}
+
+/** An error can have a megabyte, so the browser gets it only when it is opened. */
+function Folded({ title, text }: { readonly title: string; readonly text: string }): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>{title}</summary>
+      {isOpen && <pre tabIndex={0}>{text}</pre>}
+    </details>
+  );
+}
+
+function shortened(text: string, chars: number): string {
+  return text.length > chars ? `${text.slice(0, chars).replace(/\p{Surrogate}$/u, '')}…` : text;
+}

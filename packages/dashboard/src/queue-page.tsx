@@ -1,0 +1,154 @@
+/** The page of one queue: its counts, its actions, and its jobs by state. */
+import { retryAllLetters } from '@kvorum/client/internal/recipes/queue/dead-letter.js';
+import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
+import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import type { JSX } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { FigureList } from './figures.js';
+import { count, counted, duration } from './format.js';
+import { showKey } from './key.js';
+import { mayUse, useMe } from './me.js';
+import { hashOfQueue, hashOfRecipes } from './place.js';
+import { callOf, type Queue } from './queue-calls.js';
+import { type Act, Jobs, Repeating } from './queue-jobs.js';
+import { showName } from './recipes.js';
+import { messageOf } from './request.js';
+import { usePolled } from './section.js';
+import { readAgeMs, readSummary, setPaused } from './stored-queues.js';
+
+export const stateTitles = {
+  waiting: 'Waiting',
+  delayed: 'Delayed',
+  active: 'Active',
+  dead: 'Dead letters',
+  repeating: 'Repeating',
+} as const;
+
+interface Props {
+  readonly queue: Queue;
+  /** From the address, so it can be anything. */
+  readonly state: string | undefined;
+  /** Called if an action fails after the user has left the page. */
+  readonly onLateFailure: (text: string) => void;
+}
+
+export function QueuePage(props: Props): JSX.Element {
+  const { keyspace, prefix, below } = props.queue;
+  const mayRead = mayUse(useMe(), 'read', keyspace, prefix);
+  return (
+    <div class="queues">
+      <p class="way">
+        <a href={hashOfRecipes('queues', keyspace, below)}>Queues</a> in the keyspace {keyspace}
+        {below !== '' && `, below ${showKey({ key: below })}`}
+      </p>
+      {mayRead ? <ReadableQueue {...props} /> : <p class="panel">You may not read this queue.</p>}
+    </div>
+  );
+}
+
+function ReadableQueue({ queue, state: wanted, onLateFailure }: Props): JSX.Element {
+  const me = useMe();
+  const name = showName(queue.keyspace, queue.name);
+  const state = [...jobStates, 'repeating' as const].find((each) => each === wanted) ?? 'waiting';
+  const { act, outcome, version } = useActions(name, onLateFailure);
+  const [summary, problem] = usePolled(() => readSummary(queue), version);
+  const [ageMs, ageProblem] = usePolled(() => readAgeMs(queue));
+  const mayChange = mayUse(me, 'write', queue.keyspace, queue.prefix);
+  const isBusy = outcome?.kind === 'busy';
+  const toggle = summary?.isPaused ? 'Resume' : 'Pause';
+  const retryAll = async (): Promise<string> => {
+    try {
+      return `Retried ${counted(await retryAllLetters(callOf(queue)), 'dead letter')}.`;
+    } catch (cause) {
+      throw new Error(`${messageOf(cause)}. Letters that were retried before this stay in the queue`, { cause });
+    }
+  };
+  const figures = {
+    ...Object.fromEntries(jobStates.map((each) => [stateTitles[each], summary !== undefined && count(summary[each])])),
+    'Oldest waiting': summary?.waiting !== 0 && ageMs !== undefined && duration(ageMs),
+  };
+  return (
+    <>
+      <div class="buttons title">
+        <h1 title={queue.name}>
+          {name} {summary?.isPaused && <span class="badge degraded">paused</span>}
+        </h1>
+        <span class="buttons">
+          {summary && mayUse(me, 'write', queue.keyspace, pauseKey(queue.prefix)) && (
+            <button
+              type="button"
+              aria-busy={isBusy}
+              onClick={() => act(toggle, () => setPaused(queue, !summary.isPaused))}
+            >
+              {toggle}
+            </button>
+          )}
+          {summary && mayChange && (
+            <button
+              type="button"
+              disabled={summary.dead === 0 || isBusy}
+              onClick={() =>
+                confirm(`Retry ${counted(summary.dead, 'dead letter')} of ${name}?`) && act('Retry all', retryAll)
+              }
+            >
+              Retry all
+            </button>
+          )}
+        </span>
+      </div>
+      {(problem ?? ageProblem) && <p class="danger">{problem ?? ageProblem}</p>}
+      {summary?.isPaused && (
+        <p>Workers take no jobs from this queue. Running jobs go on, and jobs can still be added.</p>
+      )}
+      <FigureList figures={figures} />
+      <p
+        class={`outcome ${outcome?.kind === 'failed' ? 'danger' : ''}`}
+        role={outcome?.kind === 'failed' ? 'alert' : 'status'}
+      >
+        {outcome?.text}
+      </p>
+      <section class="panel">
+        <nav class="tabs" aria-label="Jobs by state">
+          {Object.entries(stateTitles).map(([each, title]) => (
+            <a key={each} href={hashOfQueue(queue, each)} aria-current={each === state ? 'page' : undefined}>
+              {title}
+            </a>
+          ))}
+        </nav>
+        {state === 'repeating' ? (
+          <Repeating queue={queue} />
+        ) : (
+          <Jobs key={state} queue={queue} state={state} version={version} act={mayChange ? act : undefined} />
+        )}
+      </section>
+    </>
+  );
+}
+
+interface Outcome {
+  readonly kind: 'busy' | 'done' | 'failed';
+  readonly text: string;
+}
+
+/** Runs one action at a time, and keeps what the last one has said. `version` changes after each. */
+function useActions(
+  name: string,
+  onLateFailure: Props['onLateFailure'],
+): { readonly act: Act; readonly outcome: Outcome | undefined; readonly version: number } {
+  const [outcome, setOutcome] = useState<Outcome>();
+  const [version, setVersion] = useState(0);
+  const isShown = useRef(true);
+  useEffect(() => () => void (isShown.current = false), []);
+  const act: Act = (title, run) => {
+    if (outcome?.kind === 'busy') return;
+    setOutcome({ kind: 'busy', text: `${title} …` });
+    const onFailure = (error: unknown): void => {
+      if (isShown.current) setOutcome({ kind: 'failed', text: `“${title}” failed: ${messageOf(error)}` });
+      else onLateFailure(`“${title}” failed in the queue ${name}: ${messageOf(error)}`);
+    };
+    void run()
+      .then((text) => setOutcome({ kind: 'done', text: text ?? '' }), onFailure)
+      .finally(() => setVersion((before) => before + 1));
+  };
+  return { act, outcome, version };
+}
