@@ -9,7 +9,7 @@ import { ask, NoAnswerError } from './request.js';
 
 /** After this time without an answer, the next endpoint is asked as well. */
 const NEXT_ENDPOINT_MS = 250;
-/** After this time without an answer, an endpoint counts as failed. */
+/** After this time without an answer, from the end of its DNS lookup, an endpoint counts as failed. */
 const FIRST_WORD_MS = 5000;
 
 interface Heard {
@@ -34,7 +34,7 @@ export async function* answering(
   try {
     while (unasked.length + asked.size > 0) {
       const next = unasked.shift();
-      if (next !== undefined) asked.set(next, listenTo(next, Math.min(waitMs, FIRST_WORD_MS), over.signal));
+      if (next !== undefined) asked.set(next, listenTo(next, waitMs, over.signal));
       // This timer must not keep the process alive; the requests do.
       const patience = unasked.length === 0 ? [] : [sleep(NEXT_ENDPOINT_MS, undefined, { ref: false })];
       const heard = await Promise.race([...asked.values(), ...patience]);
@@ -50,7 +50,10 @@ export async function* answering(
 
 async function listenTo(endpoint: Endpoint, waitMs: number, signal: AbortSignal): Promise<Heard> {
   try {
-    const { body } = await ask({ ...endpoint, credentials: undefined }, 'GET', '/livez', waitMs, { signal });
+    const { body } = await ask({ ...endpoint, credentials: undefined }, 'GET', '/livez', waitMs, {
+      signal,
+      answerMs: FIRST_WORD_MS,
+    });
     body.destroy();
     return { endpoint, failure: undefined };
   } catch (error) {

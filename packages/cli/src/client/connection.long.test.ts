@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
+import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run } from '../testing/run.js';
 
@@ -26,4 +27,19 @@ test('a command waits for a node that needs more than a second for each connecti
     [0, 0, 7],
     ran.map(({ err }) => err).join(''),
   );
+});
+
+test('a command waits for a slow lookup, and names it if its time ends first', async (t) => {
+  const endpoint = (await startMemoryNode(t)).replace('127.0.0.1', HELD_NAME);
+  const lookups = holdLookups(t);
+  const runBoth = (...flags: string[]) =>
+    Promise.all(['put k v', 'keyspace list'].map((line) => run([...line.split(' '), '-e', endpoint, ...flags])));
+  const patient = runBoth('--timeout', '50s');
+  // Longer than any time limit for connecting.
+  for (const { err } of await runBoth('--timeout', '5500ms')) assert.match(err, /the DNS lookup/);
+  assert.equal(lookups.running(), 1);
+  // Each further connection has its own lookup.
+  const answering = setInterval(() => lookups.answer(), 1);
+  t.after(() => clearInterval(answering));
+  for (const { code, err } of await patient) assert.equal(code, 0, err);
 });

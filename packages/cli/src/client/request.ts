@@ -7,6 +7,7 @@ import {
   type RequestOptions,
 } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { sharedLookup } from '@kvorum/grpc/internal/node/lookup.js';
 import { TlsError, type TlsErrorCode } from '@kvorum/client';
 import { explainTlsFailure, tlsOptionsFor } from '@kvorum/client/internal/node/tls-options.js';
 import { wordsOf } from '../command-error.js';
@@ -26,7 +27,7 @@ export interface HttpAnswer {
   readonly body: IncomingMessage;
 }
 
-/** How long connecting may take before the next endpoint is tried. */
+/** How long connecting may take, after the lookup of the name, before the next endpoint is tried. */
 const CONNECT_TIMEOUT_MS = 3000;
 /** How long reading a body may take. */
 const BODY_TIMEOUT_MS = 60_000;
@@ -54,6 +55,8 @@ export type RequestBody = Uint8Array | (() => AsyncIterable<Uint8Array>);
 
 export interface AskOptions {
   readonly body?: RequestBody | undefined;
+  /** A second time limit, which starts after the lookup of the name. */
+  readonly answerMs?: number | undefined;
   /** Aborts the request, which then fails with {@link NoAnswerError}. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -67,30 +70,47 @@ export function ask(
   method: HttpMethod,
   target: string,
   timeoutMs: number,
-  { body, signal }: AskOptions = {},
+  { body, signal, answerMs }: AskOptions = {},
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     let isConnected = false;
-    const { request, connected, explain } = openRequest(endpoint, { method, path: target, agent: false, signal });
+    let isLookingUp = false;
+    const lookup = sharedLookup((isRunning) => {
+      isLookingUp = isRunning;
+    });
+    const { request, connected, explain } = openRequest(endpoint, {
+      method,
+      path: target,
+      agent: false,
+      signal,
+      lookup,
+    });
     const giveUp = (words: string): void => {
       request.destroy(new Error(words));
     };
-    const timer = setTimeout(() => giveUp(`timed out after ${timeoutMs} ms`), timeoutMs);
-    const connectTimer = setTimeout(() => giveUp(`no connection within ${CONNECT_TIMEOUT_MS} ms`), CONNECT_TIMEOUT_MS);
+    const during = (): string => (isLookingUp ? ' during the DNS lookup of its name' : '');
+    const timer = setTimeout(() => giveUp(`timed out after ${timeoutMs} ms${during()}`), timeoutMs);
+    const afterLookup = (ms: number, words: string) => setTimeout(() => isLookingUp || giveUp(words), ms);
+    const connectTimer = afterLookup(CONNECT_TIMEOUT_MS, `no connection within ${CONNECT_TIMEOUT_MS} ms`);
+    const answerTimer = answerMs === undefined ? undefined : afterLookup(answerMs, `timed out after ${answerMs} ms`);
+    const stopTimers = (): void => {
+      for (const each of [timer, connectTimer, answerTimer]) clearTimeout(each);
+    };
     request.on('socket', (socket) => {
+      socket.once('lookup', () => {
+        for (const each of [connectTimer, answerTimer]) each?.refresh();
+      });
       socket.on(connected, () => {
         isConnected = true;
         clearTimeout(connectTimer);
       });
     });
     request.on('response', (answer) => {
-      clearTimeout(timer);
-      clearTimeout(connectTimer);
+      stopTimers();
       resolve({ method, status: answer.statusCode ?? 0, headers: answer.headers, body: answer });
     });
     request.on('error', (error) => {
-      clearTimeout(timer);
-      clearTimeout(connectTimer);
+      stopTimers();
       const explained = explain(error);
       reject(new NoAnswerError(wordsOf(explained), explained, isConnected));
     });
@@ -138,7 +158,7 @@ interface OpenedRequest {
 
 /** Throws {@link NoAnswerError} if the certificates can't be used. */
 function openRequest({ host, port, tls, credentials }: Target, options: RequestOptions): OpenedRequest {
-  const headers = { 'user-agent': 'kvorum', ...(credentials && { authorization: authorizationOf(credentials) }) };
+  const headers = { 'user-agent': 'kvorum-cli', ...(credentials && { authorization: authorizationOf(credentials) }) };
   const to = { ...options, host, port, headers };
   if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainNoAnswer };
   const files = tls();

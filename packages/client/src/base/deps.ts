@@ -93,6 +93,8 @@ export interface Channel {
   list?(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage>;
   /** From now on several keyspaces use this channel, so calls that stall must not keep others waiting. Optional. */
   share?(): void;
+  /** Set while it waits for the DNS lookup of its address: the words for a timeout. Optional. */
+  readonly lookupProblem?: string | undefined;
   /** Ends open calls. Idempotent. */
   close(): Promise<void>;
 }

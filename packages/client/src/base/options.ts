@@ -23,7 +23,7 @@ export interface ClientOptions {
   readonly zone?: string | undefined;
   /** How long {@link connect} waits for the first server. Default 5,000. */
   readonly connectTimeoutMs?: number | string | undefined;
-  /** The timeout for connecting to a server. The TLS handshake gets an additional 5,000. Default 1,000. */
+  /** The timeout for connecting to a server, after the DNS lookup of its name. The TLS handshake gets an additional 5,000. Default 1,000. */
   readonly dialTimeoutMs?: number | string | undefined;
   /**
    * How often to ping a server while calls wait for it. A NAT or load balancer can forget a connection, so one that was

@@ -15,14 +15,15 @@ export function errorOf(call: RetryCase, failure: Failure, server: string | unde
 }
 
 /** For a call that timed out. */
-export function timeoutError(operation: Operation, last: KvorumError | undefined): ClientError {
+export function timeoutError(operation: Operation, last: KvorumError | undefined, dnsProblem?: string): ClientError {
   const { timeoutMs } = operation;
   const isMaybeDone = isInDoubt(operation);
   const what =
     isRead(operation) || isMaybeDone
       ? `no answer within ${timeoutMs} ms${isMaybeDone ? '; the write may or may not have happened' : ''}`
       : `nothing was changed: no attempt succeeded within ${timeoutMs} ms`;
-  const reason = last === undefined ? '' : describeLast(last, isMaybeDone);
+  const lastText = last === undefined ? '' : describeLast(last, isMaybeDone);
+  const reason = dnsProblem === undefined ? lastText : `; ${dnsProblem}`;
   return new ClientError('TIMEOUT', `${what}${reason}`, { mayHaveHappened: isMaybeDone }, last);
 }
 

@@ -474,7 +474,10 @@ export class Dispatcher {
 
   #expire(operation: Operation): void {
     const waitedFor = isNumbered(operation.lane) ? this.#sessionsOf(operation)?.lastFailure : undefined;
-    this.#reject(operation, timeoutError(operation, (operation.lastFailure ?? waitedFor)?.error));
+    this.#reject(
+      operation,
+      timeoutError(operation, (operation.lastFailure ?? waitedFor)?.error, this.#servers.dnsProblem),
+    );
     this.#flushSoon();
   }
 

@@ -46,6 +46,7 @@ export function grpcConnections(
   const runtime = createRuntime(clock);
   const options: GrpcClientOptions = {
     connectTimeoutMs: dialTimeoutMs,
+    lookupWaitMs: dialTimeoutMs,
     keepaliveMs,
     messageBytesMax: MESSAGE_BYTES_MAX,
     http2: { pingTimeoutMs: keepaliveMs },
@@ -100,6 +101,10 @@ class GrpcChannel implements Channel {
     this.#tokenFor = tokenFor;
     this.#open = open;
     this.#connections = Array.from({ length: connections }, () => ({ client: open(), streams: 0 }));
+  }
+
+  get lookupProblem(): string | undefined {
+    return this.#connections.map(({ client }) => client.lookupProblem).find(Boolean);
   }
 
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {

@@ -12,6 +12,12 @@ export class Channels {
     this.#connections = connections;
   }
 
+  /** For the message of a timeout, if every address in use waits for DNS. */
+  get dnsProblem(): string | undefined {
+    const problems = [...this.#open.values()].map(({ lookupProblem }) => lookupProblem);
+    return problems.includes(undefined) ? undefined : problems[0];
+  }
+
   /** Throws CANCELLED after the close, because nobody would close a new connection. */
   to(address: string): Channel {
     let channel = this.#open.get(address);

@@ -169,6 +169,8 @@ export class Resolver {
   #noServer(code: ClientErrorCode, lead: string, timeoutMs: number, reason: Failure | undefined): ClientError {
     const server = reason?.isAnswer === true ? this.#answering : undefined;
     const what = server === undefined ? 'no server answered' : 'no server was ready';
+    const dns = server === undefined ? this.#servers.dnsProblem : undefined;
+    if (dns !== undefined) return new ClientError(code, `${lead}${what} within ${timeoutMs} ms; ${dns}`);
     const addresses = this.#servers.endpoints.map(({ address }) => address).join(', ');
     const isSilent = reason === undefined || (!reason.isAnswer && reason.error.code === 'TIMEOUT');
     const why = isSilent ? `addresses: ${addresses}` : `last error: ${reason.error.message}`;

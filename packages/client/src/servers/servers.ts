@@ -122,6 +122,11 @@ export class Servers {
     return this.#channels.isClosed;
   }
 
+  /** See {@link Channels.dnsProblem}. */
+  get dnsProblem(): string | undefined {
+    return this.#channels.dnsProblem;
+  }
+
   get list(): readonly ServerInfo[] {
     return this.#list.servers;
   }

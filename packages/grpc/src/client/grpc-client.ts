@@ -54,6 +54,8 @@ export class GrpcClient {
   readonly #sessionDeps: SessionDeps;
   #state: ClientState = 'idle';
   #attempt: ConnectAttempt | undefined;
+  /** Of the last attempt, until there is a connection. */
+  #lastError: Error | undefined;
   /** The session for new calls. */
   #session: ClientSession | undefined;
   /** The session for new calls has not answered the PING of a check yet. */
@@ -86,6 +88,14 @@ export class GrpcClient {
 
   get state(): ClientState {
     return this.#state;
+  }
+
+  /** While it waits for the DNS lookup of the host's name: the words for a caller whose time is over. */
+  get lookupProblem(): string | undefined {
+    if (this.#attempt?.isLookingUp !== true) return undefined;
+    // Each attempt has a lookup, so a slow one may not be the only problem.
+    const more = this.#lastError ? `the attempt before failed: ${this.#lastError.message}` : 'check the name servers';
+    return `timed out during the DNS lookup for ${this.#deps.connector.authority}; ${more}`;
   }
 
   /** Whether a new call would probably have to wait until another one ends. */
@@ -229,6 +239,7 @@ export class GrpcClient {
   }
 
   #use(session: ClientSession): void {
+    this.#lastError = undefined;
     this.#attempt = undefined;
     this.#setSession(session);
     this.#setState('ready', undefined);
@@ -262,12 +273,17 @@ export class GrpcClient {
   }
 
   #startConnecting(): void {
-    this.#attempt = new ConnectAttempt(this.#sessionDeps, (error) => this.#onAttemptFailed(error));
+    this.#attempt = new ConnectAttempt(
+      this.#sessionDeps,
+      (error) => this.#onAttemptFailed(error),
+      () => this.#failWaiting(this.lookupProblem ?? ''),
+    );
     this.#attempt.start();
     this.#setState('connecting', undefined);
   }
 
   #onAttemptFailed(error: Error): void {
+    this.#lastError = error;
     this.#attempt = undefined;
     this.#setState('idle', error);
     this.#failWaiting(`no connection to ${this.#deps.connector.authority} (${error.message})`, error);

@@ -22,8 +22,9 @@ export interface Connector {
   /**
    * Rejects if no connection is possible. An aborted attempt must leave nothing open.
    * @param onReached call this when TCP is connected and only the TLS handshake is left; never without TLS
+   * @param onLookup call this when the DNS lookup of the host's name starts, and when it ends
    */
-  connect(signal: AbortSignal, onReached: () => void): Promise<ByteConnection>;
+  connect(signal: AbortSignal, onReached: () => void, onLookup?: (isRunning: boolean) => void): Promise<ByteConnection>;
 }
 
 /**
@@ -45,9 +46,14 @@ export interface GrpcClientDeps {
 export interface GrpcClientOptions {
   /**
    * Time limit from the start of an attempt to the server's HTTP/2 SETTINGS, or with TLS until TCP is connected.
-   * Default 1,000.
+   * It starts after the DNS lookup of the host's name. Default 1,000.
    */
   readonly connectTimeoutMs?: number;
+  /**
+   * After this time of a DNS lookup, waiting calls fail with UNAVAILABLE, so that they can go to another endpoint. The
+   * attempt to connect goes on. Default 0: they wait for the lookup.
+   */
+  readonly lookupWaitMs?: number;
   /**
    * With TLS: the time limit from the TCP connection to the server's SETTINGS. It is longer, because otherwise a busy
    * server would keep redoing aborted handshakes. Default 5,000.
@@ -100,6 +106,7 @@ export interface CallOptions {
 export function completeClientOptions(options: GrpcClientOptions): CompleteClientOptions {
   const complete = {
     connectTimeoutMs: 1_000,
+    lookupWaitMs: 0,
     handshakeTimeoutMs: 5_000,
     messageBytesMax: 4 * 1024 * 1024,
     waitingCallsMax: 10_000,
@@ -111,6 +118,7 @@ export function completeClientOptions(options: GrpcClientOptions): CompleteClien
   };
   const numbers = [
     'connectTimeoutMs',
+    'lookupWaitMs',
     'handshakeTimeoutMs',
     'messageBytesMax',
     'waitingCallsMax',

@@ -2,6 +2,7 @@
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import type { Connector } from '../client/options.js';
+import { sharedLookup } from './lookup.js';
 import { SocketConnection } from './socket-connection.js';
 import { explainTlsError, TlsError } from './tls-error.js';
 
@@ -21,15 +22,16 @@ export function socketConnector({ host, port, tls }: SocketConnectorOptions): Co
   return {
     authority,
     scheme: tls === undefined ? 'http' : 'https',
-    connect: async (signal, onReached) => {
+    connect: async (signal, onReached, onLookup) => {
+      const lookup = sharedLookup(onLookup);
       if (tls === undefined) {
-        const socket = connectTcp({ host, port, noDelay: true });
+        const socket = connectTcp({ host, port, lookup, noDelay: true });
         return opened(socket, 'connect', signal, (error) => error ?? noAnswerOf(socket));
       }
       const options = typeof tls === 'function' ? await tls() : tls;
       const hasCertificate = options.cert !== undefined || options.pfx !== undefined;
       const explain = (error: Error): Error => explainTlsError(error, hasCertificate);
-      const socket = openTls({ host, port, ALPNProtocols: ['h2'], ...options }, explain);
+      const socket = openTls({ host, port, lookup, ALPNProtocols: ['h2'], ...options }, explain);
       socket.once('connect', onReached);
       return opened(socket, 'secureConnect', signal, (error) =>
         error === undefined ? (hasCertificate ? refusalOf(socket) : undefined) : explain(error),

@@ -16,9 +16,10 @@ export interface Network {
   listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener>;
   /**
    * Fails with a {@link NetworkError} if there is no connection within `timeoutMs`. That includes the TLS handshake,
-   * unless `handshakeMs` sets a separate limit for it.
+   * unless `handshakeMs` sets a separate limit for it. The time starts after the DNS lookup of a name.
+   * @param totalMs for a caller with a deadline: a limit for all steps together, including the lookup
    */
-  connect(address: Address, timeoutMs: number, handshakeMs?: number): Promise<Connection>;
+  connect(address: Address, timeoutMs: number, handshakeMs?: number, totalMs?: number): Promise<Connection>;
   /**
    * Opens a UDP socket; a TCP port and a UDP port can have the same number. `onDatagram` gets a view that is only valid
    * during the call. Fails with a {@link NetworkError}.

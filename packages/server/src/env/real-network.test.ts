@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
+import { callPeer } from '../transport/calls/call-peer.js';
 import { type Connection, type ConnectionHandler, NetworkError } from './network.js';
 import { createRealEnv } from './real-env.js';
 import { silentLog } from './silent-log.js';
@@ -116,4 +118,23 @@ test('timers keep their delay, deferred work runs at the end of the turn, random
     assert.ok(fraction >= 0 && fraction < 1);
   }
   assert.equal(env.random.bytes(16).length, 16);
+});
+
+test('the time to connect starts after the lookup, which attempts share; only a deadline ends the wait', async (t) => {
+  const lookups = holdLookups(t);
+  const listener = await env.network.listen(LOOPBACK, (connection) => connection.destroy());
+  t.after(() => listener.close());
+  const address = { ...listener.address, host: HELD_NAME };
+  const patient = env.network.connect(address, 500);
+  await assert.rejects(env.network.connect(address, 10, undefined, 600), { code: 'EAI_AGAIN', message: /from DNS/ });
+  for (const connectMs of [undefined, 10]) {
+    const call = callPeer(env, address, { name: 'any', body: new Uint8Array() }, 30, connectMs);
+    await assert.rejects(call, { code: 'UNREACHABLE', message: /DNS lookup/ });
+  }
+  assert.equal(lookups.running(), 1);
+  lookups.answer();
+  (await patient).destroy();
+  const unknown = env.network.connect(address, 500);
+  lookups.answer('ENOTFOUND');
+  await assert.rejects(unknown, { code: 'ENOTFOUND', message: /host not found/ });
 });

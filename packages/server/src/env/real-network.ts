@@ -12,7 +12,7 @@ export function createRealNetwork(turn: Turn): Network {
   const connectionOf = (socket: Socket) => new RealConnection(DirectSocket.takeOver(socket), turn);
   return {
     listen: (address, onConnection) => listenForSockets(address, (socket) => onConnection(connectionOf(socket))),
-    connect: (address, timeoutMs) => connectSocket(address, timeoutMs, connectionOf),
+    connect: (address, timeoutMs, _, totalMs) => connectSocket(address, timeoutMs, totalMs, connectionOf),
     bindDatagrams,
   };
 }

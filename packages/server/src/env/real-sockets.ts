@@ -5,7 +5,8 @@
 import { systemWords } from '@kvorum/protocol';
 import { createServer, Socket } from 'node:net';
 import { listenOn } from '@kvorum/grpc';
-import { clearTimeout, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
+import { sharedLookup } from '@kvorum/grpc/internal/node/lookup.js';
+import { clearTimeout, performance, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
 import { errorCode } from './disk-failure.js';
 import { type Address, type Listener, NetworkError } from './network.js';
 import { WRITE_MARK_BYTES } from './real-connection.js';
@@ -33,24 +34,32 @@ export async function listenForSockets(address: Address, onSocket: (socket: Sock
 
 /**
  * Passes the connected socket to `use` in the same turn, and resolves with its result; `use` must add an error handler.
- * Fails with a NetworkError.
+ * It also gets what is left of `timeoutMs`. See `Network.connect` for the limits. Fails with a NetworkError.
  */
 export function connectSocket<T>(
   address: Address,
   timeoutMs: number,
-  use: (socket: Socket) => T | Promise<T>,
+  totalMs: number | undefined,
+  use: (socket: Socket, leftMs: number) => T | Promise<T>,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const socket = new Socket(SOCKET_OPTIONS);
-    const timer = setTimeout(() => {
+    const endMs = performance.now() + (totalMs ?? Number.POSITIVE_INFINITY);
+    let untilMs = 0;
+    let timer: NodeJS.Timeout | undefined;
+    const giveUp = (why: string, code: string) => {
       socket.destroy();
-      reject(
-        new NetworkError(
-          `cannot connect to ${address.host}:${address.port}: no answer within ${timeoutMs} ms`,
-          'ETIMEDOUT',
-        ),
-      );
-    }, timeoutMs);
+      reject(new NetworkError(`cannot connect to ${address.host}:${address.port}: ${why}`, code));
+    };
+    const beginStep = (isLookup: boolean) => {
+      clearTimeout(timer);
+      if (socket.destroyed || (isLookup && totalMs === undefined)) return;
+      const ms = Math.round(Math.min(endMs - performance.now(), isLookup ? Number.POSITIVE_INFINITY : timeoutMs));
+      untilMs = performance.now() + ms;
+      const [what, code] = isLookup ? ['no answer from DNS', 'EAI_AGAIN'] : ['no answer', 'ETIMEDOUT'];
+      timer = setTimeout(() => giveUp(`${what} within ${ms} ms`, code), Math.max(0, ms));
+    };
+    beginStep(false);
     const refuse = (error: Error) => {
       clearTimeout(timer);
       reject(toNetworkError('cannot connect to', address, error));
@@ -58,11 +67,11 @@ export function connectSocket<T>(
     socket.on('error', refuse);
     socket.once('connect', () => {
       clearTimeout(timer);
-      const used = use(socket);
+      const used = use(socket, untilMs - performance.now());
       socket.off('error', refuse);
       resolve(used);
     });
-    socket.connect({ host: address.host, port: address.port });
+    socket.connect({ host: address.host, port: address.port, lookup: sharedLookup(beginStep) });
   });
 }
 

@@ -88,10 +88,15 @@ class RealPeerNetwork implements PeerNetwork {
     }
   }
 
-  connect(address: Address, timeoutMs: number, handshakeMs?: number): Promise<Connection> {
-    const untilMs = performance.now() + timeoutMs;
-    return connectSocket(address, timeoutMs, (socket) =>
-      this.#secure(socket, address, handshakeMs ?? untilMs - performance.now()),
+  connect(
+    address: Address,
+    timeoutMs: number,
+    handshakeMs?: number,
+    totalMs = Number.POSITIVE_INFINITY,
+  ): Promise<Connection> {
+    const endMs = performance.now() + totalMs;
+    return connectSocket(address, timeoutMs, totalMs, (socket, leftMs) =>
+      this.#secure(socket, address, Math.min(handshakeMs ?? leftMs, endMs - performance.now())),
     );
   }
 

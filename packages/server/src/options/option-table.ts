@@ -393,7 +393,7 @@ export const optionTable = {
     group: 'Timing',
     kind: integer(10, 60_000, 'ms'),
     default: 1000,
-    description: 'time limit for connecting to another node',
+    description: 'time limit for connecting to another node, after the DNS lookup of its name',
   }),
   drainTimeoutMs: option({
     group: 'Timing',

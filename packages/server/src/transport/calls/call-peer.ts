@@ -1,7 +1,7 @@
 /** Calls another process on its peer port: one request, one answer, on a separate connection. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Env } from '../../env/env.js';
-import type { Address, Connection } from '../../env/network.js';
+import { type Address, type Connection, NetworkError } from '../../env/network.js';
 import { encodeFrame, FrameType } from '../frame.js';
 import { FrameLink, type FrameLinkHandler, frameLinkLimits, noBytes } from '../frame-link.js';
 import { TRANSPORT_DEFAULTS } from '../transport-options.js';
@@ -46,11 +46,12 @@ export async function callPeer(
   const endMs = clock.nowMs() + timeoutMs;
   let connection: Connection;
   try {
-    connection = await (connectMs === undefined
-      ? network.connect(address, timeoutMs)
-      : network.connect(address, connectMs, timeoutMs - connectMs));
+    const handshakeMs = connectMs === undefined ? undefined : timeoutMs - connectMs;
+    connection = await network.connect(address, connectMs ?? timeoutMs, handshakeMs, timeoutMs);
   } catch (cause) {
-    throw new PeerCallError('UNREACHABLE', `cannot connect to ${target}`, true, cause);
+    const isOfDns = cause instanceof NetworkError && ['EAI_AGAIN', 'ENOTFOUND'].includes(cause.code);
+    const why = isOfDns ? `: the DNS lookup of its name failed, or was too slow` : '';
+    throw new PeerCallError('UNREACHABLE', `cannot connect to ${target}${why}`, true, cause);
   }
   return new Promise((resolve, reject) => {
     const link = new FrameLink(connection, frameLinkLimits(TRANSPORT_DEFAULTS), () => {});

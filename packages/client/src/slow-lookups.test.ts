@@ -1,0 +1,60 @@
+/** A name server that is slow, silent, or does not know the name. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
+import { startNode } from '@kvorum/server';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
+import { connect, createClient } from './connect.js';
+
+const IN_LOOKUP = /; timed out during the DNS lookup for held\.invalid:\d+; check the name servers$/;
+
+async function start(t: TestContext) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  await node.ready();
+  const address = node.clientAddress ?? assert.fail();
+  return { address, named: address.replace('127.0.0.1', HELD_NAME), lookups: holdLookups(t) };
+}
+
+test('all attempts share one lookup, their errors name it, and its late answer is used', async (t) => {
+  const { named, lookups } = await start(t);
+  const client = createClient(named, { dialTimeoutMs: 200, connectionsPerServer: 3 });
+  t.after(() => client.close());
+  await Promise.all([
+    assert.rejects(connect(named, { connectTimeoutMs: 100 }), { code: 'UNAVAILABLE', message: IN_LOOKUP }),
+    assert.rejects(connect(named, { connectTimeoutMs: 700, dialTimeoutMs: 50 }), { message: IN_LOOKUP }),
+    assert.rejects(client.get('k', { timeoutMs: 100 }), { code: 'TIMEOUT', message: IN_LOOKUP }),
+    assert.rejects(client.get('k', { timeoutMs: 700 }), { code: 'TIMEOUT', message: IN_LOOKUP }),
+    assert.rejects(client.set('k', 'v', { timeoutMs: 700 }), { mayHaveHappened: false, message: IN_LOOKUP }),
+  ]);
+  assert.equal(lookups.running(), 1);
+  // No call waits now, and a further lookup would never end.
+  lookups.answer();
+  await client.set('k', 'v');
+});
+
+test('a lookup that hangs does not keep a client from its other addresses', async (t) => {
+  const { address, named } = await start(t);
+  for (const target of [
+    [named, address],
+    [address, named],
+  ]) {
+    const client = await connect(target);
+    await client.set('k', 'v');
+    await client.close();
+  }
+});
+
+test('an error tells an unknown name from a refused connection', async (t) => {
+  const lookups = holdLookups(t);
+  const [port] = await freePorts(1);
+  for (const [code, message] of [
+    ['ENOTFOUND', /the DNS lookup of held\.invalid failed: getaddrinfo ENOTFOUND/],
+    [undefined, /connect ECONNREFUSED [\d.:]+\)?$/],
+  ] as const) {
+    const answering = setInterval(() => lookups.answer(code), 1);
+    t.after(() => clearInterval(answering));
+    await assert.rejects(connect(`${HELD_NAME}:${port}`, { connectTimeoutMs: 500 }), { message });
+    clearInterval(answering);
+  }
+});
