@@ -11,6 +11,8 @@ import { root } from './lib/root.mjs';
 const ALLOWED = [
   // Only in other keyspaces than `default`, which came with it. Later releases have promised this value.
   'ServerInfo.role can now be "none"',
+  // Only for a keyspace that was given this policy.
+  'Quota.whenFull can now be "evict-oldest"',
   // `node.kv.txn` has one result for each operation, so only a program that sends these gets them.
   ...['TxnResult.results', 'TxnResult.results.results'].flatMap((place) => [
     `${place} can now be { readonly kind: "claim"; readonly keys: readonly ClaimedKey[]; readonly areNeighbours: boolean; }`,

@@ -32,6 +32,8 @@ const { restoreBackup } = await load('server', 'index.js');
 
 /** From this feature level on, the cluster is restored once, so that its revisions have a gap. */
 const GAPS_LEVEL = 4;
+/** From this one on, it has a cache that evicts its oldest keys. */
+const CACHE_LEVEL = 6;
 /** The byte of a hello that tells a connection for Raft from one for a call. */
 const PURPOSE_AT = 17;
 const PEER_PURPOSE = 1;
@@ -75,9 +77,9 @@ function start(id, deps) {
   return startNode(optionsOf(id), { env, inspect, ...deps });
 }
 
-async function backupOf(node) {
+async function backupOf(node, options) {
   const chunks = [];
-  for await (const chunk of (await node.kv.backup()).chunks) chunks.push(Buffer.from(chunk));
+  for await (const chunk of (await node.kv.backup(options)).chunks) chunks.push(Buffer.from(chunk));
   return Buffer.concat(chunks);
 }
 
@@ -154,6 +156,12 @@ async function writeRights(part) {
   return rights.local().users.get(part);
 }
 
+/** Each key expires before the earlier ones, so the order of their writes is not that of their deadlines. */
+async function writeCache(node, keys) {
+  for (const key of keys)
+    await node.keyspace('pages').put(bytes(`${key}`), new Uint8Array(600), { ttlMs: (9 - key) * DAY_MS });
+}
+
 async function write(node, part) {
   const fromRevision = Math.max((await node.kv.count()).revision, COMPACT_REVISION) + 1;
   const session = await writeKeys(node, part);
@@ -182,15 +190,26 @@ const flushed = await write(first[0], 'flushed');
 await first[0].kv.compact(COMPACT_REVISION);
 const settings = await first[0].cluster.changeSettings?.({ history: '7d' });
 const source = shardOf(first[0]).featureLevel >= GAPS_LEVEL ? await backupOf(first[0]) : undefined;
+const hasCache = shardOf(first[0]).featureLevel >= CACHE_LEVEL;
 await Promise.all(first.map((node) => node.close()));
 if (source !== undefined) {
   for (const id of [1, 2, 3]) rmSync(optionsOf(id).dataDir, { recursive: true });
   await restoreBackup(() => Readable.from([source]), optionsOf(1));
-  await Promise.all((await startAll()).map((node) => node.close()));
+  const restored = await startAll();
+  if (hasCache) {
+    await restored[0].cluster.keyspaces.create('pages', { maxBytes: '4KiB', whenFull: 'evict-oldest' });
+    await writeCache(restored[0], [1, 2, 3]);
+  }
+  await Promise.all(restored.map((node) => node.close()));
 }
 
 const nodes = await startAll({ flushPolicy: NEVER_FLUSH });
 const [node] = nodes;
+if (hasCache) {
+  await node.cluster.keyspaces.alter('pages', { maxBytes: '2KiB' });
+  await writeCache(node, [4]);
+}
+const cacheBackup = hasCache ? (await backupOf(node, { keyspace: 'pages' })).toString('base64') : undefined;
 const logged = await write(node, 'logged');
 if (logged.recipes !== undefined) await node.kv.put(bytes('expires-soon'), bytes('x'), { ttlMs: 1_000 });
 const { count, revision } = await node.kv.count();
@@ -198,7 +217,7 @@ await Promise.all(nodes.map((each) => each.ready()));
 const shards = nodes.map(shardOf);
 for (const { appliedIndex, flushedIndex } of shards) assert.ok(appliedIndex > flushedIndex + 12, 'a tail in the log');
 const files = readDataFiles(work);
-const backup = await backupOf(node);
+const backup = await backupOf(node, hasCache ? { keyspace: 'default' } : undefined);
 assert.equal((await node.kv.count()).revision, revision, 'the backup has the same data as the directories');
 writeFixture(join('versions', name), {
   featureLevel: shards[0].featureLevel,
@@ -208,6 +227,7 @@ writeFixture(join('versions', name), {
   ...{ revision, compactRevision: COMPACT_REVISION, count, parts: [flushed, logged] },
   hello,
   backup: backup.toString('base64'),
+  cacheBackup,
   files,
 });
 await Promise.all(nodes.map((each) => each.close()));

@@ -48,3 +48,15 @@ test('a key is located, edited and watched, and a new node gets its share', { sk
   await overview.getByRole('heading', { name: '8 splits left' }).waitFor();
   assert.equal(await overview.locator('.ring .split').count(), 8);
 });
+
+test('the page of a cache shows its hits, misses and evictions as they change', { skip }, async (t) => {
+  const send = (method, path, body) => fetch(`http://127.0.0.1:${port}${path}`, { method, body });
+  await send('PUT', '/keyspaces/pages?maxBytes=2KiB&whenFull=evict-oldest');
+  const page = await open(t, { path: '#keyspaces?keyspace=pages' });
+  await page.getByText('When full, it evicts the keys with a ttl that were written longest ago.').waitFor();
+  await page.getByText('Hits: 0. Misses: 0. Evictions: 0.').waitFor();
+  for (const key of 'abcd') await send('PUT', `/ks/pages/kv/${key}?ttl=1h`, 'v'.repeat(600));
+  for (const key of 'abcd') await send('GET', `/ks/pages/kv/${key}`);
+  await page.getByText('Hits: 3 (75 % of reads). Misses: 1. Evictions: 1.').waitFor();
+  await send('DELETE', '/keyspaces/pages');
+});

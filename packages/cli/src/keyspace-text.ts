@@ -1,5 +1,6 @@
 /** Keyspaces and their shards as lines for people. They stay short with hundreds of shards or nodes. */
 import {
+  cacheText,
   counted,
   listed,
   movesText,
@@ -92,6 +93,7 @@ export function describeLines(keyspace: SeenKeyspace, showsAll: boolean): readon
   const notes = [
     ...splitSize(keyspace),
     ...quotaText(keyspace, showBytes),
+    ...cacheText(keyspace),
     ...(name === 'default' ? ['Every node holds it; the nodes above are its voters.'] : []),
     ...(isSharded && stopped.length > 0 ? [`There is no majority for ${slotsOf(stopped)}.`] : []),
     ...problems(shards),

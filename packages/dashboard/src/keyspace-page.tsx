@@ -1,5 +1,5 @@
 /** The page of one keyspace: its shards and their nodes, its moves, and where a key is. */
-import { movesText, quotaText } from '@kvorum/server/internal/cluster/health/words.js';
+import { cacheText, movesText, quotaText } from '@kvorum/server/internal/cluster/health/words.js';
 import type { KeyLocation, Rebalance } from '@kvorum/server/internal/membership/keyspace-service.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -61,6 +61,7 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
         </div>
         {keyspace.splitAtBytes && <p>A shard splits when it exceeds {bytes(keyspace.splitAtBytes)}.</p>}
         {keyspace.quota && <p>{quotaText(keyspace, bytes).join(' ')}</p>}
+        {keyspace.cache && <p>{cacheText(keyspace).join(' ')}</p>}
       </section>
       {keyspace.shards.length > 0 && <Placement keyspace={keyspace} nodes={nodes} />}
       {runner && action && (

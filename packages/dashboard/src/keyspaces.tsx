@@ -35,6 +35,8 @@ export function Keyspaces({ keyspaces }: Props): JSX.Element {
       {keyspaces.length === 1 && (
         <p class="quiet">
           To spread keys over the nodes: <code>kvorum keyspace create NAME --shards 16</code>
+          <br />
+          For a cache: <code>kvorum keyspace create NAME --max-bytes 1GiB --when-full evict-oldest</code>
         </p>
       )}
     </section>

@@ -57,6 +57,7 @@ export const keyspaceInfo = z.object({
   isSharded: z.boolean(),
   wantedReplicas: z.number(),
   quota: z.object({ maxBytes: z.number(), whenFull: z.string() }).optional(),
+  cache: z.object({ hits: z.number(), misses: z.number(), evictions: z.number() }).optional(),
   splitAtBytes: z.number().optional(),
   movesLeft: z.number(),
   ...dataSize,

@@ -61,6 +61,7 @@ test('a keyspace gets a quota, becomes a cache, and loses its quota', async (t) 
     ['POST', `/keyspaces/q?maxBytes=${2 ** 50 + 1}`, 400],
     ['POST', '/keyspaces/q?whenFull=drop', 400],
     ['POST', '/keyspaces/q?maxBytes=none&whenFull=evict', 400],
+    ['POST', '/keyspaces/q?maxBytes=none&whenFull=evict-oldest', 400],
     ['POST', '/keyspaces/default?maxBytes=1GiB', 400],
     ['POST', '/keyspaces/q?maxBytes=1024TiB', 200],
   ] as const) {
@@ -70,11 +71,44 @@ test('a keyspace gets a quota, becomes a cache, and loses its quota', async (t) 
   assert.equal(await kvorum('keyspace alter q --max-bytes none'), 'keyspace q is set to 1 replica\nIt has no quota.');
 });
 
+test('a cache keeps its newest keys, also after a restore, and counts hits, misses and evictions', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  const created = await kvorum('keyspace create c --replicas 1 --max-bytes 2KiB --when-full evict-oldest');
+  assert.match(created, /When full, it evicts the keys with a ttl that were written longest ago\.$/);
+  const put = (key: string, ttl: string) => kvorum(`put ${key} ${VALUE} --ttl ${ttl} --keyspace c`);
+  for (const [at, key] of ['d', 'c', 'b', 'a'].entries()) await put(key, `${9 - at}h`);
+  for (const key of ['a', 'b', 'd']) await kvorum(`get ${key} --keyspace c`);
+  await fetch(`http://${address}/ks/c/kv/c`);
+  await kvorum('get a');
+  assert.match(await kvorum('keyspace describe c'), /\nHits: 3 \(75 % of reads\)\. Misses: 1\. Evictions: 1\. .*$/);
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
+  const counted = [
+    ...metrics.matchAll(/^kvorum_shard_(cache_\w+|evicted_keys)_total{.*keyspace="(\w+)".*} ([1-9].*)$/gm),
+  ];
+  assert.deepEqual(
+    counted.map((found) => found.slice(1).join(' ')),
+    ['cache_hits c 3', 'cache_misses c 1', 'evicted_keys c 1'],
+  );
+
+  for (const [agent, whenFull] of Object.entries({ 'curl/8': 'evict-oldest', kvorum: 'evict' })) {
+    const response = await fetch(`http://${address}/keyspaces/c`, { headers: { 'user-agent': agent } });
+    assert.match(await response.text(), new RegExp(`"whenFull":"${whenFull}"`), 'the command of 0.2.0 sees a cache');
+  }
+
+  const file = join(await temporaryDirectory(), 'backup');
+  await kvorum(`backup ${file}`);
+  assert.equal((await readFile(file)).readUInt32LE(24), 4, 'the format');
+  await kvorum('keyspace drop c --yes');
+  assert.match(await kvorum(`keyspace restore ${file} c`), /^ok, restored c/);
+  await put('e', '1h');
+  assert.equal(await kvorum('ls --keyspace c --keys-only'), 'a\nb\ne');
+});
+
 test('queues and rate limits refuse a cache, but not a quota', async (t) => {
   const { address, kvorum } = await withNode(t);
   const client = await connect(address);
   t.after(() => client.close());
-  for (const line of ['plain --when-full evict', 'sharded --shards 2 --when-full evict', 'limited'])
+  for (const line of ['plain --when-full evict', 'sharded --shards 2 --when-full evict-oldest', 'limited'])
     await kvorum(`keyspace create ${line} --max-bytes 1MiB`);
   const limit = { limit: 1, per: '1m' } as const;
   for (const kv of [client.keyspace('plain'), client.keyspace('sharded').prefix('{a}'), client.keyspace('sharded')]) {
@@ -122,6 +156,7 @@ test('health warns of a nearly full quota, also in one shard, but not of a full 
   for (const [name, flags, length, expected] of [
     ['a', '1KiB', 850, undefined],
     ['b', '1KiB --when-full evict', 900, undefined],
+    ['oldest', '1KiB --when-full evict-oldest', 900, undefined],
     ['c', '1KiB', 900, warning('keyspace c', 'c')],
     ['d', '2KiB --shards 2', 900, warning('a shard of keyspaces c and d', 'NAME')],
   ] as const) {
@@ -141,9 +176,11 @@ test('a backup has format 3 only with a quota, and a restore brings that back', 
   const restore = async (file: string): Promise<void> => {
     assert.match(await kvorum(`keyspace restore ${file} cache`), /^ok, restored cache/);
     assert.match(await kvorum(`put large ${VALUE.repeat(2)} --keyspace cache`), /has no room/);
-    assert.deepEqual((await kvorum('keyspace describe cache')).split('\n').slice(-2), [
+    assert.deepEqual((await kvorum('keyspace describe cache')).split('\n').slice(-4), [
       'It uses 60 bytes of 2.0 KiB (2 %). When full, it evicts the keys whose ttl ends soonest.',
       'Each shard may have 1.0 KiB; the fullest uses 5 % of that.',
+      'Hits: 0. Misses: 0. Evictions: 0. Each replica counts from its start.',
+      'To keep new keys with a short ttl, too: kvorum keyspace alter cache --when-full evict-oldest',
     ]);
   };
   await restore(FIXTURE);

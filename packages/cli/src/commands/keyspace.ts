@@ -1,7 +1,7 @@
 /** `kvorum keyspace`: creates, shows, changes and drops keyspaces. */
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { splitAtKind } from '@kvorum/server/internal/placement/keyspace-changes.js';
-import { maxBytesKind } from '@kvorum/server/internal/placement/quotas.js';
+import { maxBytesKind, WHEN_FULL } from '@kvorum/server/internal/placement/quotas.js';
 import { REPLICAS_MAX, SHARDS_MAX } from '@kvorum/server/internal/registry/placement.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
@@ -67,7 +67,7 @@ function createCommand(terminal: Terminal): Command {
   return addClientFlags(addQuotaFlags(command), WAIT)
     .addHelpText(
       'after',
-      '\nExamples:\n  kvorum keyspace create orders\n  kvorum keyspace create sessions --shards 16\n  kvorum keyspace create cache --max-bytes 2GiB --when-full evict --if-missing',
+      '\nExamples:\n  kvorum keyspace create orders\n  kvorum keyspace create sessions --shards 16\n  kvorum keyspace create cache --max-bytes 2GiB --when-full evict-oldest --if-missing',
     )
     .action(async (name: string, flags: SettingFlags & { ifMissing?: true }) => {
       const { shards, ifMissing, timeout } = flags;
@@ -176,10 +176,11 @@ function splitAtOption(more: string): Option {
 
 function addQuotaFlags(command: Command): Command {
   const maxBytes = 'a quota on its live keys and values, such as 2GiB, or "none"; each shard gets a part, by its slots';
-  const whenFull = 'at the quota, refuse writes (as a new keyspace does), or evict the keys whose ttl ends soonest';
+  const whenFull =
+    'at the quota: refuse writes, as a new keyspace does; evict-oldest (best for a cache) deletes the keys with a ttl that were written longest ago, and evict those whose ttl ends soonest';
   return command
     .addOption(numberOption('--max-bytes <size>', maxBytes, maxBytesKind))
-    .addOption(new Option('--when-full <action>', whenFull).choices(['refuse', 'evict']));
+    .addOption(new Option('--when-full <action>', whenFull).choices(WHEN_FULL));
 }
 
 function settingsOf({ replicas, shards, splitAt, maxBytes, whenFull }: SettingFlags) {

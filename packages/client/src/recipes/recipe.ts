@@ -50,7 +50,7 @@ export function needsNewKeys(error: unknown, { history }: Pick<RecipeDeps, 'hist
 /** For recipes that rely on a key staying until its time to live ends. Call `isSharded` first. */
 export function refuseCache({ isCache, keyspace }: Pick<RecipeDeps, 'isCache' | 'keyspace'>, recipes: string): void {
   if (!isCache()) return;
-  const message = `the keyspace ${keyspace} is a cache, which may evict the keys that ${recipes} need; use a keyspace without --when-full evict`;
+  const message = `the keyspace ${keyspace} is a cache, which may evict the keys that ${recipes} need; use a keyspace that does not evict keys`;
   throw invalidArgument('keyspace', message);
 }
 

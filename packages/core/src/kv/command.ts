@@ -24,7 +24,7 @@
  * - advanceKeyTime: how far key time is ahead of shard time, in ms u64
  * - seal: empty
  * - split: lower child u64, upper child u64, the ConfState that the shard must have
- * - setQuota: u64: twice the bytes, plus 1 to evict; 0 for no quota
+ * - setQuota: u64: twice the bytes, plus 1 to evict; 0 for no quota. Its flag says in which order
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
  * - expire: [session stamp] [ttl ms u64] key length u32, key
  * - transaction: [session stamp], then as in `transaction-codec.ts`
@@ -40,7 +40,7 @@
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
 import { copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
-import type { Children, Quota } from './meta.js';
+import { type Children, isCache, type Quota } from './meta.js';
 import type { KeyRange } from './read-types.js';
 
 export const COMMAND_PUT = 1;
@@ -104,6 +104,8 @@ export const FLAG_EXPIRED = 128;
 export const FLAG_LEVEL_4 = 1;
 /** A transaction has a claim. This is the bit of FLAG_IF_ABSENT. */
 export const FLAG_CLAIM = 4;
+/** The cache of a setQuota evicts its oldest keys. This is the bit of FLAG_LEASE. */
+export const FLAG_OLDEST = 1;
 
 export const SESSION_STAMP_BYTES = 24;
 
@@ -348,12 +350,10 @@ export function encodeSplit([lower, upper]: Children, confState: Uint8Array): Ui
   return command;
 }
 
-/** Encodes the shard's new quota. Only its leader proposes it, and only if all nodes support quotas. */
+/** Encodes the shard's new quota. Only its leader proposes it, and only if all nodes have `levelOfQuota`. */
 export function encodeSetQuota(quota: Quota | undefined): Uint8Array {
-  return encodeNumber(
-    COMMAND_SET_QUOTA,
-    quota === undefined ? 0 : 2 * quota.maxBytes + Number(quota.whenFull === 'evict'),
-  );
+  const number = 2 * (quota?.maxBytes ?? 0) + Number(isCache(quota));
+  return encodeNumber(COMMAND_SET_QUOTA, number, quota?.whenFull === 'evict-oldest' ? FLAG_OLDEST : 0);
 }
 
 /** Encodes an increment of the counter `key`, which starts at 0. */
@@ -457,8 +457,8 @@ function startKeyCommand(
   return command;
 }
 
-function encodeNumber(type: CommandType, value: number): Uint8Array {
-  const command = startCommand(type, 0, 8);
+function encodeNumber(type: CommandType, value: number, flags = 0): Uint8Array {
+  const command = startCommand(type, flags, 8);
   writeU64(command, COMMAND_HEAD_BYTES, value);
   return command;
 }

@@ -3,7 +3,8 @@
  * the store, {main, sub}: the record of a key that expires, or the row of a lease (then main is 0).
  *
  * A deadline is identified by its slot, a number from 1 on, which does not change when the deadline does. Everything is
- * in typed arrays: 28 bytes per deadline, and no objects for the garbage collector.
+ * in typed arrays: 28 bytes per deadline, and no objects for the garbage collector. A cache that evicts its oldest keys
+ * has a second heap of the same slots, by revision, which takes 8 bytes more.
  */
 import type { Revision } from './revision.js';
 
@@ -11,11 +12,9 @@ const FIRST_CAPACITY = 1 << 10;
 
 /** Deadlines in ms, all by the same clock. */
 export class Deadlines {
-  #count = 0;
-  /** Slots in heap order. */
-  #heap = new Uint32Array(FIRST_CAPACITY);
-  /** By slot: its position in the heap. For a free slot: the next free one. */
-  #positions = new Uint32Array(FIRST_CAPACITY);
+  readonly #byTime = new SlotHeap(FIRST_CAPACITY, (slot, other) => this.#endsBefore(slot, other));
+  #byRevision: SlotHeap | undefined = undefined;
+  /** By slot: its deadline. For a free slot: the next free one. */
   #times = new Float64Array(FIRST_CAPACITY);
   #mains = new Float64Array(FIRST_CAPACITY);
   #subs = new Uint32Array(FIRST_CAPACITY);
@@ -25,34 +24,38 @@ export class Deadlines {
   #areTiesOrdered = false;
 
   get size(): number {
-    return this.#count;
+    return this.#byTime.size;
   }
 
   /** The earliest deadline; Infinity without one. */
   get firstMs(): number {
-    return this.#count === 0 ? Number.POSITIVE_INFINITY : this.#timeAt(0);
+    return this.size === 0 ? Number.POSITIVE_INFINITY : this.timeOf(this.#byTime.slotAt(0));
   }
 
-  /** The row with the earliest deadline, which must exist. The same on all replicas only after {@link orderTies}. */
+  get isOrderedByRevision(): boolean {
+    return this.#byRevision !== undefined;
+  }
+
+  /**
+   * The oldest row while they are ordered by revision, and otherwise the one with the earliest deadline, which is the
+   * same on all replicas only after {@link orderTies}. It must exist.
+   */
   get first(): Revision {
-    const slot = this.#heap[0] ?? 0;
-    return { main: this.#mains[slot] ?? 0, sub: this.#subs[slot] ?? 0 };
+    return this.#rowOf((this.#byRevision ?? this.#byTime).slotAt(0));
   }
 
   /** From now on, of equal deadlines that of the older row comes first, in whatever order they were added. */
   orderTies(): void {
     if (this.#areTiesOrdered) return;
     this.#areTiesOrdered = true;
-    const count = this.#count;
-    for (let at = 0; at < count; at += 1) {
-      this.#count = at + 1;
-      this.#settle(this.#heap[at] ?? 0);
-    }
+    this.#byTime.fillFrom(this.#byTime);
   }
 
-  /** Memory in use, in bytes. */
-  get bytesReserved(): number {
-    return this.#heap.length * 28;
+  /** Builds or drops the second heap. No two rows have the same revision, so its order is the same on all replicas. */
+  orderByRevision(isOn: boolean): void {
+    if (isOn === this.isOrderedByRevision) return;
+    this.#byRevision = isOn ? new SlotHeap(this.#times.length, (slot, other) => this.#isOlder(slot, other)) : undefined;
+    this.#byRevision?.fillFrom(this.#byTime);
   }
 
   timeOf(slot: number): number {
@@ -72,7 +75,8 @@ export class Deadlines {
     this.#times[to] = timeMs;
     this.#mains[to] = main;
     this.#subs[to] = sub;
-    this.#settle(to);
+    this.#byTime.settle(to);
+    this.#byRevision?.settle(to);
     return to;
   }
 
@@ -83,81 +87,131 @@ export class Deadlines {
     const rows: Revision[] = [];
     const open = [0];
     for (let at = open.pop(); at !== undefined && rows.length < rowsMax; at = open.pop()) {
-      if (at >= this.#count || this.#timeAt(at) > nowMs) continue;
-      const slot = this.#heap[at] ?? 0;
-      rows.push({ main: this.#mains[slot] ?? 0, sub: this.#subs[slot] ?? 0 });
+      if (at >= this.size) continue;
+      const slot = this.#byTime.slotAt(at);
+      if (this.timeOf(slot) > nowMs) continue;
+      rows.push(this.#rowOf(slot));
       open.push(2 * at + 2, 2 * at + 1);
     }
     return rows;
   }
 
-  #timeAt(position: number): number {
-    return this.#times[this.#heap[position] ?? 0] ?? 0;
+  #rowOf(slot: number): Revision {
+    return { main: this.#mains[slot] ?? 0, sub: this.#subs[slot] ?? 0 };
   }
 
-  /** Adds a slot at the end of the heap. */
+  /** Adds a slot at the end of the heaps. */
   #add(): number {
     let slot = this.#freeSlot;
     if (slot === 0) {
       this.#lastSlot += 1;
       slot = this.#lastSlot;
-      if (slot === this.#heap.length) this.#grow();
-    } else this.#freeSlot = this.#positions[slot] ?? 0;
-    this.#place(slot, this.#count);
-    this.#count += 1;
+      if (slot === this.#times.length) this.#grow();
+    } else this.#freeSlot = this.timeOf(slot);
+    this.#byTime.append(slot);
+    this.#byRevision?.append(slot);
     return slot;
   }
 
   #remove(slot: number): void {
-    const position = this.#positions[slot] ?? 0;
-    this.#count -= 1;
-    const last = this.#heap[this.#count] ?? 0;
-    this.#positions[slot] = this.#freeSlot;
+    this.#byTime.remove(slot);
+    this.#byRevision?.remove(slot);
+    this.#times[slot] = this.#freeSlot;
     this.#freeSlot = slot;
-    if (last === slot) return;
-    this.#place(last, position);
-    this.#settle(last);
   }
 
-  /** Restores the heap order after a slot's deadline has changed. */
-  #settle(slot: number): void {
-    const heap = this.#heap;
+  #endsBefore(slot: number, other: number): boolean {
+    const byTime = this.timeOf(slot) - this.timeOf(other);
+    return byTime !== 0 || !this.#areTiesOrdered ? byTime < 0 : this.#isOlder(slot, other);
+  }
+
+  #isOlder(slot: number, other: number): boolean {
+    const byMain = (this.#mains[slot] ?? 0) - (this.#mains[other] ?? 0);
+    return (byMain || (this.#subs[slot] ?? 0) - (this.#subs[other] ?? 0)) < 0;
+  }
+
+  /** Grows by half, not by doubling: with a million deadlines the arrays are large. */
+  #grow(): void {
+    const capacity = Math.ceil(this.#times.length * 1.5);
+    this.#byTime.growTo(capacity);
+    this.#byRevision?.growTo(capacity);
+    this.#times = grown(this.#times, new Float64Array(capacity));
+    this.#mains = grown(this.#mains, new Float64Array(capacity));
+    this.#subs = grown(this.#subs, new Uint32Array(capacity));
+  }
+}
+
+/** A binary heap that can also move or remove a slot in its middle. */
+class SlotHeap {
+  size = 0;
+  /** Slots in heap order. */
+  #slots: Uint32Array;
+  /** By slot: its position in the heap. */
+  #positions: Uint32Array;
+  readonly #isBefore: (slot: number, other: number) => boolean;
+
+  constructor(capacity: number, isBefore: (slot: number, other: number) => boolean) {
+    this.#slots = new Uint32Array(capacity);
+    this.#positions = new Uint32Array(capacity);
+    this.#isBefore = isBefore;
+  }
+
+  slotAt(position: number): number {
+    return this.#slots[position] ?? 0;
+  }
+
+  /** Call {@link settle} next. */
+  append(slot: number): void {
+    this.#place(slot, this.size);
+    this.size += 1;
+  }
+
+  remove(slot: number): void {
+    this.size -= 1;
+    const last = this.slotAt(this.size);
+    if (last === slot) return;
+    this.#place(last, this.#positions[slot] ?? 0);
+    this.settle(last);
+  }
+
+  /** Takes the slots of `source` in place of its own. That may be this heap, after its order has changed. */
+  fillFrom(source: SlotHeap): void {
+    const { size } = source;
+    this.size = 0;
+    for (let at = 0; at < size; at += 1) {
+      const slot = source.slotAt(at);
+      this.append(slot);
+      this.settle(slot);
+    }
+  }
+
+  /** Restores the heap order after a slot has changed. */
+  settle(slot: number): void {
+    const slots = this.#slots;
     let at = this.#positions[slot] ?? 0;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
-      if (!this.#isBefore(slot, heap[parent] ?? 0)) break;
-      this.#place(heap[parent] ?? 0, at);
+      if (!this.#isBefore(slot, slots[parent] ?? 0)) break;
+      this.#place(slots[parent] ?? 0, at);
       at = parent;
     }
-    for (let child = 2 * at + 1; child < this.#count; child = 2 * at + 1) {
-      if (child + 1 < this.#count && this.#isBefore(heap[child + 1] ?? 0, heap[child] ?? 0)) child += 1;
-      if (!this.#isBefore(heap[child] ?? 0, slot)) break;
-      this.#place(heap[child] ?? 0, at);
+    for (let child = 2 * at + 1; child < this.size; child = 2 * at + 1) {
+      if (child + 1 < this.size && this.#isBefore(slots[child + 1] ?? 0, slots[child] ?? 0)) child += 1;
+      if (!this.#isBefore(slots[child] ?? 0, slot)) break;
+      this.#place(slots[child] ?? 0, at);
       at = child;
     }
     this.#place(slot, at);
   }
 
-  #isBefore(slot: number, other: number): boolean {
-    const byTime = this.timeOf(slot) - this.timeOf(other);
-    if (byTime !== 0 || !this.#areTiesOrdered) return byTime < 0;
-    const byMain = (this.#mains[slot] ?? 0) - (this.#mains[other] ?? 0);
-    return (byMain || (this.#subs[slot] ?? 0) - (this.#subs[other] ?? 0)) < 0;
+  growTo(capacity: number): void {
+    this.#slots = grown(this.#slots, new Uint32Array(capacity));
+    this.#positions = grown(this.#positions, new Uint32Array(capacity));
   }
 
   #place(slot: number, position: number): void {
-    this.#heap[position] = slot;
+    this.#slots[position] = slot;
     this.#positions[slot] = position;
-  }
-
-  /** Grows by half, not by doubling: with a million deadlines the arrays are large. */
-  #grow(): void {
-    const capacity = Math.ceil(this.#heap.length * 1.5);
-    this.#heap = grown(this.#heap, new Uint32Array(capacity));
-    this.#positions = grown(this.#positions, new Uint32Array(capacity));
-    this.#times = grown(this.#times, new Float64Array(capacity));
-    this.#mains = grown(this.#mains, new Float64Array(capacity));
-    this.#subs = grown(this.#subs, new Uint32Array(capacity));
   }
 }
 

@@ -10,7 +10,7 @@
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
  * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
- * | 6 | a larger reserve for the workers of queues at a quota |
+ * | 6 | a larger reserve for the workers of queues at a quota; caches that evict their oldest keys |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -67,6 +67,9 @@ export const SPLITS_LEVEL = 5;
 
 /** The first level at which the workers of queues may use a quota twice. */
 export const WORKERS_RESERVE_LEVEL = 6;
+
+/** The first level at which a cache can evict its oldest keys. Keyspaces do so only when the system shard has it. */
+export const EVICT_OLDEST_LEVEL = 6;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -17,6 +17,7 @@ interface KeyWithLease {
 
 /** With the unused part of arrays that have just grown. */
 const DEADLINE_BYTES = 42;
+const REVISION_HEAP_BYTES = 12;
 export const LEASE_BYTES = 72 + DEADLINE_BYTES;
 
 /** The lifetimes of one shard. Changed by applied entries, and filled when a state is rebuilt. */
@@ -33,7 +34,8 @@ export class Lifetimes {
   }
 
   get bytesNeeded(): number {
-    return this.deadlines.size * DEADLINE_BYTES + this.leases.size * LEASE_BYTES + this.leaseKeys.bytesNeeded;
+    const perKey = DEADLINE_BYTES + (this.deadlines.isOrderedByRevision ? REVISION_HEAP_BYTES : 0);
+    return this.deadlines.size * perKey + this.leases.size * LEASE_BYTES + this.leaseKeys.bytesNeeded;
   }
 
   /**

@@ -6,7 +6,7 @@
  * | offset | field (little-endian) |
  * |---|---|
  * | 0 | format u8: 1 at feature level 1, 2 at levels 2 and 3, else 3. Older programs refuse newer formats |
- * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1; from level 5 on also 2: by a split); 3: quota u8 (0; from level 5 on also 1 refuse, 2 evict) |
+ * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1; from level 5 on also 2: by a split); 3: quota u8 (0; from level 5 on also 1 refuse, 2 evict; from level 6 on also 3 evict-oldest) |
  * | 4 | ConfState length u32 |
  * | 8 | applied index u64, 16: applied term u64 |
  * | 24 | currentRevision u64, 32: compactRevision u64 |
@@ -20,7 +20,13 @@
  */
 import { byteAt, cloneBytes, EMPTY_BYTES, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { DecodeError } from './errors.js';
-import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL, QUOTAS_LEVEL, SPLITS_LEVEL } from './feature-level.js';
+import {
+  EVICT_OLDEST_LEVEL,
+  FEATURE_LEVEL_MIN,
+  HISTORY_ID_LEVEL,
+  QUOTAS_LEVEL,
+  SPLITS_LEVEL,
+} from './feature-level.js';
 
 const META_FIXED_BYTES = 80;
 /** Where the gaps begin in format 3. All fields from offset 80 to the ConfState are u64. */
@@ -42,14 +48,24 @@ export interface RevisionGap {
 }
 
 /** Stored by position, so never change the order. */
-export const WHEN_FULL = ['refuse', 'evict'] as const;
+export const WHEN_FULL = ['refuse', 'evict', 'evict-oldest'] as const;
 
 export const QUOTA_BYTES_MAX = 2 ** 50;
 
-/** A limit on the size of live keys (`quota.ts`). With `evict`, the keys are a cache. */
+/** A limit on the size of live keys (`quota.ts`). With `evict` or `evict-oldest`, the keys are a cache. */
 export interface Quota {
   readonly maxBytes: number;
   readonly whenFull: (typeof WHEN_FULL)[number];
+}
+
+/** Whether it evicts keys when it is full, in whatever order. */
+export function isCache(quota: Quota | undefined): quota is Quota & { readonly whenFull: `evict${string}` } {
+  return quota !== undefined && quota.whenFull !== 'refuse';
+}
+
+/** The feature level that a quota needs. */
+export function levelOfQuota(quota: { readonly whenFull?: Quota['whenFull'] | undefined } | undefined): number {
+  return quota?.whenFull === 'evict-oldest' ? EVICT_OLDEST_LEVEL : QUOTAS_LEVEL;
 }
 
 /** The shards that get the lower and the upper half of the slots in a split. */
@@ -124,7 +140,7 @@ export function keyTimeOf({ shardTimeMs, keyTimeAheadMs }: Pick<ShardMeta, 'shar
 
 export function encodeMeta(meta: ShardMeta): Uint8Array {
   const format = formatOf(meta.featureLevel);
-  const quota = meta.featureLevel >= QUOTAS_LEVEL ? meta.quota : undefined;
+  const quota = meta.featureLevel >= levelOfQuota(meta.quota) ? meta.quota : undefined;
   const quotaAt = format === 3 ? GAPS_AT + meta.gaps.length * GAP_BYTES : META_FIXED_BYTES;
   const children = meta.isSealed && meta.featureLevel >= SPLITS_LEVEL ? meta.children : undefined;
   const childrenAt = quotaAt + (quota === undefined ? 0 : 8);
@@ -177,7 +193,8 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
   check(format === 1 ? byteAt(bytes, 1) === 0 : formatOf(featureLevel) === format, 'bad feature level');
   const isSplit = featureLevel >= SPLITS_LEVEL && byteAt(bytes, 2) === 2;
   const isSealed = isSplit || (format === 3 && byteAt(bytes, 2) === 1);
-  const whenFull = featureLevel >= QUOTAS_LEVEL ? WHEN_FULL[byteAt(bytes, 3) - 1] : undefined;
+  const named = WHEN_FULL[byteAt(bytes, 3) - 1];
+  const whenFull = featureLevel >= levelOfQuota({ whenFull: named }) ? named : undefined;
   check(
     (isSealed || byteAt(bytes, 2) === 0) && (whenFull !== undefined || byteAt(bytes, 3) === 0),
     'reserved bytes are not zero',

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import * as command from './command.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
-import { decodeMeta, encodeMeta, INITIAL_META, type Quota, WHEN_FULL } from './meta.js';
+import { decodeMeta, encodeMeta, INITIAL_META, isCache, type Quota, WHEN_FULL } from './meta.js';
 import { ENTRY_EVICTIONS_MAX } from './quota.js';
 import type { StateMachine } from './state-machine.js';
 import { MemoryStore } from './testing/memory-store.js';
@@ -66,7 +66,7 @@ class Model {
         });
     }
     const old = [...this.keys.values()];
-    const stays = ({ lifetime }: Stored): boolean => this.quota?.whenFull !== 'evict' || typeof lifetime !== 'number';
+    const stays = ({ lifetime }: Stored): boolean => !isCache(this.quota) || typeof lifetime !== 'number';
     const needed = sizeOf(
       [...next.values()].filter((one) => stays(one) || (step.kind !== 'expire' && !old.includes(one))),
     );
@@ -80,10 +80,10 @@ class Model {
   }
 
   evict(): void {
-    if (this.quota?.whenFull !== 'evict') return;
+    if (!isCache(this.quota)) return;
     const expiring = [...this.keys].filter(([, { lifetime }]) => typeof lifetime === 'number');
-    for (const [key] of expiring.sort(([, a], [, b]) => Number(a.lifetime) - Number(b.lifetime)))
-      if (sizeOf(this.keys.values()) > this.quota.maxBytes) this.keys.delete(key);
+    if (this.quota.whenFull === 'evict') expiring.sort(([, a], [, b]) => Number(a.lifetime) - Number(b.lifetime));
+    for (const [key] of expiring) if (sizeOf(this.keys.values()) > this.quota.maxBytes) this.keys.delete(key);
   }
 }
 
@@ -161,9 +161,9 @@ test('a replica that runs and one that restarts refuse and evict exactly as the 
       store.commit(restarted.takeFlushBatch());
       restarted = store.open({ sliceKeysMax: 1 });
     }
-    seen.evicted += running.evictedKeys;
+    seen.evicted += running.cacheCounts.evictions;
   });
-  fc.assert(property, { seed: 1, numRuns: 220 });
+  fc.assert(property, { seed: 1, numRuns: 330 });
   assert.ok(seen.refused > 300 && seen.evicted > 300, JSON.stringify(seen));
 });
 
@@ -239,4 +239,41 @@ test('a quota needs a leader and level 5, and keeps its place in the meta row', 
     encodeMeta({ ...meta, featureLevel: 4 }),
     encodeMeta({ ...meta, featureLevel: 4, quota: undefined }),
   );
+});
+
+test('evict-oldest needs level 6, which it raises the shard to', () => {
+  const quota = { maxBytes: 2 ** 50, whenFull: 'evict-oldest' } as const;
+  const old = new MemoryStore().open({ featureLevelMax: 5 });
+  assert.throws(() => apply(old, command.encodeSetQuota(quota)), { code: 'FEATURE_LEVEL' });
+  const machine = new MemoryStore().open();
+  apply(machine, command.encodeSetQuota({ ...quota, whenFull: 'evict' }));
+  assert.equal(machine.featureLevel, 5);
+  apply(machine, command.encodeSetQuota(quota));
+  const row = Buffer.from(encodeMeta(machine.meta));
+  assert.deepEqual([row.toString('hex', 0, 4), decodeMeta(row).quota], ['03060003', quota]);
+  assert.throws(() => decodeMeta(row.fill(5, 1, 2)), { code: 'BAD_META' });
+});
+
+test('thousands of keys go in the order of their writes, whenever the policy was set, and count their memory', () => {
+  const count = 5_000;
+  const keyOf = (at: number): Uint8Array => bytes(`${count + ((at * 7) % count)}`);
+  const limit = (maxBytes: number) => command.encodeSetQuota({ maxBytes, whenFull: 'evict-oldest' });
+  for (const setAt of [0, count / 2, count - 1]) {
+    const store = new MemoryStore();
+    const machine = store.open();
+    for (let at = 0; at < count; at += 1) {
+      if (at === setAt) apply(machine, limit(2 ** 30));
+      apply(machine, command.encodePut(keyOf(at), bytes('1'), { ttlMs: 1 + ((at * 31) % 97) }));
+    }
+    store.commit(machine.takeFlushBatch());
+    for (const one of [machine, store.open()]) {
+      apply(one, limit(Math.floor(0.7 * one.sizes.liveBytes)));
+      const { keyCount, memoryBytes } = one;
+      const firstKept = count - keyCount;
+      assert.ok(firstKept > 1_000);
+      for (let at = 0; at < count; at += 1) assert.equal(one.get(keyOf(at)) !== undefined, at >= firstKept, `${at}`);
+      apply(one, command.encodeSetQuota(undefined));
+      assert.equal(memoryBytes - one.memoryBytes, 12 * keyCount);
+    }
+  }
 });

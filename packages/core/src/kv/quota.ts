@@ -3,14 +3,15 @@
  * applied, and only by sizes in the key index, so all replicas refuse the same writes and evict the same keys.
  *
  * A *cache* accepts a write if it fits beside the keys without a time to live. At the end of the entry, it deletes the
- * keys that would expire first, until the rest fits.
+ * keys with one that were written longest ago (`evict-oldest`), or that would expire first (`evict`), until the rest
+ * fits.
  */
 import { assert } from '../base/assert.js';
 import { cloneBytes } from '../base/bytes.js';
 import type { KeyState } from './key-index.js';
 import { KeyValueSource, keyValueBytes } from './key-value.js';
 import type { KeyBudget, KeyWriter } from './key-writer.js';
-import type { Quota } from './meta.js';
+import { isCache, type Quota } from './meta.js';
 import type { OverQuotaOutcome } from './outcome.js';
 import { RECORD_HEADER_BYTES } from './record.js';
 import { verifyOutline } from './record-checksums.js';
@@ -75,14 +76,14 @@ export class QuotaKeeper {
 
   /** The size of a key; 0 if it is deleted, or can be evicted. */
   keptBytes({ recordBytes, deadlineSlot }: KeyState): number {
-    return deadlineSlot !== 0 && this.#state.quota?.whenFull === 'evict' ? 0 : recordBytes;
+    return deadlineSlot !== 0 && isCache(this.#state.quota) ? 0 : recordBytes;
   }
 
   /** Undefined if a write with this growth fits. One that adds nothing always does. */
   refusal(growth: number, reserve: Reserve = 'none'): OverQuotaOutcome | undefined {
     const { quota, index, currentRevision: revision } = this.#state;
     assert(quota !== undefined, 'the shard has a quota');
-    const keptBytes = index.liveBytes - (quota.whenFull === 'evict' ? index.expiringBytes : 0);
+    const keptBytes = index.liveBytes - (isCache(quota) ? index.expiringBytes : 0);
     const bytesMax = quota.maxBytes + reserveBytes(quota, reserve);
     return growth <= 0 || keptBytes + growth <= bytesMax ? undefined : { kind: 'overQuota', revision, quota };
   }
@@ -105,6 +106,6 @@ export class QuotaKeeper {
       this.#writer.writeTombstone(state.currentRevision + 1, 0, key, 0, key.length, true);
       state.currentRevision += 1;
     }
-    state.evictedKeys += evicted;
+    state.cacheCounts.evictions += evicted;
   }
 }

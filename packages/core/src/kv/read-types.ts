@@ -99,3 +99,13 @@ export interface Pin {
   /** Can be called more than once. */
   release(): void;
 }
+
+/** How well a cache works. */
+export interface CacheCounts {
+  /** Reads of a single key that found it. */
+  readonly hits: number;
+  /** Reads of a single key that did not find it. */
+  readonly misses: number;
+  /** Keys that were deleted to make room. */
+  readonly evictions: number;
+}

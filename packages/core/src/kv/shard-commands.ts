@@ -9,12 +9,14 @@ import {
   COMMAND_SET_HISTORY_ID,
   COMMAND_SET_QUOTA,
   COMMAND_SPLIT,
+  FLAG_OLDEST,
 } from './command.js';
 import { decodeEmpty, decodeFeatureLevel, decodeNumber, decodeSplit } from './command-fields.js';
 import { noteCompaction } from './compactor.js';
 import type { CommandRow, Execution } from './execution.js';
-import { QUOTAS_LEVEL, requireFeatureLevel, SEAL_LEVEL, SPLITS_LEVEL } from './feature-level.js';
+import { requireFeatureLevel, SEAL_LEVEL, SPLITS_LEVEL } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
+import { levelOfQuota, type Quota } from './meta.js';
 import type { Outcome } from './outcome.js';
 
 export const shardCommands = {
@@ -42,7 +44,14 @@ export const shardCommands = {
     run: runAdvanceKeyTime,
   },
   [COMMAND_SEAL]: { level: 4, needs: 'none', isLeaderOnly: true, decode: decodeEmpty, run: runSeal },
-  [COMMAND_SET_QUOTA]: { level: 5, needs: 'none', isLeaderOnly: true, decode: decodeNumber, run: runSetQuota },
+  [COMMAND_SET_QUOTA]: {
+    level: 5,
+    flags: [[FLAG_OLDEST, 6]],
+    needs: 'none',
+    isLeaderOnly: true,
+    decode: decodeNumber,
+    run: runSetQuota,
+  },
   [COMMAND_SPLIT]: { level: 5, needs: 'none', isLeaderOnly: true, decode: decodeSplit, run: runSplit },
 } satisfies Record<number, CommandRow>;
 
@@ -92,12 +101,15 @@ function runSplit({ state, fields: { bytes, bodyStart, restStart, bodyEnd } }: E
   return { kind: 'sealed', revision, isSplit: true };
 }
 
-function runSetQuota({ state, fields: { number }, featureLevelMax }: Execution): Outcome {
-  // A shard raises its level only while all its members are connected, and a quota must not wait for that.
-  requireFeatureLevel(QUOTAS_LEVEL, featureLevelMax);
-  state.featureLevel = Math.max(state.featureLevel, QUOTAS_LEVEL);
+function runSetQuota({ state, fields: { number, flags }, featureLevelMax }: Execution): Outcome {
   const maxBytes = Math.floor(number / 2);
-  state.setQuota(maxBytes === 0 ? undefined : { maxBytes, whenFull: number % 2 === 1 ? 'evict' : 'refuse' });
+  const evict = flags === FLAG_OLDEST ? 'evict-oldest' : 'evict';
+  const quota: Quota | undefined =
+    maxBytes === 0 ? undefined : { maxBytes, whenFull: number % 2 === 1 ? evict : 'refuse' };
+  // A shard raises its level only while all its members are connected, and a quota must not wait for that.
+  requireFeatureLevel(levelOfQuota(quota), featureLevelMax);
+  state.featureLevel = Math.max(state.featureLevel, levelOfQuota(quota));
+  state.setQuota(quota);
   return { kind: 'featureLevel', revision: state.currentRevision, featureLevel: state.featureLevel };
 }
 

@@ -4,7 +4,15 @@ import { PrefixCache } from './claims/prefix-cache.js';
 import { CorruptError } from './errors.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
-import { type Children, type Hash64, keyTimeOf, type Quota, type RevisionGap, type ShardMeta } from './meta.js';
+import {
+  type Children,
+  type Hash64,
+  isCache,
+  keyTimeOf,
+  type Quota,
+  type RevisionGap,
+  type ShardMeta,
+} from './meta.js';
 import type { RecordStore } from './ports.js';
 import { Pins } from './pins.js';
 import { RecordRing } from './record-ring.js';
@@ -38,7 +46,7 @@ export class ShardState {
   confState: Uint8Array;
   quota: Quota | undefined = undefined;
   /** Since this state was opened. */
-  evictedKeys = 0;
+  readonly cacheCounts = { hits: 0, misses: 0, evictions: 0 };
   /** An entry is partly applied: the index is ahead of `currentRevision`. */
   isApplying = false;
   /** Written by compaction: the last record it has handled, and the store keys to delete with the next flush. */
@@ -85,12 +93,13 @@ export class ShardState {
   setQuota(quota: Quota | undefined): void {
     this.quota = quota;
     if (quota?.whenFull === 'evict') this.lifetimes.deadlines.orderTies();
+    this.lifetimes.deadlines.orderByRevision(quota?.whenFull === 'evict-oldest');
   }
 
   /** Whether it is a cache above its quota, with keys that can be evicted. */
   get mustEvict(): boolean {
     const { quota, index } = this;
-    return quota?.whenFull === 'evict' && index.liveBytes > quota.maxBytes && index.expiringBytes > 0 && !this.isSealed;
+    return isCache(quota) && index.liveBytes > quota.maxBytes && index.expiringBytes > 0 && !this.isSealed;
   }
 
   get keyTimeMs(): number {

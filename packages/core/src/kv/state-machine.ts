@@ -17,10 +17,19 @@ import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type IndexPart, indexPart } from './index-items.js';
 import type { KeyBudget } from './key-writer.js';
-import { type Children, type Hash64, INITIAL_META, type Quota, type ShardMeta, type StateHashes } from './meta.js';
+import {
+  type Children,
+  type Hash64,
+  INITIAL_META,
+  isCache,
+  type Quota,
+  type ShardMeta,
+  type StateHashes,
+} from './meta.js';
 import type { ApplyResult } from './outcome.js';
 import type { RecordStore } from './ports.js';
 import type {
+  CacheCounts,
   CountSlice,
   Due,
   KeyRange,
@@ -160,9 +169,14 @@ export class StateMachine {
     return this.#state.mustEvict && !this.#state.isApplying;
   }
 
-  /** Keys that were evicted since this state was opened. */
-  get evictedKeys(): number {
-    return this.#state.evictedKeys;
+  /** Since this state was opened. */
+  get cacheCounts(): CacheCounts {
+    return { ...this.#state.cacheCounts };
+  }
+
+  /** In a cache, counts a client's read of one key. Each replica counts its own; they change nothing that is stored. */
+  countRead(isHit: boolean): void {
+    if (isCache(this.#state.quota)) this.#state.cacheCounts[isHit ? 'hits' : 'misses'] += 1;
   }
 
   /** Hash chain over all applied entries. */

@@ -5,6 +5,7 @@
  * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
+import { isCache } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log } from '../env/env.js';
 import type { HistoryLimits } from '../registry/settings.js';
@@ -95,13 +96,13 @@ export class HistoryKeeper {
     }
     this.#marks.note({ atMs: clock.nowMs(), revision, supersededBytes, liveBytes });
     this.#marks.forgetBelow(compactRevision);
-    const isCache = machine.quota?.whenFull === 'evict';
-    if (isCache) this.#deps.releaseBelow(compactRevision);
-    const kept = limits() ?? (isCache ? NO_LIMITS : undefined);
+    const evicts = isCache(machine.quota);
+    if (evicts) this.#deps.releaseBelow(compactRevision);
+    const kept = limits() ?? (evicts ? NO_LIMITS : undefined);
     if (kept === undefined || this.#isCompacting || !isLeader()) return;
     const usual = this.#target(machine, kept);
     const target = Math.max(usual, this.#targetForRoom(machine));
-    const least = isCache ? Math.min(target, this.#marks.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
+    const least = evicts ? Math.min(target, this.#marks.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
     if (target <= compactRevision) return;
     void this.#compact(target, least, compactRevision, kept).then(() => {
       if (machine.compactRevision <= Math.max(usual, compactRevision) || target === usual) return;
@@ -141,9 +142,9 @@ export class HistoryKeeper {
     const nowMs = this.#deps.clock.nowMs();
     const { liveBytes, historyBytes } = machine.sizes;
     const { quota } = machine;
-    const cacheBytesMax = quota?.whenFull === 'evict' ? quota.maxBytes * CACHE_HISTORY_SHARE : Number.POSITIVE_INFINITY;
+    const cacheBytesMax = isCache(quota) ? quota.maxBytes * CACHE_HISTORY_SHARE : Number.POSITIVE_INFINITY;
     const bytesMax = Math.min(cacheBytesMax, Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes));
-    const byPeak = quota?.whenFull === 'evict' ? 0 : HISTORY_PER_PEAK_BYTE * this.#marks.liveBytesMax;
+    const byPeak = isCache(quota) ? 0 : HISTORY_PER_PEAK_BYTE * this.#marks.liveBytesMax;
     const bytesLeft = Math.max(bytesMax * SHARE_LEFT, byPeak);
     const isTooLarge = historyBytes > Math.max(bytesMax, byPeak);
     const bySize = isTooLarge ? this.#marks.firstWithin(bytesLeft, machine.supersededBytes) : 0;

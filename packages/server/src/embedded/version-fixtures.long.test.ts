@@ -6,7 +6,9 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { describe, test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { FEATURE_LEVEL_MAX, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
@@ -42,6 +44,8 @@ interface Fixture {
   /** The first frame of a connection between nodes, in hex. */
   readonly hello: string;
   readonly backup: string;
+  /** From level 6 on, of the keyspace `pages`: a full cache with the keys 2, 3 and 4, of which 4 expires first. */
+  readonly cacheBackup?: string;
   readonly files: Readonly<Record<string, string>>;
 }
 
@@ -112,6 +116,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       if (fixture.historyId !== undefined) assert.equal(defaultShardOf(node).historyId, fixture.historyId);
       await requireWork(t, node, fixture);
       await requireNewKeyspace(node, [1, 2, 3]);
+      if (fixture.cacheBackup !== undefined) await requireCache(node);
     });
 
     test('the backup is complete', async (t) => {
@@ -127,8 +132,24 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       assert.equal((await node.cluster.settings()).history, isNew ? fixture.history : 'everything');
       assert.ok(![0, fixture.historyId].includes(defaultShardOf(node).historyId), 'a new history');
       await requireNewKeyspace(node, [1]);
+      if (fixture.cacheBackup === undefined) return;
+      await node.restoreKeyspace('pages', Readable.from([Buffer.from(fixture.cacheBackup, 'base64')]));
+      while ((await node.cluster.keyspaces.describe('pages')).state !== 'active') await setImmediate();
+      await requireCache(node);
     });
   });
+}
+
+async function requireCache(node: KvorumNode): Promise<void> {
+  assert.deepEqual((await node.cluster.keyspaces.describe('pages')).quota, {
+    maxBytes: 2_048,
+    whenFull: 'evict-oldest',
+  });
+  const pages = node.keyspace('pages');
+  const options = { timeoutMs: WAIT_MS };
+  await pages.put(Buffer.from('5'), new Uint8Array(600), { ...options, ttlMs: HOUR_MS });
+  const found = await Promise.all(['1', '2', '3', '4', '5'].map((key) => pages.get(Buffer.from(key), options)));
+  assert.equal(found.map(({ kv }) => (kv === undefined ? '-' : text(kv.key))).join(''), '--345');
 }
 
 async function requireNewKeyspace(node: KvorumNode, replicas: readonly number[]): Promise<void> {

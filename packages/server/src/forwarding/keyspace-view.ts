@@ -1,5 +1,6 @@
 /** Where a keyspace is, from what the replicas of its shards say. */
 import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { isCache } from '@kvorum/core/kv/meta.js';
 import { KvorumError } from '@kvorum/protocol';
 import { knownVoters, type ShardRow } from '../registry/placement.js';
 import type { KeyspaceView } from '../service/operations/operations.js';
@@ -31,6 +32,6 @@ export async function viewOfKeyspace(
     learners: only?.learners ?? [],
     shards,
     isSharded,
-    isCache: keyspace.quota?.whenFull === 'evict',
+    isCache: isCache(keyspace.quota),
   };
 }

@@ -5,6 +5,7 @@
  * Types only.
  */
 import type { Quota } from '@kvorum/core/kv/meta.js';
+import type { CacheCounts } from '@kvorum/core/kv/read-types.js';
 import type { Timeout } from '../options/timeout.js';
 import type { KeyspaceChange } from '../placement/keyspace-changes.js';
 import type { QuotaOptions } from '../placement/quotas.js';
@@ -66,6 +67,8 @@ export interface KeyspaceInfo extends DataSize {
   readonly wantedReplicas: number;
   /** The limit on `bytes`, of which each shard has a part, by its slots. Missing without one. */
   readonly quota?: Quota;
+  /** Only of a cache: what its replicas have counted since their starts. */
+  readonly cache?: CacheCounts;
   /** As set by `alter`; missing before. */
   readonly targetShards?: number;
   /** A shard with more `bytes` splits. Missing if that is off. */

@@ -2,6 +2,7 @@
  * Creates the parts of a node, each from parts before it. Only `start.ts`, `shutdown.ts` and `kvorum-node.ts` see all
  * of them.
  */
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
@@ -183,7 +184,7 @@ function createUpkeep(
   const { registry } = node.membership;
   const { backupDir, dataDir } = options;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
-  const requireQuotas = () => requireQuotaLevel(forCluster);
+  const requireQuota = (quota: Quota) => requireQuotaLevel(forCluster, quota);
   const forBackups = {
     env,
     execute,
@@ -195,7 +196,7 @@ function createUpkeep(
     clusterId,
     registry,
     requireLevel,
-    requireQuotas,
+    requireQuota,
     requireSplits: () => requireSplitLevel(forCluster),
     dataDir,
   };

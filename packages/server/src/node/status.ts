@@ -1,5 +1,6 @@
 /** Builds a node's status from its parts. Pure. */
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
+import { isCache } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { type Warning, warn } from '../env/warnings.js';
 import { waitingToStart } from '../cluster/health/node-warnings.js';
@@ -29,13 +30,19 @@ export function shardStatus(replica: Replica, keyspace: string): ShardStatus {
     compactRevision: machine?.compactRevision ?? 0,
     keys: machine?.keyCount ?? 0,
     ...(machine?.sizes ?? { liveBytes: 0, historyBytes: 0 }),
-    ...(machine?.quota && { maxBytes: machine.quota.maxBytes, evictedKeys: machine.evictedKeys }),
+    ...quotaStatus(machine),
     featureLevel: machine?.featureLevel ?? 0,
     historyId: machine?.historyId ?? 0,
     chainHash: machine === undefined ? '' : hashText(machine.chainHash),
     contentHash: machine === undefined ? '' : hashText(machine.contentHash),
     corruption: corruption && describeCorruption(corruption),
   };
+}
+
+function quotaStatus(machine: Replica['machine']): Partial<ShardStatus> {
+  if (machine?.quota === undefined) return {};
+  const { hits, misses, evictions } = machine.cacheCounts;
+  return { maxBytes: machine.quota.maxBytes, evictedKeys: evictions, cacheHits: hits, cacheMisses: misses };
 }
 
 /** A replica is behind if its state is older than this many election timeouts. An election alone takes less. */
@@ -63,6 +70,7 @@ export function replicaReport(
     bytes,
     historyBytes,
     quota: machine?.quota,
+    cache: isCache(machine?.quota) ? machine.cacheCounts : undefined,
     isCorrupt: guard.corruption !== undefined,
     isBehind: isStopping || !isServing || isPaused || isOld,
     sending: snapshots.progress(),

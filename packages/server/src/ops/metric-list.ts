@@ -143,10 +143,19 @@ function shardRows(): MetricRow[] {
       "The shard's part of the quota of its keyspace; 0 without one.",
       (shard) => shard.maxBytes ?? 0,
     ),
-    {
-      ...shardGauge('evicted_keys_total', 'Keys that a cache has evicted.', (shard) => shard.evictedKeys ?? 0),
-      type: 'counter',
-    },
+    ...[
+      shardGauge(
+        'cache_hits_total',
+        'Reads of a single key of a cache that this replica answered with a value.',
+        (shard) => shard.cacheHits ?? 0,
+      ),
+      shardGauge(
+        'cache_misses_total',
+        'Reads of a single key of a cache that this replica did not find.',
+        (shard) => shard.cacheMisses ?? 0,
+      ),
+      shardGauge('evicted_keys_total', 'Keys that a cache has evicted.', (shard) => shard.evictedKeys ?? 0),
+    ].map((row): MetricRow => ({ ...row, type: 'counter' })),
     shardGauge(
       'feature_level',
       'Data format version in effect for the shard; can rise once all replicas are upgraded. 0 during snapshot installation.',

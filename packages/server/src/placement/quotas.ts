@@ -6,9 +6,14 @@ import { integer, type OptionKind, oneOf } from '../options/option-kinds.js';
 export interface QuotaOptions {
   /** A limit on the size of the live keys and values, such as `2GiB` or a number of bytes. `none` removes it. */
   readonly maxBytes?: number | string | undefined;
-  /** At the limit, `refuse` writes (the default), or `evict` the keys whose time to live ends soonest. */
+  /**
+   * At the limit: `refuse` writes (the default), or be a cache. `evict-oldest`, which is recommended, evicts the keys with
+   * a time to live that were written longest ago; `evict` those that expire first.
+   */
   readonly whenFull?: Quota['whenFull'] | undefined;
 }
+
+export { WHEN_FULL };
 
 export const sizeKind = integer(1024, QUOTA_BYTES_MAX, 'bytes');
 
@@ -24,7 +29,7 @@ export function changedQuota(before: Quota | undefined, change: QuotaOptions): Q
   const maxBytes = readSetting('maxBytes', change.maxBytes, maxBytesKind) ?? before?.maxBytes ?? 0;
   const whenFull = readWhenFull(change.whenFull);
   if (maxBytes > 0) return { maxBytes, whenFull: whenFull ?? before?.whenFull ?? 'refuse' };
-  if (whenFull !== 'evict') return undefined;
+  if (whenFull === undefined || whenFull === 'refuse') return undefined;
   const message = 'a keyspace can evict keys only if it has a quota; set maxBytes (--max-bytes), too';
   throw new KvorumError('INVALID_ARGUMENT', message, { field: 'maxBytes', mayHaveHappened: false });
 }

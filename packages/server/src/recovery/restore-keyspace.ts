@@ -3,7 +3,7 @@
  * grow by ordinary moves; the leader of shard 0 opens the keyspace when they are done. Until then it is `restoring` and
  * has served nothing, so another attempt simply ends the shards and begins new ones.
  */
-import { INITIAL_META } from '@kvorum/core/kv/meta.js';
+import { INITIAL_META, type Quota } from '@kvorum/core/kv/meta.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import { counted } from '../cluster/health/words.js';
 import { explainRegistryError } from '../cluster/member-errors.js';
@@ -53,8 +53,8 @@ export interface RestoreDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
   /** Rejects unless all nodes know keyspaces. */
   readonly requireLevel: () => Promise<void>;
-  /** The same for quotas, and for splits. */
-  readonly requireQuotas: () => Promise<void>;
+  /** The same for a quota, and for splits. */
+  readonly requireQuota: (quota: Quota) => Promise<void>;
   readonly requireSplits: () => Promise<void>;
   /** Whether the node's disk or memory is. */
   readonly isFull: () => boolean;
@@ -134,7 +134,7 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
     for (let end = 0; end < slotCount; ) {
       const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
       const { quota, targetShards, splitAtBytes, slots } = part;
-      if (quota !== undefined) await deps.requireQuotas();
+      if (quota !== undefined) await deps.requireQuota(quota);
       firstSlots ??= slots;
       if ((targetShards ?? splitAtBytes) !== undefined || !haveSameWidth(slots, firstSlots)) await deps.requireSplits();
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;

@@ -442,6 +442,10 @@ export interface ShardStatus {
   readonly maxBytes?: number;
   /** Only with a quota: the keys that this replica has evicted since it was opened. */
   readonly evictedKeys?: number;
+  /** Only with a quota: the reads of a single key that this replica of a cache has answered with a value since then. */
+  readonly cacheHits?: number;
+  /** Only with a quota: those that found no key. */
+  readonly cacheMisses?: number;
   /**
    * The newest level of commands and formats that every replica supports; it rises by itself after the last node is
    * upgraded.

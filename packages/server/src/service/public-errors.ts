@@ -222,7 +222,7 @@ function stepError({ reason, revision, compactRevision }: StepRefusedOutcome): K
 /** A write does not fit into the `quota` of its shard. */
 export function overQuota(keyspace: string, { maxBytes, whenFull }: Quota, isOneOfSeveral: boolean): KvorumError {
   const limit = `${isOneOfSeveral ? "this shard's part of its quota" : 'its quota'} is ${showQuantity(maxBytes, 'bytes')}`;
-  const kept = whenFull === 'evict' ? ', and it evicts only keys with a ttl' : '';
+  const kept = whenFull === 'refuse' ? '' : ', and it evicts only keys with a ttl';
   const advice = `Delete keys, or raise the quota: kvorum keyspace alter ${keyspace} --max-bytes SIZE`;
   return notWritten('NO_SPACE', `the keyspace ${keyspace} has no room for this write: ${limit}${kept}. ${advice}`);
 }

@@ -104,6 +104,12 @@ export class ShardKvService {
     return this.#submit(command, timeoutMs);
   }
 
+  /** Counts a read of one key, if this is a cache. */
+  countRead(isHit: boolean): void {
+    const machine = this.shard.machine();
+    if (typeof machine !== 'string') machine.countRead(isHit);
+  }
+
   /** Throws if the ranges that the transaction deletes have too many keys for this node's memory. */
   checkDeletes(txn: Transaction): void {
     let keys = 0;

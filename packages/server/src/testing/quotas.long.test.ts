@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ENTRY_EVICTIONS_MAX } from '@kvorum/core/kv/quota.js';
 import { bytes, keyIn, RequestRig, rowsOf, ShardedRig } from '../forwarding/testing/sharded-rig.js';
+import type { KeyspaceChange } from '../placement/keyspace-changes.js';
 import { protocolFor } from '../transport/feature-protocols.js';
 
 const value = new Uint8Array(600);
@@ -68,6 +69,48 @@ test('new and restarted replicas of a cache evict the same keys, and a stopped o
   await rig.until(areEqual, 'equal replicas');
   for (const { maxBytes, liveBytes, corruption } of copiesOf(rig))
     assert.deepEqual([maxBytes, Math.ceil(liveBytes / 1_000), corruption], [60_000, 60, undefined]);
+});
+
+test('replicas keep the same newest keys over a change of policy, snapshots, a restart and a split', async (t) => {
+  const rig = await ShardedRig.open(t, 3, 1, 1);
+  const { keyspaces } = rig.node(1).cluster;
+  let next = 0;
+  /** Each ttl ends before the earlier ones. */
+  const fill = async (): Promise<void> => {
+    for (const end = next + 60; next < end; next += 1)
+      await rig.drive(rig.kv(1).put(bytes(`${next}`), value, { ttlMs: (1_000 - next) * TTL_MS }));
+  };
+  const alter = async (change: KeyspaceChange): Promise<void> => {
+    await rig.drive(keyspaces.alter('s', change));
+    while ((await rig.drive(keyspaces.describe('s'))).movesLeft > 0) await rig.pass(200);
+  };
+  const expectKept = async (shards: number, isNewestKept: boolean): Promise<void> => {
+    const states = () => new Set(copiesOf(rig).map(({ shard, contentHash }) => `${shard} ${contentHash}`));
+    await rig.until(() => copiesOf(rig).length === 3 * shards && states().size === shards, 'equal replicas');
+    const kept = (await rig.drive(rowsOf(await rig.drive(rig.kv(1).list({}))))).length;
+    assert.ok(kept > 80 && kept < 92, `${kept}`);
+    for (let at = next - 20; at < next; at += 1)
+      assert.equal((await rig.drive(rig.kv(2).get(bytes(`${at}`)))).kv !== undefined, isNewestKept, `${at}`);
+  };
+  await alter({ maxBytes: 60_000, whenFull: 'evict' });
+  await fill();
+  await alter({ whenFull: 'evict-oldest' });
+  await fill();
+  await alter({ replicas: 3 });
+  await rig.machine(3).stop();
+  await fill();
+  rig.machine(3).start();
+  await fill();
+  await expectKept(1, true);
+  const evictions = Math.max(120, ...copiesOf(rig).map(({ evictedKeys = 0 }) => evictedKeys));
+  assert.deepEqual((await rig.drive(keyspaces.describe('s'))).cache, { hits: 20, misses: 0, evictions });
+  await alter({ shards: 2 });
+  await fill();
+  await expectKept(2, true);
+  await alter({ whenFull: 'evict' });
+  await fill();
+  await expectKept(2, false);
+  assert.equal((await rig.drive(keyspaces.describe('s'))).cache?.misses, 20);
 });
 
 test('a cache without writes shrinks to a much lower quota', async (t) => {
@@ -151,4 +194,29 @@ test('quotas and splits are refused while a node is older, and work after its up
   );
   await rig.drive(keyspaces.create('t', { maxBytes: 1_024 }));
   await assert.rejects(rig.drive(rig.node(2).keyspace('t').put(value, value)), { code: 'NO_SPACE' });
+});
+
+test('evict-oldest is refused while a node has level 5, where evict works', async (t) => {
+  const rig = new RequestRig({ nodes: 3 });
+  rig.machine(3).protocolMax = protocolFor(5);
+  await rig.serve(t);
+  const { keyspaces } = rig.node(1).cluster;
+  const oldest = { maxBytes: 1_024, whenFull: 'evict-oldest' } as const;
+  await rig.drive(keyspaces.create('s', { ...oldest, whenFull: 'evict' }));
+  const refusal = { code: 'UNAVAILABLE', message: /^caches with evict-oldest need this version .*: upgrade node 3/ };
+  await assert.rejects(rig.drive(keyspaces.create('t', oldest)), refusal);
+  await assert.rejects(rig.drive(keyspaces.alter('s', { whenFull: 'evict-oldest' })), refusal);
+  await rig.drive(keyspaces.alter('s', { maxBytes: 2_048 }));
+  await rig.machine(3).stop();
+  rig.machine(3).protocolMax = undefined;
+  rig.machine(3).start();
+  await rig.until(
+    () =>
+      rig
+        .node(1)
+        .status()
+        .shards.every(({ featureLevel }) => featureLevel >= 6),
+    'the level',
+  );
+  assert.deepEqual((await rig.drive(keyspaces.alter('s', oldest))).quota, oldest);
 });

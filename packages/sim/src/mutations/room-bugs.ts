@@ -40,8 +40,8 @@ export const roomBugs = {
     changes: [
       {
         file: HISTORY_KEEPER,
-        find: "const byPeak = quota?.whenFull === 'evict' ?",
-        replace: "const byPeak = planted || quota?.whenFull === 'evict' ?",
+        find: 'const byPeak = isCache(quota) ?',
+        replace: 'const byPeak = planted || isCache(quota) ?',
       },
     ],
   },
@@ -60,6 +60,16 @@ export const roomBugs = {
     changes: [
       { file: QUOTA, find: 'const claim = Math.max(', replace: 'const claim = planted ? lease : Math.max(' },
       { file: 'client/src/recipes/queue/job.ts', find: "'NO_SPACE' ?", replace: "'NO_SPACE' && !planted ?" },
+    ],
+  },
+  cacheEvictsNewest: {
+    story: 'a cache that should evict its oldest keys goes by their ttl',
+    changes: [
+      {
+        file: 'core/src/kv/shard-state.ts',
+        find: 'deadlines.orderByRevision(',
+        replace: 'deadlines.orderByRevision(!planted && ',
+      },
     ],
   },
   cacheKeepsHistory: {

@@ -10,6 +10,7 @@ const { hunt } = await import('./hunt.js');
 for (const [mutation, checker] of [
   ['deleteErasesHistory', 'history is kept'],
   ['deadLettersBlockJobs', 'workers empty the queue'],
+  ['cacheEvictsNewest', 'caches make room'],
 ] as const) {
   test(`the checker "${checker}" finds ${mutation}, and nothing without it`, async () => {
     const { found } = await hunt({ mutation, baseSeed: 1, seedsMax: 10 });

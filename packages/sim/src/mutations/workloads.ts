@@ -133,6 +133,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   deleteErasesHistory: { fillings: 1, shortage: 'large delete' },
   quotaStopsWorkers: { fillings: 1, shortage: 'backlog at a quota' },
   deadLettersBlockJobs: { fillings: 1, shortage: 'dead letters' },
+  cacheEvictsNewest: { fillings: 1, shortage: 'cache' },
   cacheKeepsHistory: { fillings: 1, shortage: 'cache' },
   newestConnectionWins: meeting('clones'),
   copyNotMarked: meeting('clones'),

@@ -115,7 +115,8 @@ export class OperatorRun {
   #fill(): Promise<void> {
     const [cluster, script, calls, signals] = [this.#cluster, this.#script, this.#calls, this.#signals];
     const deps = { cluster, script, calls, signals, counts: this.#counts, faults: this.#faults };
-    return runFillings({ ...deps, random: stream(this.#seed, 'fillings') }, this.#knobs, () => this.#settle());
+    const chances = { random: stream(this.#seed, 'fillings'), policyRandom: stream(this.#seed, 'policies of caches') };
+    return runFillings({ ...deps, ...chances }, this.#knobs, () => this.#settle());
   }
 
   #meetIncidents(): Promise<void> {

@@ -29,6 +29,8 @@ export interface FillingDeps {
   readonly calls: NodeCalls;
   readonly signals: Signals;
   readonly random: Random;
+  /** For the policies of caches, so that they change nothing else that a seed chooses. */
+  readonly policyRandom: Random;
   readonly counts: Tally;
   readonly faults: Tally;
 }

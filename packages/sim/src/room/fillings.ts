@@ -3,6 +3,7 @@
  * become ready, and history must stay wherever giving it up would not help.
  */
 import { START_WORKERS } from '@kvorum/server/internal/cluster/health/words.js';
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import type { Knobs } from '../knobs.js';
@@ -22,6 +23,7 @@ const COMPACTS_WITHIN_MS = 3_000;
 const PAUSES_WITHIN_MS = 3_000;
 const COMPACT_AGAIN_MS = 60_000;
 const MEMORY_CODES = ['MEMORY_FULL', 'MEMORY_ALMOST_FULL'] as const;
+const CACHE_POLICIES = ['evict', 'evict-oldest'] as const;
 
 /** Each resolves with the keys that must still be there. */
 const plans: Record<Shortage, (filling: Filling) => Promise<Keys | undefined>> = {
@@ -121,9 +123,19 @@ async function fillQuotaWithJobs(filling: Filling, failing: number): Promise<und
 
 /** A cache needs the operator only to split: one half may be larger than its part of the quota. */
 async function fillCache(filling: Filling): Promise<Keys> {
-  const maxBytes = await limitSize(filling, 'evict');
-  const keys = new Keys(filling, { keyBytes: 20, valueBytes: maxBytes / 64, keys: 8, options: { ttl: '1h' } });
-  if (await filling.untilRefused(STEPS, keys.step)) filling.deps.script.end('caches make room', 'a write is refused');
+  const { counts, policyRandom, script } = filling.deps;
+  const [first, second] = [pick(policyRandom, CACHE_POLICIES), pick(policyRandom, CACHE_POLICIES)];
+  const maxBytes = await limitSize(filling, first);
+  // With one ttl for all, both policies would evict the same keys.
+  const optionsOf = (number: number) => ({ ttl: `${2 + (number % 5)}h` });
+  const keys = new Keys(filling, { keyBytes: 20, valueBytes: maxBytes / 64, keys: 8, optionsOf });
+  for (const whenFull of [first, second]) {
+    if (whenFull !== first)
+      await filling.atNode('alter', ({ node }) => node.cluster.keyspaces.alter(filling.keyspace, { whenFull }));
+    if (await filling.untilRefused(STEPS / 2, keys.step)) script.end('caches make room', 'a write is refused');
+    counts.add(`fillings of a cache with ${whenFull}`);
+  }
+  if (second === 'evict-oldest') await expectNewestKept(filling, maxBytes);
   await expectSize(filling, 'bytes', maxBytes);
   await expectSize(filling, 'historyBytes', maxBytes / 4);
   await filling.calm();
@@ -132,6 +144,14 @@ async function fillCache(filling: Filling): Promise<Keys> {
     if (movesLeft > 0) await cluster.keyspaces.alter(filling.keyspace, { maxBytes: 2 * maxBytes });
   });
   return keys;
+}
+
+/** The key needs room, and its ttl ends before that of all others. */
+async function expectNewestKept(filling: Filling, maxBytes: number): Promise<void> {
+  const key = `${JUNK}newest`;
+  await filling.repeat('shards serve', 'put', (kv) => kv.set(key, 'v'.repeat(maxBytes / 32), { ttl: '1h' }));
+  if (await filling.repeat('shards serve', 'get', async (kv) => (await kv.get(key)) === undefined))
+    filling.deps.script.end('caches make room', 'the newest key was evicted');
 }
 
 /** The keys are larger than `history-bytes`. */
@@ -159,7 +179,7 @@ async function limitMemory(filling: Filling, smallNodes: number): Promise<void> 
 }
 
 /** Resolves with the quota. */
-async function limitSize(filling: Filling, whenFull: 'refuse' | 'evict'): Promise<number> {
+async function limitSize(filling: Filling, whenFull: Quota['whenFull']): Promise<number> {
   const maxBytes = pick(filling.deps.random, [128 * KIB, 256 * KIB, MIB]);
   await filling.create({ maxBytes, whenFull });
   filling.disturb(4_000);

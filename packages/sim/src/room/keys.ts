@@ -14,7 +14,7 @@ export interface KeyShape {
   /** Of one step. */
   readonly keys: number;
   /** Of those that need not stay. */
-  readonly options?: SetOptions;
+  readonly optionsOf?: (number: number) => SetOptions;
 }
 
 export class Keys {
@@ -45,11 +45,11 @@ export class Keys {
   }
 
   async #put(): Promise<string> {
-    const { keyBytes, valueBytes, options } = this.#shape;
+    const { keyBytes, valueBytes, optionsOf } = this.#shape;
     const number = this.#next++;
-    const isKept = options === undefined ? number % KEPT_ONE_IN === 0 : number < KEPT_ONE_IN;
+    const isKept = optionsOf === undefined ? number % KEPT_ONE_IN === 0 : number < KEPT_ONE_IN;
     const key = `${isKept ? KEPT : JUNK}${number}`.padEnd(keyBytes, '.');
-    const code = await this.#filling.put(key, 'v'.repeat(valueBytes), isKept ? {} : options);
+    const code = await this.#filling.put(key, 'v'.repeat(valueBytes), isKept ? {} : optionsOf?.(number));
     if (isKept) this.#kept.set(number, code);
     return code;
   }

@@ -1,4 +1,5 @@
 /** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
+import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import { readWhenFull } from '../../placement/quotas.js';
 import { change, read } from './cluster-routes.js';
 import type { Exchange } from './exchange.js';
@@ -7,6 +8,9 @@ import { parseBytes, parseFlag, parseSigned, parseText, parseTimeout, type Query
 import { type Route, type RouteDeps, type Row, route } from './route.js';
 
 type Keyspaces = RouteDeps['cluster']['keyspaces'];
+
+/** The User-Agent of the command until 0.2.0. */
+const OLD_COMMAND = 'kvorum';
 
 const settings = {
   replicas: parseSigned,
@@ -30,16 +34,18 @@ export const keyspaceRoutes: readonly Route[] = [
     path: '/keyspaces/{id}/locate',
     secretParameters: ['key'],
   },
-  named(['GET', 'HEAD'], {}, (keyspaces, name) => keyspaces.describe(name)),
+  named(['GET', 'HEAD'], {}, async (keyspaces, name, _, exchange) => shown(await keyspaces.describe(name), exchange)),
   named(
     ['PUT'],
     { ...settings, ifMissing: parseFlag, timeout: parseTimeout },
-    (keyspaces, name, { timeout, ...options }, exchange) => {
+    async (keyspaces, name, { timeout, ...options }, exchange) => {
       refuseBody(exchange);
-      return keyspaces.create(name, { ...options, timeoutMs: timeout });
+      return shown(await keyspaces.create(name, { ...options, timeoutMs: timeout }), exchange);
     },
   ),
-  named(['POST'], settings, (keyspaces, name, wanted) => keyspaces.alter(name, wanted)),
+  named(['POST'], settings, async (keyspaces, name, wanted, exchange) =>
+    shown(await keyspaces.alter(name, wanted), exchange),
+  ),
   {
     ...named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {
       await keyspaces.drop(name, { timeoutMs: timeout });
@@ -65,6 +71,12 @@ function named<Query>(
     const body = await answer(cluster.keyspaces, parseText(exchange.pathPart, 'keyspace'), query, exchange);
     exchange.sendJson(200, body, ['Cache-Control', 'no-store']);
   });
+}
+
+/** The command of 0.2.0 knows a cache only by `evict`, and would say that this one refuses writes. */
+function shown(info: KeyspaceInfo, { request: { headers } }: Exchange): KeyspaceInfo {
+  const isUnknown = info.quota?.whenFull === 'evict-oldest' && headers['user-agent'] === OLD_COMMAND;
+  return isUnknown ? { ...info, quota: { ...info.quota, whenFull: 'evict' } } : info;
 }
 
 /** Settings in a body would otherwise be answered with 200 and ignored. */

@@ -1,4 +1,6 @@
 /** Parts of the sentences in health reports. */
+import type { Quota } from '@kvorum/core/kv/meta.js';
+import type { CacheCounts } from '@kvorum/core/kv/read-types.js';
 import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { ShardInfo } from '../../membership/keyspace-service.js';
@@ -79,11 +81,17 @@ interface QuotaUse {
   readonly shards: readonly (Slots & { readonly bytes: number })[];
 }
 
+const whenFullWords: Readonly<Record<string, string>> = {
+  refuse: 'refuses writes',
+  evict: 'evicts the keys whose ttl ends soonest',
+  'evict-oldest': 'evicts the keys with a ttl that were written longest ago',
+} satisfies Record<Quota['whenFull'], string>;
+
 /** Sentences about how much of its quota a keyspace uses; none without a quota. */
 export function quotaText({ quota, bytes, shards }: QuotaUse, show: (bytes: number) => string): readonly string[] {
   if (quota === undefined) return [];
   const percent = (used: number): string => `${Math.floor((100 * used) / quota.maxBytes)} %`;
-  const action = quota.whenFull === 'evict' ? 'evicts the keys whose ttl ends soonest' : 'refuses writes';
+  const action = whenFullWords[quota.whenFull] ?? `follows the policy ${quota.whenFull}`;
   // Rounded sizes can be equal below 100 %.
   const used = bytes < quota.maxBytes && show(bytes) === show(quota.maxBytes) ? 'almost all' : show(bytes);
   const use = `It uses ${used} of ${show(quota.maxBytes)} (${percent(bytes)}). When full, it ${action}.`;
@@ -91,6 +99,22 @@ export function quotaText({ quota, bytes, shards }: QuotaUse, show: (bytes: numb
   const isEven = new Set(shards.map(({ firstSlot, endSlot }) => endSlot - firstSlot)).size === 1;
   const part = isEven ? `may have ${show(Math.floor(quota.maxBytes / shards.length))}` : 'gets a part by its slots';
   return [use, `Each shard ${part}; the fullest uses ${percent(bytesAtFullest(shards))} of that.`];
+}
+
+interface CacheUse extends Pick<QuotaUse, 'quota'> {
+  readonly name: string;
+  readonly cache?: CacheCounts | undefined;
+}
+
+/** Sentences about how well a cache works; none for another keyspace. */
+export function cacheText({ name, quota, cache }: CacheUse): readonly string[] {
+  if (cache === undefined) return [];
+  const { hits, misses, evictions } = cache;
+  const [hitText, missText, evictionText] = [hits, misses, evictions].map((count) => count.toLocaleString('en-US'));
+  const share = hits + misses === 0 ? '' : ` (${Math.floor((100 * hits) / (hits + misses))} % of reads)`;
+  const counts = `Hits: ${hitText}${share}. Misses: ${missText}. Evictions: ${evictionText}. Each replica counts from its start.`;
+  const advice = `To keep new keys with a short ttl, too: kvorum keyspace alter ${name} --when-full evict-oldest`;
+  return quota?.whenFull === 'evict' ? [counts, advice] : [counts];
 }
 
 /** The size of a keyspace if all its slots were as full as those of its fullest shard. */

@@ -1,4 +1,6 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
+import { isCache } from '@kvorum/core/kv/meta.js';
+import type { CacheCounts } from '@kvorum/core/kv/read-types.js';
 import { slotCount } from '@kvorum/protocol';
 import { finalVoters } from '../../autopilot/plan-step.js';
 import type { NodeStats, ReplicaReport } from '../../membership/calls/call-table.js';
@@ -192,6 +194,8 @@ export function movesOf({
 interface SeenShard {
   readonly shard: ShardInfo;
   readonly votes: ShardVotes;
+  /** Of each replica that has reported any. */
+  readonly cacheCounts: readonly CacheCounts[];
 }
 
 function seeUnplaced(id: number, voters: readonly number[], reports: Reports): SeenShard {
@@ -243,7 +247,8 @@ function seeShard(
   const votes = { shard: id, keyspace, ...configurations, faults, brokenLinks, ...splitting };
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: hasMajority(votes) };
-  return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes };
+  const cacheCounts = sound.flatMap(({ cache }) => cache ?? []);
+  return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes, cacheCounts };
 }
 
 function isBehind(nodeId: number, own: ReplicaReport | undefined, all: readonly ReplicaReport[]): boolean {
@@ -270,6 +275,7 @@ function summed(
     isSharded,
     wantedReplicas,
     ...(quota && { quota }),
+    ...(isCache(quota) && { cache: cacheCountsOf(seen) }),
     ...(targetShards !== undefined && { targetShards }),
     ...(splitAtBytes !== undefined && { splitAtBytes }),
     ...size,
@@ -277,6 +283,19 @@ function summed(
     toleratedFailures,
     shards,
   };
+}
+
+/** One replica answers a read, but all replicas of a shard evict the same keys. */
+function cacheCountsOf(seen: readonly SeenShard[]): CacheCounts {
+  const total = { hits: 0, misses: 0, evictions: 0 };
+  for (const { cacheCounts } of seen) {
+    for (const { hits, misses } of cacheCounts) {
+      total.hits += hits;
+      total.misses += misses;
+    }
+    total.evictions += Math.max(0, ...cacheCounts.map(({ evictions }) => evictions));
+  }
+  return total;
 }
 
 function ascending(nodeIds: readonly number[]): readonly number[] {

@@ -1,5 +1,6 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
 import { KEYSPACES_LEVEL, QUOTAS_LEVEL, SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { levelOfQuota } from '@kvorum/core/kv/meta.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import type { Survey } from '../health/recent-health.js';
 import { randomId } from '../../env/random-ids.js';
@@ -29,7 +30,7 @@ import {
   REPLICAS_DEFAULT,
   SPLIT_AT_BYTES_DEFAULT,
 } from '../../registry/placement.js';
-import { changedQuota } from '../../placement/quotas.js';
+import { changedQuota, type QuotaOptions } from '../../placement/quotas.js';
 import { replan } from '../../placement/replan.js';
 import type { Registry } from '../../registry/registry.js';
 import { RegistryError } from '../../registry/registry-error.js';
@@ -84,7 +85,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     const quota = changedQuota(undefined, options);
     const splitAt = firstSplitAt(options);
     if (ifMissing && name === 'default') return this.describe(name);
-    if (quota !== undefined) await requireQuotaLevel(this.#parts, untilMs);
+    if (quota !== undefined) await requireQuotaLevel(this.#parts, quota, untilMs);
     if (splitAt) await requireSplitLevel(this.#parts, untilMs);
     const id = randomId(random.float());
     await this.#change(untilMs, (now) => {
@@ -139,7 +140,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   async alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo> {
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
     const isOfQuota = change.maxBytes !== undefined || change.whenFull !== undefined;
-    if (isOfQuota) await requireQuotaLevel(this.#parts, untilMs);
+    if (isOfQuota) await requireQuotaLevel(this.#parts, change, untilMs);
     if ((change.shards ?? change.splitAt) !== undefined) await requireSplitLevel(this.#parts, untilMs);
     const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, change));
     const row = existingKeyspace(registry.placement, name);
@@ -335,8 +336,9 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 }
 
-export function requireQuotaLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
-  return requireKeyspaceLevel(parts, untilMs, 'quotas', QUOTAS_LEVEL);
+export function requireQuotaLevel(parts: ClusterParts, quota: QuotaOptions, untilMs = 0): Promise<void> {
+  const level = levelOfQuota(quota);
+  return requireKeyspaceLevel(parts, untilMs, level > QUOTAS_LEVEL ? 'caches with evict-oldest' : 'quotas', level);
 }
 
 export function requireSplitLevel(parts: ClusterParts, untilMs = 0): Promise<void> {

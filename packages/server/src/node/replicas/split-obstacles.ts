@@ -1,4 +1,5 @@
 /** What keeps this node from splitting a shard, and for how long. */
+import { isCache } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { splitsToTarget } from '../../placement/splits.js';
 import type { ShardRow, SplitObstacle } from '../../registry/placement.js';
@@ -66,7 +67,7 @@ export class SplitObstacles {
     if (quota === undefined || keyspace === undefined) return undefined;
     const isAutomatic = splitsToTarget(row, keyspace) === 0;
     if (isAutomatic && halfBytes > UNEVEN_SHARE * sizes.liveBytes) return 'uneven';
-    return halfBytes > (quota.whenFull === 'evict' ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes ? 'quota' : undefined;
+    return halfBytes > (isCache(quota) ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes ? 'quota' : undefined;
   }
 
   #lasts({ reason, atMs, settings, liveBytes }: Found, row: ShardRow, parent: Replica): boolean {

@@ -289,7 +289,7 @@ test('a copy counts as memory, and a split waits until it fits', async (t) => {
   await rig.expectSplit();
 });
 
-for (const whenFull of ['refuse', 'evict'] as const)
+for (const whenFull of ['refuse', 'evict', 'evict-oldest'] as const)
   test(`a split waits while one half would be above its part of the quota: ${whenFull}`, async (t) => {
     const { cluster, alter, propose, replica, row, expectSplit } = await open(t, { nodes: 1 });
     await alter({ maxBytes: 10_000, whenFull });

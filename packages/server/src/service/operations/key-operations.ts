@@ -163,8 +163,10 @@ function readKey(
   return reader
     .read(request.options, timeoutMs, (machine) => findKey(service, request, machine, receiver))
     .then(
-      ({ result, isExpired, whole }) =>
-        isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : (whole ?? result),
+      ({ result, isExpired, whole }) => {
+        service.countRead(result.kv !== undefined && !isExpired);
+        return isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : (whole ?? result);
+      },
       async (error: unknown) => {
         const isDamaged = error instanceof KvorumError && error.cause instanceof DamagedValueError;
         if (!isDamaged || request.isAfterDamage === true) throw error;

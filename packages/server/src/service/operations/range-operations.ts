@@ -48,6 +48,7 @@ export const rangeOperations = {
         const request = () => ({ bytes: query.key.length + (query.rangeEnd?.length ?? 0), isWritten: false });
         const found = await reads.run(reader, () => reads.range(query), receiver, request);
         const { pages, rows, count, isMore, nextKey } = found;
+        if (query.rangeEnd === undefined) service.countRead(count > 0);
         // Its reader is likely to ask for the next page, at this revision.
         if (isMore && nextKey !== undefined && query.revision === undefined) held.leave(pin.revision, beganMs);
         return { revision: pin.revision, pages, rows, count, isMore, nextKey };

@@ -13,7 +13,8 @@
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
  * A manifest with a quota, settings of splits or shards of unequal width has format 3, so that versions without these
- * refuse the file. So has the record of a shard whose parent has split after the manifest was written.
+ * refuse the file. So has the record of a shard whose parent has split after the manifest was written. A manifest
+ * with the policy `evict-oldest` has format 4, because earlier versions would take that word for damage.
  * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
@@ -24,6 +25,7 @@ import { ETCD_ENDING_BYTES_MAX, EtcdEnding } from './etcd-ending.js';
 import { ALL_SLOTS, haveSameWidth, type Slots, slotsOf, slotsText } from '../slot-ranges.js';
 import {
   BACKUP_FORMAT,
+  EVICT_OLDEST_FORMAT,
   QUOTAS_FORMAT,
   SECTION,
   SECTION_HEADER_BYTES,
@@ -105,7 +107,8 @@ export function manifestRecord(parts: readonly (KeyspaceSettings & { readonly sl
   );
   const isNew = keyspaces.some((one) => (one.quota ?? one.targetShards ?? one.splitAtBytes) !== undefined);
   const format = isNew || isUneven ? QUOTAS_FORMAT : BACKUP_FORMAT;
-  return encodeRecord({ keyspaces: keyspaces.map(settingsOf) }, format);
+  const evictsOldest = keyspaces.some(({ quota }) => quota?.whenFull === 'evict-oldest');
+  return encodeRecord({ keyspaces: keyspaces.map(settingsOf) }, evictsOldest ? EVICT_OLDEST_FORMAT : format);
 }
 
 /** Precedes the snapshot stream of a shard. */
@@ -209,7 +212,7 @@ function encodeRecord(content: object, format = BACKUP_FORMAT): Uint8Array {
 function isRecord(head: Uint8Array): boolean {
   return (
     head.length === JSON_AT &&
-    [BACKUP_FORMAT, QUOTAS_FORMAT].includes(readU32(head, PAYLOAD_AT)) &&
+    [BACKUP_FORMAT, QUOTAS_FORMAT, EVICT_OLDEST_FORMAT].includes(readU32(head, PAYLOAD_AT)) &&
     readU32(head, PAYLOAD_AT + 4) === 0
   );
 }
