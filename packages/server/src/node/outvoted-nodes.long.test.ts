@@ -43,6 +43,29 @@ test('a node that returns with a later term does not outvote the two that went o
   assert.deepEqual(await cluster.counts(1), [20, 20]);
 });
 
+test('a node whose last term the others have used again is found as soon as it returns', async (t) => {
+  const cluster = await DiskCluster.of(t, { shards: 1 });
+  const shard = cluster.shards[2] ?? assert.fail();
+  await handAround(cluster, shard, [2]);
+  const older = cluster.snapshot(3);
+  cluster.machine(2).kill();
+  await cluster.write(1, 0);
+  await cluster.fill(shard, 1, 10);
+  await cluster.pass(200);
+  const { term } = cluster.replica(1, shard)?.raw ?? assert.fail();
+  cluster.machine(1).kill();
+  cluster.putBack(3, older);
+  for (const id of [2, 3]) await cluster.restart(id);
+  await cluster.led();
+  await cluster.fill(shard, 1, 20);
+  assert.equal(cluster.replica(2, shard)?.raw.term, term);
+  cluster.machine(1).start();
+  await cluster.serve(2_000);
+  assert.ok(
+    cluster.alarms.some((line) => line.startsWith('node-1:') && line.includes(`"shard":${shard},"cause":"minority"`)),
+  );
+});
+
 for (const shard of [DEFAULT_SHARD, SYSTEM_SHARD]) {
   test(`two nodes that are outvoted in shard ${shard} join anew one after the other`, async (t) => {
     const cluster = await DiskCluster.of(t, { nodes: 5, shards: 1 });

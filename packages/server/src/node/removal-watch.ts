@@ -60,7 +60,7 @@ export class RemovalWatch {
   readonly #timers = new Set<Timer>();
   readonly #corruptShards = new Set<number>();
   /** For a corrupt node: how often it had to stay, or that it is finding out. */
-  readonly #rejoin = { refusals: 0, isAsking: false };
+  readonly #rejoin = { refusals: 0, wasRefused: false, isAsking: false };
   #isClosed = false;
   #isAsking = false;
   #retiring: Promise<void> | undefined;
@@ -175,7 +175,10 @@ export class RemovalWatch {
     const mayGo = await mayRejoin(wasOutvoted);
     rejoin.isAsking = false;
     if (this.#isClosed) return;
-    if (mayGo) return fail(failure);
+    // A voter that has just returned may still be found to differ, and then this node's state decides.
+    if (mayGo && !rejoin.wasRefused) return fail(failure);
+    rejoin.wasRefused = !mayGo;
+    if (mayGo) return;
     rejoin.refusals += 1;
     if (rejoin.refusals === REFUSALS_TO_WARN)
       env.log.warn(

@@ -73,6 +73,9 @@ export class StateComparison {
 
   connected(node: number): void {
     this.#replica.guard.execute(this.#comparer.connected(node));
+    // If a rolled-back disk has let the others use its last term again, only the states show that the logs differ.
+    const { isLeader, raw } = this.#replica;
+    if (isLeader && raw.isVoter(node)) this.compareNow();
   }
 
   /** A snapshot replaces the reported state. */
