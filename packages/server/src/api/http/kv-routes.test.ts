@@ -186,13 +186,14 @@ test('a write whose precondition needs a read never overwrites a newer value, an
   api.node.gate = (operation) => {
     if (operation !== 'put' || others === 0) return undefined;
     others -= 1;
+    api.skippedMs += 4_000;
     return api.node.kv.put(Buffer.from('a'), Buffer.from('of another')).then(() => undefined);
   };
   const put = (timeoutMs: number) =>
     api.call('PUT', `/kv/a?timeout=${timeoutMs}`, { body: 'mine', headers: { 'If-Match': '*' } });
-  assert.equal((await put(10_000)).headers['x-kvorum-revision'], '5', 'after both writes of others');
+  assert.equal((await put(20_000)).headers['x-kvorum-revision'], '5', 'after both writes of others');
   others = Number.POSITIVE_INFINITY;
-  const late = await put(20);
+  const late = await put(20_000);
   assert.equal(late.status, 503);
   assert.equal(late.error['mayHaveHappened'], false);
 });

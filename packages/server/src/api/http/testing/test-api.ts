@@ -35,6 +35,8 @@ export interface CallOptions {
 }
 
 export class TestApi {
+  /** How far the clock of the API is ahead. Its timers do not notice. */
+  skippedMs = 0;
   readonly node: GatedNode;
   readonly info = new FakeNodeInfo();
   readonly cluster = new FakeClusterService();
@@ -137,7 +139,7 @@ export class TestApi {
 
   #withIntervals(clock: Clock): Clock {
     return {
-      nowMs: () => clock.nowMs(),
+      nowMs: () => clock.nowMs() + this.skippedMs,
       wallMs: () => clock.wallMs(),
       setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
       defer: (run) => clock.defer(run),
