@@ -33,8 +33,8 @@ export interface Outcome {
   readonly isShort?: boolean;
   /** If the chosen jobs were not taken: what the queue looks like now. */
   readonly head?: QueueHead;
-  /** Nothing can be taken until this key changes after this revision: the queue is paused, or its rate is used up. */
-  readonly blocked?: { readonly key: string; readonly revision: number } | undefined;
+  /** The queue is paused, or its rate is used up, until this key changes after this revision, or expires at `endMs`. */
+  readonly blocked?: { readonly key: string; readonly revision: number; readonly endMs?: number } | undefined;
 }
 
 /** What the answer to a take says about its jobs. The rest has to be read. */

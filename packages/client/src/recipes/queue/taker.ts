@@ -95,6 +95,8 @@ export class Taker {
   #catchUpNeeded = 0;
   #caughtUpMs = Number.NEGATIVE_INFINITY;
   #losses = 0;
+  /** About when the rate's window ends. */
+  #windowEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RecipeDeps, name: string, timeoutMs: number, rate?: Rate) {
     this.#deps = deps;
@@ -288,7 +290,7 @@ export class Taker {
           key: blocked.key,
           fromRevision: blocked.revision + 1,
           isEnough: () => true,
-          endMs: Number.POSITIVE_INFINITY,
+          endMs: blocked.endMs ?? Number.POSITIVE_INFINITY,
           signals: [signal],
         });
         this.#caughtUpMs = Number.NEGATIVE_INFINITY;
@@ -334,10 +336,15 @@ export class Taker {
   /** Takes as many jobs as the window has room for. */
   async #serveWithin(rate: Rate): Promise<void> {
     const key = rateKey(this.#prefix, rate);
-    const counter = await this.#deps.kv.get(key);
+    const { kv, clock } = this.#deps;
+    // An expired counter is deleted up to a heartbeat later. A read would wait for that, but a take begins a new window.
+    const counter = clock.nowMs() < this.#windowEndMs ? await kv.get(key) : undefined;
+    const endMs = clock.nowMs() + (counter?.ttlMs ?? rate.perMs);
+    this.#windowEndMs = endMs;
     // The take reports a value that is not a number.
     const room = rate.limit - (Number(counter?.text()) || 0);
-    if (counter !== undefined && room < 1) this.#shortage = { holds: [], blocked: { key, revision: counter.revision } };
+    if (counter !== undefined && room < 1)
+      this.#shortage = { holds: [], blocked: { key, revision: counter.revision, endMs } };
     else await this.#send(await this.holder.lease(this.#prefix), Math.min(room, CLAIM_KEYS_MAX))?.done;
   }
 
