@@ -47,6 +47,7 @@ What happens to its processes:
 A process can run on without the lock:
   - if it starts a session of its own (setsid), or kvorum may not signal it
     (sudo), or kvorum alone is suspended (kill -STOP);
+  - if it began a process group in the last second before kvorum was killed;
   - in a terminal, if it has lost its parent, the variable KVORUM_LOCK_MARKS and
     file descriptor 19, or if it started in the last second before kvorum was
     killed;
