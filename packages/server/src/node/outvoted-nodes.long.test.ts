@@ -1,7 +1,9 @@
 /** After disks were put back, the nodes that come late are outvoted. Every shard must keep its majority. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { shardsCall } from '../membership/calls/call-table.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
+import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { DiskCluster } from './replicas/testing/disk-cluster.js';
 
 /** Each transfer begins a term, and adds an entry. */
@@ -95,3 +97,78 @@ for (const shard of [DEFAULT_SHARD, SYSTEM_SHARD]) {
     assert.equal((await cluster.drive(cluster.node(first).keyspace('small').count())).count, keys.length);
   });
 }
+
+for (const [nodes, shards] of [
+  [5, 1],
+  [5, 8],
+  [3, 8],
+] as const) {
+  test(`a keyspace that the others have lost neither runs nor holds a node back: ${nodes} nodes, ${shards} ids used again`, async (t) => {
+    const cluster = await DiskCluster.of(t, { nodes, shards: 1 });
+    const early = cluster.ids.slice(0, (nodes + 1) / 2);
+    const late = cluster.ids.slice(early.length);
+    const older = early.map((id) => [id, cluster.snapshot(id)] as const);
+    await cluster.create('lost', 3, { shards: 8 });
+    for (const id of cluster.registry(1).local().placement.keyspaces.get('lost')?.shards ?? []) {
+      await cluster.settle(id, 3);
+      await cluster.fill(id, 20);
+    }
+    await cluster.pass(200);
+
+    for (const id of late) cluster.machine(id).kill();
+    for (const [id, disk] of older) cluster.putBack(id, disk);
+    for (const id of early) await cluster.restart(id);
+    await cluster.write(1, 10);
+    await cluster.drive(cluster.node(1).cluster.keyspaces.create('later', { replicas: shards === 1 ? 1 : 3, shards }));
+    await cluster.pass(1_000);
+    for (const id of late) cluster.machine(id).start();
+
+    const ran = new Set<string>();
+    await serveUntil(cluster, () => {
+      for (const { life } of cluster.machines)
+        for (const { keyspace } of life?.node?.status().shards ?? []) ran.add(keyspace);
+      return readyIds(cluster).filter((id) => id > nodes).length === late.length;
+    });
+    assert.equal((await cluster.drive(cluster.node(1).keyspace('later').count())).count, 0);
+    assert.ok(ran.has('later') && !ran.has('lost'));
+  });
+}
+
+test('a node that is outvoted in the system shard waits for an answer, but not for that of an older version', async (t) => {
+  const cluster = await DiskCluster.of(t, { shards: 1 });
+  const older = [1, 2].map((id) => [id, cluster.snapshot(id)] as const);
+  await cluster.create('lost', 3);
+  cluster.machine(3).kill();
+  for (const [id, disk] of older) cluster.putBack(id, disk);
+  for (const id of [1, 2]) await cluster.restart(id);
+  await cluster.write(1, 1);
+  let code = 'UNAVAILABLE';
+  t.mock.method(shardsCall.request, 'decode', () => {
+    throw new PeerCallError(code, 'no answer', true);
+  });
+  await cluster.restart(3);
+  await cluster.serve(5_000);
+  assert.ok(cluster.replica(3, SYSTEM_SHARD)?.guard.corruption?.hasLostWrites);
+  code = 'UNKNOWN_CALL';
+  await serveUntil(cluster, () => readyIds(cluster).join() === '1,2,4');
+});
+
+test('a node that is outvoted in the system shard joins anew when the dead voter of its shards is replaced', async (t) => {
+  const cluster = await DiskCluster.of(t, { nodes: 5, shards: 1, node: { deadNodeGraceMs: 10_000 } });
+  await cluster.create('small', 3, { shards: 8 });
+  const small = cluster.registry(1).local().placement.keyspaces.get('small')?.shards ?? [];
+  for (const id of small) await cluster.settle(id, 3);
+  const [outvoted = 0, dead = 0] =
+    cluster
+      .registry(1)
+      .local()
+      .placement.shards.get(small[0] ?? 0)?.planned ?? [];
+  await handAround(cluster, small[0] ?? 0, [outvoted]);
+  cluster.machine(dead).kill();
+  cluster.replica(outvoted, SYSTEM_SHARD)?.guard.stopFor('test', { hasLostWrites: true });
+  await cluster.serve(5_000);
+  assert.equal(cluster.machine(outvoted).life?.node?.status().nodeId, outvoted);
+  await serveUntil(cluster, () => (cluster.machine(outvoted).life?.node?.status().nodeId ?? 0) > 5);
+  const via = cluster.ids.find((id) => id !== outvoted && id !== dead) ?? 0;
+  assert.equal((await cluster.drive(cluster.node(via).keyspace('small').count())).count, 0);
+});

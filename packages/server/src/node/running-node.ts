@@ -160,10 +160,13 @@ async function isFreeToRejoin(
   { cluster, data, replicas }: Pick<RunningNode, 'cluster' | 'data' | 'replicas'>,
   isOutvoted: boolean,
 ): Promise<boolean> {
-  if (isOutvoted && !replicas.openAll()) return false;
-  const survey = await cluster.survey();
-  const view = { ...survey, askedNodes: survey.health.nodes.map(({ nodeId }) => nodeId) };
-  return isOutvoted ? nextToRejoin(view) === data.nodeId : !isNeededByLeaders(data.nodeId, view);
+  const look = async () => {
+    const survey = await cluster.survey();
+    return { ...survey, askedNodes: survey.health.nodes.map(({ nodeId }) => nodeId) };
+  };
+  if (!isOutvoted) return !isNeededByLeaders(data.nodeId, await look());
+  const shards = await replicas.openAll();
+  return shards !== undefined && nextToRejoin({ ...(await look()), placement: { shards } }) === data.nodeId;
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {

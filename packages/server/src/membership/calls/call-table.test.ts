@@ -132,6 +132,7 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { clusterId: a, shard: 2 }, refused: [{ shard: 0 }] },
     { body: { applied: { term: 2, index: 9, members: [1, 3] } }, optional: ['applied'] },
   ],
+  shardsCall: ['shards', { body: { clusterId: a } }, { body: { shards: ['2 7 0-16384'] } }],
   copiesCall: [
     'copies',
     { body: { clusterId: a, nodeId: 1, keyspace: 'a' }, refused: [{ nodeId: 0 }] },

@@ -160,6 +160,9 @@ export const appliedMembersCall = defineCall(
   { applied: optional(object(appliedMembers)) },
 );
 
+/** A node with a corrupt system shard asks for the current shards, each as `SHARD KEYSPACE_ID FIRST_SLOT-END_SLOT`. */
+export const shardsCall = defineCall('shards', { clusterId: hexId }, { shards: list(text) });
+
 /** A replica, with the end of its log. */
 const copy = {
   shard: count(1),

@@ -46,6 +46,7 @@ import type { IncomingSnapshot } from '../../transport/transport.js';
 import { failureOf } from '../errors.js';
 import { createReplica, type RestoredShard, type ShardsDeps } from '../shards.js';
 import { CatchUp, type Returning } from '../catch-up.js';
+import { answerShards, confirmedShards } from './confirmed-shards.js';
 import { endOf, endOfLog, type Held } from './held.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
@@ -143,21 +144,25 @@ export class ReplicaSet implements PlacedInbox {
 
   /**
    * For an outvoted node, whose shards may need its votes until it joins anew. With a corrupt system shard, it cannot
-   * wait for a current registry. True if no replica is left to open.
+   * wait for a current registry. Resolves with the rows that count, or undefined while replicas are left to open.
    */
-  openAll(): boolean {
-    const { data, loop, registry } = this.#deps;
-    if (this.#isCurrent) return !this.isOpening;
-    if (loop.shard(SYSTEM_SHARD)?.isServing === true) return this.#held.size === 0;
-    for (const row of registry.local().placement.shards.values()) {
+  async openAll(): Promise<Placement['shards'] | undefined> {
+    const { data, loop, peers, registry } = this.#deps;
+    if (loop.shard(SYSTEM_SHARD)?.isServing === true) {
+      const isOpen = this.#isCurrent ? !this.isOpening : this.#held.size === 0;
+      return isOpen ? registry.local().placement.shards : undefined;
+    }
+    const rows = await confirmedShards(peers, data.clusterId, registry.local());
+    for (const row of rows?.values() ?? []) {
       const held = this.#held.get(row.id);
-      if (held?.kind === 'stored' && !this.#steps.has(row.id) && !row.corrupt.includes(data.nodeId))
+      if (this.#isClosed || this.#steps.has(row.id) || row.corrupt.includes(data.nodeId)) continue;
+      if (held?.kind === 'stored')
         this.#take(
           row.id,
           this.#opening.run(() => this.#open(row, held.log)),
         );
     }
-    return !this.isOpening;
+    return this.isOpening ? undefined : rows;
   }
 
   /** Call it when the transport is open. */
@@ -178,12 +183,12 @@ export class ReplicaSet implements PlacedInbox {
 
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
-    const { data, loop } = this.#deps;
+    const { data, loop, registry } = this.#deps;
     const answerCopies = answerCall(copiesCall, ({ clusterId, nodeId, keyspace }) => {
       if (clusterId === data.clusterId && nodeId === data.nodeId) return this.copies(keyspace);
       throw new PeerCallError('UNREACHABLE', `another node runs at the address of node ${nodeId}`, true);
     });
-    return new Map([answerAppliedMembers(loop, data.clusterId), answerCopies]);
+    return new Map([answerAppliedMembers(loop, data.clusterId), answerShards(registry, data.clusterId), answerCopies]);
   }
 
   /** What this node has of a keyspace, for a recovery. */
