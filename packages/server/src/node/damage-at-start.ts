@@ -7,19 +7,22 @@ import type { RunningNode } from './running-node.js';
 
 /** Election timeouts in which the other nodes can connect and elect a leader. */
 const WAIT_TIMEOUTS = 10;
+/** Once the repair has begun, `removal-watch.ts` ends the node within this time, unless a shard needs it. */
+const END_MS_MAX = 10_000;
 
-/** Rejects with the node's failure if it has to join anew. Resolves if it keeps the value for now. */
+/** Rejects with the node's failure if it has to join anew. Resolves if that has to wait. */
 export async function waitForRepair(node: RunningNode, signal: AbortSignal | undefined): Promise<void> {
   const { env, lifecycle, membership, options, replicas } = node;
   const { directory } = membership;
   const { guard } = node.defaultShard.replica;
   if (guard.damagedRevisions.length === 0 && guard.corruption?.cause !== 'record') return;
   let sinceMs = env.clock.nowMs();
+  let begunMs: number | undefined;
   await waitUntil(env.clock, Number.POSITIVE_INFINITY, () => {
     const canJoin = directory.hasRegistry && directory.peers().size > 0;
     if (!canJoin || lifecycle.failure !== undefined || signal?.aborted === true) return true;
-    // The repair has begun, and `removal-watch.ts` is about to end the node.
-    if (guard.corruption?.cause === 'record') return false;
+    if (guard.corruption?.cause === 'record') begunMs ??= env.clock.nowMs();
+    if (begunMs !== undefined) return env.clock.nowMs() - begunMs >= END_MS_MAX;
     if (replicas.isOpening) sinceMs = env.clock.nowMs();
     return env.clock.nowMs() - sinceMs >= WAIT_TIMEOUTS * options.electionTimeoutMs;
   });

@@ -373,7 +373,7 @@ export class RunningNodeInfo implements NodeInfo {
       const { corruption } = replica.guard;
       return corruption === undefined || isPlaced(replica.shard)
         ? []
-        : corruptionWarning(this.#keyspaceOf(replica), corruption);
+        : corruptionWarning(this.#keyspaceOf(replica), corruption, this.#deps.membership.removalWatch.isHeldBack);
     });
   }
 

@@ -100,6 +100,11 @@ export class RemovalWatch {
     return this.#reason;
   }
 
+  /** Whether this node is corrupt, and has stayed for a while because a shard needs it. */
+  get isHeldBack(): boolean {
+    return this.#rejoin.refusals >= REFUSALS_TO_WARN;
+  }
+
   /** From now on a removal is intentional, not a failure. */
   expectRemoval(): void {
     this.#isExpected = true;

@@ -133,8 +133,9 @@ export function undecidedWarning(shards: readonly { readonly name: string }[]): 
 }
 
 /** For a corrupt replica on this node. */
-export function corruptionWarning(keyspace: string, corruption: Corruption): string {
-  const advice = corruption.cause === 'noMajority' ? DECIDE : COPY_AGAIN;
+export function corruptionWarning(keyspace: string, corruption: Corruption, isHeldBack = false): string {
+  const repair = isHeldBack ? STAY : COPY_AGAIN;
+  const advice = corruption.cause === 'noMajority' ? DECIDE : repair;
   return `this node has stopped serving the keyspace "${keyspace}": ${describeCorruption(corruption)}. ${advice}`;
 }
 
@@ -146,6 +147,9 @@ export function damagedValuesWarning(keyspace: string, revisions: readonly numbe
 
 const COPY_AGAIN =
   'Use another node for now. The data is repaired automatically when all nodes are up, so start any that are down. If this is the only node, restore a backup: kvorum restore';
+
+const STAY =
+  'Use another node for now. Its repair waits, because a shard would lose its majority without this node. Start any nodes that are down, and do not restart this one';
 
 /** Without a majority, no node copies the data of another. */
 const DECIDE =

@@ -226,6 +226,21 @@ for (const keyspaces of [[], ['orders']]) {
   });
 }
 
+test('a start ends also if another voter stops just when the repair has begun', async (t) => {
+  const { cluster, damage, warning } = await setUp(t, 'default', 3, 3, 'off');
+  const orders = await cluster.create('orders', 3);
+  damage(3);
+  await cluster.machine(3).stop();
+  const life = cluster.machine(3).start();
+  const hasBegun = () => cluster.replica(3, 1)?.guard.corruption !== undefined;
+  await cluster.until(() => hasBegun() && cluster.replica(3, orders)?.leader !== undefined, 'the repair');
+  cluster.machine((await cluster.leader(orders)) === 1 ? 2 : 1).kill();
+  await cluster.until(() => life.node !== undefined, 'the start');
+  assert.equal(cluster.node(3).status().nodeId, 3);
+  await cluster.fill(orders, 1);
+  await cluster.until(() => /do not restart/.test(warning(3, 'REPLICA_CORRUPT')), 'the advice');
+});
+
 test('after damage in the system shard, the node says how to get its only copies back', async (t) => {
   const { cluster, shard, holder, read, warning } = await setUp(t, 'orders', 3, 1);
   const machine = cluster.machine(holder);
