@@ -11,7 +11,6 @@ import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { PeersPart } from '../../cluster/cluster-parts.js';
-import { DiskError, isDiskFull } from '../../env/disk.js';
 import type { Timer } from '../../env/env.js';
 import { waitUntil } from '../../env/wait-until.js';
 import { type AppliedMembers, type CopiesAnswer, copiesCall } from '../../membership/calls/call-table.js';
@@ -37,7 +36,7 @@ import { PLACED_SNAPSHOTS_MAX, SnapshotSlots } from '../../shard/snapshots/snaps
 import type { ClockReading } from '../../storage/directory/clock-reading.js';
 import { isOutvoted } from '../../storage/stores/corruption-mark.js';
 import { FlushGate } from '../../storage/stores/flush-gate.js';
-import { type RevisionStore, StoreError } from '../../storage/revision-store.js';
+import type { RevisionStore } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import { installSnapshot } from '../../storage/snapshots/snapshot-decoder.js';
 import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
@@ -49,7 +48,7 @@ import { CatchUp, type Returning } from '../catch-up.js';
 import { answerShards, confirmedShards } from './confirmed-shards.js';
 import { endOf, endOfLog, type Held } from './held.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
-import { commitFounding, ReplicaStorage } from './replica-storage.js';
+import { commitFounding, isFailedDisk, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
 import { Splitter } from './splitter.js';
 import { logBehindStore, reportCopies, reportCopy, storedLog } from './stopped-replica.js';
@@ -591,11 +590,6 @@ export class ReplicaSet implements PlacedInbox {
       work.then(resolve, reject).finally(() => this.#onClose.delete(end));
     });
   }
-}
-
-/** A full disk has not failed. */
-function isFailedDisk(error: unknown): boolean {
-  return error instanceof DiskError ? !isDiskFull(error) : error instanceof StoreError && error.code === 'STORE_IO';
 }
 
 /** The registry cannot be reached at the moment; any other error is a bug. */

@@ -7,9 +7,9 @@ import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { isDiskFull } from '../../env/disk.js';
+import { DiskError, isDiskFull } from '../../env/disk.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
-import type { RevisionStore } from '../../storage/revision-store.js';
+import { type RevisionStore, StoreError } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import { NO_OUTLINES, type RecoveredShard, type Tombstone } from '../../storage/wal/wal.js';
 import { type RestoredShard, repairOf, restoreShard, type ShardsDeps } from '../shards.js';
@@ -146,4 +146,9 @@ export function commitFounding(store: RevisionStore, founders: readonly number[]
 function emptyLog(tombstone?: Tombstone): RecoveredShard {
   const empty = { ...NO_OUTLINES, logStart: { index: 0, term: 0 }, confState: new Uint8Array(0), isRemoved: false };
   return { ...empty, hardState: hardStateAfter(tombstone) };
+}
+
+/** A full disk has not failed. */
+export function isFailedDisk(error: unknown): boolean {
+  return error instanceof DiskError ? !isDiskFull(error) : error instanceof StoreError && error.code === 'STORE_IO';
 }
