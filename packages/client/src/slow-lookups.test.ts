@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { startNode } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect, createClient } from './connect.js';
+import { createNodeDeps } from './node/node-deps.js';
 
 const IN_LOOKUP = /; timed out during the DNS lookup for held\.invalid:\d+; check the name servers$/;
 
@@ -31,6 +33,24 @@ test('all attempts share one lookup, their errors name it, and its late answer i
   // No call waits now, and a further lookup would never end.
   lookups.answer();
   await client.set('k', 'v');
+});
+
+test('a lookup is not named as the cause while another connection to the node is open', async (t) => {
+  const { named, lookups } = await start(t);
+  const options = { seeds: [named], tls: undefined, dialTimeoutMs: 60_000, keepaliveMs: 60_000 };
+  const channel = createNodeDeps({ ...options, connectionsPerServer: 2 }).connections.open(named);
+  t.after(() => channel.close());
+  // Each call opens one of the connections.
+  const count = () => channel.unary(kvMethods.count.path, new Uint8Array(), { timeoutMs: 60_000 });
+  const problems: boolean[] = [];
+  for (let opened = 0; opened < 2; opened += 1) {
+    const answer = count();
+    await lookups.started();
+    problems.push(channel.lookupProblem !== undefined);
+    lookups.answer();
+    await answer;
+  }
+  assert.deepEqual(problems, [true, false]);
 });
 
 test('a lookup that hangs does not keep a client from its other addresses', async (t) => {

@@ -104,7 +104,10 @@ class GrpcChannel implements Channel {
   }
 
   get lookupProblem(): string | undefined {
-    return this.#connections.map(({ client }) => client.lookupProblem).find(Boolean);
+    const clients = this.#connections.map(({ client }) => client);
+    // Calls get through on an open connection, so their timeouts have another cause.
+    if (clients.some(({ state }) => state === 'ready')) return undefined;
+    return clients.map(({ lookupProblem }) => lookupProblem).find(Boolean);
   }
 
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
