@@ -19,8 +19,11 @@ export const RECIPES_COMMIT = '90546b2b';
 /** A commit with keyspaces, shards and rights. */
 export const KEYSPACES_COMMIT = '1d553504';
 
+/** The first release with quotas and caches. */
+export const QUOTAS_COMMIT = '4c2c45f5';
+
 /** Oldest first. The scenarios, and the tests of test/fixtures, cover each release that is listed here. */
-export const RELEASES = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT, '4c2c45f5'];
+export const RELEASES = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT, QUOTAS_COMMIT];
 
 export const LAST_RELEASE = RELEASES.at(-1);
 

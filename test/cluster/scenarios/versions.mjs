@@ -10,6 +10,7 @@ import {
   forReleasesWithShards,
   KEYSPACES_COMMIT,
   MANAGED_COMMIT,
+  QUOTAS_COMMIT,
   RECIPES_COMMIT,
   RELEASES,
   releasesFrom,
@@ -117,6 +118,7 @@ export const oldClients = {
       clients.filter((client) => !told.has(client)),
       replace,
     );
+    await requireCache(lab, versions[QUOTAS_COMMIT].script);
     return `no acknowledged write lost in ${histories.length + 1} new histories; ${refused.length} first writes refused`;
   },
 };
@@ -195,6 +197,18 @@ async function requireSessionsOfBackup(lab, clients, replace) {
   await writeWithAll(lab, clients, 'after-the-backup');
   await replace(backup);
   assert.deepEqual(await writeWithAll(lab, clients, 'restored'), []);
+}
+
+/** The command of `script` takes a cache with `evict-oldest` for a cache, and its backups keep that policy. */
+async function requireCache(lab, script) {
+  const endpoint = lab.cluster.nodes[0].address;
+  const settings = ['--replicas', '1', '--max-bytes', '1MiB', '--when-full', 'evict-oldest'];
+  await kvorum(['keyspace', 'create', 'pages', ...settings], { endpoint });
+  assert.match(await kvorum(['keyspace', 'describe', 'pages'], { endpoint, script }), /When full, it evicts/);
+  const backup = await requireCommands(lab, script);
+  await kvorum(['keyspace', 'drop', 'pages', '--yes'], { endpoint });
+  await kvorum(['keyspace', 'restore', backup, 'pages'], { endpoint });
+  assert.match(await kvorum(['keyspace', 'describe', 'pages'], { endpoint }), /written longest ago/);
 }
 
 /** The everyday commands of `script` work with the running nodes. Resolves with the path of the backup that it made. */

@@ -97,7 +97,8 @@ test('a cache keeps its newest keys, also after a restore, and counts hits, miss
 
   const file = join(await temporaryDirectory(), 'backup');
   await kvorum(`backup ${file}`);
-  assert.equal((await readFile(file)).readUInt32LE(24), 4, 'the format');
+  const saved = await readFile(file);
+  assert.deepEqual([saved.readUInt32LE(24), saved.includes('"whenFull":"evict"')], [3, true], '0.2.0 can verify it');
   await kvorum('keyspace drop c --yes');
   assert.match(await kvorum(`keyspace restore ${file} c`), /^ok, restored c/);
   await put('e', '1h');

@@ -13,8 +13,7 @@
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
  * A manifest with a quota, settings of splits or shards of unequal width has format 3, so that versions without these
- * refuse the file. So has the record of a shard whose parent has split after the manifest was written. A manifest
- * with the policy `evict-oldest` has format 4, because earlier versions would take that word for damage.
+ * refuse the file. So has the record of a shard whose parent has split after the manifest was written.
  * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
@@ -25,7 +24,6 @@ import { ETCD_ENDING_BYTES_MAX, EtcdEnding } from './etcd-ending.js';
 import { ALL_SLOTS, haveSameWidth, type Slots, slotsOf, slotsText } from '../slot-ranges.js';
 import {
   BACKUP_FORMAT,
-  EVICT_OLDEST_FORMAT,
   QUOTAS_FORMAT,
   SECTION,
   SECTION_HEADER_BYTES,
@@ -107,8 +105,17 @@ export function manifestRecord(parts: readonly (KeyspaceSettings & { readonly sl
   );
   const isNew = keyspaces.some((one) => (one.quota ?? one.targetShards ?? one.splitAtBytes) !== undefined);
   const format = isNew || isUneven ? QUOTAS_FORMAT : BACKUP_FORMAT;
-  const evictsOldest = keyspaces.some(({ quota }) => quota?.whenFull === 'evict-oldest');
-  return encodeRecord({ keyspaces: keyspaces.map(settingsOf) }, evictsOldest ? EVICT_OLDEST_FORMAT : format);
+  return encodeRecord({ keyspaces: keyspaces.map(manifestEntry) }, format);
+}
+
+/**
+ * `evict-oldest` is written as `evict` with a further field, which earlier versions ignore. Their command verifies each
+ * backup that it makes, so a new word or format would end the backups of all keyspaces.
+ */
+function manifestEntry(keyspace: KeyspaceSettings): object {
+  const settings = settingsOf(keyspace);
+  if (settings.quota?.whenFull !== 'evict-oldest') return settings;
+  return { ...settings, quota: { ...settings.quota, whenFull: 'evict' }, evictsOldest: true };
 }
 
 /** Precedes the snapshot stream of a shard. */
@@ -186,13 +193,14 @@ export function keyspaceSettingsOf(value: unknown): readonly KeyspaceSettings[] 
   if (!Array.isArray(value)) return undefined;
   const found = new Map<string, KeyspaceSettings>();
   for (const item of value) {
-    const { name, replicas, isSharded, quota, targetShards, splitAtBytes } = isObject(item) ? item : {};
+    const { name, replicas, isSharded, quota, evictsOldest, targetShards, splitAtBytes } = isObject(item) ? item : {};
     if (!isKeyspaceName(name) || found.has(name)) return undefined;
     if (!isCount(replicas, name === DEFAULT_PART.name ? 0 : 1)) return undefined;
     if (quota !== undefined && !isQuota(quota)) return undefined;
     if (targetShards !== undefined && !(isCount(targetShards, 1) && PARTS_MAX % targetShards === 0)) return undefined;
     if (splitAtBytes !== undefined && !isCount(splitAtBytes, 1)) return undefined;
-    const limits = { quota, targetShards, splitAtBytes };
+    const named: Quota | undefined = quota && evictsOldest === true ? { ...quota, whenFull: 'evict-oldest' } : quota;
+    const limits = { quota: named, targetShards, splitAtBytes };
     found.set(name, settingsOf({ name, replicas, ...limits, isSharded: isSharded === true || undefined }));
   }
   return [...found.values()];
@@ -212,7 +220,7 @@ function encodeRecord(content: object, format = BACKUP_FORMAT): Uint8Array {
 function isRecord(head: Uint8Array): boolean {
   return (
     head.length === JSON_AT &&
-    [BACKUP_FORMAT, QUOTAS_FORMAT, EVICT_OLDEST_FORMAT].includes(readU32(head, PAYLOAD_AT)) &&
+    [BACKUP_FORMAT, QUOTAS_FORMAT].includes(readU32(head, PAYLOAD_AT)) &&
     readU32(head, PAYLOAD_AT + 4) === 0
   );
 }

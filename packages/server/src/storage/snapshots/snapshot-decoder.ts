@@ -18,7 +18,6 @@ import { RECORD_BYTES_MAX } from '../gathered-batch.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
 import {
   BACKUP_FORMAT,
-  EVICT_OLDEST_FORMAT,
   QUOTAS_FORMAT,
   ROW_HEADER_BYTES,
   SECTION,
@@ -188,10 +187,9 @@ class SnapshotDecoder {
   #takeHeader(payload: Uint8Array): void {
     if (payload.length < 8) throw damaged('the header is too short');
     const format = readU32(payload, 0);
-    if (format === QUOTAS_FORMAT || format === EVICT_OLDEST_FORMAT)
-      throw damaged('a list of keyspaces is in the place of data');
+    if (format === QUOTAS_FORMAT) throw damaged('a list of keyspaces is in the place of data');
     if (format !== SNAPSHOT_FORMAT && format !== BACKUP_FORMAT) {
-      const what = `the data has format ${format}; this version of kvorum reads up to format ${EVICT_OLDEST_FORMAT}`;
+      const what = `the data has format ${format}; this version of kvorum reads up to format ${QUOTAS_FORMAT}`;
       throw new SnapshotError('SNAPSHOT_NEWER_FORMAT', what);
     }
     const shard = readU32(payload, 4);

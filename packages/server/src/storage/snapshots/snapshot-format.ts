@@ -24,10 +24,8 @@ import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 export const SNAPSHOT_FORMAT = 1;
 /** The format of the streams in backups. */
 export const BACKUP_FORMAT = 2;
-/** The format of a manifest with quotas (backup-format.ts). */
+/** The format of a manifest with quotas (backup-format.ts), and the newest that this version reads. */
 export const QUOTAS_FORMAT = 3;
-/** The format of a manifest with a cache that evicts its oldest keys, and the newest that this version reads. */
-export const EVICT_OLDEST_FORMAT = 4;
 /** The highest feature level that a backup names, so that all readers of format 2 accept it, unless rights or leases need more. */
 export const BACKUP_LEVEL_MAX = 4;
 

@@ -155,7 +155,7 @@ test('a newer format and another shard are refused by name', async () => {
     isRefused('SNAPSHOT_OTHER_SHARD'),
   );
   const newer = first?.slice() ?? new Uint8Array();
-  newer[8 + SECTION_HEADER_BYTES] = 5;
+  newer[8 + SECTION_HEADER_BYTES] = 4;
   sealSection(newer.subarray(8), 1, 0, 0);
   await assert.rejects(verifySnapshot(stream(newer, ...rest), 1), isRefused('SNAPSHOT_NEWER_FORMAT'));
 });
