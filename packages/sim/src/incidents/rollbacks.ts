@@ -11,8 +11,8 @@ import { settleAndSave } from './kept-data.js';
 
 /** The steps by which a replica is set aside. */
 const REPAIR_STEPS: readonly Failpoint[] = ['replicaBeforeTombstone', 'replicaAfterTombstone', 'moveBeforeSync'];
-/** After this time without writes, each store has all that were acknowledged. */
-const FLUSHED_WITHIN_MS = 3_000;
+/** After this time without writes, each replica has applied all that were acknowledged. */
+const APPLIED_WITHIN_MS = 3_000;
 
 /** One disk goes back, often while another voter has missed the last writes. Some running node has each of them. */
 export async function rollBack(incident: Incident): Promise<void> {
@@ -34,7 +34,8 @@ export async function loseWrites(incident: Incident): Promise<void> {
   const { older, behind, holders, snapshot } = await writeAfterSnapshot(incident, true);
   // A replica gives up entries without a word if it has not stored that they are committed.
   writes.isPaused = true;
-  await incident.sleep(FLUSHED_WITHIN_MS);
+  await incident.sleep(APPLIED_WITHIN_MS);
+  await awaitFlush(incident, holders);
   writes.isPaused = false;
   putBack(incident, new Map([[older, snapshot]]));
   incident.log('the operator stops', holders);
@@ -82,6 +83,17 @@ export async function putAllBack(incident: Incident): Promise<void> {
   hung?.diskLatency.clear();
   await settleAndSave(incident);
   await forgetLostWrites(incident, firstMs);
+}
+
+/** A node with many shards flushes later than its knob says. */
+async function awaitFlush({ deps }: Incident, machines: readonly Machine[]): Promise<void> {
+  const replicas = machines.flatMap(({ shards }) => [...(shards?.all ?? [])]);
+  const applied = replicas.map(({ machine }) => machine?.appliedIndex ?? 0);
+  const isLate = (at: number): boolean =>
+    replicas[at]?.isServing === true && replicas[at].flushedIndex < (applied[at] ?? 0);
+  await deps.signals.reach('shards serve', () =>
+    applied.some((_, at) => isLate(at)) ? 'a store is not flushed' : undefined,
+  );
 }
 
 function putBack(incident: Incident, snapshots: ReadonlyMap<Machine, DiskSnapshot>): void {
