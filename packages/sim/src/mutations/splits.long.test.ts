@@ -13,7 +13,11 @@ for (const [mutation, checker] of [
   ['exchangesNeverStop', 'the cluster settles'],
 ] as const) {
   test(`the checker "${checker}" finds ${mutation}`, async () => {
-    assert.equal((await hunt({ mutation, baseSeed: 1, seedsMax: 5 })).found?.checker, checker);
+    // A run ends at its first finding, and a missing record can also be that of a session or lease.
+    const finders: unknown[] = [];
+    for (let baseSeed = 1; baseSeed <= 5 && !finders.includes(checker); baseSeed += 1)
+      finders.push((await hunt({ mutation, baseSeed, seedsMax: 1 })).found?.checker);
+    assert.ok(finders.includes(checker), finders.join());
   });
 }
 
