@@ -21,6 +21,7 @@ export const entriesOf = (checkout) => ({
   grpc: 'grpc/dist/index.js',
   protocol: 'protocol/dist/index.js',
   main: 'cli/dist/main.js',
+  'age-worker': 'server/dist/env/age-worker.js',
   'bcrypt-worker': 'server/dist/env/bcrypt-worker.js',
   'log-writer-worker': 'server/dist/env/log-writer-worker.js',
   'read-store-process': 'server/dist/storage/stores/read-store-process.js',

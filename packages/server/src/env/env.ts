@@ -34,6 +34,8 @@ export interface Env {
   readonly scrypt?: Scrypt | undefined;
   /** For passwords that were restored from etcd. Does not block the event loop. Undefined: none of them matches. */
   readonly matchesBcrypt?: ((password: string, hash: string) => Promise<boolean>) | undefined;
+  /** For backups. Undefined: those with recipients fail, because a simulated machine has no threads. */
+  readonly encrypt?: Encrypt | undefined;
   /** Keeps pauses for shrinking the heap below this election timeout. Undefined: there are none. */
   readonly limitPauses?: ((electionTimeoutMs: number) => void) | undefined;
   /** For tests and the simulator; undefined on a real machine. */
@@ -63,6 +65,12 @@ export interface Scrypt {
   readonly cost: { readonly N: number; readonly r: number; readonly p: number };
   readonly derive: (password: string, salt: Uint8Array, length: number, cost: Scrypt['cost']) => Promise<Uint8Array>;
 }
+
+/**
+ * Encrypts a stream in the format of age, for public keys, without blocking the event loop. Read the result to its end,
+ * or leave its loop. An error of `chunks` is passed on, and what came before it cannot be decrypted to an end.
+ */
+export type Encrypt = (recipients: readonly string[], chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
 /** A running timer; `cancel` is idempotent and can be called after it fired. */
 export interface Timer {

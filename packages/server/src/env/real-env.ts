@@ -1,6 +1,7 @@
 /** The machine as an {@link Env}: a node's only access to timers, files, sockets and random numbers. */
 import { limitPauses } from './dedicated-heap.js';
 import type { Env, Log } from './env.js';
+import { encrypt } from './real-age.js';
 import { matchesBcrypt } from './real-bcrypt.js';
 import { createRealClock, Turn } from './real-clock.js';
 import { readDescriptors } from './real-descriptors.js';
@@ -29,6 +30,7 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     runSubprocess,
     scrypt: realScrypt,
     matchesBcrypt,
+    encrypt,
     limitPauses,
   };
 }
