@@ -16,7 +16,7 @@ import { AllShards, type Shards } from './all-shards.js';
 import { BetterLeader } from './better-leader.js';
 import { CoalescedTask } from './coalesced-task.js';
 import type { Links } from './links.js';
-import { PlacedAutopilot } from './placed-autopilot.js';
+import { PlacedAutopilot, type PlacedAutopilotDeps } from './placed-autopilot.js';
 import { RecentIndex } from './recent-index.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
@@ -28,6 +28,7 @@ export interface AutopilotDeps {
   readonly log: Log;
   readonly loop: Shards;
   readonly registry: RegistryStore;
+  readonly rowsAtPeers: PlacedAutopilotDeps['rowsAtPeers'];
   readonly links: Links;
   /** The state of a node in gossip; undefined if gossip is off or does not know it. */
   readonly gossipStateOf: (nodeId: number) => string | undefined;

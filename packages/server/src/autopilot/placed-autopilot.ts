@@ -27,11 +27,20 @@ import type { MembershipStep } from './plan-step.js';
 import type { RecentIndex } from './recent-index.js';
 import { StepProposer } from './step-proposer.js';
 
+/** The rows of a shard at a sound node. A failure counts as no row, or as a row that has changed. */
+export interface RowsAtPeers {
+  /** Linearizable. Has only this shard and its keyspace. */
+  read(shard: number): Promise<Placement>;
+  readonly replaceShard: RegistryStore['replaceShard'];
+}
+
 export interface PlacedAutopilotDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly loop: Shards;
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'replaceShard'>;
+  /** Undefined unless this node's system shard is corrupt. */
+  readonly rowsAtPeers: () => RowsAtPeers | undefined;
   readonly links: Pick<Links, 'isBehind'>;
   readonly recentIndex: Pick<RecentIndex, 'of'>;
   readonly fail: (error: unknown) => void;
@@ -54,6 +63,8 @@ type Action =
 
 /** Election timeouts between two reports of a shard's size, because every node applies each of them. */
 const SIZE_TIMEOUTS = 10;
+/** Election timeouts between two reads of a shard's row at another node. */
+const PEER_READ_TIMEOUTS = 4;
 /** How often in an election timeout a leader looks whether a new member has caught up. */
 const NEWCOMER_LOOKS = 40;
 
@@ -69,6 +80,7 @@ export class PlacedAutopilot {
   /** The term and voters at the last plan, and when they were first seen. */
   #seen = { voters: '', sinceMs: 0 };
   #reportedMs = Number.NEGATIVE_INFINITY;
+  #nextPeerReadMs = 0;
   /** When this leader was elected, or last changed the shard. */
   #steppedMs = 0;
   #nextLook: Timer | undefined;
@@ -91,7 +103,10 @@ export class PlacedAutopilot {
   /** Call it twice per election timeout, and when the local registry has changed. */
   look(placement: Placement): void {
     this.#leaderReturn.look(placement);
-    if (this.#plan(placement) !== undefined) this.#task.ask();
+    if (!this.#replica.isLeader) return;
+    const { clock, rowsAtPeers } = this.#deps;
+    const isDue = rowsAtPeers() ? clock.nowMs() >= this.#nextPeerReadMs : this.#plan(placement) !== undefined;
+    if (isDue) this.#task.ask();
   }
 
   async close(): Promise<void> {
@@ -101,14 +116,17 @@ export class PlacedAutopilot {
   }
 
   async #act(): Promise<void> {
-    const { loop, registry } = this.#deps;
+    const { clock, loop, registry } = this.#deps;
     const replica = this.#replica;
     const { term } = replica.raw;
-    if (this.#plan(registry.local().placement) === undefined) return this.#awaitNewcomer();
-    const { placement } = await registry.read(true);
+    const atPeers = replica.isLeader ? this.#deps.rowsAtPeers() : undefined;
+    if (atPeers) this.#nextPeerReadMs = clock.nowMs() + PEER_READ_TIMEOUTS * this.#options.electionTimeoutMs;
+    else if (this.#plan(registry.local().placement) === undefined) return this.#awaitNewcomer();
+    const placement = atPeers ? await atPeers.read(replica.shard) : (await registry.read(true)).placement;
     const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
     const action = planInTerm();
-    if (action === undefined) this.#awaitNewcomer();
+    // Without its own rows, this node could not found the children of a split.
+    if (action === undefined || (atPeers && action.kind === 'split')) this.#awaitNewcomer();
     else if (action.kind === 'seal') replica.seal();
     else if (action.kind === 'split') replica.split(action.children);
     else if (action.kind === 'quota') replica.setQuota(action.quota);
@@ -117,8 +135,8 @@ export class PlacedAutopilot {
       // The barrier shows that no newer leader had added a member when the row was read.
       if (!(await passBarrier(loop.requests(replica.shard), this.#options.timeoutMs))) return;
       const report = planInTerm();
-      if (report?.kind === 'report' && (await registry.replaceShard(report.before, report.after)))
-        this.#reportedMs = this.#deps.clock.nowMs();
+      if (report?.kind === 'report' && (await (atPeers ?? registry).replaceShard(report.before, report.after)))
+        this.#reportedMs = clock.nowMs();
     }
   }
 

@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { membersUnwritten } from '../cluster/member-errors.js';
-import { Autopilot } from '../autopilot/autopilot.js';
+import { Autopilot, type AutopilotDeps } from '../autopilot/autopilot.js';
 import { Links, type LinksDeps } from '../autopilot/links.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
@@ -41,6 +41,7 @@ export interface NodeMembershipDeps
   > {
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly askLinks: LinksDeps['askLinks'];
+  readonly rowsAtPeers: AutopilotDeps['rowsAtPeers'];
   readonly mayRejoin: RemovalWatchDeps['mayRejoin'];
   /** Whether this node can tell if rights are on. */
   readonly knowsRights: () => boolean;
@@ -103,8 +104,9 @@ export class NodeMembership {
     const isConnected = (id: number) => ports.transport?.isConnected(id) === true;
     const connected = () => [...directory.peers().keys()].filter(isConnected);
     this.links = new Links({ ...env, loop, connected, askLinks: deps.askLinks, fail }, { nodeId, electionTimeoutMs });
+    const { links, gossipOf: gossipStateOf } = this;
     this.#autopilot = new Autopilot(
-      { ...env, loop, registry, links: this.links, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
+      { ...env, loop, registry, rowsAtPeers: deps.rowsAtPeers, links, gossipStateOf, own, missingRegistry, fail },
       { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs },
     );
     const named = () => namedPeers({ ...env, gossip }, { clusterId, targets });

@@ -172,3 +172,25 @@ test('a node that is outvoted in the system shard joins anew when the dead voter
   const via = cluster.ids.find((id) => id !== outvoted && id !== dead) ?? 0;
   assert.equal((await cluster.drive(cluster.node(via).keyspace('small').count())).count, 0);
 });
+
+for (const then of ['stays', 'is dropped'] as const) {
+  test(`all voters of a shard are outvoted in the system shard, and join anew: its keyspace ${then}`, async (t) => {
+    const cluster = await DiskCluster.of(t, { nodes: 7, shards: 1, node: { voters: 7 } });
+    await cluster.create('small', 3);
+    const [shard = 0] = cluster.registry(1).local().placement.keyspaces.get('small')?.shards ?? [];
+    await cluster.settle(shard, 3);
+    await cluster.fill(shard, 20);
+    const { planned = [] } = cluster.registry(1).local().placement.shards.get(shard) ?? {};
+    const via = cluster.ids.find((id) => !planned.includes(id)) ?? 0;
+    await handAround(cluster, SYSTEM_SHARD, [via]);
+    const { count } = await cluster.drive(cluster.node(via).keyspace('small').count());
+
+    for (const id of planned) cluster.replica(id, SYSTEM_SHARD)?.guard.stopFor('test', { hasLostWrites: true });
+    const dropped = then === 'is dropped' ? cluster.node(via).cluster.keyspaces.drop('small') : undefined;
+    await serveUntil(cluster, () => readyIds(cluster).filter((id) => id > 7).length === 3);
+    await cluster.drive(Promise.resolve(dropped));
+    if (dropped === undefined)
+      assert.equal((await cluster.drive(cluster.node(via).keyspace('small').count())).count, count);
+    else await serveUntil(cluster, () => !cluster.registry(via).local().placement.keyspaces.has('small'));
+  });
+}

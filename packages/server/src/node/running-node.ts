@@ -2,6 +2,7 @@
  * Creates the parts of a node, each from parts before it. Only `start.ts`, `shutdown.ts` and `kvorum-node.ts` see all
  * of them.
  */
+import type { RowsAtPeers } from '../autopilot/placed-autopilot.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
@@ -39,6 +40,7 @@ import { isNeededByLeaders, nextToRejoin } from './next-to-rejoin.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
 import { RepairWait } from './repair-wait.js';
+import { rowsAtPeers } from './replicas/confirmed-shards.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 import type { Router } from '../forwarding/router.js';
@@ -103,7 +105,10 @@ export function createNode(
   const knowsRights = (): boolean => rights.local().isKnown;
   const mayRejoin = (isOutvoted: boolean): Promise<boolean> =>
     isFreeToRejoin({ ...parts, replicas, cluster }, isOutvoted);
-  const membership = new NodeMembership({ ...parts, members, askLinks, ownState, knowsRights, mayRejoin });
+  const atPeers = (): RowsAtPeers | undefined =>
+    loop.shard(SYSTEM_SHARD)?.guard.corruption && rowsAtPeers(peers, parts.data.clusterId, registry.local());
+  const forMembership = { members, askLinks, ownState, knowsRights, mayRejoin, rowsAtPeers: atPeers };
+  const membership = new NodeMembership({ ...parts, ...forMembership });
   const { directory, registry, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);

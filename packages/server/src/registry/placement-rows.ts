@@ -40,7 +40,7 @@ const range = checked(
 
 const placementRow = object({ nextShardId: shardId, ended: list(range), isPaused: boolean, deadNodes: nodeIds });
 
-const keyspaceRow: Field<KeyspaceRow> = object({
+export const keyspaceRow: Field<KeyspaceRow> = object({
   name: checked(isKeyspaceName),
   id: count(1),
   firstId: optional(count(1)),
@@ -53,7 +53,7 @@ const keyspaceRow: Field<KeyspaceRow> = object({
   shards: list(shardId),
 });
 
-const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
+export const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
   id: shardId,
   keyspace: checked(isKeyspaceName),
   slots: range,

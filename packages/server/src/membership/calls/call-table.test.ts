@@ -28,6 +28,9 @@ const badRings = [{ generation: -1 }, { keys: [] }, { keys: ['f'] }, { extras: [
 const rates = { atMs: 5, requestsPerS: 0.5, writesPerS: 0, requestP50Ms: 1, requestP99Ms: 2, syncP99Ms: 3 };
 const sample = { ...rates, loopDelayMs: 0, behindEntries: 0, missingEntries: { 2: 7 }, memoryBytes: 9, dataBytes: 8 };
 const line = { atMs: 5, level: 'info', message: 'started', fields: { nodeId: '1' } };
+const keyspace = { name: 'a', id: 7, replicas: 3, state: 'active', shards: [2] };
+const members = { founders: [1], planned: [1], wanted: [1], holders: [1], voters: [1], corrupt: [] };
+const shard = { id: 2, keyspace: 'a', slots: [0, 16384], origin: 'empty', ...members, isSealed: false };
 
 const empty: Example = { body: {} };
 const promise: Example = {
@@ -133,6 +136,16 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { applied: { term: 2, index: 9, members: [1, 3] } }, optional: ['applied'] },
   ],
   shardsCall: ['shards', { body: { clusterId: a } }, { body: { shards: ['2 7 0-16384'] } }],
+  readShardCall: [
+    'readShard',
+    { body: { clusterId: a, shard: 2, identity: '2 7 0-16384' }, refused: [{ shard: 0 }] },
+    { body: { found: { keyspace, row: shard, revision: 5 } }, optional: ['found'] },
+  ],
+  replaceShardCall: [
+    'replaceShard',
+    { body: { clusterId: a, row: shard, revision: 5 }, refused: [{ revision: 0 }, { row: { ...shard, id: 1 } }] },
+    { body: { isReplaced: true } },
+  ],
   copiesCall: [
     'copies',
     { body: { clusterId: a, nodeId: 1, keyspace: 'a' }, refused: [{ nodeId: 0 }] },

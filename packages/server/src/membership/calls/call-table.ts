@@ -10,6 +10,7 @@ import { isObject } from '../../storage/checksummed-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
+import { keyspaceRow, shardRow } from '../../registry/placement-rows.js';
 import { nodeRow } from '../../registry/row-codec.js';
 import {
   boolean,
@@ -162,6 +163,19 @@ export const appliedMembersCall = defineCall(
 
 /** A node with a corrupt system shard asks for the current shards, each as `SHARD KEYSPACE_ID FIRST_SLOT-END_SLOT`. */
 export const shardsCall = defineCall('shards', { clusterId: hexId }, { shards: list(text) });
+
+/** Such a node reads the rows of a shard that it leads. The answer is empty if no current shard has that identity. */
+export const readShardCall = defineCall(
+  'readShard',
+  { clusterId: hexId, shard: count(1), identity: text },
+  { found: optional(object({ keyspace: keyspaceRow, row: shardRow, revision: count(1) })) },
+);
+/** It replaces the shard's row, if that still has this revision. */
+export const replaceShardCall = defineCall(
+  'replaceShard',
+  { clusterId: hexId, row: shardRow, revision: count(1) },
+  { isReplaced: boolean },
+);
 
 /** A replica, with the end of its log. */
 const copy = {

@@ -183,11 +183,12 @@ export class ReplicaSet implements PlacedInbox {
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
     const { data, loop, registry } = this.#deps;
-    const answerCopies = answerCall(copiesCall, ({ clusterId, nodeId, keyspace }) => {
-      if (clusterId === data.clusterId && nodeId === data.nodeId) return this.copies(keyspace);
-      throw new PeerCallError('UNREACHABLE', `another node runs at the address of node ${nodeId}`, true);
+    const { clusterId } = data;
+    const answerCopies = answerCall(copiesCall, (asked) => {
+      if (asked.clusterId === clusterId && asked.nodeId === data.nodeId) return this.copies(asked.keyspace);
+      throw new PeerCallError('UNREACHABLE', `another node runs at the address of node ${asked.nodeId}`, true);
     });
-    return new Map([answerAppliedMembers(loop, data.clusterId), answerShards(registry, data.clusterId), answerCopies]);
+    return new Map([answerAppliedMembers(loop, clusterId), ...answerShards(registry, clusterId), answerCopies]);
   }
 
   /** What this node has of a keyspace, for a recovery. */
