@@ -17,6 +17,7 @@ import { type BackupAnswer, receiveBackup } from '../client/fetch-backup.js';
 import { CommandError, usageError } from '../command-error.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
+import { listCommand } from './backup-list.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
 interface BackupFlags extends ClientFlags {
@@ -64,7 +65,7 @@ export function backupCommand(terminal: Terminal): Command {
   addClientFlags(command, "time limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: BackupFlags) => backUp(terminal, file, flags));
-  return command.addCommand(verifyCommand(terminal));
+  return command.addCommand(verifyCommand(terminal)).addCommand(listCommand(terminal));
 }
 
 function verifyCommand(terminal: Terminal): Command {

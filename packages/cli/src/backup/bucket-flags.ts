@@ -1,0 +1,84 @@
+/** The flags of commands that read a bucket. They have the names and variables of the node's options. */
+import {
+  BUCKET_ADDRESS_ALLOWED,
+  type BucketAddress,
+  bucketUrl,
+  endpointKind,
+  parseBucketAddress,
+  REGION_DEFAULT,
+  regionKind,
+} from '@kvorum/server/options/bucket-address.js';
+import { fileOrNone } from '@kvorum/server/options/file-content.js';
+import type { OptionKind } from '@kvorum/server/options/option-kinds.js';
+import { type Bucket, BucketError, type BucketErrorCode } from '@kvorum/server/internal/env/bucket.js';
+import type { Command } from 'commander';
+import { CommandError, usageError } from '../command-error.js';
+import { readVariable, type Variables } from '../config/variables.js';
+import type { ExitName } from '../exit-codes.js';
+
+export interface BucketFlags {
+  readonly backupEndpoint?: string;
+  readonly backupRegion?: string;
+  readonly backupCredentialsFile?: string;
+  readonly backupCa?: string;
+}
+
+export function addBucketFlags(command: Command): Command {
+  return command
+    .option('--backup-endpoint <url>', "address of the storage's S3 API (KVORUM_BACKUP_ENDPOINT; default: amazon)")
+    .option('--backup-region <name>', `region of the bucket (KVORUM_BACKUP_REGION; default: ${REGION_DEFAULT})`)
+    .option(
+      '--backup-credentials-file <file>',
+      'file with aws_access_key_id=… and aws_secret_access_key=… (KVORUM_BACKUP_CREDENTIALS_FILE)',
+    )
+    .option('--backup-ca <file>', "PEM file with the CA of the storage's certificate (KVORUM_BACKUP_CA)");
+}
+
+/** The bucket of an address that begins with `s3://`. Sends nothing yet. */
+export async function openBucket(
+  text: string,
+  flags: BucketFlags,
+  env: Variables,
+): Promise<{ readonly bucket: Bucket; readonly address: BucketAddress }> {
+  const address = parseBucketAddress(text);
+  if (address === undefined)
+    throw usageError(`the address of the bucket is invalid; allowed: ${BUCKET_ADDRESS_ALLOWED}`);
+  const read = <T>(name: keyof BucketFlags, kind: OptionKind<T>): T | undefined => {
+    const variable = `KVORUM_${name.replaceAll(/[A-Z]/g, '_$&').toUpperCase()}`;
+    const given = flags[name] ?? readVariable(env, variable);
+    if (given === undefined) return undefined;
+    const result = kind.read(given);
+    if (result !== undefined) return result.value;
+    throw usageError(`${flags[name] === undefined ? variable : withFlags(name)} is invalid; allowed: ${kind.allowed}`);
+  };
+  const region = read('backupRegion', regionKind()) ?? REGION_DEFAULT;
+  const url = bucketUrl(address.bucket, read('backupEndpoint', endpointKind()), region);
+  const credentialsFile = read('backupCredentialsFile', fileOrNone());
+  if (credentialsFile === undefined) {
+    const hint = 'Add --backup-credentials-file FILE, with the lines aws_access_key_id=… and aws_secret_access_key=…';
+    throw usageError('a bucket needs credentials', hint);
+  }
+  const { RealBucket } = await import('@kvorum/server/internal/env/real-bucket.js');
+  return { bucket: new RealBucket({ url, region, credentialsFile, caFile: read('backupCa', fileOrNone()) }), address };
+}
+
+const exits: Partial<Record<BucketErrorCode, ExitName>> = {
+  BUCKET_BAD_FILE: 'usage',
+  BUCKET_WRONG_CREDENTIALS: 'denied',
+  BUCKET_ACCESS_DENIED: 'denied',
+  BUCKET_UNAVAILABLE: 'unavailable',
+};
+
+/** Explains an error of the bucket at that address; others are returned unchanged. */
+export function explainBucketFailure(error: unknown, address: string): unknown {
+  if (!(error instanceof BucketError)) return error;
+  const { code, message, detail } = error;
+  const advice = withFlags(error.advice);
+  const lines = [`${address}: ${withFlags(message)}`, ...(detail === undefined ? [] : [`Details: ${detail}`])];
+  const hint = `${advice.charAt(0).toUpperCase()}${advice.slice(1)}.`;
+  return new CommandError(exits[code] ?? 'failed', lines.join('\n'), { code, hint, cause: error });
+}
+
+function withFlags(text: string): string {
+  return text.replaceAll(/\bbackup[A-Z]\w+/g, (name) => `--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`);
+}

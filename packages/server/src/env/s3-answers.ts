@@ -1,0 +1,137 @@
+/** Reads the answers of S3-compatible storage, and explains its failures. */
+import type { IncomingMessage } from 'node:http';
+import { systemWords } from '@kvorum/protocol';
+import { BucketError, type BucketErrorCode } from './bucket.js';
+
+const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+
+/** The XML inside each element of that name. S3 puts no element inside another of the same name. */
+export function elementsOf(xml: string, name: string): readonly string[] {
+  return xml
+    .split(`<${name}>`)
+    .slice(1)
+    .map((rest) => rest.split(`</${name}>`, 1)[0] ?? '');
+}
+
+/** The text of the first element of that name. */
+export function textOf(xml: string, name: string): string | undefined {
+  return elementsOf(xml, name)[0]?.replaceAll(/&(?:([a-z]+)|#(x[\da-f]{1,5}|\d{1,6}));/gi, (all, word, number) =>
+    word === undefined ? String.fromCodePoint(Number(`0${number}`)) : (entities[String(word)] ?? all),
+  );
+}
+
+export function escapeXml(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
+}
+
+type Explanation = readonly [code: BucketErrorCode, message: string, advice: string];
+
+const CHECK_ENDPOINT = 'set backupEndpoint to the address of the S3 API, with the right one of http:// and https://';
+const CHECK_STORAGE = 'check that the storage runs, and that backupEndpoint is its address';
+const oldToken: Explanation = [
+  'BUCKET_WRONG_CREDENTIALS',
+  'the session token has expired or is invalid',
+  'put new credentials into backupCredentialsFile',
+];
+
+/** By the code of the storage. */
+const refusals = new Map<string, Explanation>([
+  [
+    'InvalidAccessKeyId',
+    [
+      'BUCKET_WRONG_CREDENTIALS',
+      'the storage does not know the access key',
+      'check aws_access_key_id in backupCredentialsFile, and that backupEndpoint is the storage that issued it',
+    ],
+  ],
+  [
+    'SignatureDoesNotMatch',
+    [
+      'BUCKET_WRONG_CREDENTIALS',
+      'the secret key is wrong, or a proxy has changed the request',
+      'check aws_secret_access_key in backupCredentialsFile',
+    ],
+  ],
+  ['ExpiredToken', oldToken],
+  ['InvalidToken', oldToken],
+  ['InvalidTokenId', oldToken],
+  [
+    'NoSuchBucket',
+    ['BUCKET_NOT_FOUND', 'the bucket does not exist', 'create it, or check its name and backupEndpoint'],
+  ],
+  ['NoSuchKey', ['BUCKET_FILE_NOT_FOUND', 'the bucket has no such file', 'see its files with kvorum backup list']],
+  [
+    'RequestTimeTooSkewed',
+    [
+      'BUCKET_WRONG_CLOCK',
+      'the clocks of this machine and the storage differ too much',
+      'set the one that is wrong, for example with NTP',
+    ],
+  ],
+]);
+
+/** With these, the same request may work a moment later. */
+const passingCodes: ReadonlySet<string> = new Set([
+  'InternalError',
+  'SlowDown',
+  'ServiceUnavailable',
+  'RequestTimeout',
+  'IncompleteBody',
+  'BadDigest',
+]);
+
+/** What a request does, for messages. */
+export type Action = 'list' | 'read' | 'write' | 'delete';
+
+/** @param region the one that the request was signed for */
+export function refusalOf(answer: IncomingMessage, xml: string, action: Action, region: string): BucketError {
+  const { statusCode: status = 0, headers } = answer;
+  const code = /^[\w.]{1,64}$/.exec(textOf(xml, 'Code') ?? '')?.[0];
+  const words = code === undefined ? `HTTP ${status}` : `HTTP ${status}, ${code}`;
+  const failure = (...[name, message, advice]: Explanation) =>
+    new BucketError(name, `${message} (${words})`, advice, textOf(xml, 'Message'));
+  const known = refusals.get(code ?? '');
+  if (known !== undefined) return failure(...known);
+  const right = /^[\w-]{1,64}$/.exec(String(headers['x-amz-bucket-region'] ?? textOf(xml, 'Region') ?? ''))?.[0];
+  const isRedirect = status >= 300 && status < 400;
+  if (right !== undefined && right !== region && (isRedirect || code === 'AuthorizationHeaderMalformed'))
+    return failure('BUCKET_WRONG_REGION', `the bucket is in the region ${right}`, `set backupRegion to ${right}`);
+  if (isRedirect || code === 'AuthorizationHeaderMalformed' || code === 'InvalidRegion')
+    return failure('BUCKET_WRONG_REGION', 'the bucket is at another place', 'check backupRegion and backupEndpoint');
+  if (status === 507 || /Quota|StorageFull/.test(code ?? ''))
+    return failure('BUCKET_REFUSED', 'the storage is full', 'make room there, or lower backupKeep');
+  if ((status >= 500 && status !== 501) || status === 429 || status === 408 || passingCodes.has(code ?? ''))
+    return failure('BUCKET_UNAVAILABLE', 'the storage has failed', 'if this lasts, see the log of the storage');
+  if (code === undefined) return notS3(words);
+  if (status === 401 || status === 403) {
+    const advice = `check the key in backupCredentialsFile, and allow it to ${action} files there`;
+    return failure('BUCKET_ACCESS_DENIED', `the storage denies the right to ${action} files`, advice);
+  }
+  return failure(
+    'BUCKET_REFUSED',
+    `the storage refuses to ${action} files`,
+    `if the bucket is right, ${CHECK_ENDPOINT}`,
+  );
+}
+
+export function notS3(words: string): BucketError {
+  return new BucketError('BUCKET_WRONG_ENDPOINT', `the answer is not that of S3 storage (${words})`, CHECK_ENDPOINT);
+}
+
+export function unavailable(message: string, detail?: string): BucketError {
+  return new BucketError('BUCKET_UNAVAILABLE', message, CHECK_STORAGE, detail);
+}
+
+/** For an error of a connection. */
+export function failureOf(error: unknown): BucketError {
+  if (error instanceof BucketError) return error;
+  const { code = 'no code', message } = error as NodeJS.ErrnoException;
+  if (/CERT|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) {
+    let advice = 'if it is from a private authority, set backupCa to the file with the certificate of that authority';
+    if (code.includes('ALTNAME')) advice = 'use a name in backupEndpoint that the certificate has';
+    if (/EXPIRED|NOT_YET/.test(code)) advice = 'renew it, or set the clock of this machine';
+    return new BucketError('BUCKET_UNTRUSTED', `the storage's certificate is not trusted (${code})`, advice, message);
+  }
+  if (/^(EPROTO$|ERR_SSL_|HPE_)/.test(code)) return notS3(code);
+  return unavailable(`the connection to the storage failed (${systemWords(code)})`, message);
+}
