@@ -119,6 +119,8 @@ const ROWS = {
     'RECORD_CHARS_MAX',
   ],
   'lines in which `kvorum import` looks for the header of CSV': ['cli/src/transfer/csv-header.ts', 'HEADER_LINE_MAX'],
+  'keys that `kvorum import` takes from one shard of a backup': ['cli/src/transfer/read-backup.ts', 'CHOSEN_KEYS_MAX'],
+  'an identity file of age': ['cli/src/backup/encryption.ts', 'IDENTITY_FILE_BYTES_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
   'a file with certificates, for the command': ['cli/src/input.ts', 'PEM_FILE_BYTES_MAX'],
   'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_MS'],

@@ -7,6 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { nodeMajors, nodeOf } from './lib/node-versions.mjs';
 import { pack } from './lib/pack.mjs';
 import { checkContent, lintPackage, loadProtos } from './lib/pack-checks.mjs';
@@ -71,6 +72,17 @@ import { connect } from 'kvorum/client';
 if (require('kvorum/client').connect !== connect) throw new Error('the bundle has two clients');
 const error = await connect('127.0.0.1:1', { connectTimeoutMs: 200 }).catch((cause) => cause);
 if (error.code !== 'UNAVAILABLE') throw error;
+`;
+const encryptedBackup = (recipient) => `
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { startNode } from 'kvorum';
+
+const kvorum = (...args) => promisify(execFile)(process.execPath, ['node_modules/kvorum/lib/bin.js', ...args]);
+const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+await kvorum('backup', 'a.backup.age', '--recipient', '${recipient}', '--force', '-e', node.clientAddress);
+await kvorum('backup', 'verify', 'a.backup.age', '--identity', 'backup.key');
+await node.close();
 `;
 const TSCONFIG = {
   compilerOptions: {
@@ -219,11 +231,19 @@ async function useOldNames(folder) {
   await runProgram(folder, 'old-names.mjs', OLD_NAMES);
 }
 
+/** The thread that encrypts is a file of its own, with a dependency that nothing else loads. */
+async function encryptBackup(folder, node = { command: process.execPath, prefix: [] }) {
+  const identity = await generateIdentity();
+  writeFileSync(join(folder, 'backup.key'), identity);
+  await runProgram(folder, 'encrypted.mjs', encryptedBackup(await identityToRecipient(identity)), node);
+}
+
 async function runOnVersions(folder) {
   for (const major of nodeMajors) {
     const program = `if (!process.version.startsWith('v${major}.')) throw new Error(process.version);\n${REQUIRED}`;
     await runProgram(folder, 'required.cjs', program, nodeOf(major));
     await runProgram(folder, 'both-ways.cjs', loaders.BOTH_WAYS, nodeOf(major));
+    await encryptBackup(folder, nodeOf(major));
     console.log(`       on Node ${major}`);
   }
 }
@@ -251,6 +271,7 @@ const steps = [
   ['require() beside import, also where it cannot load ES modules', () => loadBothWays(application)],
   ['Jest and Vitest, also with fake timers', () => useTestRunners(commonJs)],
   ['types under every moduleResolution', () => resolveTypes(commonJs)],
+  ['the command encrypts and decrypts a backup', () => encryptBackup(application)],
   ['esbuild bundles the client', () => bundleClient(application)],
   ['programs that import @kvorum/client and @kvorum/server', () => useOldNames(application)],
   [

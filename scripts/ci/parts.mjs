@@ -46,6 +46,7 @@ const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...in
 /** The slowest long tests of packages, which take about as long as all others together. */
 const SLOW = [
   ...within('packages/cli/src', 'demo/demo. largest-value. lock/locked-command. backup/restore-advice.'),
+  ...within('packages/cli/src', 'commands/backup-fetch. transfer/read-backup.'),
   ...within('packages/cli/src/recovery', 'recovery-advice. recover-command. sharded.'),
   ...inServer('autopilot/distant-members. forwarding/sharded-cluster. node/damaged-store. node/space/full-memory.'),
   ...inServer('api/paced-streams. recovery/recover. recovery/backup-faults.'),

@@ -11,6 +11,8 @@ const DIAGRAM = /[─│]/;
 export const FOR_SYSTEMD = /^operations: (useradd|systemctl|journalctl|.* \/etc\/(kvorum\.yaml|systemd))/;
 /** The name of the line that test/deploy/docker.long.test.mjs runs. */
 export const FOR_DOCKER = /^kubernetes: docker build /;
+/** The names of the lines that test/off-site/age.long.test.mjs runs. */
+export const FOR_AGE = /^security: (.*age-keygen|kvorum backup) /;
 
 /** Each line as `{ name, command, shown }`: `name` is `page: command`, and `shown` is its output on the page. */
 export function commandLines() {

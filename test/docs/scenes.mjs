@@ -235,6 +235,8 @@ async function exportAndImport(here, { line }) {
   here.write('customers.csv', 'id,name\n007,Ann\n');
   await here.run(line('cli: kvorum import customers.csv'));
   assert.deepEqual(JSON.parse(await here.run('kvorum get customers/007')), { id: '007', name: 'Ann' });
+  await here.run('kvorum backup monday.backup && kvorum del customers/007');
+  assert.match(await here.run(line('cli: kvorum import monday.backup')), /imported 1 key: 1 created/);
 }
 
 async function leaseAndLock(here, { line }) {

@@ -61,19 +61,30 @@ for (const file of await readdir(new URL('applications/', fixturesUrl))) {
     await requireRightsAndWork(t, address, fixture);
   });
 
+  test(`${file}: the keys of the backup are imported`, async (t) => {
+    const backup = join(await temporaryDirectory(), 'backup');
+    await writeFile(backup, fixture.backup, 'base64');
+    await requireImported(t, fixture, (name) => [['import', backup, '--from-keyspace', name]]);
+  });
+
   for (const [format, exports] of Object.entries({ 'JSON Lines': fixture.exports, CSV: fixture.level5?.csvExports })) {
     if (exports === undefined) continue;
     test(`${file}: the exports in ${format} are imported`, async (t) => {
-      const { node, address } = await start(t, { storage: 'memory' });
-      await node.cluster.keyspaces.create('plain', { replicas: 1 });
-      await node.cluster.keyspaces.create('sharded', { replicas: 1, shards: 4 });
-      const client = await connect(address);
-      t.after(() => client.close());
-      for (const [name, stdin] of Object.entries(exports)) {
-        await kvorum(['import', '-', '--keyspace', name, '-e', address], { stdin });
-        for (const part of parts) await requireWork(client.keyspace(name).prefix(part), fixture);
-      }
+      await requireImported(t, fixture, (name) => [['import', '-'], { stdin: exports[name] ?? assert.fail() }]);
     });
+  }
+}
+
+async function requireImported(t: TestContext, fixture: Fixture, callOf: (keyspace: string) => Parameters<typeof run>) {
+  const { node, address } = await start(t, { storage: 'memory' });
+  await node.cluster.keyspaces.create('plain', { replicas: 1 });
+  await node.cluster.keyspaces.create('sharded', { replicas: 1, shards: 4 });
+  const client = await connect(address);
+  t.after(() => client.close());
+  for (const name of Object.keys(fixture.exports)) {
+    const [words, options] = callOf(name);
+    await kvorum([...words, '--keyspace', name, '-e', address], options);
+    for (const part of parts) await requireWork(client.keyspace(name).prefix(part), fixture);
   }
 }
 

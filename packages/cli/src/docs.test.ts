@@ -200,7 +200,7 @@ async function readByShell(lines: readonly string[]): Promise<string[][]> {
     kvorum() { printf '%s\\0' "$@" >&3; printf '\\n\\0' >&3; }
     npx() { shift; kvorum "$@"; }
     hostname() { echo this-machine; }
-    id=1`;
+    id=1 recipient=age1`;
   const script = [functions, ...lines.map((line) => line.replace(/ \| .*/, ''))].join('\n');
   const stdio = ['ignore', 'ignore', 'pipe', 'pipe'] as const;
   const { output, stderr } = spawnSync('/bin/sh', ['-eu', '-c', script], {

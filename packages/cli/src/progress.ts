@@ -59,7 +59,7 @@ export function showProgress(terminal: Pick<Terminal, 'stderr' | 'isErrorTty'>, 
   };
 }
 
-const silent: Progress = { update: () => undefined, finish: () => undefined, stop: () => undefined };
+export const silent: Progress = { update: () => undefined, finish: () => undefined, stop: () => undefined };
 
 /** The total may be an estimate, so the bar never shows more than 99 %. */
 function stateOf(done: number, { total, show }: ProgressOptions, hasBar: boolean): string {

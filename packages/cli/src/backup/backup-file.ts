@@ -2,8 +2,9 @@
  * Writes and reads backup files. A new backup is written to a temporary file, and renamed when it is complete, verified
  * and synced. So a file with the final name is always a complete backup.
  */
+import assert from 'node:assert';
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync, statSync } from 'node:fs';
 import { open, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
@@ -11,12 +12,15 @@ import type { Writable } from 'node:stream';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import type { BackupContent } from '@kvorum/server';
 import type { Spool } from '@kvorum/server/internal/recovery/spooler.js';
-import { CommandError, wordsOf } from '../command-error.js';
+import { isBucketAddress } from '@kvorum/server/options/bucket-address.js';
+import { shellWord } from '@kvorum/server/options/shell-word.js';
+import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { readFileStart } from '../input.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { binaryKind, ETCD_SNAPSHOT, formatNames, formatOfText } from '../transfer/formats.js';
+import { AGE_TEXT, binaryKind, ENCRYPTED, ETCD_SNAPSHOT, formatNames, formatOfText } from '../transfer/formats.js';
 import { explainBackupFailure } from './backup-failures.js';
+import { decrypted } from './encryption.js';
 
 /** How much to read at a time. */
 const READ_BYTES = 256 * 1024;
@@ -26,12 +30,21 @@ const SPOOL_LEFT_BYTES = 512 * 1024 * 1024;
 const SPOOL_CIPHER = 'aes-256-ctr';
 const fastCompression = { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } };
 
-/** The size of the file. Throws a usage error if it can't be read, or is one for `kvorum import`. */
-export async function backupBytes(file: string): Promise<number> {
+/** The size of the file. Throws a usage error if it can't be read, is encrypted, or is one for `kvorum import`. */
+export async function backupBytes(file: string, { mayBeEncrypted = false } = {}): Promise<number> {
+  refuseBucket(file);
   try {
     const found = await stat(file);
     if (!found.isFile()) throw new Error('not a file');
-    const format = formatOfText(file, readFileStart(file, READ_BYTES));
+    const start = readFileStart(file, READ_BYTES);
+    const kind = binaryKind(start);
+    if (!mayBeEncrypted && (kind === ENCRYPTED || kind === AGE_TEXT)) {
+      const plain = file.endsWith('.age') ? shellWord(file.slice(0, -'.age'.length)) : 'plain.backup';
+      const command = `kvorum backup fetch ${shellWord(file)} ${plain} --identity KEY-FILE`;
+      const hint = kind === ENCRYPTED ? `Decrypt it, and use the new file: ${command}` : kind.hint;
+      throw new CommandError('usage', `${file} is ${kind.name}`, { code: 'BACKUP_ENCRYPTED', hint });
+    }
+    const format = formatOfText(file, start);
     if (format === undefined) return found.size;
     const hint = `To write its keys into a running cluster: kvorum import ${/^[\w./-]+$/.test(file) ? file : 'FILE'}`;
     const message = `${file} is not a backup; it looks like ${formatNames[format]}`;
@@ -39,6 +52,25 @@ export async function backupBytes(file: string): Promise<number> {
   } catch (error) {
     throw unreadable(file, error);
   }
+}
+
+/** For commands that read only files. */
+export function refuseBucket(file: string): void {
+  if (!isBucketAddress(file) || existsSync(file)) return;
+  throw usageError('this command reads no bucket', 'Download the backup first: kvorum backup fetch s3://… FILE');
+}
+
+/** Throws unless a backup may be written to that file, or to standard output for `-`. */
+export function checkTarget({ isTty }: Terminal, file: string, isForced: boolean): void {
+  if (file === '') throw usageError('the file name is empty');
+  if (file === '-' && isTty)
+    throw usageError('refusing to write a backup to a terminal', 'Name a file, or use a pipe: kvorum backup - | …');
+  if (file === '-' || !existsSync(file)) return;
+  const code = 'FILE_EXISTS';
+  if (statSync(file).isDirectory())
+    throw new CommandError('failed', `${file} is a folder`, { code, hint: 'Name a file in it.' });
+  const hint = 'Choose another name, or replace it with --force.';
+  if (!isForced) throw new CommandError('failed', `${file} already exists`, { code, hint });
 }
 
 /** Not true of the backups that etcdctl saves from kvorum. */
@@ -52,6 +84,7 @@ export async function verifyBackupFile(
   file: string,
   bytes: number,
   isJson: boolean,
+  identities: readonly string[] = [],
 ): Promise<BackupContent> {
   if (isEtcdSnapshot(file)) {
     const message = `${file} is not a backup; it looks like ${ETCD_SNAPSHOT.name}`;
@@ -59,7 +92,7 @@ export async function verifyBackupFile(
   }
   const progress = showProgress(terminal, { label: 'verifying', total: bytes, show: showBytes, isJson });
   const { verifyBackup } = await import('@kvorum/server');
-  return verifyBackup(readBackupFile(file, progress)).catch((error: unknown) => {
+  return verifyBackup(decrypted(readBackupFile(file, progress), identities)).catch((error: unknown) => {
     progress.stop();
     throw explainBackupFailure(error, file, 'Use another copy of the backup.');
   });
@@ -88,12 +121,12 @@ export async function* readBackupFile(
 /** A backup that is being received. */
 export interface BackupCopy {
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Reads all chunks and rejects if the backup is damaged or incomplete. */
-  readonly verify: (chunks: AsyncIterable<Uint8Array>) => Promise<BackupContent>;
+  /** With any, the copy is encrypted. */
+  readonly recipients?: readonly string[];
   readonly progress: Progress;
 }
 
-export type CopiedBackup = BackupContent & { readonly bytes: number };
+export type CopiedBackup = BackupContent & { readonly bytes: number; readonly recipients?: readonly string[] };
 
 /**
  * Receives a backup into the temporary folder, because a pipe cannot take back the start of one that breaks off. The copy
@@ -164,22 +197,27 @@ export async function writeBackupFile(file: string, copy: BackupCopy): Promise<C
   }
 }
 
-/** Writes each chunk before it is verified. */
+/** Writes chunks before the whole is verified. */
 async function copyBackup(
-  { chunks, verify, progress }: BackupCopy,
+  { chunks, recipients = [], progress }: BackupCopy,
   write: (chunk: Uint8Array) => Promise<void>,
 ): Promise<CopiedBackup> {
+  const { encrypt } = await import('@kvorum/server/internal/env/real-age.js');
+  const { encryptBackup, whileVerifying } = await import('@kvorum/server/internal/recovery/backup-encryption.js');
+  let content: BackupContent | undefined;
   let bytes = 0;
-  const written = async function* (): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks) {
-      await write(chunk);
-      bytes += chunk.length;
-      progress.update(bytes);
-      yield chunk;
-    }
-  };
-  const content = await verify(written());
-  return { ...content, bytes };
+  const onVerified = (verified: BackupContent): void => void (content = verified);
+  const isPlain = recipients.length === 0;
+  const copy = isPlain
+    ? whileVerifying(chunks, onVerified)
+    : encryptBackup({ encrypt }, recipients, chunks, onVerified);
+  for await (const chunk of copy) {
+    await write(chunk);
+    bytes += chunk.length;
+    progress.update(bytes);
+  }
+  assert(content !== undefined, 'a copy ends only after it is verified');
+  return { ...content, bytes, ...(!isPlain && { recipients }) };
 }
 
 export function unreadable(file: string, cause: unknown): unknown {

@@ -4,11 +4,26 @@ import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { slotsText } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { formatAddress, isWildcard, parseAddress } from '@kvorum/server/options/address.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
-import { formatTable } from '../output.js';
+import { formatTable, printJson, printLines } from '../output.js';
 import { showBytes } from '../progress.js';
+import type { Terminal } from '../terminal.js';
+import type { CopiedBackup } from './backup-file.js';
 
 export const MISSING_SLOTS_ADVICE =
   'To take those slots from another backup, add --with OTHER-FILE to keyspace restore. To give up their keys, add --allow-missing.';
+
+/** Reports a backup that was written to `file`, or to standard output for `-`. */
+export function printSaved(terminal: Terminal, file: string, content: CopiedBackup, isJson: boolean): void {
+  const isPrinted = file === '-';
+  const output = isPrinted ? terminal.stderr : terminal.stdout;
+  if (isJson) return printJson(output, { file, ...content });
+  printLines(output, reportBackup(`ok, ${isPrinted ? 'standard output' : file}: `, content, content.bytes));
+  if (content.recipients === undefined) return;
+  const check = `${terminal.commandName} backup verify ${isPrinted ? 'FILE' : shellWord(file)} --identity KEY-FILE`;
+  printLines(output, [
+    `It is encrypted for ${counted(content.recipients.length, 'recipient')}. To try a key: ${check}`,
+  ]);
+}
 
 /** @param start of the first line */
 export function reportBackup(start: string, content: BackupContent, fileBytes: number): readonly string[] {

@@ -1,22 +1,23 @@
 /** `kvorum backup`: backs up a running cluster, and verifies backups. */
-import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { explainBackupFailure } from '../backup/backup-failures.js';
 import {
   backupBytes,
+  checkTarget,
   type CopiedBackup,
   printBackup,
   spoolBackup,
   verifyBackupFile,
   writeBackupFile,
 } from '../backup/backup-file.js';
-import { reportBackup } from '../backup/backup-report.js';
+import { printSaved, reportBackup } from '../backup/backup-report.js';
+import { identityOption, readIdentities, readRecipients, recipientOption } from '../backup/encryption.js';
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { type BackupAnswer, receiveBackup } from '../client/fetch-backup.js';
-import { CommandError, usageError } from '../command-error.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
+import { fetchCommand } from './backup-fetch.js';
 import { listCommand } from './backup-list.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
@@ -25,6 +26,7 @@ interface BackupFlags extends ClientFlags {
   readonly keyspace?: string;
   readonly skipUnavailable?: boolean;
   readonly force?: boolean;
+  readonly recipient?: readonly string[];
 }
 
 const EXAMPLES = `
@@ -32,6 +34,7 @@ Examples:
   kvorum backup kvorum.backup
   kvorum backup nightly.backup --force --endpoint 10.0.0.2:2379
   kvorum backup sessions.backup --keyspace sessions
+  kvorum backup kvorum.backup.age --recipient age1…
   kvorum backup - | ssh storage 'cat > kvorum.backup'
   kvorum backup verify kvorum.backup
   kvorum restore kvorum.backup --data-dir /var/lib/kvorum
@@ -42,7 +45,8 @@ keyspaces that are created or dropped while it runs.`;
 const VERIFY_EXAMPLES = `
 Examples:
   kvorum backup verify kvorum.backup
-  kvorum backup verify kvorum.backup --json`;
+  kvorum backup verify kvorum.backup --json
+  kvorum backup verify kvorum.backup.age --identity backup.key`;
 
 export function backupCommand(terminal: Terminal): Command {
   const command = new Command('backup')
@@ -61,11 +65,15 @@ export function backupCommand(terminal: Terminal): Command {
       '--skip-unavailable',
       'leave out keyspaces and shards that do not answer or wait for a restore, instead of failing',
     )
+    .addOption(recipientOption())
     .option('--force', 'replace an existing file');
   addClientFlags(command, "time limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: BackupFlags) => backUp(terminal, file, flags));
-  return command.addCommand(verifyCommand(terminal)).addCommand(listCommand(terminal));
+  return command
+    .addCommand(verifyCommand(terminal))
+    .addCommand(listCommand(terminal))
+    .addCommand(fetchCommand(terminal));
 }
 
 function verifyCommand(terminal: Terminal): Command {
@@ -75,13 +83,14 @@ function verifyCommand(terminal: Terminal): Command {
       'Checks the checksums, order, row count and content hash of the whole file. Exit code 6 if the file is damaged.',
     )
     .argument('<file>', 'the backup file')
+    .addOption(identityOption())
     .option('--json', 'print JSON')
     .addHelpText('after', VERIFY_EXAMPLES)
-    .action(async (file: string, _own: object, self: Command) => {
+    .action(async (file: string, own: { identity?: readonly string[] }, self: Command) => {
       // commander may have assigned --json to the parent command.
       const isJson = self.optsWithGlobals<{ json?: boolean }>().json === true;
-      const bytes = await backupBytes(file);
-      const content = await verifyBackupFile(terminal, file, bytes, isJson);
+      const bytes = await backupBytes(file, { mayBeEncrypted: true });
+      const content = await verifyBackupFile(terminal, file, bytes, isJson, readIdentities(own.identity));
       if (isJson) printJson(terminal.stdout, { file, bytes, ...content });
       else printLines(terminal.stdout, reportBackup('ok, ', content, bytes));
     });
@@ -89,28 +98,23 @@ function verifyCommand(terminal: Terminal): Command {
 
 async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Promise<void> {
   const isJson = flags.json === true;
-  const isPrinted = file === '-';
-  if (file === '') throw usageError('the file name is empty');
-  if (isPrinted && terminal.isTty) {
-    throw usageError('refusing to write a backup to a terminal', 'Name a file, or use a pipe: kvorum backup - | …');
-  }
-  if (!isPrinted && existsSync(file) && flags.force !== true) {
-    throw new CommandError('failed', `${file} already exists`, {
-      code: 'FILE_EXISTS',
-      hint: 'Choose another name, or replace it with --force.',
-    });
-  }
-  const content = await save(terminal, file, flags).catch((error: unknown) => {
+  const recipients = readRecipients(flags.recipient);
+  checkTarget(terminal, file, flags.force === true);
+  if (recipients.length === 0 && file.endsWith('.age') && !isJson)
+    printLines(terminal.stderr, ['warning: without --recipient, the backup is not encrypted, whatever its name']);
+  const content = await save(terminal, file, flags, recipients).catch((error: unknown) => {
     throw explainBackupFailure(error, 'the received backup', 'Run kvorum backup again.');
   });
-  const output = isPrinted ? terminal.stderr : terminal.stdout;
-  if (isJson) printJson(output, { file, ...content });
-  else printLines(output, reportBackup(`ok, ${isPrinted ? 'standard output' : file}: `, content, content.bytes));
+  printSaved(terminal, file, content, isJson);
 }
 
-async function save(terminal: Terminal, file: string, flags: BackupFlags): Promise<CopiedBackup> {
+async function save(
+  terminal: Terminal,
+  file: string,
+  flags: BackupFlags,
+  recipients: readonly string[],
+): Promise<CopiedBackup> {
   const isJson = flags.json === true;
-  const { verifyBackup: verify } = await import('@kvorum/server');
   const request = {
     endpoints: readEndpoints(flags, terminal.env),
     timeoutMs: flags.timeout,
@@ -123,7 +127,11 @@ async function save(terminal: Terminal, file: string, flags: BackupFlags): Promi
   };
   const onRepeat = () => note('the backup ended early; it starts again when a node answers');
   const copyOf = ({ chunks, bytesEstimate: total }: BackupAnswer) => {
-    return { chunks, verify, progress: showProgress(terminal, { label: 'receiving', total, show: showBytes, isJson }) };
+    return {
+      chunks,
+      recipients,
+      progress: showProgress(terminal, { label: 'receiving', total, show: showBytes, isJson }),
+    };
   };
   if (file !== '-') return receiveBackup(request, (answer) => writeBackupFile(file, copyOf(answer)), onRepeat);
   // If the reader of a backup ends early, that is an error here.

@@ -1,5 +1,6 @@
 /** `kvorum import`: writes the keys of a file, an etcd or a Redis. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { identityOption } from '../backup/encryption.js';
 import { usageError } from '../command-error.js';
 import { SOURCE_PASSWORD_VARIABLE } from '../config/variables.js';
 import type { Terminal } from '../terminal.js';
@@ -13,6 +14,7 @@ Examples:
   kvorum import .env --prefix config/
   kvorum import customers.csv --key-column id --prefix customers/
   kvorum import keys.jsonl --strip-prefix old/ --prefix new/
+  kvorum import monday.backup --only customers/ --skip-existing
   kvorum import redis://localhost:6379 --only session:
   kvorum import etcd://root@10.0.0.1:2379 --source-password-file password
   consul kv export | kvorum import -`;
@@ -21,7 +23,7 @@ export function importCommand(terminal: Terminal): Command {
   const command = new Command('import')
     .summary('write the keys of a file, an etcd or a Redis')
     .description(
-      'Reads the output of kvorum export, a JSON object, JSON records, CSV, an env file or the output of consul kv export, or copies from a running etcd or Redis. Checks everything before it writes. An interrupted import can be repeated.',
+      'Reads the output of kvorum export, a JSON object, JSON records, CSV, an env file, the output of consul kv export or some keys of a backup, or copies from a running etcd or Redis. Checks everything before it writes. An interrupted import can be repeated.',
     )
     .argument(
       '<source>',
@@ -30,6 +32,8 @@ export function importCommand(terminal: Terminal): Command {
     .option('--dry-run', 'write nothing, and say what would be created and overwritten')
     .option('--skip-existing', 'leave keys that exist as they are')
     .option('--only <prefix>', 'take only the keys that begin with this')
+    .option('--from-keyspace <name>', 'backup: the keyspace to read (default: its only one, else that of --keyspace)')
+    .addOption(identityOption())
     .option('--strip-prefix <text>', 'remove this from the start of each key')
     .option('--prefix <text>', 'put this before each key')
     .addOption(new Option('--keep-last', 'if a file has a key twice, take its last value').conflicts('skipExisting'))

@@ -17,9 +17,22 @@ export const ASSIGNMENT = /^\s*(?:export\s+)?([^\s=#"',;]+)\s*=/;
 
 const SPREADSHEET = { name: 'a spreadsheet or an archive', hint: 'Save it as CSV, or unpack it.' };
 export const ETCD_SNAPSHOT = { name: 'a snapshot of etcd', hint: 'Create a new cluster from it: kvorum restore FILE' };
+export const BACKUP = {
+  name: 'a backup',
+  hint: "Use kvorum restore FILE, or kvorum keyspace restore FILE NAME. To take some of its keys, add --only PREFIX, or --only '' for all.",
+};
+export const ENCRYPTED = {
+  name: 'encrypted with age',
+  hint: 'To take keys from a backup, add --identity KEY-FILE and --only PREFIX. For other files: age -d -i KEY-FILE FILE | kvorum import -',
+};
+export const AGE_TEXT = { name: 'encrypted with age, as text', hint: 'Decrypt it: age -d -i KEY-FILE -o PLAIN FILE' };
+/** Enough for {@link binaryKind}. */
+export const KIND_BYTES = 64;
 /** By their first bytes, in Latin-1. */
 const binaryKinds = new Map([
-  ['kvsnap\r\n', { name: 'a backup', hint: 'Use kvorum restore FILE, or kvorum keyspace restore FILE NAME.' }],
+  ['kvsnap\r\n', BACKUP],
+  ['age-encryption.org/v1\n', ENCRYPTED],
+  ['-----BEGIN AGE ENCRYPTED FILE-----', AGE_TEXT],
   ['\0\0\0\0\0\0\0\0\x04\0\0\0\0\0\0\0\xed\xda\x0c\xed', ETCD_SNAPSHOT],
   ['PK\x03\x04', SPREADSHEET],
   ['\xd0\xcf\x11\xe0', SPREADSHEET],

@@ -1,11 +1,12 @@
 /** The steps of an import: open the source, check all of it, write it, and say what happened. */
+import { refuseBucket } from '../backup/backup-file.js';
 import { showOnOneLine } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
 import { openClient } from '../client/connection.js';
 import { CommandError } from '../command-error.js';
 import { type ClientFlags, inKeyspace } from '../commands/client-flags.js';
 import { printJson, printLine, printLines } from '../output.js';
-import { type Progress, showProgress } from '../progress.js';
+import { type Progress, showBytes, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { checkEntries, silence } from './check-entries.js';
 import { fetchBorders } from './check-rights.js';
@@ -34,12 +35,13 @@ export interface ImportFlags extends ClientFlags, SourceFlags, ServerFlags, Writ
 const EXAMPLES_MAX = 10;
 
 export async function runImport(terminal: Terminal, from: string, flags: ImportFlags): Promise<void> {
+  refuseBucket(from);
   const server = readServer(from, flags, terminal.env);
   const tally = new Tally();
   let progress: Progress | undefined;
-  const show = (label: string, total?: number): Progress => {
+  const show = (label: string, total?: number, format = keysText): Progress => {
     progress?.stop();
-    progress = showProgress(terminal, { label, total, show: keysText, isJson: flags.json === true, isErased: true });
+    progress = showProgress(terminal, { label, total, show: format, isJson: flags.json === true, isErased: true });
     return progress;
   };
   // With a session, writes are sent again after the loss of a node.
@@ -50,7 +52,7 @@ export async function runImport(terminal: Terminal, from: string, flags: ImportF
     try {
       const borders = await fetchBorders(terminal, flags);
       const opened = await (server === undefined
-        ? fileSource(terminal, from, flags, tally)
+        ? fileSource(terminal, from, flags, tally, (bytes) => show('reading', bytes, showBytes))
         : serverSource(server, flags, tally, show('reading')));
       source = opened;
       total = await checkEntries(client, (report) => renamed(opened, flags, report), {

@@ -4,21 +4,24 @@ import type { Progress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { checkLimits } from './check-entries.js';
 import { badInput, type Entries, lineOf, type Report } from './entry.js';
-import { detectFormat, type Format, formatNames } from './formats.js';
+import { BACKUP, binaryKind, detectFormat, ENCRYPTED, type Format, formatNames } from './formats.js';
 import { type CsvFlags, readCsv } from './read-csv.js';
 import { readEnv } from './read-env.js';
 import { readConsul, readJsonLines, readJsonObject, readRecordArray, readRecordLines } from './read-json.js';
 import { type SourceServer, sourceFailure } from './server-address.js';
-import { detectEncoding, openFile, temporaryCopy, textOf } from './text-file.js';
+import { detectEncoding, firstBytes, openFile, temporaryCopy, textOf } from './text-file.js';
 
 export interface SourceFlags extends CsvFlags {
   readonly format?: Format;
   readonly encoding?: string;
   readonly only?: string;
+  readonly keyspace?: string;
+  readonly fromKeyspace?: string;
+  readonly identity?: readonly string[];
 }
 
 export interface Source {
-  /** Undefined for a server. */
+  /** Undefined for a server or a backup. */
   readonly formatName: string | undefined;
   read(report: Report): Entries;
   close(): Promise<void>;
@@ -33,10 +36,18 @@ export async function fileSource(
   { stdin }: Terminal,
   path: string,
   flags: SourceFlags,
-  { note }: Report,
+  report: Report,
+  showReading: (bytes: number) => Progress,
 ): Promise<Source> {
+  const { note } = report;
   const file = await openFile(path, stdin);
   try {
+    if (isChosenBackup(await firstBytes(file), flags)) {
+      const { backupSource } = await import('./read-backup.js');
+      const source = await backupSource(file, flags, report, showReading((await file.stat()).size));
+      await file.close();
+      return source;
+    }
     const encoding = flags.encoding ?? (await detectEncoding(file));
     if (encoding === 'windows-1252' && flags.encoding === undefined)
       note('the text is not UTF-8, and was read as Windows-1252; --encoding names another');
@@ -56,10 +67,36 @@ export async function fileSource(
   }
 }
 
+/** Who gives a whole backup without choosing from it probably wants a restore, and not all keys overwritten. */
+function isChosenBackup(start: Buffer, flags: SourceFlags): boolean {
+  const kind = binaryKind(start);
+  if (kind !== BACKUP && kind !== ENCRYPTED) {
+    if (kind === undefined) refuseBackupFlags(flags);
+    return false;
+  }
+  if (kind === ENCRYPTED && flags.identity === undefined) throw badInput(undefined, `this is ${kind.name}`, kind.hint);
+  if ((flags.only ?? flags.fromKeyspace) === undefined)
+    throw badInput(
+      undefined,
+      `this is ${kind.name}`,
+      kind === BACKUP ? kind.hint : "Add --only PREFIX, or --only '' for all keys.",
+    );
+  if (hasCsvFlags(flags) || (flags.format ?? flags.encoding ?? flags.keyColumn) !== undefined)
+    throw badInput(undefined, '--format, --encoding and the flags for CSV are for text, and this is a backup');
+  return true;
+}
+
+function refuseBackupFlags({ fromKeyspace, identity }: SourceFlags): void {
+  if ((fromKeyspace ?? identity) !== undefined)
+    throw badInput(undefined, '--from-keyspace and --identity are for backups, and this is none');
+}
+
+function hasCsvFlags({ delimiter, ttlUnit, spaces, quotes, backslashes }: SourceFlags): boolean {
+  return (delimiter ?? ttlUnit ?? spaces ?? quotes ?? backslashes) !== undefined;
+}
+
 function formatOf(path: string, start: string, flags: SourceFlags): Format {
-  const isCsv = [flags.delimiter, flags.ttlUnit, flags.spaces, flags.quotes, flags.backslashes].some(
-    (flag) => flag !== undefined,
-  );
+  const isCsv = hasCsvFlags(flags);
   const hasRecords = flags.keyColumn !== undefined;
   const format = flags.format ?? detectFormat(path, start) ?? (isCsv || hasRecords ? 'csv' : undefined);
   if (format === undefined)
@@ -101,15 +138,16 @@ function readerOf(
 /** Copies the server's keys to a file first, so that nothing is written if the server fails half way. */
 export async function serverSource(
   server: SourceServer,
-  { only = '' }: SourceFlags,
+  flags: SourceFlags,
   report: Report,
   progress: Progress,
 ): Promise<Source> {
+  refuseBackupFlags(flags);
   const read =
     server.kind === 'etcd' ? (await import('./read-etcd.js')).readEtcd : (await import('./read-redis.js')).readRedis;
   async function* lines(): AsyncGenerator<string> {
     let count = 0;
-    for await (const entries of read(server, Buffer.from(only), report)) {
+    for await (const entries of read(server, Buffer.from(flags.only ?? ''), report)) {
       // At once, and because a line cannot hold every time of expiry.
       for (const entry of entries) checkLimits(entry);
       yield entries.map((entry) => `${lineOf(entry)}\n`).join('');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { CommandError, wordsOf } from '../command-error.js';
 import { badInput, RECORD_CHARS_MAX } from './entry.js';
-import { binaryKind } from './formats.js';
+import { binaryKind, KIND_BYTES } from './formats.js';
 
 const READ_BYTES = 64 * 1024;
 const ENCODING_HINT = 'Save it as UTF-8, or name its encoding, as in --encoding windows-1252.';
@@ -47,9 +47,14 @@ export async function temporaryCopy(chunks: AsyncIterable<Uint8Array | string>):
   }
 }
 
+/** Enough to tell its kind, filled up with spaces. */
+export async function firstBytes(file: FileHandle): Promise<Buffer> {
+  return (await file.read(Buffer.alloc(KIND_BYTES, ' '), 0, KIND_BYTES, 0)).buffer;
+}
+
 /** UTF-16 if it begins so, else UTF-8 if all of it is valid, else Windows-1252 if nothing speaks against that. */
 export async function detectEncoding(file: FileHandle): Promise<string> {
-  const { buffer: start } = await file.read(Buffer.alloc(16, ' '), 0, 16, 0);
+  const start = await firstBytes(file);
   const kind = binaryKind(start);
   if (kind !== undefined) throw badInput(undefined, `this is ${kind.name}`, kind.hint);
   const [first, second] = start;
@@ -114,7 +119,7 @@ export function lineEnds(text: string): number {
   return count;
 }
 
-async function* bytesOf(file: FileHandle): AsyncGenerator<Buffer> {
+export async function* bytesOf(file: FileHandle): AsyncGenerator<Buffer> {
   for (let at = 0; ; ) {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(READ_BYTES), 0, READ_BYTES, at);
     if (bytesRead === 0) return;

@@ -32,8 +32,8 @@ export async function* whileVerifying(
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const [copy, writer] = [readable.values(), writable.getWriter()];
   // A write fails once the check has ended, whose error is the cause.
-  const verified = verifyBackup(copy).finally(() => copy.return?.());
-  verified.catch(ignore);
+  const verified = verifyBackup(copy);
+  verified.catch(() => copy.return?.()).catch(ignore);
   try {
     for await (const chunk of chunks) {
       await writer.write(chunk).catch(() => verified);

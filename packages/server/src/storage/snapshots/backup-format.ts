@@ -139,19 +139,24 @@ export function droppedRecord(keyspace: string): Uint8Array {
 
 /**
  * Splits a backup into its parts. The caller checks their streams. The parts of a keyspace end before the last slot
- * only if it was dropped. @throws SnapshotError
+ * only if it was dropped. `onNames` gets the names of all keyspaces before the first part. @throws SnapshotError
  */
-export async function* readParts(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<BackupPart | MissingPart> {
+export async function* readParts(
+  chunks: AsyncIterable<Uint8Array>,
+  onNames?: (names: readonly string[]) => void,
+): AsyncGenerator<BackupPart | MissingPart> {
   const source = chunks[Symbol.asyncIterator]();
   const input = new ByteReader(source);
   const end = (): number => input.position;
   try {
     if (!isRecord(await input.peek(JSON_AT))) {
+      onNames?.([DEFAULT_PART.name]);
       yield { ...DEFAULT_PART, slots: ALL_SLOTS, start: 0, streamStart: 0, end, chunks: readOnlyStream(input) };
       return;
     }
     const keyspaces = keyspaceSettingsOf((await readRecord(input))['keyspaces']);
     if (keyspaces === undefined) throw damaged('invalid list of keyspaces');
+    onNames?.(keyspaces.map(({ name }) => name));
     for (const keyspace of keyspaces) yield* readKeyspace(input, keyspace);
     if (!(await input.isAtEnd())) throw damaged('there is data after the end');
   } finally {

@@ -110,7 +110,7 @@ export async function verifySnapshot(
 }
 
 /** Checks pieces of a stream as they arrive, and collects their rows. */
-class SnapshotDecoder {
+export class SnapshotDecoder {
   readonly #shard: number;
   readonly #onDamagedValue: OnDamagedValue | undefined;
   readonly #sections = new SectionReader();
@@ -132,6 +132,11 @@ class SnapshotDecoder {
   constructor(shard: number, onDamagedValue?: OnDamagedValue) {
     this.#onDamagedValue = onDamagedValue;
     this.#shard = shard;
+  }
+
+  /** Known before the first row. */
+  get header(): { readonly meta: ShardMeta | undefined; readonly details: BackupDetails | undefined } {
+    return { meta: this.#meta, details: this.#details };
   }
 
   get compactRevision(): number {
