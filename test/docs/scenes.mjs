@@ -35,6 +35,7 @@ export const scenes = {
     await changeAndWatch(here, docs);
     await readAndWrite(here, docs);
     await exportAndImport(here, docs);
+    await undoDelete(here, docs);
     await leaseAndLock(here, docs);
     await node.stop();
   },
@@ -237,6 +238,17 @@ async function exportAndImport(here, { line }) {
   assert.deepEqual(JSON.parse(await here.run('kvorum get customers/007')), { id: '007', name: 'Ann' });
   await here.run('kvorum backup monday.backup && kvorum del customers/007');
   assert.match(await here.run(line('cli: kvorum import monday.backup')), /imported 1 key: 1 created/);
+}
+
+async function undoDelete(here, { line }) {
+  await here.run('kvorum put orders/1 paid');
+  await here.until('kvorum export orders/ --at 1s', /paid/);
+  const deletedMs = Date.now();
+  await here.run('kvorum del orders/ --prefix');
+  // This node is younger than ten minutes.
+  await here.run(line('operations: kvorum export orders/').replace('10m', new Date(deletedMs).toISOString()));
+  assert.match(await here.run(line('operations: kvorum import before.jsonl --dry')), /orders\/1/);
+  assert.match(await here.run(line('operations: kvorum import before.jsonl --skip-existing')), /^imported 1 key/);
 }
 
 async function leaseAndLock(here, { line }) {

@@ -36,18 +36,22 @@ interface Given {
   readonly value: string;
 }
 
-/**
- * The files from flags or variables; undefined if none is set. Throws a usage error if only one of certificate and key
- * is set, or if a file can't be read.
- */
-export function readTlsFlags(flags: TlsFlags, env: Variables): TlsSource | undefined {
+export function givenTls(flags: TlsFlags, env: Variables): Record<keyof TlsFlags, Given | undefined> {
   const givenOf = (name: keyof TlsFlags): Given | undefined => {
     const flag = flags[name];
     if (flag !== undefined) return { setting: flagNames[name], value: flag };
     const value = readVariable(env, variables[name]);
     return value === undefined ? undefined : { setting: variables[name], value };
   };
-  const [ca, cert, key, serverName] = [givenOf('ca'), givenOf('cert'), givenOf('key'), givenOf('serverName')];
+  return { ca: givenOf('ca'), cert: givenOf('cert'), key: givenOf('key'), serverName: givenOf('serverName') };
+}
+
+/**
+ * The files from flags or variables; undefined if none is set. Throws a usage error if only one of certificate and key
+ * is set, or if a file can't be read.
+ */
+export function readTlsFlags(flags: TlsFlags, env: Variables): TlsSource | undefined {
+  const { ca, cert, key, serverName } = givenTls(flags, env);
   if ([ca, cert, key, serverName].every((given) => given === undefined)) return undefined;
   if ((cert === undefined) !== (key === undefined)) {
     const missing = cert === undefined ? 'cert' : 'key';

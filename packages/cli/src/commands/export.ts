@@ -11,9 +11,11 @@ import { showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { keysText, skippedText, TRANSFER_TIMEOUT_MS } from '../transfer/entry.js';
 import { type ExportFormat, exportFormats } from '../transfer/export-formats.js';
+import { explainPosition, findPosition, type Past, type Position, positionFields, readPast } from '../transfer/past.js';
 import { addDataFlags, type ClientFlags, inKeyspace, serializableOption } from './client-flags.js';
 
 interface ExportFlags extends ClientFlags {
+  readonly at?: Past;
   readonly output?: string;
   readonly format?: keyof typeof exportFormats;
   readonly force?: boolean;
@@ -29,7 +31,8 @@ Examples:
   kvorum export --output keys.jsonl
   kvorum export customers/ --format csv --output customers.csv
   kvorum export config/ | gzip > config.jsonl.gz
-  kvorum export --keyspace carts | kvorum import - --keyspace carts-64`;
+  kvorum export --keyspace carts | kvorum import - --keyspace carts-64
+  kvorum export customers/ --at 10m | kvorum import - --skip-existing`;
 
 export function exportCommand(terminal: Terminal): Command {
   const command = new Command('export')
@@ -38,6 +41,11 @@ export function exportCommand(terminal: Terminal): Command {
       'Writes keys, values and times of expiry as JSON Lines or CSV, all at one revision (in a sharded keyspace: one for each shard). Keys with a lease are skipped. To save history, leases and users, too, use kvorum backup.',
     )
     .argument('[prefix]', 'export only keys that begin with PREFIX')
+    .option(
+      '--at <when>',
+      'the keys as they were: at an age such as 10m, a time such as 14:30 or 2030-01-31T14:30:00Z, a revision or a cursor',
+      (text) => readPast(text),
+    )
     .option('-o, --output <file>', 'the file to write (default: standard output)')
     .addOption(new Option('--format <name>', 'the format (default: jsonl)').choices(Object.keys(exportFormats)))
     .option('--force', 'replace an existing file')
@@ -51,18 +59,25 @@ async function exportKeys(terminal: Terminal, prefix: string, flags: ExportFlags
   const { output: file = '-' } = flags;
   if (file === '') throw usageError('the file name is empty');
   if (file !== '-' && existsSync(file)) checkReplaceable(file, flags);
+  const found = await findPosition(terminal, flags, prefix, flags.at ?? {});
+  const { time, ...position } = positionFields(found);
   const { exported, leased } = await withClient(terminal, flags, (client) => {
-    const run = (write: Write) => writeKeys(terminal, client, prefix, flags, write);
+    const run = (write: Write) =>
+      writeKeys(terminal, client, { ...position, prefix }, flags, write).catch((error: unknown) => {
+        throw flags.at === undefined ? error : explainPosition(error, prefix, flags);
+      });
     return file === '-' ? toOutput(terminal, formatOf(flags), run) : toFile(file, formatOf(flags), run);
   });
   if (flags.format === undefined && /\.[ct]sv$/i.test(file))
     printLine(terminal.stderr, `note: ${file} has JSON Lines; for a spreadsheet, add --format csv`);
   const report = file === '-' ? terminal.stderr : terminal.stdout;
   if (flags.json === true) {
-    printJson(report, { exported, skipped: leased === 0 ? {} : { leased } });
+    printJson(report, { exported, skipped: leased === 0 ? {} : { leased }, ...position, time });
     return;
   }
-  printLine(report, `exported ${keysText(exported)}${inKeyspace(flags)}${file === '-' ? '' : ` to ${file}`}`);
+  const when = time ?? (position.revision === undefined ? undefined : `revision ${position.revision}`);
+  const asOf = when === undefined ? '' : `, as of ${when}`;
+  printLine(report, `exported ${keysText(exported)}${inKeyspace(flags)}${file === '-' ? '' : ` to ${file}`}${asOf}`);
   if (leased > 0) printLine(report, `skipped ${skippedText('leased', leased)}`);
   if (exported + leased === 0 && /\.(jsonl?|ndjson|csv)$/.test(prefix))
     printLine(terminal.stderr, `note: ${prefix} was taken as the prefix of the keys; name a file with --output`);
@@ -81,16 +96,24 @@ function checkReplaceable(file: string, { force = false }: ExportFlags): void {
   throw new CommandError('failed', `${file} already exists`, { code: 'FILE_EXISTS', hint });
 }
 
-async function writeKeys(terminal: Terminal, client: Client, prefix: string, flags: ExportFlags, write: Write) {
+async function writeKeys(
+  terminal: Terminal,
+  client: Client,
+  { prefix, revision, cursor }: Position & { readonly prefix: string },
+  flags: ExportFlags,
+  write: Write,
+) {
   const consistency = flags.serializable === true ? 'serializable' : 'linearizable';
   const keys = {
     prefix: prefix === '' ? undefined : prefix,
+    revision,
     consistency,
     timeoutMs: flags.timeout ?? TRANSFER_TIMEOUT_MS,
   } as const;
   // A bar would be drawn between the keys.
   const isQuiet = flags.json === true || (terminal.isTty && (flags.output ?? '-') === '-');
-  const total = isQuiet ? undefined : await client.count(keys);
+  // A count takes no cursor.
+  const total = isQuiet || cursor !== undefined ? undefined : await client.count(keys);
   const progress = showProgress(terminal, {
     label: 'exporting',
     total,
@@ -104,7 +127,7 @@ async function writeKeys(terminal: Terminal, client: Client, prefix: string, fla
   let waiting = header;
   let isFirst = true;
   try {
-    for await (const row of client.list({ ...keys, lifetimes: true })) {
+    for await (const row of client.list({ ...keys, cursor, lifetimes: true })) {
       if (row.hasLease === true) {
         leased += 1;
         continue;
@@ -147,6 +170,7 @@ async function toOutput<T>(
     throw new CommandError('failed', `the export is incomplete: ${error.message}`, {
       code: 'EXPORT_INCOMPLETE',
       fields: { reason: error.code },
+      hint: error.code === 'COMPACTED' ? error.hint : undefined,
       cause,
     });
   }

@@ -1,4 +1,6 @@
 /** The commands that write a key. */
+import type { Client } from '@kvorum/client';
+import { type ListedOptions, onListed } from '@kvorum/client/internal/kv/many.js';
 import { requestBytesCeiling } from '@kvorum/protocol';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { byteField } from '../bytes-text.js';
@@ -6,7 +8,7 @@ import { hintAtCrossSlot } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
 import { CommandError } from '../command-error.js';
 import { readInput } from '../input.js';
-import { printJson, printLine } from '../output.js';
+import { printJson, printLine, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import {
   addDataFlags,
@@ -19,6 +21,7 @@ import {
   readTtl,
   revisionOption,
 } from './client-flags.js';
+import { undoLine } from './undo-line.js';
 
 /** In the order of the help. */
 export function writeCommands(terminal: Terminal): readonly Command[] {
@@ -183,7 +186,7 @@ function delCommand(terminal: Terminal): Command {
         'prefix',
       ),
     )
-    .option('--prefix', 'delete all keys that begin with KEY');
+    .option('--prefix', 'delete all keys that begin with KEY; in a terminal, print how to undo that');
   return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText(
       'after',
@@ -209,10 +212,46 @@ function delCommand(terminal: Terminal): Command {
 
 /** No error if there are no keys. */
 async function deleteAll(terminal: Terminal, flags: DelFlags, prefix: string): Promise<void> {
-  const { deleted, revision } = await withClient(terminal, flags, (client) => client.deletePrefix(prefix));
+  let position: number | string | undefined;
+  const printUndo = (): void => {
+    if (position !== undefined)
+      printLines(terminal.stderr, ['To undo it:', undoLine(terminal, flags, prefix, position)]);
+  };
+  const { deleted, revision } = await withClient(terminal, flags, (client) =>
+    terminal.isErrorTty
+      ? deleteUntilSignal(terminal, client, prefix, (listed) => (position = listed))
+      : client.deletePrefix(prefix),
+  ).catch((error: unknown) => {
+    if (!(error instanceof CommandError) || ['outcomeUnknown', 'interrupted'].includes(error.exit)) printUndo();
+    throw error;
+  });
   // Keys of several slots have no common revision.
   const isMerged = deleted > 0 && revision === 0;
   if (flags.json === true) printJson(terminal.stdout, isMerged ? { prefix, deleted } : { prefix, deleted, revision });
   else if (deleted === 0) printLine(terminal.stdout, 'no keys to delete');
   else printLine(terminal.stdout, isMerged ? `deleted ${deleted}` : `deleted ${deleted}, revision ${revision}`);
+  if (deleted > 0) printUndo();
+}
+
+/** Whoever notices a mistake presses Ctrl-C, and needs the undo line then. A second signal ends the process at once. */
+async function deleteUntilSignal(
+  { control }: Terminal,
+  client: Client,
+  prefix: string,
+  onPosition: NonNullable<ListedOptions[typeof onListed]>,
+) {
+  const stopped = new AbortController();
+  const stopListening = control.onSignal(() => {
+    stopListening();
+    stopped.abort();
+  });
+  const options: ListedOptions = { signal: stopped.signal, [onListed]: onPosition };
+  try {
+    return await client.deletePrefix(prefix, options);
+  } catch (cause) {
+    if (!stopped.signal.aborted) throw cause;
+    throw new CommandError('interrupted', 'stopped by a signal; some of the keys may have been deleted', { cause });
+  } finally {
+    stopListening();
+  }
 }

@@ -23,6 +23,7 @@ export interface TestTerminalOptions {
   readonly env?: Record<string, string>;
   readonly stdin?: string | Buffer;
   readonly isTty?: boolean;
+  readonly isErrorTty?: boolean;
   readonly commandName?: string;
 }
 
@@ -51,7 +52,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
     stdout,
     stderr,
     isTty: options.isTty === true,
-    isErrorTty: false,
+    isErrorTty: options.isErrorTty === true,
     env: options.env ?? {},
     commandName: options.commandName ?? 'kvorum',
     control: {

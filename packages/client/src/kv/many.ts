@@ -6,6 +6,7 @@ import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './key-calls.js';
+import type { KeyList, ListPosition } from './key-list.js';
 import type { ListOptions } from './list.js';
 import type { VerbDeps } from './verb-deps.js';
 
@@ -13,7 +14,14 @@ export type SlotDeps = Pick<VerbDeps, 'prefix' | 'isSharded'>;
 
 export interface ManyDeps {
   delete(key: Bytes, options: WriteOptions): Promise<DeleteResult>;
-  list(options: ListOptions): AsyncIterable<KeyValue>;
+  list(options: ListOptions): AsyncIterable<KeyValue> & Partial<Pick<KeyList, 'cursor'>>;
+}
+
+/** An option of `deletePrefix` for the command: a function that gets the position of its list, before any deletion. */
+export const onListed = Symbol('onListed');
+
+export interface ListedOptions extends CallOptions {
+  readonly [onListed]?: (position: ListPosition | undefined) => void;
 }
 
 /** The result of `deletePrefix`. */
@@ -60,7 +68,7 @@ export async function deletePrefix(
   client: ManyDeps,
   slots: SlotDeps,
   prefix: Bytes,
-  options: CallOptions,
+  options: ListedOptions,
 ): Promise<DeletePrefixResult> {
   // Checked first, because an undefined prefix would delete all keys.
   const begin = toBytes('prefix', prefix);
@@ -77,7 +85,11 @@ export async function deletePrefix(
     throwFirstError(results);
   };
   try {
-    for await (const { key } of client.list({ ...options, prefix: begin, keysOnly: true })) {
+    const list = client.list({ ...options, prefix: begin, keysOnly: true });
+    let tell = options?.[onListed];
+    for await (const { key, revision: listed } of list) {
+      if (tell !== undefined) tell(listed || (await list.cursor?.()));
+      tell = undefined;
       keys.push(key);
       if (keys.length === BATCH_KEYS) await deleteKeys();
     }

@@ -5,9 +5,10 @@ import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
 import { answerCompaction, CompactionCalls } from '../compaction/compaction-calls.js';
 import { HistoryKeeper } from '../compaction/history-keeper.js';
+import { fetchMissingMarks, type MarkFetcherDeps } from '../compaction/mark-fetcher.js';
 import { shareToCompact } from '../compaction/shortage.js';
 import type { Env } from '../env/env.js';
-import { snapshotCall } from '../membership/calls/call-table.js';
+import { snapshotCall, timeMarksCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
@@ -49,6 +50,8 @@ export class ServedShard {
   readonly voterSpace: VoterSpace;
   readonly compactions: CompactionCalls;
   readonly #history: HistoryKeeper;
+  readonly #forMarks: MarkFetcherDeps;
+  #stopFetching: (() => void) | undefined;
   readonly #loop: NodeParts['loop'];
   readonly #placed: Replica | undefined;
 
@@ -58,6 +61,7 @@ export class ServedShard {
     this.name = name;
     this.shard = shard;
     this.#loop = loop;
+    this.#forMarks = { clock, fail, call: (...call) => cluster.peers.call(...call) };
     this.#placed = placed?.replica;
     const requests = loop.requests(shard, placed?.replica);
     const members =
@@ -137,12 +141,14 @@ export class ServedShard {
   /** Call it when the shard is open. */
   start(): void {
     this.#history.start();
+    this.#stopFetching = fetchMissingMarks(this.#forMarks, this.replica);
   }
 
   /** Cancels its timers, and ends its watches and lists. Idempotent. */
   close(): void {
     this.voterSpace.close();
     this.#history.close();
+    this.#stopFetching?.();
     this.service.close();
   }
 }
@@ -188,6 +194,10 @@ export class ServedShards {
   calls(): ReadonlyMap<string, AnswerCall> {
     return new Map([
       answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.compactions),
+      answerCall(
+        timeMarksCall,
+        ({ shard }) => this.#deps.loop.shard(shard)?.time.marks.all() ?? { historyId: 0, marks: [] },
+      ),
       answerCall(snapshotCall, ({ shard, nodeId }) => {
         const replica = this.#deps.loop.shard(shard);
         if (replica?.isLeader === true && replica.machine?.isCompacting === false) replica.snapshots.sendNewest(nodeId);

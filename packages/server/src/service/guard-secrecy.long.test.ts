@@ -135,6 +135,7 @@ const requests: {
     });
   },
   count: (run, dice) => run(operations.count, { ...dice.bounds(), ...dice.pick([{}, { shallow: true }]) }),
+  position: (run, dice) => run(operations.position, { prefix: dice.maybe(dice.key()) }),
   list: async (run, dice) => {
     const listing = await run(operations.list, { ...dice.bounds(), limit: dice.maybe(1), reverse: dice.maybe(true) });
     return [await all(listing.pages), listing.nextKey()];

@@ -35,7 +35,7 @@ test('each operation has the rule that was reviewed', () => {
       .sort()
       .join(' ');
   assert.deepEqual(['keys', 'user', 'writer', 'operate', 'backup'].map(needs), [
-    'count delete expire get increment list put range txn waitUnclaimed watch wholeTxn',
+    'count delete expire get increment list position put range txn waitUnclaimed watch wholeTxn',
     'closeSession findKeyspace keepLease keepSession listLeaseKeys listLeases openSession revokeLease',
     'grantLease',
     'compact',

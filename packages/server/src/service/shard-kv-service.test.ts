@@ -44,6 +44,8 @@ class Rig {
       machine: () => this.unreadable ?? this.machine,
       stalenessMs: () => this.stalenessMs,
       now: () => ({ shardMs: 0, keyMs: 0 }),
+      knowsTime: () => true,
+      timeMarks: () => [],
       hasCaughtUp: () => true,
       isInTouch: () => true,
       onChange: () => () => undefined,

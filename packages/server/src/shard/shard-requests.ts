@@ -7,6 +7,7 @@ import type { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { ConfChange } from '@kvorum/core/raft/confchange/conf-change.js';
+import type { TimeMark } from '../storage/directory/time-marks-file.js';
 import type { ClusterContent } from '../storage/snapshots/backup-details.js';
 import type { MembershipChanges } from './configuration/membership-changes.js';
 import type { ConfChangeResult, MembershipUnknown, TransferResult } from './configuration/membership.js';
@@ -109,6 +110,16 @@ export class ShardRequests {
   /** The shard's time on this replica, which decides when keys and leases expire. */
   now(): ShardTimes {
     return this.#replica.time.now();
+  }
+
+  /** Whether {@link now} comes from the present leader. */
+  knowsTime(): boolean {
+    return this.#replica.time.isKnown;
+  }
+
+  /** When the revisions were the newest, by key time. */
+  timeMarks(): readonly TimeMark[] {
+    return this.#replica.time.marks.all().marks;
   }
 
   /** False while the state may have keys that expired when the cluster was stopped. */

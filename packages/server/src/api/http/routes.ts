@@ -13,6 +13,7 @@ import { keyRoutes } from './kv-routes.js';
 import { leaseRoutes } from './lease-routes.js';
 import { listRoute } from './list-route.js';
 import { opsRoutes } from './ops-routes.js';
+import { positionRoute } from './position-route.js';
 import { mentions } from './query.js';
 import { queueRoutes } from './queue-routes.js';
 import type { Route } from './route.js';
@@ -29,6 +30,7 @@ const dataRoutes: readonly Route[] = [
   ...leaseRoutes,
   ...queueRoutes,
   compactRoute,
+  positionRoute,
 ];
 
 /** In the order in which errors list them. */

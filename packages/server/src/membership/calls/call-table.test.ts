@@ -157,6 +157,11 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { neededFrom: 0, hasEtcdClients: true }, optional: ['hasEtcdClients'], refused: [{ neededFrom: -1 }] },
   ],
   snapshotCall: ['snapshot', { body: { shard: 1, nodeId: 2 }, refused: [{ shard: 0 }, { nodeId: 0 }] }, { body: {} }],
+  timeMarksCall: [
+    'timeMarks',
+    { body: { shard: 1 }, refused: [{ shard: 0 }] },
+    { body: { historyId: 7, marks: [[2, 0, 9]] }, refused: [{ marks: [[2, 0]] }, { marks: [[2, -1, 9]] }] },
+  ],
   rightsCall: [
     'rights',
     { body: { incarnation: a, revision: 0, mustSave: true }, refused: [{ revision: -1 }] },

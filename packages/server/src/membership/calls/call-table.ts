@@ -7,6 +7,7 @@
 import { isQuota } from '../../storage/snapshots/backup-format.js';
 import { parseAddress } from '../../options/address.js';
 import { isObject } from '../../storage/checksummed-file.js';
+import { isTimeMark } from '../../storage/directory/time-marks-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
@@ -149,6 +150,13 @@ export const compactionCall = defineCall(
 
 /** A follower whose missed entries do not fit into its memory asks its leader for a snapshot. */
 export const snapshotCall = defineCall('snapshot', { shard: count(1), nodeId: count(1) }, {});
+
+/** Asks a replica when its revisions were the newest. A node without one has no marks. */
+export const timeMarksCall = defineCall(
+  'timeMarks',
+  { shard: count(1) },
+  { historyId: count(0), marks: list(checked(isTimeMark)) },
+);
 
 /** The members of a shard at a committed position. */
 const appliedMembers = { term: count(1), index: count(1), members: list(count(1)) };

@@ -45,6 +45,8 @@ export class MemorySystemShard {
       machine: () => replica.machine,
       stalenessMs: () => undefined,
       now: () => ({ shardMs: 0, keyMs: 0 }),
+      knowsTime: () => true,
+      timeMarks: () => [],
       hasCaughtUp: () => true,
       isInTouch: () => true,
       onChange: (listener) => {

@@ -11,6 +11,7 @@ import { type CompactRequest, mergedCompaction } from '../merged/merged-totals.j
 import { mergedWatch } from '../merged/merged-watch.js';
 import { defineOperation, touched, type Untimed } from '../operation.js';
 import { outcomeError } from '../public-errors.js';
+import { position } from './position.js';
 import { rangeOperations } from './range-operations.js';
 import { hashRecords } from './records-hash.js';
 import { checkCursor, checkRevision, checkWatchOptions } from '../request-checks.js';
@@ -51,6 +52,7 @@ export const operations = {
   txn,
   waitUnclaimed,
   hashRecords,
+  position,
 
   /**
    * Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others.

@@ -19,8 +19,10 @@ import type { KnownTime, TimeMessage } from '../../transport/time-codec.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps, ReplicaOptions } from '../replica-deps.js';
 import { LogClock } from './log-clock.js';
+import { MarkSaver } from './mark-saver.js';
 import { ShardClock } from './shard-clock.js';
 import { startingTime } from './starting-time.js';
+import { TimeMarks } from './time-marks.js';
 import { WallClock } from './wall-clock.js';
 
 /** How long after this node's start a voter that kept running may need to connect: more than its pause between tries. */
@@ -44,6 +46,9 @@ interface Leadership {
 
 /** One per replica. */
 export class Timekeeper {
+  readonly marks: TimeMarks;
+  /** Undefined in the system shard, whose past nobody reads. */
+  readonly #markSaver: MarkSaver | undefined;
   /** Undefined until a leader of feature level 4 has told the time, or this replica has become one. */
   #clock: ShardClock | undefined;
   readonly #logClock: LogClock;
@@ -68,6 +73,8 @@ export class Timekeeper {
     this.#startMs = deps.clock.nowMs();
     this.#logClock = new LogClock(replica, deps.clock);
     this.#wallClock = new WallClock(deps);
+    this.marks = new TimeMarks(machine, deps.store.timeMarks);
+    this.#markSaver = this.#hasKeyTime ? new MarkSaver(this.marks, deps) : undefined;
     this.#loggedTerm = machine.appliedTerm;
     if (!this.#hasKeyTime) this.#caughtUpIndex = 0;
   }
@@ -82,6 +89,11 @@ export class Timekeeper {
     const { keyTimeMs = 0, shardTimeMs = 0 } = this.#replica.machine ?? {};
     const byWallClockMs = this.hasCaughtUp ? 0 : this.#wallClock.keyMs();
     return { shardMs, keyMs: Math.max(shardMs + keyTimeMs - shardTimeMs, byWallClockMs) };
+  }
+
+  /** Whether {@link now} is the time of the present leader, not an estimate. */
+  get isKnown(): boolean {
+    return this.#clock?.term === this.#replica.raw.term;
   }
 
   /** False while the state may have keys that expired when the cluster was stopped. */
@@ -106,6 +118,7 @@ export class Timekeeper {
   continueFrom(parent: Timekeeper): void {
     const { machine } = this.#replica;
     const clock = parent.#clock;
+    this.marks.add(parent.marks.all());
     if (machine === undefined || clock === undefined || clock.term < parent.#loggedTerm) return;
     const nowMs = this.#deps.clock.nowMs();
     this.#clock = new ShardClock(
@@ -122,18 +135,21 @@ export class Timekeeper {
   /** An entry was applied. */
   applied(term: number, hasCommands: boolean): void {
     if (hasCommands) this.#loggedTerm = term;
+    const { machine } = this.#replica;
+    if (machine !== undefined) this.marks.applied(machine);
     if (this.#clock !== undefined) return;
     this.#logClock.applied();
-    const { machine, raw, leader } = this.#replica;
+    const { raw, leader } = this.#replica;
     // A leader that began below the level catches up nothing, so reads need not pause when it raises the level.
     const isBelowLevel = machine !== undefined && machine.featureLevel < KEY_TIME_LEVEL;
     if (isBelowLevel && leader !== undefined && term === raw.term) this.#caughtUpIndex = 0;
   }
 
   /** A snapshot has replaced the state. */
-  replaced({ appliedTerm }: StateMachine): void {
+  replaced(machine: StateMachine): void {
     this.#logClock.replaced();
-    this.#loggedTerm = appliedTerm;
+    this.#loggedTerm = machine.appliedTerm;
+    this.marks.replaced(machine);
   }
 
   received(from: number, message: TimeMessage): void {
@@ -168,6 +184,7 @@ export class Timekeeper {
     const { raw } = this.#replica;
     const leadership = raw.isLeader && this.#leadership?.term === raw.term ? this.#leadership : undefined;
     if (leadership?.phase === 'asking') this.#ask(leadership);
+    this.#markSaver?.tick();
     if (this.#clock === undefined) return;
     const nowMs = this.#deps.clock.nowMs();
     this.#wallClock.compare(this.#clock.at(nowMs).keyMs);
@@ -181,16 +198,16 @@ export class Timekeeper {
     this.#clock?.runFor(ms, this.#deps.clock.nowMs());
   }
 
-  /** The node stops. Resolves when its reading of the wall clock is stored. */
+  /** The node stops. Resolves when its reading of the wall clock and its marks are stored. */
   async close(): Promise<void> {
     await this.#wallClock.settled();
     if (this.#clock !== undefined) this.#wallClock.compare(this.now().keyMs);
-    await this.#wallClock.settled();
+    await Promise.all([this.#wallClock.settled(), this.#markSaver?.close()]);
   }
 
   /** Resolves when nothing is being written. */
-  settled(): Promise<void> {
-    return this.#wallClock.settled();
+  async settled(): Promise<void> {
+    await Promise.all([this.#wallClock.settled(), this.#markSaver?.settled()]);
   }
 
   #beginLeading(): Leadership {

@@ -74,6 +74,10 @@ class MemoryShardStore implements ShardStore {
     return Promise.resolve();
   }
 
+  saveTimeMarks(): Promise<void> {
+    return Promise.resolve();
+  }
+
   saveClockReading(reading: ClockReading): Promise<void> {
     this.clockReading = reading;
     return Promise.resolve();

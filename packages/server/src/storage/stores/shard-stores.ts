@@ -4,6 +4,7 @@
  * Types only.
  */
 import type { ClockReading } from '../directory/clock-reading.js';
+import type { StoredMarks } from '../directory/time-marks-file.js';
 import type { Corruption } from './corruption-mark.js';
 import type { KeptLog } from './kept-log.js';
 import type { RevisionStore } from '../revision-store.js';
@@ -48,6 +49,10 @@ export interface ShardStore {
   readonly clockReading: ClockReading | undefined;
   /** Replaces the reading for later starts; durable when it resolves. One call at a time. Fails with a DiskError. */
   saveClockReading(reading: ClockReading): Promise<void>;
+  /** The times of revisions that were there when the store was opened. */
+  readonly timeMarks?: StoredMarks | undefined;
+  /** Replaces them for later starts, but not durably. One call at a time. Fails with a DiskError. */
+  saveTimeMarks(marks: StoredMarks): Promise<void>;
   /** Records whose data a placed shard has, for a recovery; durable when it resolves. Fails with a DiskError. */
   saveIdentity(identity: ShardIdentity): Promise<void>;
   /** Starts an empty staging store. One install at a time: another call before its end is an assertion failure. */

@@ -11,6 +11,7 @@ import type { Disk } from '../../env/disk.js';
 import type { Log } from '../../env/env.js';
 import { type ClockReading, readClockReading, writeClockReading } from '../directory/clock-reading.js';
 import { mustKeep } from '../directory/kept-data.js';
+import { readTimeMarks, type StoredMarks, writeTimeMarks } from '../directory/time-marks-file.js';
 import { type KeptLog, writeKeptLog } from './kept-log.js';
 import { type Current, readCurrent, writeCurrent } from './current-file.js';
 import { type Corruption, readCorruption, writeCorruption } from './corruption-mark.js';
@@ -116,6 +117,7 @@ export class GenerationStore implements ShardStore {
   readonly shard: number;
   readonly savedIndex: SavedIndex;
   clockReading: ClockReading | undefined;
+  timeMarks: StoredMarks | undefined;
   readonly #deps: StoreGenerationsDeps;
   readonly #path: string;
   readonly #onClosed: () => void;
@@ -181,6 +183,8 @@ export class GenerationStore implements ShardStore {
     return writeClockReading(this.#deps, this.#path, reading);
   }
 
+  readonly saveTimeMarks = (marks: StoredMarks) => writeTimeMarks(this.#deps.disk, this.#path, marks);
+
   readonly saveIdentity = (identity: ShardIdentity) => writeShardIdentity(this.#deps, this.#path, identity);
 
   /** Opens the current generation, creates the first one if there is none, and removes everything else. */
@@ -191,6 +195,7 @@ export class GenerationStore implements ShardStore {
     this.#corruption = await readCorruption(disk, this.#corruptionPath, this.shard);
     this.clockReading = await readClockReading(this.#deps, this.#path);
     const names = await disk.list(this.#path);
+    if (current !== undefined && names.includes('TIMES')) this.timeMarks = await readTimeMarks(this.#deps, this.#path);
     // A new store may get the generation of a removed one.
     await this.savedIndex.removeLeftovers(names, current === undefined);
     const generations = names.flatMap((name) => numberAfter('store-', name) ?? []);

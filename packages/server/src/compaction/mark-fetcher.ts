@@ -1,0 +1,60 @@
+/**
+ * A replica that got its state as a snapshot has not seen when the revisions in it were written. It asks the other
+ * members for their time marks, so that these outlast any number of moves.
+ */
+import type { PeersPart } from '../cluster/cluster-parts.js';
+import type { Clock, Timer } from '../env/env.js';
+import { timeMarksCall } from '../membership/calls/call-table.js';
+import type { Replica } from '../shard/replica.js';
+import { PeerCallError } from '../transport/calls/peer-call-error.js';
+
+const ANSWER_MS = 2_000;
+/** The pause before each try. The others may be busy or starting, or have an older version. */
+const PAUSES_MS = [0, 1_000, 5_000, 30_000];
+
+export interface MarkFetcherDeps {
+  readonly clock: Clock;
+  readonly call: PeersPart['call'];
+  readonly fail: (error: unknown) => void;
+}
+
+/** Returns a function that stops it. */
+export function fetchMissingMarks({ clock, call, fail }: MarkFetcherDeps, { shard, raw, time }: Replica): () => void {
+  const { marks } = time;
+  let timer: Timer | undefined;
+  let isStopped = false;
+  /** False if it is worth asking this node again. */
+  const ask = async (nodeId: number): Promise<boolean> => {
+    try {
+      marks.add(await call(nodeId, timeMarksCall, { shard }, ANSWER_MS));
+      return true;
+    } catch (error) {
+      if (error instanceof PeerCallError) return false;
+      throw error;
+    }
+  };
+  // Every member is asked, because one that is new itself may know nothing.
+  const askLater = (tries: number, nodeIds?: readonly number[]): void => {
+    timer?.cancel();
+    const pauseMs = PAUSES_MS[tries];
+    if (isStopped || pauseMs === undefined || nodeIds?.length === 0) return;
+    timer = clock.setTimer(pauseMs, () => {
+      // A child has the marks of its parent by now.
+      if (nodeIds === undefined && !marks.hasGap) return;
+      const { voters, votersOutgoing } = raw.confState();
+      const asked = nodeIds ?? [...new Set([...voters, ...votersOutgoing])].filter((id) => id !== raw.id);
+      const askRest = (done: readonly boolean[]): void =>
+        askLater(
+          tries + 1,
+          asked.filter((_, at) => done[at] !== true),
+        );
+      Promise.all(asked.map(ask)).then(askRest, fail);
+    });
+  };
+  marks.onGap = () => askLater(0);
+  if (marks.hasGap) askLater(0);
+  return () => {
+    isStopped = true;
+    timer?.cancel();
+  };
+}
