@@ -67,7 +67,7 @@ async function leaderSeenBy(lab, id) {
   return shards.find(({ keyspace }) => keyspace === 'default').leader;
 }
 
-/** A node that cannot reach the leader must not replace it while all others can. */
+/** The leader hands over once, to the node that reaches both. The follower that it cannot reach causes no election. */
 export const oneFollower = {
   name: 'one-follower',
   about: 'the leader cut off from one follower only, for 60 s',
@@ -78,8 +78,9 @@ export const oneFollower = {
     const load = await lab.load();
     await load.more(100);
     const leader = await lab.leader();
-    const before = await termsOf(lab);
-    const follower = places.find((_, at) => at !== leader - 1);
+    const once = await termsOf(lab, 1);
+    const [cutOff, between] = [1, 2, 3].filter((id) => id !== leader);
+    const follower = places[cutOff - 1];
     await places[leader - 1].dropFrom([follower]);
     await follower.dropFrom([places[leader - 1]]);
     await sleep(ONE_FOLLOWER_MS);
@@ -88,15 +89,15 @@ export const oneFollower = {
     await sleep(HEALED_MS);
     const { increments } = await load.finish();
     await lab.requireEqualReplicas();
-    assert.deepEqual(during, before, 'terms changed while the follower was cut off');
-    assert.deepEqual(await termsOf(lab), before, 'terms changed when the follower was back');
-    assert.equal(await lab.leader(), leader);
-    return `0 leader changes; ${increments} increments, none failed`;
+    assert.deepEqual(during, once, 'not exactly one new term while the follower was cut off');
+    assert.deepEqual(await termsOf(lab), once, 'terms changed when the follower was back');
+    assert.equal(await lab.leader(), between);
+    return `1 transfer, to the node that reaches both; ${increments} increments, none failed`;
   },
 };
 
 /** Terms of all shards on all nodes: a new leader has a new term. */
-async function termsOf(lab) {
+async function termsOf(lab, later = 0) {
   const statuses = await lab.cluster.statuses();
-  return [...statuses].map(([id, { shards }]) => `node ${id}: ${shards.map(({ term }) => term).join(' ')}`);
+  return [...statuses].map(([id, { shards }]) => `node ${id}: ${shards.map(({ term }) => term + later).join(' ')}`);
 }
