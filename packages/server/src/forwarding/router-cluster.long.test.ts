@@ -131,6 +131,7 @@ async function useKeys(send: Send, note: (work: Promise<unknown>) => Promise<voi
   await note(send(operations.delete, { key: bytes('n'), options: { ifModRevision: 1 } }));
   await note(send(operations.delete, { key: bytes('n'), options: {} }));
   await note(send(count, { prefix: key }));
+  await note(send(operations.position, { prefix: key }));
   for (const revision of [undefined, 99]) {
     await note(send(operations.range, { key: read.key, rangeEnd: read.rangeEnd, revision }).then(asJson));
     await note(send(operations.hashRecords, { revision }));

@@ -95,6 +95,12 @@ const activities: Record<string, Activity> = {
     assert.equal((await kv.count({ prefix })).count, 4);
     assert.equal((await kv.count({ prefix, cursor: listing.cursor })).count, 4);
   },
+  positions: async (kv, _name, execute) => async () => {
+    const prefix = bytes('k');
+    const { before } = await execute(operations.position, { prefix }, call);
+    assert.equal((await kv.count({ prefix, cursor: before?.cursor })).count, 4);
+    assert.ok((await execute(operations.position, { prefix, ageMs: 1 }, call)).before?.cursor !== undefined);
+  },
   async watches(kv, name) {
     const prefix = `w${name.slice(1, -1)}`;
     const keys = quarters.map((key) => `${prefix}{${text(key)}}`).sort();
