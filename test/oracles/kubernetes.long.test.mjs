@@ -27,6 +27,13 @@ const refused = [
     says: /dashboard\.actions needs .*requireCertificates=true/,
   },
   { name: 'ignored', values: { settings: { clusterName: 'a' } }, says: /settings\.clusterName cannot be used/ },
+  { name: 'no-keys', values: { backup: { enabled: true, s3: { url: 's3://saved' } } }, says: /needs both/ },
+  {
+    name: 'two-places',
+    values: { backup: { enabled: true, claimName: 'a', s3: { url: 's3://saved', secretName: 'a' } } },
+    says: /cannot be combined/,
+  },
+  { name: 'secret-key', values: { backup: { recipients: ['AGE-SECRET-KEY-1'] } }, says: /recipients/ },
 ];
 
 const OWN = 'NAME-peer-secrets';
@@ -133,15 +140,20 @@ test('jobs scale the cluster if the number of pods changes, and only then', { sk
   for (const name of ['kvorum', 'kvorum-stopped', 'kvorum-again']) assert.deepEqual(jobs(name), []);
 });
 
-test('backups go to the given claim, or beside the data', { skip }, () => {
+test('backups go to the given claim or bucket, or beside the data', { skip }, () => {
   const backups = (name) => {
     const { spec } = readObjects(rendered[name]).find(({ kind }) => kind === 'StatefulSet').spec.template;
     const variables = spec.containers[0].env.filter((variable) => variable.name.startsWith('KVORUM_BACKUP_'));
-    return [...variables.map(({ value }) => value), spec.volumes?.[0].persistentVolumeClaim.claimName];
+    const { persistentVolumeClaim, secret: keys } = spec.volumes?.[0] ?? {};
+    return [...variables.map(({ value }) => value), persistentVolumeClaim?.claimName ?? keys?.secretName];
   };
   assert.deepEqual(backups('kvorum'), [undefined]);
   assert.deepEqual(backups('saved'), ['/data/backups', '1d', '7', undefined]);
   assert.deepEqual(backups('saved-away'), ['/backups', '6h', '28', 'nfs']);
+  assert.match(
+    backups('off-site').join(' '),
+    /^s3:\/\/saved\/prod \/s3\/credentials https:\/\/127.0.0.1:9000 fra \/s3\/ca.crt 1d all age1\w+ keys$/,
+  );
 });
 
 test('the manifests select no pod of another release, because that would join two clusters', { skip }, () => {

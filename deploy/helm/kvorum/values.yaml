@@ -35,10 +35,25 @@ storage:
 backup:
   enabled: false
   every: 1d
+  # A number, or all.
   keep: 7
-  # A PersistentVolumeClaim of yours that all pods can write (ReadWriteMany), mounted at /backups. Without it, backups
-  # go to /data/backups, and are lost with the pod's disk.
+  # Public keys of age (age1…). With one or more, the backups are encrypted.
+  recipients: []
+  # A PersistentVolumeClaim of yours that all pods can write (ReadWriteMany), mounted at /backups. Without it or a
+  # bucket, backups go to /data/backups, and are lost with the pod's disk.
   claimName: ""
+  # A bucket of S3-compatible storage, instead of a claim.
+  s3:
+    # s3://BUCKET/PREFIX
+    url: ""
+    # Such as https://s3.example.com. Default: Amazon's for the region.
+    endpoint: ""
+    # Default: us-east-1.
+    region: ""
+    # A Secret of yours with the key `credentials`, which has the lines aws_access_key_id=… and aws_secret_access_key=…
+    secretName: ""
+    # Whether that Secret also has `ca.crt`, the authority of the endpoint's certificate.
+    privateCa: false
 
 resources:
   requests: { cpu: 250m, memory: 512Mi }

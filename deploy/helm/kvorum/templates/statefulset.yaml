@@ -8,6 +8,14 @@
 {{- $actions := (.Values.dashboard).actions | default false }}
 {{- $backup := .Values.backup | default dict }}
 {{- $backupClaim := and $backup.enabled $backup.claimName }}
+{{- $s3 := $backup.s3 | default dict }}
+{{- $bucket := and $backup.enabled (or $s3.url $s3.secretName $s3.endpoint) }}
+{{- if and $bucket (not (and $s3.url $s3.secretName)) }}
+{{- fail "a bucket needs both backup.s3.url and backup.s3.secretName" }}
+{{- end }}
+{{- if and $bucket $backupClaim }}
+{{- fail "backup.s3.url and backup.claimName cannot be combined: backups go to one place" }}
+{{- end }}
 {{- if le (mul 2 (int .Values.bootstrapExpect)) (int .Values.replicas) }}
 {{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: more than half of the replicas, otherwise two clusters could form" .Values.bootstrapExpect .Values.replicas) }}
 {{- end }}
@@ -121,9 +129,26 @@ spec:
             - { name: KVORUM_ADVERTISE_PEER_ADDRESS, value: "$(POD_NAME).{{ $peers }}:2380" }
             - { name: KVORUM_ADVERTISE_GOSSIP_ADDRESS, value: "$(POD_IP):7946" }
             {{- if $backup.enabled }}
+            {{- if $bucket }}
+            - { name: KVORUM_BACKUP_DIR, value: {{ quote $s3.url }} }
+            - { name: KVORUM_BACKUP_CREDENTIALS_FILE, value: /s3/credentials }
+            {{- with $s3.endpoint }}
+            - { name: KVORUM_BACKUP_ENDPOINT, value: {{ quote . }} }
+            {{- end }}
+            {{- with $s3.region }}
+            - { name: KVORUM_BACKUP_REGION, value: {{ quote . }} }
+            {{- end }}
+            {{- if $s3.privateCa }}
+            - { name: KVORUM_BACKUP_CA, value: /s3/ca.crt }
+            {{- end }}
+            {{- else }}
             - { name: KVORUM_BACKUP_DIR, value: {{ ternary "/data/backups" "/backups" (empty $backupClaim) }} }
+            {{- end }}
             - { name: KVORUM_BACKUP_EVERY, value: {{ $backup.every | default "1d" | quote }} }
             - { name: KVORUM_BACKUP_KEEP, value: {{ $backup.keep | default 7 | quote }} }
+            {{- with $backup.recipients }}
+            - { name: KVORUM_BACKUP_RECIPIENTS, value: {{ join "," . | quote }} }
+            {{- end }}
             {{- end }}
             {{- if $actions }}
             - { name: KVORUM_STATEFULSET, value: {{ $name }} }
@@ -198,6 +223,9 @@ spec:
             {{- if $backupClaim }}
             - { name: backups, mountPath: /backups }
             {{- end }}
+            {{- if $bucket }}
+            - { name: s3, mountPath: /s3, readOnly: true }
+            {{- end }}
             {{- if .Values.settings }}
             - { name: settings, mountPath: /settings, readOnly: true }
             {{- end }}
@@ -213,11 +241,16 @@ spec:
             {{- if $auth }}
             - { name: auth, mountPath: /auth, readOnly: true }
             {{- end }}
-      {{- if or $backupClaim .Values.settings $auth $tls.client.secretName $secrets.tls $secrets.gossip }}
+      {{- if or $backupClaim $bucket .Values.settings $auth $tls.client.secretName $secrets.tls $secrets.gossip }}
       volumes:
         {{- with $backupClaim }}
         - name: backups
           persistentVolumeClaim: { claimName: {{ quote . }} }
+        {{- end }}
+        {{- if $bucket }}
+        # Optional, because a missing Secret must not keep a node from starting. Its health reports it.
+        - name: s3
+          secret: { secretName: {{ quote $s3.secretName }}, optional: true, defaultMode: 0440 }
         {{- end }}
         {{- if .Values.settings }}
         - name: settings

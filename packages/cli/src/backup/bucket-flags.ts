@@ -31,7 +31,19 @@ export function addBucketFlags(command: Command): Command {
       '--backup-credentials-file <file>',
       'file with aws_access_key_id=… and aws_secret_access_key=… (KVORUM_BACKUP_CREDENTIALS_FILE)',
     )
-    .option('--backup-ca <file>', "PEM file with the CA of the storage's certificate (KVORUM_BACKUP_CA)");
+    .option('--backup-ca <file>', "PEM file with the CA of the storage's certificate (KVORUM_BACKUP_CA)")
+    .hook('preAction', refuseFlagsOfParent);
+}
+
+/** commander gives `kvorum backup` all flags that it knows. With `--endpoint` ignored, the request would go to Amazon. */
+function refuseFlagsOfParent(command: Command): void {
+  const { parent, options } = command;
+  const foreign = parent?.options.find(
+    (option) => option.attributeName() in parent.opts() && !options.some(({ long }) => long === option.long),
+  );
+  if (foreign === undefined) return;
+  const hint = 'It asks no node. The flags of a bucket begin with --backup-, as in --backup-endpoint.';
+  throw usageError(`backup ${command.name()} does not take ${foreign.long}`, hint);
 }
 
 /** The bucket of an address that begins with `s3://`. Sends nothing yet. */

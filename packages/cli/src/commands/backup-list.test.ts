@@ -55,6 +55,7 @@ test('backup list says why it fails, with the names of its flags', async (t) => 
     /^1 kvorum: s3:\/\/other: the bucket does not exist.*\n {2}Create it/,
   );
   assert.match(await list(join(folder, 'no')), /^1 kvorum: cannot list .*: no such file/);
+  assert.match(await list('s3://saved', ...keys, '--endpoint', s3.endpoint), /^2 .*does not take --endpoint/);
   s3.faults.list = () => s3Error(403, 'SignatureDoesNotMatch');
   assert.match(await list('s3://saved', ...keys), /^9 .*secret key is wrong.*\n.* in --backup-credentials-file\.\n$/);
 });

@@ -81,5 +81,5 @@ async function runPrint(terminal: Terminal, flags: ConfigFlags): Promise<void> {
 /** Numbers and booleans unchanged, other values formatted for people. */
 function jsonValue(settings: Settings, name: SettingName): unknown {
   const value: unknown = isOptionName(name) ? settings.node[name] : settings.process[name];
-  return typeof value === 'number' || typeof value === 'boolean' ? value : showSetting(settings, name);
+  return Number.isFinite(value) || typeof value === 'boolean' ? value : showSetting(settings, name);
 }

@@ -4,6 +4,7 @@
  *
  * Types only. Nothing here may import `node:*`.
  */
+import type { Bucket, BucketPlace } from './bucket.js';
 import type { Disk } from './disk.js';
 import type { Failpoints } from './failpoints.js';
 import type { Names } from './names.js';
@@ -36,6 +37,8 @@ export interface Env {
   readonly matchesBcrypt?: ((password: string, hash: string) => Promise<boolean>) | undefined;
   /** For backups. Undefined: those with recipients fail, because a simulated machine has no threads. */
   readonly encrypt?: Encrypt | undefined;
+  /** Sends nothing yet. Undefined: backups to a bucket fail. */
+  readonly openBucket?: ((place: BucketPlace) => Promise<Bucket>) | undefined;
   /** Keeps pauses for shrinking the heap below this election timeout. Undefined: there are none. */
   readonly limitPauses?: ((electionTimeoutMs: number) => void) | undefined;
   /** For tests and the simulator; undefined on a real machine. */

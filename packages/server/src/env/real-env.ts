@@ -31,6 +31,7 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     scrypt: realScrypt,
     matchesBcrypt,
     encrypt,
+    openBucket: async (place) => new (await import('./real-bucket.js')).RealBucket(place),
     limitPauses,
   };
 }

@@ -169,7 +169,18 @@ export const warningTable = {
     '[Remove the cause](#11-a-backup-is-overdue).',
     'KvorumBackupOverdue',
   ],
-  BACKUP_NOT_DELETED: ['Old backups cannot be deleted.', 'Check the permissions of `backupDir`.'],
+  BACKUP_BUCKET_FAILS: [
+    'The bucket for backups cannot be listed, but no backup is due yet.',
+    '[Remove the cause](#back-up-off-site).',
+  ],
+  BACKUP_NOT_IN_BUCKET: [
+    '`backupDir` begins with `s3://`, but is used as a local folder.',
+    '[Give the node credentials](#back-up-off-site).',
+  ],
+  BACKUP_NOT_DELETED: [
+    'Old backups cannot be deleted.',
+    'Check the permissions of `backupDir`. If the node should not delete, set `backupKeep: all`.',
+  ],
   NO_TLS: [
     'Rights are on, but a port has no TLS.',
     '[Set up certificates](security.md#set-up-certificates), or let only trusted machines connect.',

@@ -1,8 +1,10 @@
 /** Checks the files that options name, as a start would, but starts nothing. For `kvorum config check`. */
 import { keysProblem, readConfiguredKeys } from '../membership/gossip-keys/configured-keys.js';
+import { BucketError } from '../env/bucket.js';
 import type { Disk } from '../env/disk.js';
 import { resourceErrorOf } from '../env/resource-error.js';
 import { createRealEnv } from '../env/real-env.js';
+import { parseCredentials, readOptionFile } from '../env/s3-credentials.js';
 import { silentLog } from '../env/silent-log.js';
 import { NodeSecurity } from './security.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -33,6 +35,7 @@ export async function checkFiles(options: ResolvedNodeOptions): Promise<FilesChe
   );
   if (options.rootPasswordFile !== undefined) await readRootPassword(env, options.rootPasswordFile).catch(note);
   if (options.storage === 'disk') warnings.push(...(await accessWarnings(env.disk, options.dataDir)));
+  warnings.push(...(await bucketWarnings(options)));
   if (options.gossipAddress === undefined) return { problems, warnings };
   try {
     await readConfiguredKeys(env.disk, options);
@@ -41,6 +44,19 @@ export async function checkFiles(options: ResolvedNodeOptions): Promise<FilesChe
     problems.push(keysProblem(options, error));
   }
   return { problems, warnings };
+}
+
+/** Not a problem, because the node starts anyway. */
+async function bucketWarnings({ backupCredentialsFile, backupCa }: ResolvedNodeOptions): Promise<readonly string[]> {
+  try {
+    if (backupCredentialsFile !== undefined)
+      parseCredentials(await readOptionFile('backupCredentialsFile', backupCredentialsFile));
+    if (backupCa !== undefined) await readOptionFile('backupCa', backupCa);
+    return [];
+  } catch (error) {
+    if (!(error instanceof BucketError)) throw error;
+    return [`backups would fail: ${error.message}; ${error.advice}`];
+  }
 }
 
 /** A warning, not a problem: the service may run as another user. */

@@ -50,6 +50,8 @@ export function endpointKind(): OptionKind<string | undefined> {
         return undefined;
       return URL.canParse(given.replace(BUCKET, 'bucket')) ? { value: given.replace(/\/$/, '') } : undefined;
     },
+    refusal: (given) =>
+      String(given).includes('@') ? 'the address must have no credentials; put them into backupCredentialsFile' : undefined,
     show: (value) => value ?? 'amazon',
   };
 }

@@ -80,7 +80,7 @@ function isCertificateName(name: string): boolean {
 }
 
 /** A list, or text with commas; undefined if a part is missing or not text. */
-function readList(given: unknown): readonly string[] | undefined {
+export function readList(given: unknown): readonly string[] | undefined {
   const parts: readonly unknown[] = Array.isArray(given) ? given : [given];
   if (!parts.every((part) => typeof part === 'string')) return undefined;
   const words = parts.flatMap((part) => part.split(',')).map((word) => word.trim());

@@ -218,12 +218,22 @@ export interface NodeOptions {
   readonly diskReserveBytes?: number | undefined;
   /** Time between background checks of the stored data for damage, at least 1 s; or `off`. Default 6 hours. */
   readonly storeCheckIntervalMs?: number | 'off' | undefined;
-  /** Directory into which the node writes verified backups of the whole cluster. Default: none. */
+  /** Where the node writes verified backups of the whole cluster: a directory, or `s3://BUCKET/PREFIX`. Default: none. */
   readonly backupDir?: string | undefined;
   /** Time between those backups, such as `'6h'`, or in milliseconds; at least 1 s. Default 1 day. */
   readonly backupEvery?: number | string | undefined;
-  /** How many of its backups the node keeps, 1 to 10,000. Default 7. */
+  /** How many of its backups the node keeps, 1 to 10,000; or `Infinity` for all. Default 7. */
   readonly backupKeep?: number | undefined;
+  /** Public keys of age (`age1…`), for which those backups are encrypted. Default: none. */
+  readonly backupRecipients?: string | readonly string[] | undefined;
+  /** Address of the S3 API with the bucket of `backupDir`, such as `'https://s3.example.com'`. Default: Amazon's. */
+  readonly backupEndpoint?: string | undefined;
+  /** Region of that bucket. Default `us-east-1`. */
+  readonly backupRegion?: string | undefined;
+  /** File with the lines `aws_access_key_id=…` and `aws_secret_access_key=…`. A bucket needs it. */
+  readonly backupCredentialsFile?: string | undefined;
+  /** PEM file with the CA of the certificate of `backupEndpoint`. Default: the CAs that Node.js trusts. */
+  readonly backupCa?: string | undefined;
 
   /**
    * Memory that the node may use, such as `'1GiB'`, or in bytes. Default `auto`: the container's limit, or else the

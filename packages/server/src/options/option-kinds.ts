@@ -22,6 +22,8 @@ export interface OptionKind<T> {
    * value, which may be secret.
    */
   slip?(given: unknown): string | undefined;
+  /** Why the value is not allowed, without repeating it, because it may be secret. Undefined: the usual message. */
+  refusal?(given: unknown): string | undefined;
   /** The value, or undefined if it is not allowed. In an object, because undefined can be a value. */
   read(given: unknown): { readonly value: T } | undefined;
   /** The value in the form that people write. */

@@ -14,6 +14,8 @@ import {
   requestBytesMax,
   txnOperationsMax,
 } from '@kvorum/protocol';
+import { countOrAll, recipients } from './backup-options.js';
+import { endpointKind, REGION_DEFAULT, regionKind } from './bucket-address.js';
 import { certificateNames, hostNames, joinTargets, secretKeys } from './list-kinds.js';
 import { fileOrNone } from './file-content.js';
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
@@ -54,6 +56,8 @@ const EXPECTED_NODES_MAX = 9;
 const GOSSIP_KEYS_MAX = 8;
 /** Limit of `peerTlsNames` and `browserHosts`. */
 const NAMES_MAX = 16;
+/** Limit of `backupRecipients`. */
+const RECIPIENTS_MAX = 32;
 
 /** One option, whose resolved value is a T. */
 export interface OptionRow<T> {
@@ -452,7 +456,7 @@ export const optionTable = {
     group: 'Storage',
     kind: pathOrNone(),
     default: undefined,
-    description: 'directory into which this node writes verified backups of the whole cluster; created if missing',
+    description: 'where this node writes verified backups of the whole cluster: a directory, which is created if missing, or s3://BUCKET/PREFIX',
   }),
   /** In milliseconds. */
   backupEvery: option({
@@ -461,11 +465,45 @@ export const optionTable = {
     default: 24 * HOUR_MS,
     description: 'time between backups into backupDir',
   }),
+  /** Infinity: all. */
   backupKeep: option({
     group: 'Storage',
-    kind: integer(1, 10_000, 'count'),
+    kind: countOrAll(10_000),
     default: 7,
     description: 'how many of its backups this node keeps in backupDir',
+  }),
+  /** Empty: not encrypted. */
+  backupRecipients: option({
+    group: 'Storage',
+    kind: recipients(RECIPIENTS_MAX),
+    default: [],
+    description: 'encrypts the backups in backupDir, so that the identity of any of these keys opens them',
+  }),
+  /** Undefined: Amazon's for the region. */
+  backupEndpoint: option({
+    group: 'Storage',
+    kind: endpointKind(),
+    default: undefined,
+    description: 'address of the S3 API that has the bucket of backupDir',
+  }),
+  backupRegion: option({
+    group: 'Storage',
+    kind: regionKind(),
+    default: REGION_DEFAULT,
+    description: 'region of the bucket of backupDir',
+  }),
+  backupCredentialsFile: option({
+    group: 'Storage',
+    kind: fileOrNone(),
+    default: undefined,
+    description:
+      'file with aws_access_key_id=… and aws_secret_access_key=… for the bucket of backupDir; read again for each request',
+  }),
+  backupCa: option({
+    group: 'Storage',
+    kind: fileOrNone(),
+    default: undefined,
+    description: "PEM file with the CA of backupEndpoint's certificate, if Node.js does not trust it",
   }),
   memoryBytes: option({
     group: 'Limits',

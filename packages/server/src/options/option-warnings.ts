@@ -2,6 +2,8 @@
 import { resolve, sep } from 'node:path';
 import type { Address } from '../env/network.js';
 import { formatAddress, isLoopback } from './address.js';
+import { NOT_IN_BUCKET, usesBucket } from './backup-options.js';
+import { isBucketAddress } from './bucket-address.js';
 import { formatJoinTarget } from './join-target.js';
 import type { OptionName, ResolvedNodeOptions } from './node-options.js';
 import { optionTable } from './option-table.js';
@@ -35,11 +37,17 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
   return warnings;
 }
 
-function backupWarnings({ backupDir, backupEvery, backupKeep, dataDir }: ResolvedNodeOptions): readonly string[] {
+function backupWarnings(options: ResolvedNodeOptions): readonly string[] {
+  const { backupDir, backupEvery, backupKeep, backupRecipients, dataDir } = options;
   if (backupDir === undefined) {
     const isSet = backupEvery !== optionTable.backupEvery.default || backupKeep !== optionTable.backupKeep.default;
-    return isSet ? ['backupEvery and backupKeep have no effect: to turn backups on, set the option backupDir'] : [];
+    const names = isSet ? 'backupEvery and backupKeep' : 'the options for backups';
+    const isMeant = isSet || backupRecipients.length > 0 || usesBucket(options);
+    return isMeant ? [`${names} have no effect: to turn backups on, set the option backupDir`] : [];
   }
+  if (isBucketAddress(backupDir)) return usesBucket(options) ? [] : [NOT_IN_BUCKET];
+  if (usesBucket(options))
+    return ['the backups go into a local folder, although options for a bucket are set: begin backupDir with s3://'];
   return (resolve(backupDir) + sep).startsWith(resolve(dataDir) + sep)
     ? ['backupDir is inside dataDir, so the backups are moved or deleted with the data: choose a directory outside']
     : [];

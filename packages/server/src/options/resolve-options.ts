@@ -4,6 +4,7 @@
  */
 import type { Address } from '../env/network.js';
 import { formatAddress } from './address.js';
+import { brokenBackupRules } from './backup-options.js';
 import { closestName } from './closest-name.js';
 import { formatJoinTarget } from './join-target.js';
 import { brokenMembershipRules, defaultGossipAddress, growsByJoining } from './membership-rules.js';
@@ -96,6 +97,8 @@ function unknownNames(input: Readonly<Record<string, unknown>>): OptionProblem[]
 /** The problem with a value that its kind refuses. */
 function refusalOf(name: string, given: unknown, kind: OptionKind<unknown>): OptionProblem {
   const { allowed } = kind;
+  const reason = kind.refusal?.(given);
+  if (reason !== undefined) return optionProblem(name, HIDDEN, allowed, reason);
   const likeness = kind.slip?.(given);
   if (likeness === undefined && kind.isSecret !== true) return notAllowed(name, given, allowed);
   if (likeness === undefined)
@@ -149,7 +152,7 @@ function settle(
   const gossipAddress = input['gossipAddress'] === undefined ? defaultGossipAddress(given) : given.gossipAddress;
   const peerTlsNames = given.peerTlsNames.length === 0 ? [defaultPeerName(given.clusterName)] : given.peerTlsNames;
   const whole = { ...given, gossipAddress, peerTlsNames };
-  const broken = [...brokenMembershipRules(whole, (name) => isGiven(input[name])), ...brokenSecurityRules(whole)];
+  const broken = [...brokenMembershipRules(whole, (name) => isGiven(input[name])), ...brokenSecurityRules(whole), ...brokenBackupRules(whole)];
   for (const rule of broken) {
     const { option } = rule;
     if (areGood(option)) problems.push({ ...rule, value: input[option] ?? showOption(whole, option) });

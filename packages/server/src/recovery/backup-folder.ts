@@ -1,17 +1,13 @@
-/**
- * The files of scheduled backups, such as `kvorum-20270131T020000Z-node1-5f3a9c1e07b2-42.backup`: cluster name, time,
- * node, incarnation and number. A file gets this name only after it was synced, read back and verified.
- *
- * Nodes and clusters can share a folder. The incarnation says whose a file is, because two clusters can have the same
- * name and ids. The number says which is older, because a clock can jump.
- */
+/** Scheduled backups in a folder. A file gets its name only after it was synced, read back and checked. */
+import { createHash } from 'node:crypto';
 import { KvorumError } from '@kvorum/protocol';
 import { inMiB } from '../cluster/health/words.js';
 import type { Disk, DiskFile } from '../env/disk.js';
+import { isBucketAddress } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { FreeSpace } from '../storage/free-space.js';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../storage/snapshots/snapshot-format.js';
-import { verifyBackup } from '../storage/snapshots/verify-backup.js';
+import { type BackupPlace, contentOf, type NextBackup, nameOf, type OwnerDeps, ownBackup, type SavedBackup } from './backup-place.js';
 
 const UNFINISHED = '.part';
 /** One letter would be a drive of Windows. */
@@ -19,72 +15,53 @@ const URL_START = /^[a-z][a-z\d+.-]+:\/\//i;
 /** One sync of a whole large file would keep the disk from the log for too long. */
 const SYNC_BYTES = 16 * 1024 * 1024;
 
-export interface BackupFolderDeps {
+export interface BackupFolderDeps extends OwnerDeps {
   readonly disk: Disk;
   readonly space: FreeSpace;
-  readonly nodeId: number;
-  readonly incarnation: string;
-  readonly options: Pick<ResolvedNodeOptions, 'clusterName' | 'dataDir' | 'storage'>;
+  readonly options: OwnerDeps['options'] & Pick<ResolvedNodeOptions, 'dataDir' | 'storage'>;
 }
 
-export interface SavedBackup {
-  readonly path: string;
-  readonly number: number;
-  /** When it began. */
-  readonly wallMs: number;
-}
-
-/** One call at a time. It never touches the files of others. */
-export class BackupFolder {
+export class BackupFolder implements BackupPlace {
+  readonly lookMs = 60_000;
+  readonly slowPart = 'the disk of backupDir';
   readonly #deps: BackupFolderDeps;
   readonly #path: string;
-  readonly #owner: string;
-  readonly #ownName: RegExp;
 
   constructor(deps: BackupFolderDeps, path: string) {
     this.#deps = deps;
     this.#path = path;
-    this.#owner = `node${deps.nodeId}-${deps.incarnation.replaceAll(/\W/g, '').slice(0, 12)}`;
-    const cluster = deps.options.clusterName.replaceAll('.', '\\.');
-    this.#ownName = new RegExp(`^${cluster}-(\\d{8}T\\d{6}Z)-${this.#owner}-(\\d{1,15})\\.backup(\\${UNFINISHED})?$`);
   }
 
-  /** The backups of this node, newest first. Creates the folder, and deletes what a crash has left unfinished. */
+  /** Creates the folder, and deletes what a crash has left unfinished. */
   async scan(): Promise<readonly SavedBackup[]> {
     const { disk } = this.#deps;
     await disk.makeDir(this.#path);
     const saved: SavedBackup[] = [];
     for (const name of await disk.list(this.#path)) {
-      const [, time = '', number, unfinished] = this.#ownName.exec(name) ?? [];
-      const wallMs = Date.parse(time.replace(/(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
-      if (Number.isNaN(wallMs)) continue;
-      const path = `${this.#path}/${name}`;
-      if (unfinished === undefined) saved.push({ path, number: Number(number), wallMs });
-      else await disk.remove(path);
+      const isUnfinished = name.endsWith(UNFINISHED);
+      const own = ownBackup(this.#deps, isUnfinished ? name.slice(0, -UNFINISHED.length) : name, `${this.#path}/${name}`);
+      if (own === undefined) continue;
+      if (isUnfinished) await disk.remove(own.path);
+      else saved.push(own);
     }
-    return saved.sort((a, b) => b.number - a.number);
+    return saved;
   }
 
-  /** Why the backups here would not help as much as they seem to. Call it after {@link BackupFolder.scan}. */
   async doubt(): Promise<string | undefined> {
     const { disk, options } = this.#deps;
+    // That is a warning of the schedule.
+    if (isBucketAddress(this.#path)) return undefined;
     if (URL_START.test(this.#path))
-      return 'backupDir looks like a URL, but is used as the name of a local folder; give the path of another disk or a mounted share';
+      return 'backupDir looks like a URL, but is used as the name of a local folder; give s3://BUCKET/PREFIX, or the path of another disk or a mounted share';
     if (options.storage === 'memory' || disk.deviceOf === undefined) return undefined;
     return (await disk.deviceOf(this.#path)) === (await disk.deviceOf(options.dataDir))
       ? 'the backups are on the same disk as the data, and would be lost with it; mount another disk or a share at backupDir, or copy them elsewhere'
       : undefined;
   }
 
-  /** Durable when it resolves. */
-  async add(
-    { number, wallMs }: Omit<SavedBackup, 'path'>,
-    chunks: AsyncIterable<Uint8Array>,
-    signal: AbortSignal,
-  ): Promise<SavedBackup> {
-    const { disk, options } = this.#deps;
-    const time = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
-    const path = `${this.#path}/${options.clusterName}-${time}-${this.#owner}-${number}.backup`;
+  async add(next: NextBackup, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<SavedBackup> {
+    const { disk } = this.#deps;
+    const path = `${this.#path}/${nameOf(this.#deps, next)}`;
     const file = await disk.open(path + UNFINISHED, 'create');
     try {
       try {
@@ -97,20 +74,29 @@ export class BackupFolder {
       await disk.remove(file.path);
     }
     await disk.syncDir(this.#path);
-    return { path, number, wallMs };
+    return { ...next, path };
   }
 
+  remove(path: string): Promise<void> {
+    return this.#deps.disk.remove(path);
+  }
+
+  /** The node cannot decrypt, so the file is compared with what was verified on its way there. */
   async #fill(file: DiskFile, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+    const [written, read] = [createHash('sha256'), createHash('sha256')];
     let bytes = 0;
-    for await (const chunk of chunks) {
+    for await (const chunk of contentOf(this.#deps, chunks)) {
       signal.throwIfAborted();
       await this.#requireRoom(chunk.length, bytes + chunk.length);
       await file.write(bytes, chunk);
+      written.update(chunk);
       bytes += chunk.length;
       if (bytes % SYNC_BYTES < chunk.length) await file.sync();
     }
     await file.sync();
-    await verifyBackup(chunksOfFile(file, bytes, signal));
+    for await (const chunk of chunksOfFile(file, bytes, signal)) read.update(chunk);
+    if (!read.digest().equals(written.digest()))
+      throw new Error('the file differs from what was written; check the disk of backupDir');
   }
 
   /**

@@ -33,7 +33,7 @@ class Rig extends ManualClock {
   async start(given: NodeOptions = {}, incarnation = 'aa'): Promise<BackupSchedule> {
     const options = resolveOptions({ backupEvery: '10m', backupKeep: 2, ...given });
     const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
-    const env = { clock: this, disk: this.disk, log: silentLog };
+    const env = { clock: this, disk: this.disk, log: silentLog, random: createSeededRandom(1) };
     const space = new FreeSpace(this.disk, options, options.dataDir);
     void space.keepFor(
       () => this.promisedBytes,

@@ -3,16 +3,19 @@
  * record of that, so a restart neither skips nor repeats a backup. No failure here stops the node.
  */
 import { type Warning, warn } from '../env/warnings.js';
+import { BucketError } from '../env/bucket.js';
 import { DiskError } from '../env/disk.js';
-import type { Clock, Log, Timer } from '../env/env.js';
+import type { Clock, Timer } from '../env/env.js';
 import type { BackupMetrics } from '../env/node-metrics.js';
+import { NOT_IN_BUCKET, usesBucket } from '../options/backup-options.js';
+import { isBucketAddress, parseBucketAddress } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { Backup } from '../service/kv-service.js';
-import { BackupFolder, type BackupFolderDeps, type SavedBackup } from './backup-folder.js';
+import { BackupBucket, type BackupBucketDeps } from './backup-bucket.js';
+import { BackupFolder } from './backup-folder.js';
+import type { BackupPlace, SavedBackup } from './backup-place.js';
 import { isBusy, withoutFlags } from './open-backup.js';
 
-/** Files can disappear and the clock can jump, so the folder is read this often. */
-const LOOK_MS = 60_000;
 /** The pause after a failure doubles from the first to the second value. */
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 15 * 60_000;
@@ -20,21 +23,24 @@ const RETRY_MS_MAX = 15 * 60_000;
 const LATE_MS_MIN = 60_000;
 const LATE_MS_MAX = 60 * 60_000;
 
-export interface BackupScheduleDeps extends BackupFolderDeps {
+export interface BackupScheduleDeps extends BackupBucketDeps {
   readonly clock: Clock;
-  readonly log: Log;
-  readonly options: BackupFolderDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
+  readonly options: BackupBucketDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
   readonly isReady: () => boolean;
   readonly open: () => Promise<Backup>;
 }
 
 export class BackupSchedule {
   readonly #deps: BackupScheduleDeps;
-  readonly #folder: BackupFolder;
+  readonly #place: BackupPlace;
+  /** Whether `backupDir` names a bucket, but is used as a folder. */
+  readonly #lacksBucket: boolean;
   readonly #closing = new AbortController();
   #newest: SavedBackup | undefined;
   /** On the monotonic clock. For one newest file it never rises, so a clock that is set back delays nothing. */
   #dueMs = Number.POSITIVE_INFINITY;
+  /** When the place was last scanned. Undefined: never, so its files are unknown. */
+  #scannedMs: number | undefined;
   /** Why the last attempt failed. */
   #problem: string | undefined;
   /** Why old files are left. */
@@ -47,7 +53,9 @@ export class BackupSchedule {
 
   constructor(deps: BackupScheduleDeps, backupDir: string) {
     this.#deps = deps;
-    this.#folder = new BackupFolder(deps, backupDir);
+    const address = usesBucket(deps.options) ? parseBucketAddress(backupDir) : undefined;
+    this.#place = address === undefined ? new BackupFolder(deps, backupDir) : new BackupBucket(deps, address);
+    this.#lacksBucket = address === undefined && isBucketAddress(backupDir);
   }
 
   start(): void {
@@ -69,19 +77,30 @@ export class BackupSchedule {
 
   /** Without paths, because the ops port shows it to everybody. */
   warnings(): readonly Warning[] {
-    if (!this.#isOverdue())
-      return warn('BACKUP_NOT_DELETED', this.#deleteProblem && `old backups cannot be deleted: ${this.#deleteProblem}`);
-    const time = this.#newest && new Date(this.#newest.wallMs).toISOString().replace(/\.\d+/, '');
-    const last = time === undefined ? 'this node has none' : `the last one is from ${time}`;
-    const waiting = this.#deps.isReady()
-      ? 'it has not ended yet; if this lasts, check the disk of backupDir, and whether another backup hangs'
-      : 'it begins when this node is ready';
-    return warn('BACKUP_OVERDUE', `the scheduled backup is overdue (${last}): ${this.#problem ?? waiting}`);
+    const isOverdue = this.#isOverdue();
+    const bucketProblem = this.#place instanceof BackupBucket && !isOverdue ? this.#problem : undefined;
+    const deleteProblem = isOverdue ? undefined : this.#deleteProblem;
+    return [
+      ...warn('BACKUP_OVERDUE', isOverdue ? this.#overdueText() : undefined),
+      ...warn('BACKUP_BUCKET_FAILS', bucketProblem && `the bucket for backups cannot be listed: ${bucketProblem}`),
+      ...warn('BACKUP_NOT_IN_BUCKET', this.#lacksBucket ? NOT_IN_BUCKET : undefined),
+      ...warn('BACKUP_NOT_DELETED', deleteProblem && `old backups cannot be deleted: ${deleteProblem}`),
+    ];
   }
 
   /** What may be a mistake, or intended. Without paths, too. */
   suggestions(): readonly string[] {
     return this.#doubt === undefined ? [] : [this.#doubt];
+  }
+
+  #overdueText(): string {
+    const time = this.#newest && new Date(this.#newest.wallMs).toISOString().replace(/\.\d+/, '');
+    const without = this.#scannedMs === undefined ? 'this node knows of none' : 'this node has none';
+    const last = time === undefined ? without : `the last one is from ${time}`;
+    const waiting = this.#deps.isReady()
+      ? `it has not ended yet; if this lasts, check ${this.#place.slowPart}, and whether another backup hangs`
+      : 'it begins when this node is ready';
+    return `the scheduled backup is overdue (${last}): ${this.#problem ?? waiting}`;
   }
 
   #isOverdue(): boolean {
@@ -101,16 +120,20 @@ export class BackupSchedule {
   /** Resolves with the time until the next step. */
   async #step(): Promise<number> {
     const { clock, isReady } = this.#deps;
-    const saved = await this.#folder.scan();
+    const { lookMs } = this.#place;
+    const isScanFresh = this.#scannedMs !== undefined && clock.nowMs() < this.#scannedMs + lookMs;
+    if (isScanFresh && clock.nowMs() >= this.#dueMs && !isReady()) return RETRY_MS_MIN;
+    const saved = (await this.#place.scan(this.#closing.signal)).toSorted((a, b) => b.number - a.number);
+    this.#scannedMs = clock.nowMs();
     this.#follow(saved[0]);
-    this.#doubt = await this.#folder.doubt();
+    this.#doubt = await this.#place.doubt?.();
     if (clock.nowMs() >= this.#dueMs) {
       if (!isReady()) return RETRY_MS_MIN;
       await this.#save(saved);
     }
     this.#problem = undefined;
     this.#retryMs = RETRY_MS_MIN;
-    return Math.min(Math.max(this.#dueMs - clock.nowMs(), 0), LOOK_MS);
+    return Math.min(Math.max(this.#dueMs - clock.nowMs(), 0), lookMs);
   }
 
   /** A file from the future has an unknown age, so the next one is due at once. */
@@ -132,20 +155,25 @@ export class BackupSchedule {
     const next = { number: (saved[0]?.number ?? 0) + 1, wallMs: clock.wallMs() };
     const backup = await open();
     this.#backup = backup;
-    this.#newest = await this.#folder.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
+    this.#newest = await this.#place.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
     this.#dueMs = beganMs + options.backupEvery;
     log.info('backup written and verified', { file: this.#newest.path, ms: Math.round(clock.nowMs() - beganMs) });
     await this.#delete(saved.slice(options.backupKeep - 1));
   }
 
   async #delete(files: readonly SavedBackup[]): Promise<void> {
-    const { disk, log } = this.#deps;
+    const { signal } = this.#closing;
     this.#deleteProblem = undefined;
     for (const { path } of files) {
-      await disk.remove(path).catch((error: unknown) => {
+      try {
+        await this.#place.remove(path, signal);
+      } catch (error) {
+        if (signal.aborted) return;
         this.#deleteProblem = problemOf(error);
-        log.warn('cannot delete an old backup', { file: path, cause: this.#deleteProblem });
-      });
+        this.#deps.log.warn('cannot delete an old backup', { file: path, cause: this.#deleteProblem });
+        // Each further file would wait as long.
+        if (error instanceof BucketError && error.code === 'BUCKET_UNAVAILABLE') return;
+      }
     }
   }
 
@@ -155,12 +183,14 @@ export class BackupSchedule {
     this.#retryMs = 2 * retryMs;
     if (this.#closing.signal.aborted || isBusy(error)) return retryMs;
     this.#problem = problemOf(error);
-    log.warn('the scheduled backup failed, and will be tried again', { cause: this.#problem, retryMs });
+    const detail = error instanceof BucketError ? error.detail : undefined;
+    log.warn('the scheduled backup failed, and will be tried again', { cause: this.#problem, detail, retryMs });
     return retryMs;
   }
 }
 
 function problemOf(error: unknown): string {
+  if (error instanceof BucketError) return `${error.message}; ${error.advice}`;
   if (!(error instanceof DiskError)) return withoutFlags(error instanceof Error ? error.message : String(error));
   return `${error.operation} failed with ${error.code}; check that backupDir is a folder with free space that the node's user may change`;
 }

@@ -1,0 +1,253 @@
+/** The schedule with a bucket on loopback, and with encryption. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import type { BucketPlace } from '../env/bucket.js';
+import { decrypt, encrypt } from '../env/real-age.js';
+import { RealBucket } from '../env/real-bucket.js';
+import { PATIENCE } from '../env/s3-requests.js';
+import { silentLog } from '../env/silent-log.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
+import { MemoryDisk } from '../env/testing/memory-disk.js';
+import { MockS3, s3Error } from '../env/testing/mock-s3.js';
+import { createSeededRandom } from '../env/testing/seeded-random.js';
+import { checkFiles } from '../node/check-files.js';
+import type { NodeOptions } from '../options/node-options.js';
+import { optionWarnings } from '../options/option-warnings.js';
+import { checkOptions, resolveOptions, toNodeOptions } from '../options/resolve-options.js';
+import { FreeSpace } from '../storage/free-space.js';
+import { temporaryDirectory } from '../testing/temporary-directory.js';
+import { BackupSchedule } from './backup-schedule.js';
+
+const whole = readFileSync(new URL('../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
+const identity = await generateX25519Identity();
+const recipient = await identityToRecipient(identity);
+const HOUR = 3_600_000;
+const opened = (file: Uint8Array | undefined) => buffer(decrypt([identity], Readable.from([file])));
+
+class Rig extends ManualClock {
+  readonly disk = new MemoryDisk();
+  readonly s3: MockS3;
+  isReady = true;
+  content = whole;
+  /** Whether the store's reader would still be open. */
+  isReading = false;
+  schedule!: BackupSchedule;
+  #onIdle = (): void => undefined;
+
+  constructor(s3: MockS3) {
+    super();
+    this.s3 = s3;
+  }
+
+  static async create(t: TestContext): Promise<Rig> {
+    const rig = new Rig(await MockS3.start(t, await temporaryDirectory()));
+    t.after(() => rig.schedule.close());
+    return rig;
+  }
+
+  override setTimer(delayMs: number, run: () => void) {
+    this.#onIdle();
+    return super.setTimer(delayMs, run);
+  }
+
+  /** Resolves when the first step has ended. */
+  async start(given: NodeOptions = {}): Promise<void> {
+    await this.schedule?.close();
+    const { endpoint: backupEndpoint, credentialsFile: backupCredentialsFile } = this.s3;
+    const bucket = { backupDir: 's3://saved/prod', backupEndpoint, backupCredentialsFile };
+    const options = resolveOptions({ ...bucket, backupEvery: '2h', backupKeep: 2, dataDir: 'data', ...given });
+    const openBucket = async (place: BucketPlace) => new RealBucket(place, { ...PATIENCE, pausesMs: [] });
+    const env = { clock: this, disk: this.disk, log: silentLog, random: createSeededRandom(1), encrypt, openBucket };
+    const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
+    const space = new FreeSpace(this.disk, options, options.dataDir);
+    await this.disk.makeDir('data');
+    const deps = { ...env, options, space, open, nodeId: 1, incarnation: 'aa', isReady: () => this.isReady };
+    this.schedule = new BackupSchedule(deps, options.backupDir ?? '');
+    await this.#step(() => this.schedule.start());
+  }
+
+  /** Each time must end one pause of the schedule. */
+  async pass(...times: number[]): Promise<void> {
+    for (const ms of times) await this.#step(() => this.advance(ms));
+  }
+
+  get saved(): string {
+    const paths = [...this.s3.files.keys(), ...this.disk.files().map(({ path }) => path)];
+    return paths.map((path) => path.replaceAll(/.*-|\.backup/g, '')).join(' ');
+  }
+
+  get warned(): string {
+    return this.schedule
+      .warnings()
+      .map(({ code, message }) => `${code}: ${message}`)
+      .join('\n');
+  }
+
+  #step(begin: () => void): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onIdle = resolve;
+      begin();
+    });
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array> {
+    this.isReading = true;
+    yield this.content.subarray(0, 100);
+    yield this.content.subarray(100);
+    this.isReading = false;
+  }
+}
+
+test('a bucket has the names, the schedule and the retention of a folder, and is listed once an hour', async (t) => {
+  const rig = await Rig.create(t);
+  const name = 'prod/kvorum-20231114T221320Z-node1-aa-1.backup';
+  await rig.start();
+  assert.deepEqual([...rig.s3.files], [[name, whole]]);
+  const others = [name.replace('aa', 'bb'), name.replace('node1', 'node11'), `${name}.gz`, `other/${name}`];
+  for (const key of others) rig.s3.files.set(key, whole);
+  await rig.start();
+  rig.s3.steps.length = 0;
+  rig.advance(HOUR - 1);
+  await rig.pass(1);
+  assert.deepEqual(rig.s3.steps, ['list']);
+  await rig.pass(HOUR, HOUR, HOUR);
+  assert.ok(others.every((key) => rig.s3.files.delete(key)));
+  assert.deepEqual([rig.saved, rig.warned, rig.schedule.suggestions()], ['2 3', '', []]);
+});
+
+test('a node that is not ready does not list the bucket each second', async (t) => {
+  const rig = await Rig.create(t);
+  rig.isReady = false;
+  await rig.start();
+  await rig.pass(1000, 1000, 1000);
+  assert.deepEqual(rig.s3.steps, ['list']);
+  rig.isReady = true;
+  await rig.pass(1000);
+  assert.equal(rig.saved, '1');
+});
+
+test('storage that fails is reported before and after a backup is due, without its address, and loses nothing', async (t) => {
+  const rig = await Rig.create(t);
+  await rig.start({ backupKeep: 1 });
+  rig.s3.faults.list = () => s3Error(403, 'InvalidAccessKeyId', '<Message>saved</Message>');
+  await rig.pass(HOUR);
+  assert.match(rig.warned, /^BACKUP_BUCKET_FAILS: .*does not know the access key.*backupCredentialsFile[^\n]*$/);
+  await rig.pass(HOUR);
+  assert.match(rig.warned, /^BACKUP_OVERDUE: .*from 2023.*does not know the access key[^\n]*$/);
+  assert.doesNotMatch(rig.warned, /saved|127\.0/);
+  await rig.start({ backupKeep: 1 });
+  assert.match(rig.warned, /this node knows of none/);
+  rig.s3.faults = { complete: () => s3Error(200, 'InternalError') };
+  await rig.pass(1000);
+  assert.deepEqual([rig.saved, rig.s3.uploads.size], ['1', 0]);
+  rig.s3.faults = {};
+  await rig.pass(2000);
+  assert.deepEqual([rig.saved, rig.warned], ['2', '']);
+});
+
+test('storage that hangs holds no reader of the store, becomes overdue, and does not hold up a stop', async (t) => {
+  const rig = await Rig.create(t);
+  await rig.start();
+  await rig.pass(HOUR);
+  await new Promise<void>((resolve) => {
+    rig.s3.faults.part = () => {
+      resolve();
+      return undefined;
+    };
+    rig.advance(HOUR);
+  });
+  rig.advance(HOUR);
+  assert.match(rig.warned, /^BACKUP_OVERDUE: .*check the speed of the storage/);
+  assert.equal(rig.isReading, false);
+  await rig.schedule.close();
+  assert.deepEqual([rig.saved, rig.s3.uploads.size, rig.timerCount], ['1', 0, 0]);
+});
+
+test('the temporary copy gives way to the data, and a full disk does not stop backups to a bucket', async (t) => {
+  const rig = await Rig.create(t);
+  const free = [2 ** 30];
+  rig.disk.space = async () => ({ freeBytes: free.pop() ?? 0, totalBytes: 2 ** 31 });
+  await rig.start();
+  assert.match(rig.warned, /the data needs the disk space/);
+  await rig.pass(1000);
+  assert.deepEqual([rig.saved, rig.warned], ['1', '']);
+});
+
+test('credentials that may not delete give a warning, unless all backups are kept', async (t) => {
+  const rig = await Rig.create(t);
+  rig.s3.faults.remove = () => s3Error(403, 'AccessDenied');
+  await rig.start({ backupKeep: 1 });
+  await rig.pass(HOUR, HOUR);
+  assert.match(rig.warned, /^BACKUP_NOT_DELETED: .*denies the right to delete/);
+  await rig.start({ backupKeep: Number.POSITIVE_INFINITY });
+  await rig.pass(HOUR, HOUR);
+  assert.deepEqual([rig.saved, rig.warned], ['1 2 3', '']);
+});
+
+for (const backupDir of ['s3://saved', 'folder']) {
+  test(`${backupDir}: encrypted backups are verified first, and count together with plain ones`, async (t) => {
+    const rig = await Rig.create(t);
+    const options = { backupDir, backupEvery: '1m' };
+    await rig.start(options);
+    await rig.start({ ...options, backupRecipients: recipient });
+    rig.content = whole.subarray(0, -1);
+    await rig.pass(60_000);
+    assert.deepEqual([rig.saved, /the end is missing/.test(rig.warned)], ['1', true]);
+    rig.content = whole;
+    await rig.pass(1000, 60_000);
+    assert.equal(rig.saved, '2.age 3.age');
+    assert.deepEqual(await opened([...rig.s3.files.values()][1] ?? rig.disk.files()[1]?.inode.live.view()), whole);
+    await rig.start({ ...options, backupKeep: 1 });
+    rig.content = Buffer.from(whole).fill(7, 300, 310);
+    await rig.pass(60_000);
+    assert.equal(rig.saved, '3.age');
+  });
+}
+
+test('a file that the disk changes gets no name, also if it is encrypted', async (t) => {
+  const rig = await Rig.create(t);
+  rig.disk.faults.delay = async () => void rig.disk.files()[0]?.inode.live.view().fill(0, 20, 21);
+  for (const backupRecipients of [[], [recipient]]) {
+    await rig.start({ backupDir: 'folder', backupRecipients });
+    assert.deepEqual([rig.saved, /differs from what was written/.test(rig.warned)], ['', true]);
+  }
+});
+
+test('s3:// without any option for a bucket is still a local folder, with a warning', async (t) => {
+  const rig = await Rig.create(t);
+  const old = { backupDir: 's3://a:b', backupEndpoint: undefined, backupCredentialsFile: undefined };
+  await rig.start(old);
+  assert.deepEqual([rig.saved, rig.s3.steps, rig.schedule.suggestions()], ['1', [], []]);
+  assert.match(rig.warned, /^BACKUP_NOT_IN_BUCKET: .*set backupCredentialsFile/);
+  assert.match(optionWarnings(resolveOptions(old)).join(), /local folder/);
+});
+
+test('wrong options for backups are refused, and no secret is repeated', async () => {
+  const bucket = { backupDir: 's3://saved', backupEndpoint: 'http://127.0.0.1:1', backupCredentialsFile: 'keys' };
+  for (const [change, expected] of [
+    [{ backupRecipients: identity }, /backupRecipients: .* is a secret key/],
+    [{ backupRecipients: [recipient, recipient.slice(0, -1)] }, /not a complete and correct public key/],
+    [{ backupRecipients: '' }, /backupRecipients/],
+    [{ backupRecipients: [''] }, /backupRecipients/],
+    [{ backupRecipients: null }, /backupRecipients/],
+    [{ backupRecipients: Array(33).fill(recipient) }, /up to 32/],
+    [{ backupCredentialsFile: undefined }, /backupCredentialsFile is missing/],
+    [{ backupDir: `s3://a:${identity}@saved` }, /address of the bucket is invalid/],
+    [{ backupDir: `s3://saved/${'a'.repeat(801)}` }, /at most 800 bytes/],
+    [{ backupEndpoint: `http://a:${identity}@127.0.0.1` }, /must have no credentials/],
+  ] as const) {
+    const said = checkOptions({ ...bucket, ...change }).problems.map(({ message }) => message);
+    assert.match(said.join(), expected);
+    assert.doesNotMatch(said.join(), /AGE-SECRET/);
+  }
+  const { options = assert.fail() } = checkOptions({ ...bucket, backupRecipients: recipient, backupKeep: 'all' });
+  assert.deepEqual(checkOptions({ ...toNodeOptions(options) }).options, options);
+  assert.deepEqual(optionWarnings(options), []);
+  assert.match((await checkFiles({ ...options, storage: 'memory' })).warnings.join(), /cannot read backupCredentialsFile/);
+  assert.match(optionWarnings({ ...options, backupDir: 'saved' }).join(), /begin backupDir with s3:/);
+  assert.match(optionWarnings(resolveOptions({ backupRecipients: recipient })).join(), /set the option backupDir/);
+});

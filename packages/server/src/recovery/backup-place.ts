@@ -1,0 +1,58 @@
+/** Where a node keeps its scheduled backups: a folder or a bucket. */
+import type { Env } from '../env/env.js';
+import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { encryptBackup, whileVerifying } from './backup-encryption.js';
+import { formatBackupName, parseBackupName } from './backup-names.js';
+
+export interface SavedBackup {
+  /** For the log, and for {@link BackupPlace.remove}. */
+  readonly path: string;
+  readonly number: number;
+  /** When it began. */
+  readonly wallMs: number;
+}
+
+export type NextBackup = Omit<SavedBackup, 'path'>;
+
+/** One call at a time. It never touches the files of others. */
+export interface BackupPlace {
+  /** Files can disappear and the clock can jump, so the place is scanned this often. */
+  readonly lookMs: number;
+  /** What to check if a backup does not end. */
+  readonly slowPart: string;
+  /** The backups of this node, in any order. Rejects rather than leave some out. */
+  scan(signal: AbortSignal): Promise<readonly SavedBackup[]>;
+  /** Why the backups here would not help as much as they seem to. Call it after {@link BackupPlace.scan}. */
+  doubt?(): Promise<string | undefined>;
+  /** The file gets its name only when it is verified and durable. */
+  add(next: NextBackup, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<SavedBackup>;
+  remove(path: string, signal: AbortSignal): Promise<void>;
+}
+
+export interface OwnerDeps extends Pick<Env, 'encrypt'> {
+  readonly nodeId: number;
+  readonly incarnation: string;
+  readonly options: Pick<ResolvedNodeOptions, 'clusterName' | 'backupRecipients'>;
+}
+
+export function nameOf(deps: OwnerDeps, next: NextBackup): string {
+  return formatBackupName({ ...ownerOf(deps), ...next, isEncrypted: deps.options.backupRecipients.length > 0 });
+}
+
+/** Undefined unless it is the name of a backup of this node, encrypted or not. */
+export function ownBackup(deps: OwnerDeps, name: string, path: string): SavedBackup | undefined {
+  const { cluster, nodeId, incarnation } = ownerOf(deps);
+  const found = parseBackupName(name);
+  const isOwn = found?.cluster === cluster && found.nodeId === nodeId && found.incarnation === incarnation;
+  return isOwn ? { path, number: found.number, wallMs: found.wallMs } : undefined;
+}
+
+/** The bytes of the file. They end only if the backup is complete and correct. */
+export function contentOf(deps: OwnerDeps, chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  const { backupRecipients } = deps.options;
+  return backupRecipients.length === 0 ? whileVerifying(chunks) : encryptBackup(deps, backupRecipients, chunks);
+}
+
+function ownerOf({ nodeId, incarnation, options }: OwnerDeps) {
+  return { cluster: options.clusterName, nodeId, incarnation: incarnation.replaceAll(/\W/g, '').slice(0, 12) };
+}
