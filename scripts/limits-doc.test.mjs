@@ -120,6 +120,7 @@ const ROWS = {
   ],
   'lines in which `kvorum import` looks for the header of CSV': ['cli/src/transfer/csv-header.ts', 'HEADER_LINE_MAX'],
   'keys that `kvorum import` takes from one shard of a backup': ['cli/src/transfer/read-backup.ts', 'CHOSEN_KEYS_MAX'],
+  'pages of 1,000 files in the list of a bucket, also for nodes': ['server/src/env/real-bucket.ts', 'PAGES_MAX'],
   'an identity file of age': ['cli/src/backup/encryption.ts', 'IDENTITY_FILE_BYTES_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
   'a file with certificates, for the command': ['cli/src/input.ts', 'PEM_FILE_BYTES_MAX'],

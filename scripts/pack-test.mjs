@@ -231,6 +231,33 @@ async function useOldNames(folder) {
   await runProgram(folder, 'old-names.mjs', OLD_NAMES);
 }
 
+/** The client for S3 is loaded on demand, from CommonJS and by the command. */
+async function backUpToBucket(folder) {
+  const { MockS3 } = await import('../packages/server/dist/env/testing/mock-s3.js');
+  let close;
+  const s3 = await MockS3.start({ after: (end) => (close = end) }, folder);
+  const options = {
+    ...{ storage: 'memory', clientAddress: 'off', backupDir: 's3://saved' },
+    ...{ backupEndpoint: s3.endpoint, backupCredentialsFile: s3.credentialsFile },
+    backupRecipients: await identityToRecipient(await generateIdentity()),
+  };
+  const program = `
+const { execFileSync } = require('node:child_process');
+const options = ${JSON.stringify(options)};
+const flags = ['--backup-endpoint', options.backupEndpoint, '--backup-credentials-file', options.backupCredentialsFile];
+const list = () => String(execFileSync(process.execPath, ['node_modules/kvorum/lib/bin.js', 'backup', 'list', 's3://saved', ...flags]));
+require('./node_modules/kvorum/lib/cjs/kvorum.js').startNode(options).then(async (node) => {
+  while (/_last_success_timestamp_seconds 0$/m.test(await node.metricsText())) {
+    if (node.status().warnings.some((text) => text.includes('backup'))) throw new Error(node.status().warnings.join());
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+  await node.close();
+  if (!list().includes('-1.backup.age')) throw new Error('no backup is listed');
+});
+`;
+  await runProgram(folder, 'bucket.cjs', program).finally(close);
+}
+
 /** The thread that encrypts is a file of its own, with a dependency that nothing else loads. */
 async function encryptBackup(folder, node = { command: process.execPath, prefix: [] }) {
   const identity = await generateIdentity();
@@ -272,6 +299,7 @@ const steps = [
   ['Jest and Vitest, also with fake timers', () => useTestRunners(commonJs)],
   ['types under every moduleResolution', () => resolveTypes(commonJs)],
   ['the command encrypts and decrypts a backup', () => encryptBackup(application)],
+  ['a node backs up to a bucket', () => backUpToBucket(application)],
   ['esbuild bundles the client', () => bundleClient(application)],
   ['programs that import @kvorum/client and @kvorum/server', () => useOldNames(application)],
   [

@@ -83,6 +83,17 @@ export const parts = {
     after: [...MEMBERSHIP, ...CLUSTER_RIGS, 'test/oracles/etcd-mutex/', ...inServer('storage/ api/etcd/')],
   },
   recovery: { needs: NETWORK, scenarios: ['recover', 'shards-offline'], after: [...MEMBERSHIP, ...CLUSTER_RIGS] },
+  'off-site': {
+    needs: ['s3-servers'],
+    tests: ['test/off-site/'],
+    scenarios: ['off-site', 'off-site-rclone'],
+    after: [
+      ...within('docs', 'operations.md security.md'),
+      ...within('test', 'off-site/ cluster/'),
+      ...inPackages('cli/src/backup/ cli/src/commands/backup'),
+      ...inServer('recovery/ env/s3- env/real-bucket. env/real-age. env/age-worker. options/age-keys. options/b'),
+    ],
+  },
   releases: {
     scenarios: [
       'upgrade',

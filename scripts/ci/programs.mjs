@@ -9,7 +9,11 @@ const FOLDER = join(homedir(), '.cache', 'kvorum');
 const INSTALL_MS_MAX = 900_000;
 
 /** For the commands of the parts. */
-export const PATH = [process.env.PATH, join(FOLDER, 'actionlint', 'bin'), join(FOLDER, 'go')].join(delimiter);
+export const PATH = [
+  process.env.PATH,
+  ...['actionlint', 's3'].map((name) => join(FOLDER, name, 'bin')),
+  join(FOLDER, 'go'),
+].join(delimiter);
 
 /** Debian's packages, each with a command that succeeds if it is installed. */
 const debian = {
@@ -49,6 +53,7 @@ const KUBERNETES = 'kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-clien
 const others = {
   actionlint: () => fromConda('actionlint', 'actionlint', 'actionlint=1.7 shellcheck'),
   kubernetes: () => fromConda('kubernetes', 'helm', `${KUBERNETES} etcd=3.4 coredns=1.8`),
+  's3-servers': () => fromConda('s3', 'minio', 'minio-server rclone age'),
   h2spec: () => runInstaller('go', 'install', 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible'),
   'deploy-parsers': () => fillGoCache('kubernetes'),
   'etcd-mutex': () => fillGoCache('etcd-mutex'),

@@ -24,6 +24,7 @@ if (process.env[INSIDE] === undefined) await prepare();
 // These load the new build.
 const { OptionsError, readOptions, USAGE } = await import('./options.mjs');
 const { runScenarios } = await import('./runner.mjs');
+const { SERVERS, storageProblem } = await import('../off-site/storage.mjs');
 const { MUTEX_PROGRAM } = await import('./scenarios/etcd-mutex.mjs');
 
 /** Prepares what needs the machine's own network, then continues in a separate one. */
@@ -36,6 +37,7 @@ async function outside(args) {
   removeLeftovers();
   const network = await networkProblem();
   const missing = { network, linux: process.platform === 'linux' ? undefined : 'needs Linux' };
+  for (const server of SERVERS) missing[server] = storageProblem(server);
   const versions = {};
   for (const commit of OLD_COMMITS.filter((each) => scenarios.some(({ needs }) => needs.includes(each)))) {
     versions[commit] = await prepareOldVersion(commit);

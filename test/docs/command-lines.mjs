@@ -13,6 +13,8 @@ export const FOR_SYSTEMD = /^operations: (useradd|systemctl|journalctl|.* \/etc\
 export const FOR_DOCKER = /^kubernetes: docker build /;
 /** The names of the lines that test/off-site/age.long.test.mjs runs. */
 export const FOR_AGE = /^security: (.*age-keygen|kvorum backup) /;
+/** The names of the lines that the scenario `off-site` runs. */
+export const FOR_OFF_SITE = /^operations: (age-keygen |export KVORUM_BACKUP_|.* s3:\/\/)/;
 
 /** Each line as `{ name, command, shown }`: `name` is `page: command`, and `shown` is its output on the page. */
 export function commandLines() {

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { containerProblem, NAMESPACES } from '../deploy/lib/run-check.mjs';
-import { commandLines, FOR_AGE, FOR_DOCKER, FOR_SYSTEMD } from './command-lines.mjs';
+import { commandLines, FOR_AGE, FOR_DOCKER, FOR_OFF_SITE, FOR_SYSTEMD } from './command-lines.mjs';
 import { PROGRAMS } from './machine.mjs';
 
 /** Pages with a test that finds such lines by itself: http-api-doc.test.ts and test/kubernetes. */
@@ -61,7 +61,9 @@ export function testPages(title, scenes, isOwn) {
 function linesForScenes() {
   let left = commandLines()
     .map(({ name }) => name)
-    .filter((name) => ![OWN_TEST, FOR_SYSTEMD, FOR_DOCKER, FOR_AGE].some((pattern) => pattern.test(name)));
+    .filter(
+      (name) => ![OWN_TEST, FOR_SYSTEMD, FOR_DOCKER, FOR_AGE, FOR_OFF_SITE].some((pattern) => pattern.test(name)),
+    );
   for (const [pattern, count, reason] of NOT_HERE) {
     const found = left.filter((name) => pattern.test(name));
     assert.equal(found.length, count, `expected ${count} lines with the reason "${reason}":\n${found.join('\n')}`);

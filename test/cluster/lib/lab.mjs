@@ -93,6 +93,10 @@ export class Lab {
     return this.#plans.get(id).place;
   }
 
+  flags(id) {
+    return this.#plans.get(id).flags;
+  }
+
   dataDir(id) {
     return this.#plans.get(id).dataDir;
   }

@@ -4,6 +4,7 @@ import { dns } from './dns.mjs';
 import { etcdMutex } from './etcd-mutex.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
+import { offSite } from './off-site.mjs';
 import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
 import { recover } from './recover.mjs';
@@ -35,6 +36,7 @@ export const scenarios = [
   shards,
   shardsOffline,
   ...splits,
+  ...offSite,
   rollingRestart,
   upgrade,
   upgradeManaged,

@@ -36,15 +36,10 @@ export function fetchCommand(terminal: Terminal): Command {
     .option('--force', 'replace an existing file')
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
-    .action((source: string, file: string, _own: object, self: Command) => {
-      // commander gives the parent command all flags that it knows.
-      const foreign = self.parent?.options.find(
-        (option) => !/^(force|json)$/.test(option.name()) && option.attributeName() in (self.parent?.opts() ?? {}),
-      );
-      if (foreign === undefined) return fetchBackup(terminal, source, file, self.optsWithGlobals<FetchFlags>());
-      const hint = 'It asks no node. The flags of a bucket begin with --backup-, as in --backup-endpoint.';
-      throw usageError(`backup fetch does not take ${foreign.long}`, hint);
-    });
+    .action((source: string, file: string, _own: object, self: Command) =>
+      // commander may have assigned --force and --json to the parent command.
+      fetchBackup(terminal, source, file, self.optsWithGlobals<FetchFlags>()),
+    );
 }
 
 async function fetchBackup(terminal: Terminal, source: string, file: string, flags: FetchFlags): Promise<void> {

@@ -16,7 +16,7 @@ export function countOrAll(max: number): OptionKind<number> {
     ...kind,
     allowed: `${kind.allowed}, or "all"`,
     placeholder: `${kind.placeholder}|all`,
-    read: (given) => (given === 'all' || given === all ? { value: all } : kind.read(given)),
+    read: (given) => (given === 'all' ? { value: all } : kind.read(given)),
     show: (value) => (value === all ? 'all' : kind.show(value)),
   };
 }

@@ -51,7 +51,9 @@ export function endpointKind(): OptionKind<string | undefined> {
       return URL.canParse(given.replace(BUCKET, 'bucket')) ? { value: given.replace(/\/$/, '') } : undefined;
     },
     refusal: (given) =>
-      String(given).includes('@') ? 'the address must have no credentials; put them into backupCredentialsFile' : undefined,
+      String(given).includes('@')
+        ? 'the address must have no credentials; put them into backupCredentialsFile'
+        : undefined,
     show: (value) => value ?? 'amazon',
   };
 }

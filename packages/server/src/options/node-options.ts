@@ -222,8 +222,8 @@ export interface NodeOptions {
   readonly backupDir?: string | undefined;
   /** Time between those backups, such as `'6h'`, or in milliseconds; at least 1 s. Default 1 day. */
   readonly backupEvery?: number | string | undefined;
-  /** How many of its backups the node keeps, 1 to 10,000; or `Infinity` for all. Default 7. */
-  readonly backupKeep?: number | undefined;
+  /** How many of its backups the node keeps, 1 to 10,000; or `all`. Default 7. */
+  readonly backupKeep?: number | 'all' | undefined;
   /** Public keys of age (`age1…`), for which those backups are encrypted. Default: none. */
   readonly backupRecipients?: string | readonly string[] | undefined;
   /** Address of the S3 API with the bucket of `backupDir`, such as `'https://s3.example.com'`. Default: Amazon's. */

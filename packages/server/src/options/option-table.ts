@@ -456,7 +456,8 @@ export const optionTable = {
     group: 'Storage',
     kind: pathOrNone(),
     default: undefined,
-    description: 'where this node writes verified backups of the whole cluster: a directory, which is created if missing, or s3://BUCKET/PREFIX',
+    description:
+      'where this node writes verified backups of the whole cluster: a directory, which is created if missing, or s3://BUCKET/PREFIX',
   }),
   /** In milliseconds. */
   backupEvery: option({

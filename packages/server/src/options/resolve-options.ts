@@ -65,7 +65,7 @@ export function checkOptions(input: Readonly<Record<string, unknown>>): OptionsC
 
 /** The options in the form for callers, for example to start a node with settings that were checked before. */
 export function toNodeOptions(options: ResolvedNodeOptions): NodeOptions {
-  const { nodeId, join, peers, peerAddress } = options;
+  const { backupKeep, nodeId, join, peers, peerAddress } = options;
   const given = (name: OptionName) =>
     optionTable[name].kind.name === 'address' ? showOption(options, name) : options[name];
   const all = Object.fromEntries(optionNames.map((name) => [name, given(name)])) as NodeOptions;
@@ -76,6 +76,7 @@ export function toNodeOptions(options: ResolvedNodeOptions): NodeOptions {
     ...all,
     nodeId: nodeId === 0 ? undefined : nodeId,
     join: join.map(formatJoinTarget),
+    backupKeep: Number.isFinite(backupKeep) ? backupKeep : 'all',
     peers: peers.size === 0 ? undefined : Object.fromEntries(listed),
   };
 }
@@ -152,7 +153,11 @@ function settle(
   const gossipAddress = input['gossipAddress'] === undefined ? defaultGossipAddress(given) : given.gossipAddress;
   const peerTlsNames = given.peerTlsNames.length === 0 ? [defaultPeerName(given.clusterName)] : given.peerTlsNames;
   const whole = { ...given, gossipAddress, peerTlsNames };
-  const broken = [...brokenMembershipRules(whole, (name) => isGiven(input[name])), ...brokenSecurityRules(whole), ...brokenBackupRules(whole)];
+  const broken = [
+    ...brokenMembershipRules(whole, (name) => isGiven(input[name])),
+    ...brokenSecurityRules(whole),
+    ...brokenBackupRules(whole),
+  ];
   for (const rule of broken) {
     const { option } = rule;
     if (areGood(option)) problems.push({ ...rule, value: input[option] ?? showOption(whole, option) });

@@ -183,7 +183,7 @@ test('credentials that may not delete give a warning, unless all backups are kep
   await rig.start({ backupKeep: 1 });
   await rig.pass(HOUR, HOUR);
   assert.match(rig.warned, /^BACKUP_NOT_DELETED: .*denies the right to delete/);
-  await rig.start({ backupKeep: Number.POSITIVE_INFINITY });
+  await rig.start({ backupKeep: 'all' });
   await rig.pass(HOUR, HOUR);
   assert.deepEqual([rig.saved, rig.warned], ['1 2 3', '']);
 });
@@ -247,7 +247,10 @@ test('wrong options for backups are refused, and no secret is repeated', async (
   const { options = assert.fail() } = checkOptions({ ...bucket, backupRecipients: recipient, backupKeep: 'all' });
   assert.deepEqual(checkOptions({ ...toNodeOptions(options) }).options, options);
   assert.deepEqual(optionWarnings(options), []);
-  assert.match((await checkFiles({ ...options, storage: 'memory' })).warnings.join(), /cannot read backupCredentialsFile/);
+  assert.match(
+    (await checkFiles({ ...options, storage: 'memory' })).warnings.join(),
+    /cannot read backupCredentialsFile/,
+  );
   assert.match(optionWarnings({ ...options, backupDir: 'saved' }).join(), /begin backupDir with s3:/);
   assert.match(optionWarnings(resolveOptions({ backupRecipients: recipient })).join(), /set the option backupDir/);
 });

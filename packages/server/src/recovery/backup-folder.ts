@@ -7,7 +7,15 @@ import { isBucketAddress } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { FreeSpace } from '../storage/free-space.js';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from '../storage/snapshots/snapshot-format.js';
-import { type BackupPlace, contentOf, type NextBackup, nameOf, type OwnerDeps, ownBackup, type SavedBackup } from './backup-place.js';
+import {
+  type BackupPlace,
+  contentOf,
+  type NextBackup,
+  nameOf,
+  type OwnerDeps,
+  ownBackup,
+  type SavedBackup,
+} from './backup-place.js';
 
 const UNFINISHED = '.part';
 /** One letter would be a drive of Windows. */
@@ -39,7 +47,11 @@ export class BackupFolder implements BackupPlace {
     const saved: SavedBackup[] = [];
     for (const name of await disk.list(this.#path)) {
       const isUnfinished = name.endsWith(UNFINISHED);
-      const own = ownBackup(this.#deps, isUnfinished ? name.slice(0, -UNFINISHED.length) : name, `${this.#path}/${name}`);
+      const own = ownBackup(
+        this.#deps,
+        isUnfinished ? name.slice(0, -UNFINISHED.length) : name,
+        `${this.#path}/${name}`,
+      );
       if (own === undefined) continue;
       if (isUnfinished) await disk.remove(own.path);
       else saved.push(own);
