@@ -1,6 +1,7 @@
 /** Options for logging. They apply to the process, not to the node, but are set in the same way. */
 import { oneOf } from '@kvorum/server/options/option-kinds.js';
-import { option, type OptionValues } from '@kvorum/server/options/option-table.js';
+import { option } from '@kvorum/server/options/option-row.js';
+import type { OptionValues } from '@kvorum/server/options/option-table.js';
 
 export const processTable = {
   logLevel: option({

@@ -1,5 +1,6 @@
 /** Describes all settings for flags, help and docs. */
-import { envOf, flagOf, type OptionRow, optionTable } from '@kvorum/server/options/option-table.js';
+import type { OptionRow } from '@kvorum/server/options/option-row.js';
+import { envOf, flagOf, optionTable } from '@kvorum/server/options/option-table.js';
 import { processTable } from './process-options.js';
 
 const settingTable = { ...optionTable, ...processTable };

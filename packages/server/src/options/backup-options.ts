@@ -1,15 +1,84 @@
-/** The options of scheduled backups: kinds of their values, and the rules between them. */
+/** The options of scheduled backups: their rows of the table, the kinds of their values, and the rules between them. */
 import { recipientProblem } from './age-keys.js';
-import { BUCKET_ADDRESS_ALLOWED, isBucketAddress, parseBucketAddress, REGION_DEFAULT } from './bucket-address.js';
+import {
+  BUCKET_ADDRESS_ALLOWED,
+  endpointKind,
+  isBucketAddress,
+  parseBucketAddress,
+  REGION_DEFAULT,
+  regionKind,
+} from './bucket-address.js';
+import { fileOrNone } from './file-content.js';
 import { readList } from './list-kinds.js';
 import type { BrokenRule } from './membership-rules.js';
-import { integer, type OptionKind } from './option-kinds.js';
+import { integer, type OptionKind, pathOrNone } from './option-kinds.js';
+import { option } from './option-row.js';
 
 /** Leaves room for the name of a backup in the 1024 bytes of a key. */
 const PREFIX_BYTES_MAX = 800;
+const RECIPIENTS_MAX = 32;
+const HOUR_MS = 3_600_000;
+
+export const backupOptions = {
+  /** Undefined: no scheduled backups. */
+  backupDir: option({
+    group: 'Storage',
+    kind: pathOrNone(),
+    default: undefined,
+    description:
+      'where this node writes verified backups of the whole cluster: a directory, which is created if missing, or s3://BUCKET/PREFIX',
+  }),
+  /** In milliseconds. */
+  backupEvery: option({
+    group: 'Storage',
+    kind: integer(1000, 365 * 24 * HOUR_MS, 'ms'),
+    default: 24 * HOUR_MS,
+    description: 'time between backups into backupDir',
+  }),
+  /** Infinity: all. */
+  backupKeep: option({
+    group: 'Storage',
+    kind: countOrAll(10_000),
+    default: 7,
+    description: 'how many of its backups this node keeps in backupDir',
+  }),
+  /** Empty: not encrypted. */
+  backupRecipients: option({
+    group: 'Storage',
+    kind: recipients(RECIPIENTS_MAX),
+    default: [],
+    description: 'encrypts the backups in backupDir, so that the identity of any of these keys opens them',
+  }),
+  /** Undefined: Amazon's for the region. */
+  backupEndpoint: option({
+    group: 'Storage',
+    kind: endpointKind(),
+    default: undefined,
+    description: 'address of the S3 API that has the bucket of backupDir',
+  }),
+  backupRegion: option({
+    group: 'Storage',
+    kind: regionKind(),
+    default: REGION_DEFAULT,
+    description: 'region of the bucket of backupDir',
+  }),
+  backupCredentialsFile: option({
+    group: 'Storage',
+    kind: fileOrNone(),
+    default: undefined,
+    description:
+      'file with aws_access_key_id=… and aws_secret_access_key=… for the bucket of backupDir; read again for each request',
+  }),
+  backupCa: option({
+    group: 'Storage',
+    kind: fileOrNone(),
+    default: undefined,
+    description: "PEM file with the CA of backupEndpoint's certificate, if Node.js does not trust it",
+  }),
+};
 
 /** A number, or "all", which is stored as infinity. */
-export function countOrAll(max: number): OptionKind<number> {
+function countOrAll(max: number): OptionKind<number> {
   const kind = integer(1, max, 'count');
   const all = Number.POSITIVE_INFINITY;
   return {
@@ -22,7 +91,7 @@ export function countOrAll(max: number): OptionKind<number> {
 }
 
 /** Public keys of age. An empty text is refused: a forgotten variable must not turn encryption off. */
-export function recipients(countMax: number): OptionKind<readonly string[]> {
+function recipients(countMax: number): OptionKind<readonly string[]> {
   const read = (given: unknown) => {
     const keys = readList(given);
     if (keys?.join() === 'none' || (Array.isArray(given) && given.length === 0)) return { value: [] };

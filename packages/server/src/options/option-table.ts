@@ -14,8 +14,7 @@ import {
   requestBytesMax,
   txnOperationsMax,
 } from '@kvorum/protocol';
-import { countOrAll, recipients } from './backup-options.js';
-import { endpointKind, REGION_DEFAULT, regionKind } from './bucket-address.js';
+import { backupOptions } from './backup-options.js';
 import { certificateNames, hostNames, joinTargets, secretKeys } from './list-kinds.js';
 import { fileOrNone } from './file-content.js';
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
@@ -32,10 +31,10 @@ import {
   oneOfNumbers,
   type OptionKind,
   path,
-  pathOrNone,
   peerMap,
   timeOrOff,
 } from './option-kinds.js';
+import { type OptionRow, option } from './option-row.js';
 import { voterChoices } from './voters.js';
 
 const KIB = 1024;
@@ -56,24 +55,6 @@ const EXPECTED_NODES_MAX = 9;
 const GOSSIP_KEYS_MAX = 8;
 /** Limit of `peerTlsNames` and `browserHosts`. */
 const NAMES_MAX = 16;
-/** Limit of `backupRecipients`. */
-const RECIPIENTS_MAX = 32;
-
-/** One option, whose resolved value is a T. */
-export interface OptionRow<T> {
-  readonly group: 'Identity' | 'Network' | 'Membership' | 'Security' | 'Timing' | 'Storage' | 'Limits' | 'Process';
-  readonly kind: OptionKind<T>;
-  readonly default: NoInfer<T>;
-  /** The default in words, if the value alone is not clear. */
-  readonly defaultWords?: string;
-  /** One line, no period. */
-  readonly description: string;
-}
-
-/** Takes the type of the value from the row's kind, and checks the default against it. */
-export function option<T>(row: OptionRow<T>): OptionRow<T> {
-  return row;
-}
 
 /** The value of each row of a table. */
 export type OptionValues<Table> = {
@@ -451,61 +432,7 @@ export const optionTable = {
     default: 6 * HOUR_MS,
     description: 'time between background checks of the stored data for damage',
   }),
-  /** Undefined: no scheduled backups. */
-  backupDir: option({
-    group: 'Storage',
-    kind: pathOrNone(),
-    default: undefined,
-    description:
-      'where this node writes verified backups of the whole cluster: a directory, which is created if missing, or s3://BUCKET/PREFIX',
-  }),
-  /** In milliseconds. */
-  backupEvery: option({
-    group: 'Storage',
-    kind: integer(1000, 365 * 24 * HOUR_MS, 'ms'),
-    default: 24 * HOUR_MS,
-    description: 'time between backups into backupDir',
-  }),
-  /** Infinity: all. */
-  backupKeep: option({
-    group: 'Storage',
-    kind: countOrAll(10_000),
-    default: 7,
-    description: 'how many of its backups this node keeps in backupDir',
-  }),
-  /** Empty: not encrypted. */
-  backupRecipients: option({
-    group: 'Storage',
-    kind: recipients(RECIPIENTS_MAX),
-    default: [],
-    description: 'encrypts the backups in backupDir, so that the identity of any of these keys opens them',
-  }),
-  /** Undefined: Amazon's for the region. */
-  backupEndpoint: option({
-    group: 'Storage',
-    kind: endpointKind(),
-    default: undefined,
-    description: 'address of the S3 API that has the bucket of backupDir',
-  }),
-  backupRegion: option({
-    group: 'Storage',
-    kind: regionKind(),
-    default: REGION_DEFAULT,
-    description: 'region of the bucket of backupDir',
-  }),
-  backupCredentialsFile: option({
-    group: 'Storage',
-    kind: fileOrNone(),
-    default: undefined,
-    description:
-      'file with aws_access_key_id=… and aws_secret_access_key=… for the bucket of backupDir; read again for each request',
-  }),
-  backupCa: option({
-    group: 'Storage',
-    kind: fileOrNone(),
-    default: undefined,
-    description: "PEM file with the CA of backupEndpoint's certificate, if Node.js does not trust it",
-  }),
+  ...backupOptions,
   memoryBytes: option({
     group: 'Limits',
     kind: integerOr(64 * MIB, 64 * TIB, 'auto', 'auto', 'bytes'),

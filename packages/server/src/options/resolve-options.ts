@@ -11,16 +11,9 @@ import { brokenMembershipRules, defaultGossipAddress, growsByJoining } from './m
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
 import { notAllowed, OptionError, type OptionProblem, optionProblem } from './option-error.js';
 import { type OptionKind, sortById } from './option-kinds.js';
+import type { OptionRow } from './option-row.js';
 import { brokenSecurityRules, defaultPeerName } from './security-rules.js';
-import {
-  isOptionName,
-  optionNames,
-  type OptionRow,
-  optionTable,
-  type OptionValues,
-  showOption,
-  votersMax,
-} from './option-table.js';
+import { isOptionName, optionNames, optionTable, type OptionValues, showOption, votersMax } from './option-table.js';
 import { AUTO_VOTERS_MIN } from './voters.js';
 
 /** Either `options` without problems, or at least one problem. */
