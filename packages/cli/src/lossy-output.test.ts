@@ -49,3 +49,17 @@ test('the buffer for a slow reader is limited, and the log then has one gap with
   await taker.settle();
   assert.deepEqual([taker.taken.at(-1), output.lostLines], ['more\n', 1975]);
 });
+
+test('audit lines have a limited buffer of their own, and never cause the loss of other lines', async () => {
+  const { taker, losses, output } = lossy();
+  const batch = `${'x'.repeat(1023)}\n`.repeat(1024);
+  for (let count = 0; count < 20; count += 1) output.writeAudit(batch, 1024);
+  output.write('other\n');
+  output.write('large delete\n', true);
+  await taker.settle();
+  assert.deepEqual(taker.taken.slice(5), ['other\n', 'large delete\n']);
+  assert.deepEqual([output.lostAuditLines, output.lostLines, losses], [15 * 1024, 0, []]);
+  output.writeAudit('one\ntwo\n', 2);
+  await taker.settle(new Error('the disk is full'));
+  assert.equal(output.lostAuditLines, 15 * 1024 + 2);
+});

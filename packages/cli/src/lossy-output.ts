@@ -2,15 +2,23 @@
  * Output that never blocks or stops the process. Lines that can't be written are dropped and counted, whether the
  * reader has ended or is slow, or the disk is full.
  */
+import { Buffer } from 'node:buffer';
 import type { Writable } from 'node:stream';
 
 /** The limit for buffered output, besides the system's own buffer for pipes. May be exceeded by one line. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
+/** The same for audit lines, which have their own room. May be exceeded by one batch. */
+const AUDIT_BYTES_MAX = 4 * 1024 * 1024;
+
 export class LossyOutput {
   readonly #stream: Writable;
   readonly #onRecovered: (lines: number) => void;
   #lostLines = 0;
+  #lostAuditLines = 0;
+  /** What waits in the stream, apart from audit lines without priority. */
+  #waitingBytes = 0;
+  #auditBytes = 0;
   /** Lines lost since the last call of `onRecovered`. */
   #unreportedLines = 0;
   /**
@@ -33,29 +41,53 @@ export class LossyOutput {
     return this.#lostLines;
   }
 
+  get lostAuditLines(): number {
+    return this.#lostAuditLines;
+  }
+
   /** Writes a line, which must end with a line break. */
-  write(line: string): void {
-    this.#isBehind ||= this.#stream.writableLength > WAITING_BYTES_MAX;
+  write(line: string, isAudit = false): void {
+    this.#isBehind ||= this.#waitingBytes > WAITING_BYTES_MAX;
     if (this.#isBehind) {
-      this.#lose();
+      this.#lose(isAudit);
       return;
     }
-    this.#stream.write(this.#isCut ? `\n${line}` : line, (error) => {
+    const bytes = Buffer.byteLength(line);
+    this.#waitingBytes += bytes;
+    this.#send(line, (isWritten) => {
+      this.#waitingBytes -= bytes;
       // Whether written or lost, nothing is buffered any more.
-      if (this.#stream.writableLength === 0) this.#isBehind = false;
-      if (error instanceof Error) {
-        this.#isCut = true;
-        this.#lose();
-        return;
-      }
-      this.#isCut = false;
-      if (this.#unreportedLines > 0 && !this.#isBehind) this.#recover();
+      if (this.#waitingBytes === 0) this.#isBehind = false;
+      if (!isWritten) this.#lose(isAudit);
+      else if (this.#unreportedLines > 0 && !this.#isBehind) this.#recover();
     });
   }
 
-  #lose(): void {
+  /** Writes audit lines without priority. However many wait, other lines keep their room. */
+  writeAudit(text: string, lines: number): void {
+    if (this.#auditBytes > AUDIT_BYTES_MAX) {
+      this.#lostAuditLines += lines;
+      return;
+    }
+    const { length } = text;
+    this.#auditBytes += length;
+    this.#send(text, (isWritten) => {
+      this.#auditBytes -= length;
+      if (!isWritten) this.#lostAuditLines += lines;
+    });
+  }
+
+  #send(text: string, done: (isWritten: boolean) => void): void {
+    this.#stream.write(this.#isCut ? `\n${text}` : text, (error) => {
+      this.#isCut = error instanceof Error;
+      done(!this.#isCut);
+    });
+  }
+
+  #lose(isAudit: boolean): void {
     this.#lostLines += 1;
     this.#unreportedLines += 1;
+    if (isAudit) this.#lostAuditLines += 1;
   }
 
   #recover(): void {

@@ -145,7 +145,8 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   deletePrefix(prefix: Bytes, options: CallOptions = none): Promise<DeletePrefixResult> {
-    return deletePrefix(this, this.#verbs, prefix, options);
+    const list = (keys: ListOptions): KeyList => listKeys({ ...this.#listDeps(), isForDelete: true }, keys);
+    return deletePrefix({ list, delete: (key, more) => this.delete(key, more) }, this.#verbs, prefix, options);
   }
 
   watch(options: WatchOptions = none): Watch {

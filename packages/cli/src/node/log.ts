@@ -44,6 +44,13 @@ function wrap(logger: Logger, output: LossyOutput): Log {
     get lostLines() {
       return output.lostLines;
     },
+    // Always JSON, because the format for people could not keep up.
+    audit: {
+      write: (text, lines, hasPriority) => (hasPriority ? output.write(text, true) : output.writeAudit(text, lines)),
+      get lostLines() {
+        return output.lostAuditLines;
+      },
+    },
     child: (fields) => wrap(logger.child(plain(fields)), output),
   };
 }

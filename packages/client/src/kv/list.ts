@@ -57,6 +57,8 @@ export interface ListDeps {
   readonly prefix: KeyPrefix;
   readonly closer: Closer;
   readonly aborts: AbortListeners;
+  /** Tells the node that the keys will be deleted, so that it can log who did it. */
+  readonly isForDelete?: boolean;
 }
 
 /** The request and its progress, in stored keys. */
@@ -315,6 +317,7 @@ function requestOf(list: ListDeps, listing: Listing): ListRequest {
     lifetimes,
     limit: limit === 0 ? 0 : limit - rows,
     cursor,
+    forDelete: list.isForDelete === true,
   };
 }
 

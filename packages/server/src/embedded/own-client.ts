@@ -116,7 +116,8 @@ class OwnChannel implements Channel {
   /** An open list is always read, at least its first page, so that its resources are released. */
   async *#pages(request: ListRequest, attempt: AttemptOptions): AsyncGenerator<KeyPage> {
     const historyId = this.#metadata(attempt).get(historyIdHeader);
-    const call = { keyspace: request.keyspace, caller: 'local', timeoutMs: undefined, historyId } as const;
+    const { keyspace, forDelete: isForDelete } = request;
+    const call = { keyspace, caller: 'local', timeoutMs: undefined, historyId, isForDelete } as const;
     const options = listOptions(request);
     const { revision, cursor, pages } = await this.#deps.execute(operations.list, options, call);
     attempt.onHeaders?.(listHeaders(options, revision, cursor));

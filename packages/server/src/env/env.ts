@@ -125,8 +125,18 @@ export interface Log {
   readonly isDebug: boolean;
   /** Lines that could not be written since the start, if the log counts them; shown in `/metrics`. */
   readonly lostLines?: number | undefined;
+  /** Takes the lines of the audit log, whatever the level is. Without it, they go to `info`. */
+  readonly audit?: AuditOutput | undefined;
   /** A log that adds `fields` to each line. */
   child(fields: LogFields): Log;
+}
+
+/** Where the lines of the audit log go. */
+export interface AuditOutput {
+  /** Takes whole lines of JSON. Only those with priority, whose rate is limited, may take the room of other lines. */
+  write(text: string, lines: number, hasPriority: boolean): void;
+  /** Lines that could not be written since the start. */
+  readonly lostLines: number;
 }
 
 /** The named values of a log line. */

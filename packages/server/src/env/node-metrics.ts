@@ -178,6 +178,7 @@ export interface MemoryPart {
 export interface LogMetrics {
   /** Lines of this node's log that could not be written. */
   lostLines: number;
+  lostAuditLines: number;
 }
 
 export interface BackupMetrics {
@@ -239,7 +240,7 @@ export function createNodeMetrics(): NodeMetrics {
       healthScore: 0,
     },
     certificates: { expiriesMs: new Map() },
-    log: { lostLines: 0 },
+    log: { lostLines: 0, lostAuditLines: 0 },
   };
 }
 

@@ -1,6 +1,7 @@
 /** Before a scrape, copies the numbers that parts keep themselves into the node's metrics. */
 import type { TransportMetrics } from '../env/node-metrics.js';
 import type { BackupSchedule } from '../recovery/backup-schedule.js';
+import type { Audit } from '../service/audit/audit.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
@@ -9,6 +10,7 @@ export interface CollectDeps
   extends Pick<NodeParts, 'budget' | 'env' | 'loop' | 'metrics' | 'ports' | 'security' | 'sockets'> {
   readonly membership: Pick<NodeMembership, 'directory'>;
   readonly backupSchedule: BackupSchedule | undefined;
+  readonly audit: Audit;
 }
 
 export function collectMetrics(deps: CollectDeps): void {
@@ -23,6 +25,7 @@ export function collectMetrics(deps: CollectDeps): void {
   metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
   metrics.memory = budget.parts();
   metrics.log.lostLines = env.log.lostLines ?? 0;
+  metrics.log.lostAuditLines = deps.audit.log.lostLines;
 }
 
 /** Traffic with other nodes since the start. */

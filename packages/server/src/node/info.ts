@@ -1,7 +1,7 @@
 /** What a running node reports: its status, whether it is ready, its health, its metrics. */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
-import { collectMetrics } from './collect-metrics.js';
+import { type CollectDeps, collectMetrics } from './collect-metrics.js';
 import { READY_TIMEOUT_MS } from '../api/http/options.js';
 import type { RecentHealth, Survey } from '../cluster/health/recent-health.js';
 import type { LastingFaults } from './lasting-faults.js';
@@ -53,7 +53,7 @@ import type { DiskGuard } from './space/disk-guard.js';
 import { memoryWarning } from './space/memory-room.js';
 
 /** Every part has something to report. */
-export interface NodeInfoDeps extends NodeParts {
+export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit'> {
   readonly rights: Pick<RightsStore, 'local' | 'warning'>;
   readonly membership: NodeMembership;
   readonly served: ServedShards;

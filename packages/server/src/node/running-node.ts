@@ -7,6 +7,7 @@ import type { Quota } from '@kvorum/core/kv/meta.js';
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
+import { hostOf } from '../api/client-connection.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import type { LinkReport } from '../autopilot/links.js';
 import { fetchLinks } from '../cluster/health/fetch-stats.js';
@@ -24,6 +25,7 @@ import type { ForwardHost } from '../forwarding/forward-host.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Passwords } from '../rights/passwords.js';
 import type { RightsStore } from '../rights/rights-store.js';
+import { Audit } from '../service/audit/audit.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Guard } from '../service/guard.js';
 import type { RequestLimits } from '../service/request-limits.js';
@@ -60,6 +62,7 @@ export interface RunningNode extends NodeParts {
   readonly limits: RequestLimits;
   readonly passwords: Passwords;
   readonly execute: Execute;
+  readonly audit: Audit;
   readonly forwardHost: ForwardHost;
   readonly backups: NodeBackups;
   /** Undefined without `backupDir`. */
@@ -132,8 +135,10 @@ export function createNode(
   const guard = new Guard({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const execute = createExecute({ findService, route: router.execute, guard, limits, tracer });
-  const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, forwardHost, tracer };
+  const unaudited = createExecute({ findService, route: router.execute, guard, limits, tracer });
+  const audit = new Audit({ ...env, execute: unaudited, rights, guard, hostOf }, options);
+  const { execute } = audit;
+  const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, audit, forwardHost, tracer };
   const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
   const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...forInfo, ...upkeep, router });
   return { ...serving, ...upkeep, info, limits, passwords: new Passwords(env) };

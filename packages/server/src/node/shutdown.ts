@@ -41,6 +41,7 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
   if (backupEnded !== undefined) await within(env.clock, options.drainTimeoutMs, backupEnded);
   // Late, so that probes get answers while the node stops.
   await node.ports.opsPort?.close();
+  node.audit.log.close();
   node.probe.close();
   await node.security.close();
   lifecycle.ended();

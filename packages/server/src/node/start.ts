@@ -209,6 +209,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...signInParts(node),
       certificates: security.client,
       limits: node.limits,
+      audit: node.audit,
       ownConnections: ownConnections(node.budget.plan, node.options),
       transfers: new Transfers({
         budget: node.budget,

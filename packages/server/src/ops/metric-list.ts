@@ -88,6 +88,11 @@ export const metricList: readonly MetricRow[] = [
     read: ({ counts: { backups } }) => (backups === undefined ? [] : [[{}, Number(backups.isOverdue)]]),
   },
   counter('kvorum_log_lost_lines_total', 'Log lines that could not be written.', ({ counts }) => counts.log.lostLines),
+  counter(
+    'kvorum_audit_lost_lines_total',
+    'Audit lines that could not be written, or were above the limit for large deletes.',
+    ({ counts }) => counts.log.lostAuditLines,
+  ),
   ...processRows(),
   ...etcdMetricRows,
 ];

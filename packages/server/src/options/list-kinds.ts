@@ -74,6 +74,23 @@ export function hostNames(countMax: number): OptionKind<readonly string[]> {
   };
 }
 
+/** Beginnings of keys: text with commas, or a list, whose items may have commas. */
+export function keyPrefixes(countMax: number): OptionKind<readonly string[]> {
+  return {
+    name: 'list',
+    allowed: `up to ${countMax} prefixes of keys, none of them empty`,
+    placeholder: 'prefix,…',
+    read(given) {
+      const parts: readonly unknown[] | undefined = Array.isArray(given) ? given : readList(given);
+      if (parts === undefined || parts.length > countMax) return undefined;
+      return parts.every((part): part is string => typeof part === 'string' && part !== '')
+        ? { value: parts }
+        : undefined;
+    },
+    show: (value) => value.join(','),
+  };
+}
+
 // They can include names of clusters, which may have underscores.
 function isCertificateName(name: string): boolean {
   return name.length <= 253 && /^(\*\.)?[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$/.test(name);

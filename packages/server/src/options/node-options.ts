@@ -159,6 +159,14 @@ export interface NodeOptions {
   readonly browserHosts?: string | readonly string[] | undefined;
 
   /**
+   * Which requests get a line in `log`, with their user and address: `admin` for changes of the cluster and of rights,
+   * `writes` also for changes of keys, `all` also for reads. Default `off`, which logs only large deletes.
+   */
+  readonly audit?: 'off' | 'admin' | 'writes' | 'all' | undefined;
+  /** With `audit`, logs only the keys that begin with one of these, in any keyspace. Default: all keys. */
+  readonly auditPrefixes?: string | readonly string[] | undefined;
+
+  /**
    * Serves `/Set/{key}/{value}`, `/Get`, `/Delete`, `/isLeader` and `/Health`. They write by GET: only for
    * demonstrations. Default false.
    */

@@ -15,7 +15,7 @@ import {
   txnOperationsMax,
 } from '@kvorum/protocol';
 import { backupOptions } from './backup-options.js';
-import { certificateNames, hostNames, joinTargets, secretKeys } from './list-kinds.js';
+import { certificateNames, hostNames, joinTargets, keyPrefixes, secretKeys } from './list-kinds.js';
 import { fileOrNone } from './file-content.js';
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
 import {
@@ -55,6 +55,8 @@ const EXPECTED_NODES_MAX = 9;
 const GOSSIP_KEYS_MAX = 8;
 /** Limit of `peerTlsNames` and `browserHosts`. */
 const NAMES_MAX = 16;
+/** Limit of `auditPrefixes`. */
+const PREFIXES_MAX = 256;
 
 /** The value of each row of a table. */
 export type OptionValues<Table> = {
@@ -320,6 +322,20 @@ export const optionTable = {
     defaultWords: 'none',
     description:
       'host names at which a browser may use the dashboard and the HTTP API, such as that of an Ingress. With this option, unlisted names are refused. Without it, a browser can read at any name while rights are off, but cannot write. localhost, IP addresses and the host of advertiseClientAddress are always allowed',
+  }),
+  audit: option({
+    group: 'Security',
+    kind: oneOf(['off', 'admin', 'writes', 'all']),
+    default: 'off',
+    description:
+      'which requests get a line in the log, with their user and address: admin for changes of the cluster and of rights, backups and sign-ins; writes also for changes of keys; all also for reads. Large deletes are logged even with off',
+  }),
+  auditPrefixes: option({
+    group: 'Security',
+    kind: keyPrefixes(PREFIXES_MAX),
+    default: [],
+    defaultWords: 'all keys',
+    description: 'with audit writes or all, log only the keys that begin with one of these, in any keyspace',
   }),
   demoRoutes: option({
     group: 'Network',

@@ -5,6 +5,7 @@
 import type { KvorumError } from '@kvorum/protocol';
 import type { Caller } from '../rights/caller.js';
 import type { Receiver } from './answer-room.js';
+import type { AuditedRequest } from './audit/audited-request.js';
 import type { WriteOrder } from './batch.js';
 import type { Checks, Start } from './guard.js';
 import type { Operation } from './operation.js';
@@ -32,6 +33,17 @@ export interface Call {
   readonly order?: WriteOrder | undefined;
   /** Undefined: a large result does not wait for memory. */
   readonly receiver?: Receiver | undefined;
+  /** Undefined: it comes from this process. */
+  readonly origin?: Origin | undefined;
+  /** For a list: the caller will delete its keys. */
+  readonly isForDelete?: boolean | undefined;
+}
+
+/** The request that an operation belongs to, for the audit. */
+export interface Origin {
+  readonly api: 'http' | 'grpc' | 'etcd';
+  readonly connection: object;
+  readonly audited: AuditedRequest | undefined;
 }
 
 export function isDefaultKeyspace(name: string): boolean {

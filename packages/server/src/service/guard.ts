@@ -130,6 +130,15 @@ export class Guard {
     return known === undefined ? credentialsEnded() : this.#refusalOf(known, access);
   }
 
+  /** Whether the caller may write all of the range, as far as this node knows. */
+  mayWrite(caller: Caller, keyspace: string, range: KeyRange): boolean {
+    const { rights } = this.#deps;
+    if (!this.isOn || caller === 'local') return true;
+    const permissions = this.#lookUp(rights.local(), caller)?.permissions;
+    const granted = permissions?.keyspaces.get(rights.keyspaceId(keyspace || 'default') ?? -1);
+    return permissions?.isRoot === true || granted?.write.covers(range) === true;
+  }
+
   /** For whom the caller's connections and streams count. Undefined while rights are off. */
   ownerOf(caller: Caller): CommandCaller | undefined {
     const rights = this.#deps.rights.local();

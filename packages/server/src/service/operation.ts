@@ -1,6 +1,7 @@
 /** The form of a row in the table of operations. */
 import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import type { Transaction } from '@kvorum/core/kv/transaction.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { Receiver } from './answer-room.js';
 import type { Slots } from './merged/cursor.js';
@@ -25,6 +26,10 @@ export interface Operation<Request, Result> {
   forWriter?(result: Promise<Result>, request: Request, mayRead: (key: Uint8Array) => boolean): Promise<Result>;
   /** Whether a traced call gets the span `kvorum.NAME` for it. Default: yes, unless it is a read. */
   readonly hasSpan?: boolean;
+  /** False: it gets no line in the audit log, though its request may get one. */
+  readonly isAudited?: false;
+  /** Only for transactions, whose steps the audit log shows. */
+  txnOf?(request: Request): Transaction;
   /** Throws if the request is invalid. */
   readonly check?: (request: Request, limits: RequestLimits) => void;
   /** The keys that a checked request may touch, as far as it names them: a lease's keys are not included. */

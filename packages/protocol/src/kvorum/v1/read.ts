@@ -191,6 +191,8 @@ export interface ListRequest {
   readonly cursor: string;
   /** Rows say when they end. The header `kvorum-lifetimes: true` confirms it, as for `reverse`. */
   readonly lifetimes: boolean;
+  /** The client will delete the keys of this list, whose range is `prefix`. The node logs that; older nodes ignore it. */
+  readonly forDelete: boolean;
 }
 
 const emptyListRequest: ListRequest = {
@@ -206,6 +208,7 @@ const emptyListRequest: ListRequest = {
   reverse: false,
   cursor: '',
   lifetimes: false,
+  forDelete: false,
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -214,6 +217,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.forDelete) writer.bool(208, message.forDelete);
   if (message.lifetimes) writer.bool(168, message.lifetimes);
   if (message.cursor) writer.string(154, message.cursor);
   if (message.reverse) writer.bool(144, message.reverse);
@@ -245,6 +249,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let reverse = base.reverse;
   let cursor = base.cursor;
   let lifetimes = base.lifetimes;
+  let forDelete = base.forDelete;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -260,10 +265,11 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 144: reverse = reader.bool(); break;
       case 154: cursor = reader.string(); break;
       case 168: lifetimes = reader.bool(); break;
+      case 208: forDelete = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes, forDelete };
 }
 
 /** Counts the keys that begin with `prefix` and are in [start, end). The fields are those of ListRequest. */

@@ -28,7 +28,11 @@ const refuseHash = unsupported('hashed passwords', 'send the password itself, or
 
 /** Rows for any user leave the rest of the check to `call.admin`: users may read their own user and roles. */
 export const etcdAuthRows = etcdService(authMethods, {
-  authenticate: { access: 'open', answer: ({ name, password }, call) => authenticate(call, name, password) },
+  authenticate: {
+    access: 'open',
+    audit: 'admin',
+    answer: ({ name, password }, call) => authenticate(call, name, password),
+  },
   authStatus: {
     access: 'open',
     answer: async (_, call) => {
@@ -49,6 +53,7 @@ export const etcdAuthRows = etcdService(authMethods, {
   },
   userChangePassword: {
     access: 'user',
+    audit: 'admin',
     answer: ({ name, password, hashedPassword }, call) =>
       done(call, call.admin.setPassword(call.caller, name, newPassword(call, password, hashedPassword))),
   },
@@ -61,6 +66,7 @@ export const etcdAuthRows = etcdService(authMethods, {
   },
   userList: {
     access: 'root',
+    audit: 'all',
     answer: async (_, call) => ({ header: header(call), users: namesOf(await call.admin.users(call.caller)) }),
   },
   userDelete: change(({ name }) => ({ kind: 'deleteUser', user: name })),
@@ -79,6 +85,7 @@ export const etcdAuthRows = etcdService(authMethods, {
   },
   roleList: {
     access: 'root',
+    audit: 'all',
     answer: async (_, call) => ({ header: header(call), roles: namesOf(await listedRoles(call)) }),
   },
   roleDelete: change(({ role }) => ({ kind: 'deleteRole', role })),

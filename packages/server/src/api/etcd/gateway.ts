@@ -6,6 +6,7 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvorum/grpc';
 import { KvorumError } from '@kvorum/protocol';
+import { auditRowOf } from '../grpc/method-row.js';
 import { admitCall } from '../grpc/served-calls.js';
 import { AUTH_BODY_BYTES_MAX } from '../http/auth-routes.js';
 import { jsonBytesMax, readBody } from '../http/body.js';
@@ -27,6 +28,7 @@ export const gatewayRoutes = ['/v3', '/v3beta'].map(
     // Each method has its own rule.
     access: 'open',
     ports: 'client',
+    audit: ({ pathPart }) => auditRows.get(gatewayPaths.get(pathPart) ?? ''),
     sendError: (exchange, error) => sendStatus(exchange, etcdStatus(error)),
     refuseMethod: (exchange, allow) =>
       exchange.sendJson(405, { code: Status.UNIMPLEMENTED, message: 'Method Not Allowed' }, ['Allow', allow]),
@@ -61,6 +63,9 @@ export const gatewayPaths: ReadonlyMap<string, string> = new Map(
     return (irregularPaths[name] ?? [regular]).map((own) => [own, path] as const);
   }),
 );
+
+/** For requests that are refused before they reach their method, which logs all others. */
+const auditRows = new Map(etcdRows.map((row) => [row.path, auditRowOf(row)]));
 
 const openPaths = new Set(etcdRows.flatMap(({ path, access }) => (access === 'open' ? path : [])));
 
@@ -98,7 +103,8 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   const isOpen = openPaths.has(path);
   try {
     // A caller without any right must not make the node read and parse a large body.
-    if (!isOpen && deps.guard.isOn) await admitCall(deps, call, 'user');
+    const caller = !isOpen && deps.guard.isOn ? await admitCall(deps, call, 'user') : 'anonymous';
+    exchange.audited?.identify(caller);
   } catch (error) {
     return sendStatus(exchange, etcdStatus(exchange.publicError(error), call), method.kind !== 'unary');
   }
@@ -106,11 +112,13 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   const { buffer, byteOffset, length } = await readBody(exchange, bytesMax, tooLarge);
   const requests = fromJson(types.request, Buffer.from(buffer, byteOffset, length).toString());
   try {
+    const request = method.kind === 'bidi' ? undefined : onlyRequest(method, requests);
+    if (exchange.audited !== undefined) exchange.audited.isCovered = true;
     if (method.kind === 'unary') {
-      const response = method.response.encode(await method.handle(onlyRequest(method, requests), call));
+      const response = method.response.encode(await method.handle(request, call));
       exchange.countAnswer(response.length, call);
       await sendPieces(exchange, jsonOf(exchange, types.response, response));
-    } else await sendStream(exchange, call, method, types.response, responsesOf(method, requests, call));
+    } else await sendStream(exchange, call, method, types.response, responsesOf(method, request, requests, call));
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
     sendStatus(exchange, error, method.kind !== 'unary');
@@ -125,10 +133,11 @@ function onlyRequest(method: Method, [first = new Uint8Array(0), ...more]: reado
 
 function responsesOf(
   method: Method,
+  only: unknown,
   requests: readonly Uint8Array[],
   call: ServerCall,
 ): AsyncIterable<unknown> | Iterable<unknown> {
-  if (method.kind === 'serverStream') return method.handle(onlyRequest(method, requests), call);
+  if (method.kind === 'serverStream') return method.handle(only, call);
   assert(method.kind === 'bidi', 'etcd has no other kinds of methods');
   async function* decoded(): AsyncGenerator<unknown> {
     for (const request of requests) yield await Promise.resolve(method.request.decode(request));
@@ -224,7 +233,9 @@ async function* jsonOf({ clock }: Exchange, type: MessageType, bytes: Uint8Array
   yield parts.join('');
 }
 
-function sendStatus(exchange: Exchange, { code, message }: GrpcError, isStream = false): void {
+function sendStatus(exchange: Exchange, error: GrpcError, isStream = false): void {
+  const { code, message } = error;
+  exchange.failure ??= error;
   const body = isStream ? { error: { code, message } } : { code, message };
   if (!exchange.response.headersSent) exchange.sendJson(httpStatuses[code] ?? 500, body);
   else if (!exchange.isGone) exchange.response.end(`${JSON.stringify(body)}\n`);

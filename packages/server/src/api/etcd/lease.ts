@@ -22,6 +22,7 @@ const KEEP_ALIVES_MAX = 1_000;
 export const leaseRows = etcdService(leaseMethods, {
   leaseGrant: {
     access: 'user',
+    audit: 'writes',
     async answer({ ID, TTL }, call) {
       const seconds = Math.max(TTL, TTL_SECONDS_MIN);
       if (seconds * 1000 > LEASE_TTL_MS_MAX) throw etcdError('leaseTtlTooLarge');
@@ -31,13 +32,14 @@ export const leaseRows = etcdService(leaseMethods, {
   },
   leaseRevoke: {
     access: 'user',
+    audit: 'writes',
     async answer({ ID }, call) {
       if (ID === 0n) throw etcdError('leaseNotFound');
       const { revision } = await call.execute(operations.revokeLease, '', { id: ownLease(ID) });
       return { header: header(call, revision) };
     },
   },
-  leaseKeepAlive: { access: 'user', answer: keepAlive },
+  leaseKeepAlive: { access: 'user', audit: 'never', answer: keepAlive },
   leaseTimeToLive: { access: 'user', answer: timeToLive },
   leaseLeases: { access: 'user', answer: listLeases },
 });

@@ -24,6 +24,7 @@ const WITHDRAW_MS_MAX = 60_000;
 export const lockRows = etcdService(lockMethods, {
   lock: {
     access: 'user',
+    audit: 'writes',
     async answer({ name, lease }, call) {
       const won = await acquire(call, prefixOf(name), lease, EMPTY_BYTES, 'mutex: session is expired');
       return { header: header(call), key: won.key };
@@ -44,6 +45,7 @@ const NOT_LEADER = 'election: not leader';
 export const electionRows = etcdService(electionMethods, {
   campaign: {
     access: 'user',
+    audit: 'writes',
     async answer({ name, lease, value }, call) {
       const prefix = prefixOf(name);
       const won = await acquire(call, prefix, lease, Uint8Array.from(value), NOT_LEADER);

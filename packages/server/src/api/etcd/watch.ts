@@ -27,7 +27,7 @@ const FRAGMENT_BYTES = 2 * 1024 * 1024;
 /** Events that are encoded without a pause: some 5 ms. */
 const SLICE_EVENTS_MAX = 2_000;
 
-export const watchRows = etcdService(watchMethods, { watch: { access: 'read', answer: watch } });
+export const watchRows = etcdService(watchMethods, { watch: { access: 'read', hasItems: true, answer: watch } });
 
 /** The limit of watches per connection does not apply: Kubernetes has one connection for all watches of a resource. */
 async function* watch(

@@ -8,6 +8,7 @@ import { serviceRows } from './method-row.js';
 export const authRows = serviceRows(authMethods, kvStatus, {
   signIn: {
     access: 'open',
+    audit: 'admin',
     answer: async ({ user, password }, { auth, server }) => {
       // An application can get its credentials before its user exists. It signs in again when this token is refused.
       const withoutRights = { token: 'none', expiresInMs: 0 };

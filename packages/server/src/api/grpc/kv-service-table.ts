@@ -37,10 +37,10 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   set: { access: 'write', answer: setKey },
   delete: { access: 'write', answer: deleteKey },
   list: { access: 'read', answer: listKeys },
-  batch: { access: 'write', answer: batch },
+  batch: { access: 'write', hasItems: true, answer: batch },
   watch: { access: 'read', answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
-  streamBatch: { access: 'write', answer: streamBatch },
+  streamBatch: { access: 'write', hasItems: true, answer: streamBatch },
   getShards: { access: 'user', answer: getShards },
   openSession: {
     access: 'user',
@@ -51,6 +51,7 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   },
   keepAliveSession: {
     access: 'user',
+    audit: 'never',
     answer: (request, call) =>
       call
         .execute(operations.keepSession, request.keyspace, { id: request.session, ...placeOf(request) })
@@ -69,14 +70,16 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   count: { access: 'read', answer: countKeys },
   grantLease: {
     access: 'user',
+    audit: 'writes',
     answer: async ({ keyspace, ttlMs, lease, key }, call) => {
       const granted = await call.execute(operations.grantLease, keyspace, { ttlMs, id: lease, key: slotKey(key) });
       return { lease: granted.id, ttlMs: granted.ttlMs };
     },
   },
-  keepAliveLease: { access: 'user', answer: keepLease },
+  keepAliveLease: { access: 'user', audit: 'never', answer: keepLease },
   revokeLease: {
     access: 'user',
+    audit: 'writes',
     answer: ({ keyspace, lease }, call) => call.execute(operations.revokeLease, keyspace, { id: lease }),
   },
   getLease: { access: 'user', answer: getLease },

@@ -22,7 +22,8 @@ const LIFETIMES_HEADER = 'kvorum-lifetimes';
 /** Holds the row at the limit back until it is known whether the limit truncated the list. */
 export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGenerator<Init<GetResponse>> {
   const options = listOptions(request);
-  const open = (rest: ListOptions) => call.execute(operations.list, request.keyspace, rest);
+  const open = (rest: ListOptions) =>
+    call.execute(operations.list, request.keyspace, rest, request.forDelete && rest === options);
   const { revision, cursor, pages, nextKey } = await pacedList(call, options, open);
   call.server.sendMetadata(listHeaders(options, revision, cursor));
   let held: Init<GetResponse> | undefined;

@@ -7,6 +7,7 @@ import type { ClusterService } from '../../membership/cluster-service.js';
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
+import type { AuditedRequest, AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
@@ -36,10 +37,17 @@ export interface MethodCall extends StreamReceiver {
   readonly auth: Authenticator;
   readonly admin: RightsAdmin;
   readonly caller: Caller;
+  /** Undefined if the call gets no line of its own in the audit log. */
+  readonly audited: AuditedRequest | undefined;
   /** Only on the client port. */
   readonly services: PortServices;
   /** Runs an operation for this caller, within the deadline of the call. */
-  execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
+  execute<Request, Result>(
+    operation: Operation<Request, Result>,
+    keyspace: string,
+    request: Request,
+    isForDelete?: boolean,
+  ): Promise<Result>;
   /** For an answer that says more to some callers. */
   has(access: Access): boolean;
   /** For the `ownerId` of a lease. */
@@ -69,29 +77,47 @@ interface Answers<Request, Response> {
 }
 type Kind = keyof Answers<unknown, unknown>;
 
+interface Audited extends Pick<AuditRow, 'hasItems'> {
+  /** Default: `admin` if it needs an ability or root, `writes` if its access is `write`, else `all`. */
+  readonly audit?: RequestLevel;
+}
+
 /** A row for each generated method of a service. */
 export type ServiceRows<Methods> = {
   readonly [Name in keyof Methods]: Methods[Name] extends MethodShape<infer Request, infer Response> & {
     readonly kind: infer Own extends Kind;
   }
-    ? { readonly access: Access; readonly answer: Answers<Request, Response>[Own] }
+    ? Audited & { readonly access: Access; readonly answer: Answers<Request, Response>[Own] }
     : never;
 };
 
 /** A row together with its generated method, and the error mapping of its service. */
 export type MethodRow = {
-  [Own in Kind]: MethodShape<unknown, unknown> & {
-    readonly kind: Own;
-    readonly service: string;
-    /** The name in metrics. Methods of the same name are counted together. */
-    readonly name: string;
-    readonly access: Access;
-    readonly answer: Answers<unknown, unknown>[Own];
-    readonly mapError: ErrorMapping;
-    /** With more time than this until its deadline, a call gets the node's request timeout, like one without a deadline. */
-    readonly deadlineMsMax?: number;
-  };
+  [Own in Kind]: MethodShape<unknown, unknown> &
+    Audited & {
+      readonly kind: Own;
+      readonly service: string;
+      /** The name in metrics. Methods of the same name are counted together. */
+      readonly name: string;
+      readonly access: Access;
+      readonly answer: Answers<unknown, unknown>[Own];
+      readonly mapError: ErrorMapping;
+      /** With more time than this until its deadline, a call gets the node's request timeout, like one without a deadline. */
+      readonly deadlineMsMax?: number;
+    };
 }[Kind];
+
+export function auditRowOf({ path, service, access, audit, hasItems = false }: MethodRow): AuditRow {
+  const isAdmin = access === 'operate' || access === 'backup' || access === 'root';
+  return {
+    operation: path.slice(service.lastIndexOf('.') + 2),
+    level: audit ?? (isAdmin ? 'admin' : access === 'write' ? 'writes' : 'all'),
+    api: service.startsWith('kvorum.') || service.startsWith('api.') ? 'grpc' : 'etcd',
+    hasItems,
+    isAboutRights: service.endsWith('.Auth'),
+    isSignIn: access === 'open',
+  };
+}
 
 /** The rows of one service, in the order of `rows`. */
 export function serviceRows<Methods extends Record<keyof Methods, MethodShape<unknown, unknown>>>(

@@ -1,8 +1,7 @@
 /** Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans. */
-import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
-import { bidi, type Codec, GrpcError, type Method, type ServerCall, serverStream, Status, unary } from '@kvorum/grpc';
-import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/protocol';
+import { bidi, GrpcError, type Method, type ServerCall, serverStream, Status, unary } from '@kvorum/grpc';
+import { historyIdHeader, type Init, KvorumError } from '@kvorum/protocol';
 import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
@@ -10,8 +9,10 @@ import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller, Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
+import type { Audit } from '../../service/audit/audit.js';
+import type { AuditedRequest, AuditRow } from '../../service/audit/audited-request.js';
 import { WriteOrder } from '../../service/batch.js';
-import { type Execute, isDefaultKeyspace } from '../../service/execute.js';
+import { type Execute, isDefaultKeyspace, type Origin } from '../../service/execute.js';
 import type { Checks } from '../../service/guard.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
@@ -21,8 +22,9 @@ import { onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
 import type { Transfers } from '../transfers.js';
+import { codecsOf } from './call-codecs.js';
 import { kvStatus } from './kv-errors.js';
-import type { MethodCall, MethodRow, PortServices, ServedInfo } from './method-row.js';
+import { auditRowOf, type MethodCall, type MethodRow, type PortServices, type ServedInfo } from './method-row.js';
 
 export interface ServedCallsDeps {
   readonly execute: Execute;
@@ -36,6 +38,7 @@ export interface ServedCallsDeps {
   readonly guard: Checks;
   readonly auth?: Authenticator | undefined;
   readonly admin?: RightsAdmin | undefined;
+  readonly audit?: Audit | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
   /** Undefined: no limit across connections. */
@@ -59,7 +62,8 @@ export class ServedCalls {
   /** A row's method, for a gRPC server. */
   serve(row: MethodRow): Method {
     const counts = grpcMethodMetrics(this.deps.metrics, row.name);
-    const begin = (server: ServerCall): ServedCall => new ServedCall(this, row, counts, server);
+    const forAudit = auditRowOf(row);
+    const begin = (server: ServerCall): ServedCall => new ServedCall(this, row, counts, server, forAudit);
     const [request, response] = codecsOf(row, this.deps.info);
     switch (row.kind) {
       case 'unary':
@@ -109,8 +113,10 @@ export function publicError(cause: unknown, log: Log): KvorumError {
 type UnaryAnswer = (request: unknown, call: MethodCall) => unknown;
 
 /** One call, from its start until it is counted. */
-class ServedCall implements MethodCall, Receiver {
+class ServedCall implements MethodCall, Receiver, Origin {
   readonly server: ServerCall;
+  readonly api: Origin['api'];
+  readonly audited: AuditedRequest | undefined;
   caller: Caller = 'anonymous';
   readonly #calls: ServedCalls;
   readonly #row: MethodRow;
@@ -123,15 +129,21 @@ class ServedCall implements MethodCall, Receiver {
   #room: AnswerRoom | undefined;
   #isDefaultChecked = false;
 
-  constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall) {
-    const { clock, metrics, tracer } = calls.deps;
+  constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall, forAudit: AuditRow) {
+    const { audit, clock, metrics, tracer } = calls.deps;
     this.server = server;
+    this.api = forAudit.api;
+    this.audited = audit?.begin(forAudit, server.connection);
     this.#calls = calls;
     this.#row = row;
     this.#counts = counts;
     this.#span = tracer && startSpan(tracer, server);
     this.#startMs = clock.nowMs();
     metrics.openCalls += 1;
+  }
+
+  get connection(): object {
+    return this.server.connection;
   }
 
   get auth(): Authenticator {
@@ -179,13 +191,27 @@ class ServedCall implements MethodCall, Receiver {
     return this.transfers?.openItemRoom(this.server);
   }
 
-  execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
+  execute<Request, Result>(
+    operation: Operation<Request, Result>,
+    keyspace: string,
+    request: Request,
+    isForDelete?: boolean,
+  ): Promise<Result> {
     const { deps } = this.#calls;
     this.#checkHistory(keyspace);
     const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs, this.#row.deadlineMsMax);
     if (!isDefaultKeyspace(keyspace)) this.#order ??= new WriteOrder();
     const { caller } = this;
-    const call = { keyspace, caller, timeoutMs, historyId: this.#historyId, order: this.#order, receiver: this };
+    const call = {
+      keyspace,
+      caller,
+      timeoutMs,
+      historyId: this.#historyId,
+      order: this.#order,
+      receiver: this,
+      origin: this,
+      isForDelete,
+    };
     if (this.#span === undefined) return deps.execute(operation, request, call);
     return this.#span.run(() => deps.execute(operation, request, call));
   }
@@ -263,8 +289,9 @@ class ServedCall implements MethodCall, Receiver {
   /** Finds the caller, and throws or rejects unless they may call the method. Returns a promise only if it has to wait. */
   #begin(request: unknown): Promise<void> | undefined {
     const { deps, origin } = this.#calls;
-    const caller = origin === 'local' ? origin : callerOf(deps, this.server, this.#row.access);
     const keyspace = keyspaceOf(request);
+    if (this.audited !== undefined) noteRequest(this.audited, keyspace, request);
+    const caller = origin === 'local' ? origin : callerOf(deps, this.server, this.#row.access);
     return caller instanceof Promise
       ? caller.then((known) => this.#admit(known, keyspace))
       : this.#admit(caller, keyspace);
@@ -273,6 +300,7 @@ class ServedCall implements MethodCall, Receiver {
   #admit(caller: Caller, keyspace: string): Promise<void> | undefined {
     const { access } = this.#row;
     this.caller = caller;
+    this.audited?.identify(caller);
     const waiting = this.#calls.deps.guard.admit(caller, access, access === 'operate' || access === 'root');
     if (waiting !== undefined) return waiting.then(() => this.#readHistoryId(keyspace));
     this.#readHistoryId(keyspace);
@@ -316,6 +344,7 @@ class ServedCall implements MethodCall, Receiver {
     answers[code] = (answers[code] ?? 0) + 1;
     latencyMs.observe(clock.nowMs() - this.#startMs);
     if (this.#span !== undefined) endSpan(this.#span, failure);
+    this.audited?.end(code === Status.OK ? undefined : (failure ?? new GrpcError(Status.CANCELLED, 'abandoned')));
     // By then, a large response has taken the room over.
     if (this.#room !== undefined) clock.defer(this.#room.close.bind(this.#room));
     if (this.#closers === undefined) return;
@@ -330,8 +359,17 @@ class ServedCall implements MethodCall, Receiver {
 type Checking = Pick<ServedCallsDeps, 'identify' | 'guard'>;
 
 /** Rejects unless the caller has this access. For calls that have no row, or have not reached it yet. */
-export async function admitCall(deps: Checking, server: ServerCall, access: Access): Promise<void> {
-  await deps.guard.admit(await callerOf(deps, server, access), access, false);
+export async function admitCall(deps: Checking, server: ServerCall, access: Access): Promise<Caller> {
+  const caller = await callerOf(deps, server, access);
+  await deps.guard.admit(caller, access, false);
+  return caller;
+}
+
+function noteRequest(audited: AuditedRequest, keyspace: string, request: unknown): void {
+  audited.keyspace = keyspace || undefined;
+  if (!audited.isAdmin) return;
+  audited.note(request);
+  audited.note((request as { readonly perm?: object }).perm);
 }
 
 /** Open methods do not look at credentials, so that an old token does not keep a client from signing in. */
@@ -348,31 +386,6 @@ function keyspaceOf(request: unknown): string {
   const item = operations?.[0];
   if (item === undefined) return keyspace ?? '';
   return (item.set ?? item.get ?? item.delete ?? item.increment ?? item.expire ?? item.keepAliveLease)?.keyspace ?? '';
-}
-
-/** The codecs of requests and responses. */
-function codecsOf(
-  { kind, request, response, mapError }: MethodRow,
-  info: ServedInfo,
-): [Codec<unknown>, Codec<unknown>] {
-  const decode = (bytes: Uint8Array, isOwned?: boolean): unknown => {
-    try {
-      // Streams use their requests later, when the connection has reused the bytes.
-      return request.decode(kind === 'unary' || isOwned === true ? bytes : new Uint8Array(bytes));
-    } catch (cause) {
-      if (!(cause instanceof ProtoError)) throw cause;
-      const message = `malformed request: ${cause.message}`;
-      throw mapError(new KvorumError('INVALID_ARGUMENT', message, { mayHaveHappened: false }, cause), info);
-    }
-  };
-  const encode = (reply: Init<unknown> | Uint8Array[]): Uint8Array => {
-    if (Array.isArray(reply)) return Buffer.concat(reply.splice(0));
-    return reply instanceof Uint8Array ? reply : response.encode(reply);
-  };
-  return [
-    { ...request, decode },
-    { ...response, encode },
-  ];
 }
 
 /** The time left until a deadline, limited to the maximum of a request. */

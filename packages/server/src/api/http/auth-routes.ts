@@ -182,7 +182,9 @@ function remove(path: string, run: (asked: Asked) => Promise<unknown>): Route {
 /** `read` takes its fields from the body. Its answer runs only if none is left. */
 function post(path: string, access: Access, read: (body: Fields) => Answer): Route {
   return authRoute('POST', path, access, async (asked) => {
-    const body = new Fields(parseBody(await readBody(asked.exchange, AUTH_BODY_BYTES_MAX, bodyTooLarge)), '');
+    const json = parseBody(await readBody(asked.exchange, AUTH_BODY_BYTES_MAX, bodyTooLarge));
+    asked.exchange.audited?.note(json);
+    const body = new Fields(json, '');
     const answer = read(body);
     body.end();
     return answer(asked);
@@ -199,7 +201,10 @@ function authRoute(method: 'GET' | 'POST' | 'DELETE', path: string, access: Acce
       const [auth, admin] = [onceStarted(deps.auth), onceStarted(deps.admin)];
       const name = Buffer.from(decodePercent(exchange.pathPart, 'name')).toString();
       const headers = ['Cache-Control', 'no-store'];
+      if (name !== '') exchange.audited?.note({ name });
       const result = await answer({ exchange, auth, admin, caller: exchange.caller, name, headers });
+      // A sign-in by token names no user.
+      exchange.audited?.note(result, ['user']);
       if (result === undefined) exchange.sendNothing(204, headers);
       else exchange.sendJson(200, result, headers);
     },

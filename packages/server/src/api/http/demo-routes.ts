@@ -19,7 +19,7 @@ export const demoRoutes: readonly Route[] = [
     const isLeader = info.status().shards.some((shard) => shard.keyspace === 'default' && shard.role === 'leader');
     exchange.sendText(200, isLeader ? 'I am the leader' : 'I am not the leader');
   }),
-  demoRoute('/Health', 'open', (exchange) => exchange.sendText(200, 'OK')),
+  { ...demoRoute('/Health', 'open', (exchange) => exchange.sendText(200, 'OK')), audit: 'never' },
 ];
 
 function demoRoute(path: string, access: Access, serve: Route['serve']): Route {

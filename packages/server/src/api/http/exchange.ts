@@ -5,13 +5,14 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
-import type { Http2Stream } from '@kvorum/grpc';
+import { GrpcError, type Http2Stream, Status } from '@kvorum/grpc';
 import { errorBody, type ErrorCode, errorTable, historyIdHeader, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
 import type { Caller } from '../../rights/caller.js';
 import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
-import type { Execute } from '../../service/execute.js';
+import type { AuditedRequest } from '../../service/audit/audited-request.js';
+import type { Execute, Origin } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
 import { defaultLimits, type RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
@@ -76,7 +77,8 @@ const BASIC_OR_BEARER = `Basic realm="kvorum", charset="UTF-8", ${BEARER}`;
 /** With a name after it, this selects the keyspace of a data route. */
 export const KEYSPACE_PREFIX = '/ks/';
 
-export class Exchange implements Receiver {
+export class Exchange implements Receiver, Origin {
+  readonly api = 'http';
   readonly request: HttpRequest;
   readonly response: HttpResponse;
   readonly isContinueExpected: boolean;
@@ -97,6 +99,10 @@ export class Exchange implements Receiver {
   historyId: string | undefined;
   /** The code of the error that ended the response, also after its status was sent. */
   errorCode: ErrorCode | undefined;
+  /** What caused that error. */
+  failure: unknown;
+  /** Undefined if the request gets no line of its own in the audit log. */
+  audited: AuditedRequest | undefined;
   /** Set if the route has its own form of errors. */
   sendError: ((exchange: Exchange, error: KvorumError) => void) | undefined;
   readonly #context: ExchangeContext;
@@ -153,7 +159,7 @@ export class Exchange implements Receiver {
     const { keyspace = '' } = this;
     const historyId =
       keyspace === '' ? undefined : (this.historyId ?? this.request.headers[historyIdHeader]?.toString());
-    const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this };
+    const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this, origin: this };
     this.#timeoutMs = timeoutMs;
     return this.#context.execute(operation, request, call);
   }
@@ -281,6 +287,7 @@ export class Exchange implements Receiver {
 
   #noteError(cause: unknown): void {
     this.errorCode = cause instanceof KvorumError ? cause.code : 'INTERNAL';
+    this.failure = cause;
   }
 
   /**
@@ -312,6 +319,9 @@ export class Exchange implements Receiver {
     metrics.openRequests -= 1;
     route.answers[statusClass] = (route.answers[statusClass] ?? 0) + 1;
     route.latencyMs.observe(clock.nowMs() - this.#startedMs);
+    if (this.audited?.isCovered !== false) return;
+    const isAnswered = this.failure !== undefined || this.response.writableEnded;
+    this.audited.end(isAnswered ? this.failure : new GrpcError(Status.CANCELLED, 'the client has disconnected'));
   }
 }
 

@@ -6,6 +6,7 @@ import type { Caller, Credentials } from '../../rights/caller.js';
 import { isDefaultKeyspace } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
+import { beginAudit } from './audited-routes.js';
 import { Exchange, type HttpRequest, type HttpResponse } from './exchange.js';
 import { refuseForeignHost } from './cross-site.js';
 import { invalid } from './invalid.js';
@@ -47,6 +48,7 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   checkHead(request);
   const { route, isServed } = findRoute(exchange);
   if (!options.opsOnly) exchange.sendError = route?.sendError;
+  if (route !== undefined && isServed && deps.audit !== undefined) beginAudit(exchange, route, deps.audit);
   const isWriteMethod = method !== 'GET' && method !== 'HEAD';
   // Checked here, not in `Exchange.beginWrite`, so that every possible write to a foreign host name gets the same
   // error, even if its route or method is unknown.
@@ -87,6 +89,7 @@ function admit(exchange: Exchange, route: Route, deps: RouteDeps): Promise<void>
 
 function admitAs(caller: Caller, exchange: Exchange, route: Route, { guard }: RouteDeps): Promise<void> | undefined {
   exchange.caller = caller;
+  exchange.audited?.identify(caller);
   // Writes of keys wait in `execute`, for their own time limit.
   const isChange = exchange.isWrite && route.access !== 'write' && route.acceptsOldRights !== true;
   return guard.admit(caller, route.access, isChange);

@@ -52,6 +52,7 @@ export const keyspaceRoutes: readonly Route[] = [
       return { name };
     }),
     access: 'root',
+    audit: 'always',
   },
   read('rebalance', {}, ({ cluster }) => cluster.keyspaces.rebalance()),
   // PUT too, like the other changes under `/cluster`.

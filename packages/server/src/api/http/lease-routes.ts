@@ -55,9 +55,12 @@ export const leaseRoutes: readonly Route[] = [
     const { deleted, revision } = await exchange.execute(operations.revokeLease, leaseOf(exchange), timeout);
     exchange.sendJson(200, { deleted, revision }, ['Cache-Control', 'no-store']);
   }),
-  route({ ...one, methods: ['POST'], path: '/leases/{id}/keep-alive' }, async (exchange, { timeout }) => {
-    sendLease(exchange, await exchange.execute(operations.keepLease, leaseOf(exchange), timeout));
-  }),
+  route(
+    { ...one, methods: ['POST'], path: '/leases/{id}/keep-alive', audit: 'never' },
+    async (exchange, { timeout }) => {
+      sendLease(exchange, await exchange.execute(operations.keepLease, leaseOf(exchange), timeout));
+    },
+  ),
 ];
 
 /** One step; the client goes on while the answer has a cursor. */

@@ -8,6 +8,8 @@ import type { NodeRunner } from '../../membership/node-runner.js';
 import type { Identify } from '../../rights/caller.js';
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Access } from '../../service/access.js';
+import type { Audit } from '../../service/audit/audit.js';
+import type { AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
 import type { Checks } from '../../service/guard.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
@@ -38,6 +40,8 @@ export interface RouteDeps extends ExchangeContext {
   readonly hostNames: HostNames;
   /** Undefined: nodes cannot be started and stopped here. */
   readonly runner?: NodeRunner | undefined;
+  /** Undefined on the ops port, and before the node has joined its cluster. */
+  readonly audit?: Audit | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
   /** The gRPC methods of the same port, by path. */
@@ -72,10 +76,12 @@ export interface Row<Query> {
   readonly hint?: string;
   /** `If-Match` and `If-None-Match` are refused unless they are supported; a function gives a better error. */
   readonly conditions?: 'supported' | ((header: string) => KvorumError);
-  /** Spans do not show the values of these parameters. */
+  /** Spans and the audit log do not show the values of these parameters. */
   readonly secretParameters?: readonly string[];
-  /** Spans do not show the query, or the path and the query, of any request that starts like this path. */
+  /** They do not show the query, or the path and the query, of any request that starts like this path. */
   readonly secretPart?: 'query' | 'path';
+  /** Default: by its access and method; see `audited-routes.ts`. */
+  readonly audit?: RequestLevel | ((exchange: Exchange) => AuditRow | undefined);
   /** Replaces the usual form of errors. */
   readonly sendError?: Exchange['sendError'];
   /** Replaces the usual answer to a wrong method. */

@@ -24,6 +24,7 @@ export const uiRoute: Route = {
   aliases: ['/', UI_PATH],
   parameters: {},
   access: 'open',
+  audit: 'never',
   ports: 'all',
   refuseMethod: (exchange, allow) => exchange.refuseMethod(UI_PATH, allow),
   serve: sendFile,

@@ -178,13 +178,18 @@ class RememberedLog implements Log {
     return this.#log.lostLines;
   }
 
+  get audit(): Log['audit'] {
+    return this.#log.audit;
+  }
+
   debug(message: string, fields?: LogFields): void {
     this.#log.debug(message, fields);
   }
 
   info(message: string, fields?: LogFields): void {
     this.#log.info(message, fields);
-    this.#remember('info', message, { ...this.#own, ...fields });
+    // Audit lines name keys, which the users of the dashboard may not see.
+    if (fields?.['event'] !== 'audit') this.#remember('info', message, { ...this.#own, ...fields });
   }
 
   warn(message: string, fields?: LogFields): void {

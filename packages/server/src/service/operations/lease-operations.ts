@@ -49,6 +49,7 @@ export const leaseOperations = {
 
   keepLease: defineOperation<{ readonly id: bigint }, LeaseInfo>({
     name: 'keepLease',
+    isAudited: false,
     access: 'write',
     needs: 'user',
     ranges: () => [],

@@ -60,6 +60,7 @@ export const operations = {
    */
   findKeyspace: defineOperation<{ readonly skipsShards?: true }, KeyspaceView | undefined>({
     name: 'findKeyspace',
+    isAudited: false,
     access: 'read',
     needs: 'user',
     acceptsOldData: () => true,
@@ -89,6 +90,7 @@ export const operations = {
 
   backup: defineOperation<Untimed<BackupOptions>, Backup>({
     name: 'backup',
+    isAudited: false,
     access: 'admin',
     needs: 'backup',
     acceptsOldData: ({ consistency }) => consistency === 'serializable',
@@ -101,6 +103,7 @@ export const operations = {
   /** With `isExact`, it does not wait for readers that may come back; running reads have their pins. */
   compact: defineOperation<CompactRequest & { readonly isExact?: boolean }, CompactResult>({
     name: 'compact',
+    isAudited: false,
     access: 'admin',
     needs: 'operate',
     ranges: () => [{ access: 'write', start: EMPTY_BYTES, end: undefined }],

@@ -67,6 +67,7 @@ export const rangeOperations = {
     acceptsOldData: (request) => !isLinearizable(request) && isReadOnly(request.txn),
     ranges: ({ txn }) => rangesOf(txn),
     leases: ({ txn }) => leasesOf(txn),
+    txnOf: ({ txn }) => txn,
     check({ txn }, limits) {
       checkTxnSize(txn, Math.max(OWN_OPERATIONS_MAX, limits.maxTxnOps), limits);
       checkQueries(txn.success);

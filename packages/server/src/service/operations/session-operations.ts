@@ -32,6 +32,7 @@ export const sessionOperations = {
   /** Never with an `id` from a client: a session that came back after its end could run a write twice. */
   openSession: defineOperation<SessionPlace & { readonly id?: number }, SessionInfo>({
     name: 'openSession',
+    isAudited: false,
     access: 'write',
     needs: 'user',
     hasSpan: false,
@@ -49,6 +50,7 @@ export const sessionOperations = {
 
   keepSession: defineOperation<SessionRequest, void>({
     name: 'keepSession',
+    isAudited: false,
     access: 'write',
     needs: 'user',
     hasSpan: false,
@@ -64,6 +66,7 @@ export const sessionOperations = {
 
   closeSession: defineOperation<SessionRequest, void>({
     name: 'closeSession',
+    isAudited: false,
     access: 'write',
     needs: 'user',
     hasSpan: false,

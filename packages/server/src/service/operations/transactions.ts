@@ -30,6 +30,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   },
   ranges: ({ txn }) => rangesOf(txn),
   leases: ({ txn }) => leasesOf(txn),
+  txnOf: ({ txn }) => txn,
   // Without a key it does nothing, so it needs no session, and has no revision.
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
   check: ({ txn, options }, limits) => checkTxn(txn, options, limits),
