@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { rightsOf } from '@kvorum/client/internal/testing/guarded-node.js';
 import { slotCount, slotOf } from '@kvorum/protocol';
 import { verifyBackup } from '@kvorum/server';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
@@ -102,6 +103,20 @@ test('keys go from any keyspace into any other, and a mistake or a bad file writ
   assert.match(await refusal('--from-keyspace default'), /^6 .*nothing was written\n.*is damaged/s);
   await writeFile(file, '{"a/text":"x"}');
   assert.match(await refusal('--from-keyspace default'), /^2 .*are for backups/s);
+});
+
+test('a user needs only the right to write the chosen keys, and all of them', async (t) => {
+  const { node, file, json } = await setUp(t);
+  for (const key of ['a/1', 'b/1']) await node.set(key, 'x');
+  await json(`backup ${file}`);
+  const rights = rightsOf(t, node.clientAddress);
+  const { token = '' } = await rights.addUser('ann', [{ access: 'readwrite', prefix: 'a/' }]);
+  await rights.enable();
+  const asAnn = (only: string) =>
+    run(['import', file, '--only', only, '-e', node.clientAddress ?? ''], { env: { KVORUM_AUTH_TOKEN: token } });
+  assert.match((await asAnn('a/')).out, /^imported 1 key/);
+  const { code, err } = await asAnn('');
+  assert.deepEqual([code, /nothing was written/.test(err)], [9, true]);
 });
 
 test("of a parent's data only the slots of its part count, and what the backup lacks is named", async (t) => {
