@@ -107,7 +107,7 @@ test('a scheduled backup is reported while overdue, and its restore has every ke
   for (const name of names) await fill(source, name, 0, 20);
   await type(`user add ada --new-password-file ${rootPasswordFile}`, 0, asRoot);
   const users = await type('user list', 0, asRoot);
-  assert.match(messagesOf(await source.cluster.health(), 'BACKUP_OVERDUE'), /\(this node has none\): .*ENOTDIR/);
+  assert.match(messagesOf(await source.cluster.health(), 'BACKUP_OVERDUE'), /\(this node knows of none\): .*ENOTDIR/);
   assert.match(await source.metricsText(), /^kvorum_backup_overdue 1$/m);
   await rm(backupDir);
   while (!/^kvorum_backup_overdue 0$/m.test(await source.metricsText())) await pause(20, 0, { signal: t.signal });
