@@ -1,7 +1,7 @@
 /**
  * The cost of `--audit writes`: the CPU time of `kvorum serve` per put, with and without it, in alternating runs. Data
- * and log are in files. `node bench/audit.mjs [--rounds 9] [--nodes 1]`; build first. One node is the worst case,
- * because only the node that a put arrives at logs it.
+ * and log are in files. `node bench/audit.mjs [--rounds 9] [--nodes 1] [--only batches]`; build first. One node
+ * is the worst case, because only the node that a put arrives at logs it.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -28,7 +28,11 @@ const SET = { path: '/kvorum.v1.KV/Set', request: bytesCodec, response: bytesCod
 const KEYS = 10_000;
 const value = new Uint8Array(256).fill(0x76);
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '9' }, nodes: { type: 'string', default: '1' } },
+  options: {
+    rounds: { type: 'string', default: '9' },
+    nodes: { type: 'string', default: '1' },
+    only: { type: 'string', default: '' },
+  },
 });
 const [rounds, size] = [Number(values.rounds), Number(values.nodes)];
 
@@ -37,7 +41,7 @@ const loads = [
   { name: 'one at a time', puts: 1_500, atOnce: 1, put: single },
   { name: '100 calls at a time', puts: 25_000, atOnce: 100, put: single },
   { name: 'batches of kvorum/client', puts: 60_000, atOnce: 1_000, put: ({ kv }, key) => kv.set(key, value) },
-];
+].filter(({ name }) => name.includes(values.only));
 
 const children = [];
 process.once('exit', () => children.map((child) => child.kill('SIGKILL')));

@@ -2,8 +2,10 @@
  * Numbers the audit lines, and hands those of one turn to the log together. Large deletes are written even while the
  * audit is off, so their rate is limited here.
  */
+import { Buffer } from 'node:buffer';
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
 import { type Line, membersOf } from './line.js';
+import { LineBuffer } from './line-buffer.js';
 
 export const LARGE_PERIOD_MS = 60_000;
 /** Lines of large deletes in one period, for one source: a user, an address and an operation. */
@@ -12,6 +14,9 @@ export const LARGE_LINES_PER_SOURCE = 60;
 export const LARGE_LINES_MAX = 600;
 /** Further sources count as one. */
 export const SOURCES_MAX = 100;
+
+const AFTER_KEY = Buffer.from('","outcome":"ok","revision":');
+const END = Buffer.from(',"msg":"audit"}\n');
 
 interface Source {
   lines: number;
@@ -25,9 +30,9 @@ export class AuditLog {
   readonly #log: Log;
   readonly #sources = new Map<string, Source>();
   /** The lines of this turn, their number, and their common beginning. */
-  #text = '';
+  readonly #buffer = new LineBuffer();
   #lines = 0;
-  #head = '';
+  #head: Uint8Array = Buffer.alloc(0);
   #seq = 0;
   #largeLines = 0;
   #omitted = 0;
@@ -45,22 +50,24 @@ export class AuditLog {
   }
 
   write(line: Line): void {
-    this.writeMembers(membersOf(line));
+    const members = membersOf(line);
+    this.#begin(3 * members.length);
+    this.#buffer.text(`,${members}`);
+    this.#end();
   }
 
-  /** @param members the fields of a line as JSON, without the braces */
-  writeMembers(members: string): void {
-    this.#seq += 1;
-    if (this.#log.audit === undefined) {
-      this.#log.info('audit', { event: 'audit', seq: this.#seq, ...flat(members) });
-      return;
-    }
-    if (this.#lines === 0) {
-      this.#head = `{"level":30,"time":"${this.#now()}","event":"audit","seq":`;
-      this.#clock.defer(() => this.#flush(false));
-    }
-    this.#lines += 1;
-    this.#text += `${this.#head}${this.#seq},${members},"msg":"audit"}\n`;
+  /**
+   * The line of a put or get that succeeded.
+   * @param head its JSON from the comma after `seq` to the quote before the key
+   */
+  writeKey(head: Uint8Array, key: string, revision: number): void {
+    const buffer = this.#buffer;
+    this.#begin(head.length + 3 * key.length);
+    buffer.bytes(head);
+    buffer.text(key);
+    buffer.bytes(AFTER_KEY);
+    buffer.number(revision);
+    this.#end();
   }
 
   /** @param isWanted the options ask for this line, so the limit only takes its priority */
@@ -79,6 +86,24 @@ export class AuditLog {
     this.#isClosed = true;
     this.#endPeriod();
     this.#flush(false);
+  }
+
+  #begin(bytes: number): void {
+    while (!this.#buffer.reserve(bytes)) this.#flush(false);
+    if (this.#lines === 0) {
+      this.#head = Buffer.from(`{"level":30,"time":"${this.#now()}","event":"audit","seq":`);
+      this.#clock.defer(() => this.#flush(false));
+    }
+    this.#lines += 1;
+    this.#seq += 1;
+    this.#buffer.bytes(this.#head);
+    this.#buffer.number(this.#seq);
+  }
+
+  #end(): void {
+    this.#buffer.bytes(END);
+    // Other logs take one line at a time.
+    if (this.#log.audit === undefined) this.#flush(false);
   }
 
   #sourceOf({ user, address, operation }: Line): Source {
@@ -117,9 +142,12 @@ export class AuditLog {
   }
 
   #flush(hasPriority: boolean): void {
-    if (this.#lines > 0) this.#log.audit?.write(this.#text, this.#lines, hasPriority);
-    this.#text = '';
+    const lines = this.#lines;
+    if (lines === 0) return;
     this.#lines = 0;
+    const text = this.#buffer.take();
+    if (this.#log.audit === undefined) this.#log.info('audit', flat(text));
+    else this.#log.audit.write(text, lines, hasPriority);
   }
 
   #now(): string {
@@ -128,8 +156,9 @@ export class AuditLog {
 }
 
 /** For logs that take fields, but no lists or objects. */
-function flat(members: string): LogFields {
-  const fields = Object.entries<string | number | object>(JSON.parse(`{${members}}`));
+function flat(text: string): LogFields {
+  const { level: _level, time: _time, msg: _msg, ...own } = JSON.parse(text);
+  const fields = Object.entries<string | number | object>(own);
   return Object.fromEntries(
     fields.map(([name, value]) => [name, typeof value === 'object' ? JSON.stringify(value) : value]),
   );

@@ -166,6 +166,23 @@ test('every key becomes visible text, from which it can be restored', async (t) 
   assert.deepEqual(restored, keys);
 });
 
+test('lines stay whole and in order, whatever their number, length and characters', async () => {
+  const { clock, lines, log } = limited();
+  const head = Buffer.from(',"user":"jörg","key":"');
+  const revisions = [0, 9, 10, 99, 100, 2 ** 32, 10 ** 15, Number.MAX_SAFE_INTEGER];
+  const wanted = Array.from({ length: 2_000 }, (_, at) => ({
+    seq: at + 1,
+    key: (at % 3 === 0 ? '日' : 'k').repeat(at % 500 === 499 ? 100_000 : at % 300),
+    revision: revisions[at % revisions.length] ?? 0,
+  }));
+  for (const { key, revision } of wanted) log.writeKey(head, key, revision);
+  clock.runDeferred();
+  assert.deepEqual(
+    (await lines.take()).map(({ seq, key, revision }) => ({ seq, key, revision })),
+    wanted,
+  );
+});
+
 function limited() {
   const [clock, lines] = [new ManualClock(), new AuditLines()];
   const log = new AuditLog({ clock, log: lines.log });

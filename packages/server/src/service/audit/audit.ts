@@ -44,7 +44,7 @@ interface KnownSender extends Sender {
   readonly caller: Caller;
   readonly rights: Rights;
   /** How its last line about a key began. */
-  head?: { readonly operation: string; readonly keyspace: string; readonly text: string };
+  head?: { readonly operation: string; readonly keyspace: string; readonly bytes: Uint8Array };
 }
 
 /** One per node. */
@@ -163,7 +163,7 @@ export class Audit {
     );
   }
 
-  /** Plain puts and gets. Their lines are joined from text, because `JSON.stringify` would double their cost. */
+  /** Plain puts and gets. Their lines are joined from parts, because `JSON.stringify` would double their cost. */
   #followKey(
     { name, access }: AnyOperation,
     key: string,
@@ -174,11 +174,11 @@ export class Audit {
     const sender = this.#senderOfLine(call);
     if (sender.head?.operation !== name || sender.head.keyspace !== keyspace) {
       const fields = membersOf({ ...newLine(sender, name, shownKeyspace(keyspace)), outcome: undefined });
-      sender.head = { operation: name, keyspace, text: `${fields},"key":"` };
+      sender.head = { operation: name, keyspace, bytes: Buffer.from(`,${fields},"key":"`) };
     }
-    const { text } = sender.head;
+    const { bytes } = sender.head;
     running.then(
-      ({ revision }) => this.log.writeMembers(`${text}${key}","outcome":"ok","revision":${revision}`),
+      ({ revision }) => this.log.writeKey(bytes, key, revision),
       (error: unknown) => {
         const line = { ...newLine(sender, name, shownKeyspace(keyspace)), key };
         setFailure(line, error, access !== 'read');

@@ -86,19 +86,16 @@ export function shownRange({ start, end }: KeyRange): ShownKeys {
   return { start: shownBytes(start), ...(end && { end: shownBytes(end) }) };
 }
 
-const scratch = Buffer.alloc(SHOWN_BYTES_MAX);
-
 /** As in a URL, `%"\`, hidden characters and bytes that are not UTF-8 are percent-encoded. JSON need not escape it. */
 export function shownBytes(bytes: Uint8Array): string {
-  const length = Math.min(bytes.length, SHOWN_BYTES_MAX);
-  let isPlain = true;
-  for (let at = 0; at < length; at += 1) {
+  if (bytes.length > SHOWN_BYTES_MAX) return shownBytes(bytes.subarray(0, SHOWN_BYTES_MAX)) + CUT_MARK;
+  const codes = new Array<number>(bytes.length);
+  for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at] ?? 0;
-    scratch[at] = byte;
-    if (byte < 0x20 || byte > 0x7e || isReserved(byte)) isPlain = false;
+    if (byte < 0x20 || byte > 0x7e || isReserved(byte)) return encoded(Buffer.from(bytes));
+    codes[at] = byte;
   }
-  const text = isPlain ? scratch.toString('latin1', 0, length) : encoded(scratch.subarray(0, length));
-  return length < bytes.length ? text + CUT_MARK : text;
+  return String.fromCharCode(...codes);
 }
 
 export function shownText(text: string): string {
