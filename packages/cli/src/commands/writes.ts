@@ -21,7 +21,6 @@ import {
   readTtl,
   revisionOption,
 } from './client-flags.js';
-import { undoLine } from './undo-line.js';
 
 /** In the order of the help. */
 export function writeCommands(terminal: Terminal): readonly Command[] {
@@ -212,6 +211,8 @@ function delCommand(terminal: Terminal): Command {
 
 /** No error if there are no keys. */
 async function deleteAll(terminal: Terminal, flags: DelFlags, prefix: string): Promise<void> {
+  // Loaded here, so that the other writes start sooner.
+  const { undoLine } = await import('./undo-line.js');
   let position: number | string | undefined;
   const printUndo = (): void => {
     if (position !== undefined)
