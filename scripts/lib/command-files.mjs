@@ -33,7 +33,7 @@ async function singleFile(name, inlined, options) {
     // Names stay, and lines are short, for stack traces.
     ...{ minifyWhitespace: true, minifySyntax: true, lineLimit: 200 },
     ...options,
-    plugins: [inlineImports(inlined), lazyBuiltIns, withoutRecipes],
+    plugins: [inlineImports(inlined), lazyBuiltIns, withoutUnused],
   });
   return outputFiles[0].text;
 }
@@ -69,11 +69,13 @@ const lazyBuiltIns = {
   },
 };
 
-/** Locks, queues and the like are methods of the client, so esbuild cannot see that nothing calls them. */
-const withoutRecipes = {
-  name: 'without-recipes',
+/** Watches, locks, queues and the like are methods of the client, so esbuild cannot see that nothing calls them. */
+const withoutUnused = {
+  name: 'without-unused',
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^\.\/recipes\// }, () => ({ path: 'recipes', namespace: 'left-out' }));
+    const leftOut = { path: 'unused', namespace: 'left-out' };
+    onResolve({ filter: /^\.\/recipes\// }, () => leftOut);
+    onResolve({ filter: /^\.\/watch\.js$/ }, ({ importer }) => (importer.endsWith('watches.js') ? leftOut : undefined));
     onLoad({ filter: /./, namespace: 'left-out' }, () => ({
       contents: exportsFrom(`throw new Error(name + ' is not bundled with the commands for keys');`),
     }));
