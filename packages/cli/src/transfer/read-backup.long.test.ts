@@ -38,6 +38,15 @@ async function setUp(t: TestContext) {
   return { node, file, kvorum, json, pairs };
 }
 
+/** The first shard of a backup, as a part of the keyspace `wide` with any slots. */
+async function partsOf(file: string | URL) {
+  const whole = await readFile(file);
+  const { keyspaces } = await verifyBackup(Readable.from([whole]));
+  const { shard, offset, dataOffset, bytes } = keyspaces[0]?.shards[0] ?? assert.fail();
+  const data = whole.subarray(dataOffset, offset + bytes);
+  return (first: number, end: number) => [shardRecord('wide', shard, [first, end], true), data];
+}
+
 test('the chosen keys come back as they last were, with their ttls, and later writes can stay', async (t) => {
   const { node, file, kvorum, json, pairs } = await setUp(t);
   const lease = await node.lease({ ttl: '1h' });
@@ -105,6 +114,20 @@ test('keys go from any keyspace into any other, and a mistake or a bad file writ
   assert.match(await refusal('--from-keyspace default'), /^2 .*are for backups/s);
 });
 
+test('the time in the note is that of the shard that was written last', async (t) => {
+  const { file, json } = await setUp(t);
+  await json(`backup ${file}`);
+  const [fresh, stored] = [await partsOf(file), await partsOf(new URL('backups/keyspaces.backup', fixturesUrl))];
+  const [manifest, half] = [manifestRecord([{ name: 'wide', replicas: 1, isSharded: true }]), slotCount / 2];
+  const noteOf = async (low: typeof fresh, high: typeof fresh): Promise<string> => {
+    await writeFile(file, Buffer.concat([manifest, ...low(0, half), ...high(half, slotCount)]));
+    return (await json(`import ${file} --only a/ --dry-run`)).notes[0];
+  };
+  const [earlier, later] = [await noteOf(fresh, fresh), await noteOf(stored, stored)].sort();
+  assert.notEqual(earlier, later);
+  assert.deepEqual([await noteOf(fresh, stored), await noteOf(stored, fresh)], [later, later]);
+});
+
 test('a user needs only the right to write the chosen keys, and all of them', async (t) => {
   const { node, file, json } = await setUp(t);
   for (const key of ['a/1', 'b/1']) await node.set(key, 'x');
@@ -126,9 +149,7 @@ test("of a parent's data only the slots of its part count, and what the backup l
   const parentWith = async (value: string) => {
     await node.keyspace('wide').setMany(keys.map((key) => [key, value] as const));
     await json(`backup ${file} --keyspace wide --force`);
-    const bytes = await readFile(file);
-    const { shard, dataOffset } = (await verifyBackup(Readable.from([bytes]))).keyspaces[0]?.shards[0] ?? assert.fail();
-    return (first: number, end: number) => [shardRecord('wide', shard, [first, end], true), bytes.subarray(dataOffset)];
+    return partsOf(file);
   };
   const [older, newer, half] = [await parentWith('older'), await parentWith('newer'), slotCount / 2];
   const wide = { name: 'wide', replicas: 1, isSharded: true, problem: 'no answer' } as const;

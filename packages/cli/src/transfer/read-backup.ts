@@ -70,7 +70,7 @@ class Choice {
   #name = '';
   #lines = 0;
   #leased = 0;
-  /** Of the last shard. */
+  /** The latest of all shards. Each has the time of its last log entry, which in an idle one is long before the backup. */
   #savedAtMs: number | undefined;
 
   constructor(flags: SourceFlags, report: Report) {
@@ -111,7 +111,9 @@ class Choice {
 
   async *#linesOf(part: BackupPart): AsyncGenerator<string> {
     const last = new Map<string, number>();
-    const onSaved = (wallMs: number | undefined): void => void (this.#savedAtMs = wallMs);
+    const onSaved = (wallMs: number | undefined): void => {
+      if (wallMs !== undefined) this.#savedAtMs = Math.max(wallMs, this.#savedAtMs ?? 0);
+    };
     for await (const versions of versionsIn(part, Buffer.from(this.#flags.only ?? ''), Date.now(), onSaved)) {
       let text = '';
       for (const version of versions) {

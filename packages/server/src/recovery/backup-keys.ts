@@ -18,7 +18,7 @@ export interface KeyVersion {
 
 /**
  * The versions of the keys with a prefix, oldest first, in batches. Only at its end is the part verified. `onSaved` then gets
- * the time of the backup. Format 1 has none, so its ttls go on from `nowMs`, as after a restore.
+ * the time of its last log entry. Format 1 has none, so its ttls go on from `nowMs`, as after a restore.
  */
 export async function* versionsIn(
   { chunks, shard, slots: [first, end], isSharded }: BackupPart,
