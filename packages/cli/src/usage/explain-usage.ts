@@ -6,7 +6,7 @@ import { CommandError } from '../command-error.js';
 import { familiarCommands, familiarOptions } from './familiar-words.js';
 
 /** The value of an unknown option such as `--password=…`, or one that is an address with a user. */
-const secretValue = /^(unknown option '-(?:[\w-]*(?:pass|token)[\w-]*=|[\w-]*=(?=.*:.*@))).*/s;
+const secretValue = /^(unknown option '-(?:[\w-]*(?:pass|token|identity|recipient)[\w-]*=|[\w-]*=(?=.*:.*@))).*/s;
 
 /**
  * @param command where the error occurred
@@ -55,7 +55,8 @@ function optionHint(command: Command, given: string, args: readonly string[]): s
     const named = places.find((place) => args.includes(place.name()))?.name() ?? 'COMMAND';
     return `Write --${word} after the command: ${pathOf(command)} ${named} --${word}`;
   }
-  const familiar = familiarOptions.get(word) ?? '';
+  // The -i of age, not that of etcdctl.
+  const familiar = word === 'i' && known.includes('--identity') ? '--identity' : (familiarOptions.get(word) ?? '');
   if (familiar !== '' && !familiar.startsWith('--')) return familiar;
   const near =
     familiar.split(' ').find((name) => known.includes(name)) ??

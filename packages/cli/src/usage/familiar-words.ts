@@ -71,7 +71,8 @@ export const familiarOptions: ReadonlyMap<string, string> = rows(
   ['password, pass, a', '--password-file'],
   ['token', '--token-file'],
   // Keys and values
-  ['recurse, recursive, r, R, all', '--prefix'],
+  ['recurse, recursive, R, all', '--prefix'],
+  ['r', '--prefix --recipient'],
   ['rev, from-rev, start-rev, version', '--revision --from-revision'],
   ['consistency, stale', '--serializable'],
   ['nx, NX, create', '--if-absent'],
@@ -84,6 +85,8 @@ export const familiarOptions: ReadonlyMap<string, string> = rows(
   ['print-value-only, value-only, raw', 'kvorum get prints only the value.'],
   ['i, interactive', 'To type a transaction line by line: kvorum txn -'],
   ['ex, EX, px, PX, expire, expires', '--ttl'],
+  // Backups
+  ['identity', 'To decrypt a backup: kvorum backup fetch FILE.age FILE --identity KEY-FILE'],
   // Nodes
   ['data, data-directory, d, dir', '--data-dir'],
   ['listen-client-urls, bind, client, listen', '--client-address'],

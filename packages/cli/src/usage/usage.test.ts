@@ -10,6 +10,14 @@ import { familiarCommands, familiarOptions } from './familiar-words.js';
 
 /** Input, error and hint. */
 const typed: readonly (readonly [args: string, problem: string, hint: string])[] = [
+  // age
+  ['backup fetch a b -i key', "unknown option '-i'", 'Did you mean --identity?'],
+  ['backup a -r age1', "unknown option '-r'", 'Did you mean --recipient?'],
+  [
+    'restore a --identity=AGE-SECRET-KEY-1',
+    "unknown option '--identity=…'",
+    'To decrypt a backup: kvorum backup fetch FILE.age FILE --identity KEY-FILE',
+  ],
   // etcdctl
   ['member list', "unknown command 'member'", 'Try: kvorum members'],
   ['endpoint health --cluster', "unknown command 'endpoint'", 'Try: kvorum health'],
@@ -125,7 +133,8 @@ test('suggested commands exist, and no real command has a hint', async () => {
   const suggestions = [...familiarCommands.values(), ...familiarOptions.values()];
   for (const suggestion of suggestions.flatMap((text) => /kvorum (?!has|prints).*/.exec(text)?.[0] ?? [])) {
     const [, name, ...words] = suggestion.split(/[ ,]+/);
-    const command = program.commands.find((each) => each.name() === name) ?? assert.fail(suggestion);
+    const parent = program.commands.find((each) => each.name() === name) ?? assert.fail(suggestion);
+    const command = parent.commands.find((each) => each.name() === words[0]) ?? parent;
     for (const option of words.filter((word) => word.startsWith('--'))) {
       assert.ok(optionsOf(command).includes(option), suggestion);
     }
