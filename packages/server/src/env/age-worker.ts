@@ -37,7 +37,8 @@ try {
   for await (const chunk of await output()) send(chunk);
   send('done');
 } catch (error) {
-  if ('recipients' in job) throw error;
+  // A DOMException would reach the other thread without its message.
+  if ('recipients' in job) throw new Error(`cannot encrypt (${String(error)})`, { cause: error });
   // The library's errors have no codes.
   if (String(error).includes('no identity matched')) send({ failure: 'identity' });
   else send({ failure: hasEnded ? 'cut' : 'damaged' });

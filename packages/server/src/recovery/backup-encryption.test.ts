@@ -18,6 +18,11 @@ function streamOf(bytes: Buffer, size = 100): Readable {
   return Readable.from(Array.from({ length }, (_, at) => bytes.subarray(at * size, (at + 1) * size)));
 }
 
+test('a public key that has a correct checksum and cannot be used gives an error with a message', async () => {
+  const zero = `age1${'q'.repeat(52)}5cu47z`;
+  await assert.rejects(buffer(encrypt([zero], streamOf(backup))), { message: /^cannot encrypt \(\w*Error: / });
+});
+
 test('keys of age-keygen are accepted, and none with a wrong or missing character', () => {
   for (const key of [recipient, hybridRecipient]) assert.equal(recipientProblem(key), undefined);
   for (const key of [identity, hybrid]) assert.ok(isIdentity(key));
