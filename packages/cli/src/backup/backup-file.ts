@@ -18,7 +18,15 @@ import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { readFileStart } from '../input.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { AGE_TEXT, binaryKind, ENCRYPTED, ETCD_SNAPSHOT, formatNames, formatOfText } from '../transfer/formats.js';
+import {
+  AGE_TEXT,
+  binaryKind,
+  ENCRYPTED,
+  ETCD_SNAPSHOT,
+  formatNames,
+  formatOfText,
+  KIND_BYTES,
+} from '../transfer/formats.js';
 import { explainBackupFailure } from './backup-failures.js';
 import { decrypted } from './encryption.js';
 
@@ -65,6 +73,8 @@ export function checkTarget({ isTty }: Terminal, file: string, isForced: boolean
   if (file === '') throw usageError('the file name is empty');
   if (file === '-' && isTty)
     throw usageError('refusing to write a backup to a terminal', 'Name a file, or use a pipe: kvorum backup - | …');
+  if (isBucketAddress(file) && !existsSync(dirname(file)))
+    throw usageError('this command writes to no bucket', 'Name a file. Nodes can write to a bucket: see --backup-dir.');
   if (file === '-' || !existsSync(file)) return;
   const code = 'FILE_EXISTS';
   if (statSync(file).isDirectory())
@@ -76,6 +86,10 @@ export function checkTarget({ isTty }: Terminal, file: string, isForced: boolean
 /** Not true of the backups that etcdctl saves from kvorum. */
 export function isEtcdSnapshot(file: string): boolean {
   return binaryKind(readFileStart(file, READ_BYTES)) === ETCD_SNAPSHOT;
+}
+
+export function isEncrypted(file: string): boolean {
+  return binaryKind(readFileStart(file, KIND_BYTES)) === ENCRYPTED;
 }
 
 /** Checks every byte, and shows the progress. */

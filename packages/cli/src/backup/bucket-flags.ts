@@ -35,15 +35,30 @@ export function addBucketFlags(command: Command): Command {
     .hook('preAction', refuseFlagsOfParent);
 }
 
-/** commander gives `kvorum backup` all flags that it knows. With `--endpoint` ignored, the request would go to Amazon. */
+/** Flags for a node, and their like for a bucket. */
+const bucketFlagFor: Readonly<Record<string, string>> = {
+  '--endpoint': '--backup-endpoint',
+  '--endpoints': '--backup-endpoint',
+  '--ca': '--backup-ca',
+  '--key': '--backup-credentials-file',
+  '--user': '--backup-credentials-file',
+  '--password-file': '--backup-credentials-file',
+  '--token-file': '--backup-credentials-file',
+};
+
+/** commander gives `kvorum backup` all flags that it knows. These were given, and mean nothing to its subcommand. */
+export function flagsOfParent({ parent, options }: Command): readonly string[] {
+  const given = parent?.options.filter((option) => option.attributeName() in parent.opts()) ?? [];
+  return given.flatMap(({ long }) => long ?? []).filter((flag) => !options.some(({ long }) => long === flag));
+}
+
+/** With `--endpoint` ignored, the request would go to Amazon. */
 function refuseFlagsOfParent(command: Command): void {
-  const { parent, options } = command;
-  const foreign = parent?.options.find(
-    (option) => option.attributeName() in parent.opts() && !options.some(({ long }) => long === option.long),
-  );
-  if (foreign === undefined) return;
-  const hint = 'It asks no node. The flags of a bucket begin with --backup-, as in --backup-endpoint.';
-  throw usageError(`backup ${command.name()} does not take ${foreign.long}`, hint);
+  const [flag] = flagsOfParent(command);
+  if (flag === undefined) return;
+  const [name, like] = [command.name(), bucketFlagFor[flag]];
+  const hint = like === undefined ? `See kvorum backup ${name} --help.` : `It asks no node. For a bucket, use ${like}.`;
+  throw usageError(`backup ${name} does not take ${flag}`, hint);
 }
 
 /** The bucket of an address that begins with `s3://`. Sends nothing yet. */

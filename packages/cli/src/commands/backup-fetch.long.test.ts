@@ -70,6 +70,19 @@ test('an encrypted backup is verified, fetched and imported with its identity, a
   assert.match(await kvorum('backup fetch @b.age @b --identity @key --identity @other'), /^0 ok, b: revision 4/);
   assert.match(await kvorum('backup verify @b'), /^0 ok/);
   assert.equal((await stat(path('b'))).mode & 0o077, 0);
+  assert.match(await kvorum('backup fetch @b.age @c.age --identity @key'), /^0 .*warning: c.age is not encrypted/s);
+});
+
+test('verify says if it has not used the identity or another flag, and still succeeds', async (t) => {
+  const { kvorum } = await setUp(t);
+  await kvorum('backup @plain');
+  await kvorum(`backup @b.age --recipient ${RECIPIENT}`);
+  assert.match(await kvorum('backup verify @plain --identity @key'), /^0 ok.*warning: the backup is not encrypted/s);
+  assert.match(await kvorum('backup verify @plain --identity @key --json'), /^0 .*"encrypted":false/);
+  assert.match(await kvorum('backup verify @b.age --identity @key --json'), /^0 .*"encrypted":true/);
+  assert.match(await kvorum('backup verify @plain --keyspace none'), /^0 ok.*warning: .* ignores --keyspace/s);
+  for (const line of ['@plain', '@b.age --identity @key', '@plain --keyspace none --json'])
+    assert.match(await kvorum(`backup verify ${line}`), /^0 (?!.*warning)/s, line);
 });
 
 test('fetch takes one named backup from a bucket, and replaces no file unasked', async (t) => {
@@ -96,6 +109,8 @@ test('fetch takes one named backup from a bucket, and replaces no file unasked',
   assert.deepEqual(await readFile(path('c.part')), backup);
   for (const line of ['restore s3://saved/x --data-dir @data', 'import s3://saved/x --only a/'])
     assert.match(await kvorum(line), /^2 .*reads no bucket\n.*backup fetch/, line);
+  for (const line of ['backup s3://saved/x', 'backup fetch @b s3://saved/x'])
+    assert.match(await kvorum(line), /^2 .*writes to no bucket/, line);
 });
 
 test('identity files are read as people save them, and no message has a secret key', async (t) => {

@@ -9,6 +9,7 @@ import { printSaved } from '../backup/backup-report.js';
 import { addBucketFlags, type BucketFlags, explainBucketFailure, openBucket } from '../backup/bucket-flags.js';
 import { decrypted, identityOption, readIdentities } from '../backup/encryption.js';
 import { usageError } from '../command-error.js';
+import { printLines } from '../output.js';
 import { showBytes, showProgress, silent } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 
@@ -56,6 +57,8 @@ async function fetchBackup(terminal: Terminal, source: string, file: string, fla
     if (file === '-') terminal.control.outliveReaders();
     const content = await (file === '-' ? printBackup(terminal.stdout, copy) : writeBackupFile(file, copy));
     printSaved(terminal, file, content, isJson);
+    if (file.endsWith('.age') && !isJson)
+      printLines(terminal.stderr, [`warning: ${file} is not encrypted, whatever its name`]);
   } catch (error) {
     throw explainBackupFailure(explainBucketFailure(error, source), source, 'Use another copy of the backup.');
   } finally {

@@ -55,7 +55,13 @@ test('backup list says why it fails, with the names of its flags', async (t) => 
     /^1 kvorum: s3:\/\/other: the bucket does not exist.*\n {2}Create it/,
   );
   assert.match(await list(join(folder, 'no')), /^1 kvorum: cannot list .*: no such file/);
-  assert.match(await list('s3://saved', ...keys, '--endpoint', s3.endpoint), /^2 .*does not take --endpoint/);
+  for (const [flag, advice] of [
+    ['--endpoint', 'use --backup-endpoint'],
+    ['--ca', 'use --backup-ca'],
+    ['--token-file', 'use --backup-credentials-file'],
+    ['--keyspace', 'backup list --help'],
+  ] as const)
+    assert.match(await list('s3://saved', ...keys, flag, 'x'), new RegExp(`^2 .*does not take ${flag}\n.*${advice}`));
   s3.faults.list = () => s3Error(403, 'SignatureDoesNotMatch');
   assert.match(await list('s3://saved', ...keys), /^9 .*secret key is wrong.*\n.* in --backup-credentials-file\.\n$/);
 });

@@ -5,12 +5,14 @@ import {
   backupBytes,
   checkTarget,
   type CopiedBackup,
+  isEncrypted,
   printBackup,
   spoolBackup,
   verifyBackupFile,
   writeBackupFile,
 } from '../backup/backup-file.js';
 import { printSaved, reportBackup } from '../backup/backup-report.js';
+import { flagsOfParent } from '../backup/bucket-flags.js';
 import { identityOption, readIdentities, readRecipients, recipientOption } from '../backup/encryption.js';
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
@@ -91,8 +93,13 @@ function verifyCommand(terminal: Terminal): Command {
       const isJson = self.optsWithGlobals<{ json?: boolean }>().json === true;
       const bytes = await backupBytes(file, { mayBeEncrypted: true });
       const content = await verifyBackupFile(terminal, file, bytes, isJson, readIdentities(own.identity));
-      if (isJson) printJson(terminal.stdout, { file, bytes, ...content });
-      else printLines(terminal.stdout, reportBackup('ok, ', content, bytes));
+      const encrypted = own.identity && isEncrypted(file);
+      if (isJson) return printJson(terminal.stdout, { file, bytes, encrypted, ...content });
+      printLines(terminal.stdout, reportBackup('ok, ', content, bytes));
+      const warn = (text: string): void => printLines(terminal.stderr, [`warning: ${text}`]);
+      if (encrypted === false) warn('the backup is not encrypted, so the identity was not tried');
+      // Not refused, because released versions accept them.
+      for (const flag of flagsOfParent(self)) warn(`backup verify ignores ${flag}; it checks the whole local file`);
     });
 }
 
