@@ -173,3 +173,13 @@ test('an unknown variable is reported only if it looks like a typo', () => {
   });
   assert.deepEqual(warnings, ['unknown environment variable KVORUM_HARTBEAT_MS: did you mean KVORUM_HEARTBEAT_MS?']);
 });
+
+test('an empty variable does not turn the encryption of backups off', () => {
+  const problemsOf = (value: string, yaml: string) =>
+    loadSettings({ flags: {}, env: { KVORUM_BACKUP_RECIPIENTS: value }, file: file(yaml) }).problems.join();
+  for (const empty of ['', ' ', '""'])
+    assert.match(problemsOf(empty, 'backupDir: saved'), /^KVORUM_BACKUP_RECIPIENTS is empty: .* or "none"/);
+  assert.equal(problemsOf('none', 'backupDir: saved'), '');
+  assert.equal(problemsOf('', 'backupDir: saved\nbackupRecipients: none'), '');
+  assert.equal(problemsOf('', 'heartbeatMs: 50'), '');
+});

@@ -60,6 +60,8 @@ export function loadSettings(sources: Sources): SettingsCheck {
   const check = checkOptions(nodeValues);
   const ofValues = [...ofProcess, ...check.problems].map((problem) => locate(origins, problem));
   const problems = [...(sources.file?.content.problems ?? []), ...unknownKeys(sources), ...ofValues];
+  if (check.options?.backupDir !== undefined && origins.get('backupRecipients')?.source === 'default')
+    problems.push(...emptyRecipients(sources.env));
   const warnings = [...unknownVariables(sources.env), ...comments(sources.env)];
   if (check.options === undefined || problems.length > 0) return { settings: undefined, problems, warnings };
   const settings = { node: check.options, process: processOptions, origins };
@@ -115,6 +117,13 @@ function where(origin: Origin | undefined): string {
     default:
       return '';
   }
+}
+
+/** Any other empty variable counts as not set. With this one, a forgotten key would turn encryption off. */
+function emptyRecipients(env: Variables): string[] {
+  const { variable } = describeSetting('backupRecipients');
+  if (env[variable] === undefined) return [];
+  return [`${variable} is empty: give public keys of age, or "none" for backups that are not encrypted`];
 }
 
 function unknownKeys({ file }: Sources): string[] {
