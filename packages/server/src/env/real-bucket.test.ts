@@ -86,6 +86,7 @@ test('an upload that fails is aborted, and leaves no file', async (t) => {
   };
   for (const [faults, message] of [
     [{ part: () => s3Error(403, 'AccessDenied') }, /denies the right to write/],
+    [{ part: () => s3Error(404, 'NoSuchUpload') }, /no longer knows the upload/],
     [{ complete: () => s3Error(200, 'InternalError') }, /has failed \(HTTP 200, InternalError\)/],
     [{ complete: () => ({ body: '  ' }) }, /incomplete/],
     [{ complete: () => ({ body: '</CompleteMultipartUploadResult>' }) }, /does not list/],
@@ -130,6 +131,22 @@ test('storage that stalls before or within an answer fails the call, and a signa
   };
   await assert.rejects(patient.upload('a', [small], 0, stop.signal));
   assert.deepEqual(patient.s3.steps, ['begin', 'part', 'abort']);
+});
+
+test('storage may be silent while it puts the parts together, before or after it sends the status', async (t) => {
+  const { s3, patience } = await setUp(t);
+  const bucket = new RealBucket(s3.place, { ...patience, silenceMs: 300, joinedBytesPerSecond: 10 });
+  for (const sendsStatus of [false, true]) {
+    s3.files.clear();
+    s3.steps.length = 0;
+    s3.faults.complete = (work, response) => {
+      if (sendsStatus) response.writeHead(200).write(' ');
+      setTimeout(() => response.end(work().body), 400);
+      return undefined;
+    };
+    await bucket.upload('a', Readable.from([small]), { bytesExpected: () => 0 });
+    assert.deepEqual([s3.files.get('a'), s3.steps.filter((step) => step === 'complete')], [small, ['complete']]);
+  }
 });
 
 test('a download goes on after a broken connection, but only at the right byte', async (t) => {

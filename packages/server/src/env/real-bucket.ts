@@ -118,7 +118,7 @@ export class RealBucket implements Bucket {
   async #complete(upload: Upload, parts: readonly string[], bytes: number, signal?: AbortSignal): Promise<void> {
     const body = bodyOf(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`);
     const headers = { 'Content-Type': 'application/xml' };
-    const request = { action: 'write', method: 'POST', ...upload, headers, body, signal } as const;
+    const request = { action: 'write', method: 'POST', ...upload, headers, body, joinedBytes: bytes, signal } as const;
     const failure = await this.#requests.ask({ ...request, expected: 'CompleteMultipartUploadResult' }).then(
       () => undefined,
       (error: Error) => error,

@@ -61,6 +61,14 @@ const refusals = new Map<string, Explanation>([
   ],
   ['NoSuchKey', ['BUCKET_FILE_NOT_FOUND', 'the bucket has no such file', 'see its files with kvorum backup list']],
   [
+    'NoSuchUpload',
+    [
+      'BUCKET_REFUSED',
+      'the storage no longer knows the upload',
+      'if this lasts, check whether it restarts, or deletes unfinished uploads too early',
+    ],
+  ],
+  [
     'RequestTimeTooSkewed',
     [
       'BUCKET_WRONG_CLOCK',

@@ -14,10 +14,12 @@ const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
 export interface Patience {
   /** For an answer to begin, and for its next bytes. */
   readonly silenceMs: number;
-  /** For a whole answer that is not a file. Putting the parts of a large file together can take minutes. */
+  /** For a whole answer that is not a file. */
   readonly answerMs: number;
   /** An upload gets the time that it needs at this speed. */
   readonly bytesPerSecond: number;
+  /** Some servers are silent while they put the parts of a file together. They get the time for that at this speed. */
+  readonly joinedBytesPerSecond: number;
   /** Before each repetition of a request. */
   readonly pausesMs: readonly number[];
 }
@@ -26,6 +28,7 @@ export const PATIENCE: Patience = {
   silenceMs: 20_000,
   answerMs: 10 * 60_000,
   bytesPerSecond: 64 * 1024,
+  joinedBytesPerSecond: 8 * 1024 * 1024,
   pausesMs: [500, 3_000],
 };
 
@@ -44,6 +47,8 @@ export interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Body;
+  /** The size of the file whose parts the storage puts together. */
+  readonly joinedBytes?: number;
   /** The element that the XML of a success has. */
   readonly expected?: string;
   readonly signal: AbortSignal | undefined;
@@ -69,7 +74,7 @@ export class S3Requests {
     const { action, expected, signal } = request;
     return this.repeat(signal, async () => {
       const answer = await this.open(request);
-      const xml = await this.#textOf(answer);
+      const xml = await this.#textOf(answer, this.#workMs(request));
       // The status is sent before the work is done.
       if (xml.includes('<Error>')) throw refusalOf(answer, xml, action, this.#place.region);
       if (expected === undefined || xml.includes(`</${expected}>`)) return { xml, etag: answer.headers.etag };
@@ -99,8 +104,8 @@ export class S3Requests {
   }
 
   /** The time limit runs only while the reader waits. */
-  async *chunksOf(answer: IncomingMessage): AsyncGenerator<Buffer> {
-    const { silenceMs } = this.#patience;
+  async *chunksOf(answer: IncomingMessage, workMs = 0): AsyncGenerator<Buffer> {
+    const silenceMs = this.#patience.silenceMs + workMs;
     const watch = () => setTimeout(() => answer.destroy(tooSlow(silenceMs)), silenceMs);
     let timer = watch();
     try {
@@ -116,12 +121,17 @@ export class S3Requests {
     }
   }
 
-  async #textOf(answer: IncomingMessage): Promise<string> {
-    const { answerMs } = this.#patience;
+  /** The time that a request gets on top of the usual limits. */
+  #workMs({ joinedBytes = 0 }: S3Request): number {
+    return (1000 * joinedBytes) / this.#patience.joinedBytesPerSecond;
+  }
+
+  async #textOf(answer: IncomingMessage, workMs = 0): Promise<string> {
+    const answerMs = this.#patience.answerMs + workMs;
     const endMs = performance.now() + answerMs;
     const chunks: Buffer[] = [];
     let bytes = 0;
-    for await (const chunk of this.chunksOf(answer)) {
+    for await (const chunk of this.chunksOf(answer, workMs)) {
       bytes += chunk.length;
       if (bytes > ANSWER_BYTES_MAX) throw notS3('it is too long');
       if (performance.now() > endMs) throw tooSlow(answerMs);
@@ -130,7 +140,8 @@ export class S3Requests {
     return Buffer.concat(chunks).toString();
   }
 
-  async #send({ method, key, query = {}, headers, body = bodyOf(''), signal }: S3Request): Promise<IncomingMessage> {
+  async #send(request: S3Request): Promise<IncomingMessage> {
+    const { method, key, query = {}, headers, body = bodyOf(''), signal } = request;
     const { url, region, credentialsFile, caFile } = this.#place;
     const credentials = parseCredentials(await readOptionFile('backupCredentialsFile', credentialsFile));
     const ca = caFile === undefined ? undefined : await readOptionFile('backupCa', caFile);
@@ -146,7 +157,7 @@ export class S3Requests {
     const unsigned = { service: 's3', region, host, method, path: target, headers: { ...headers, ...ofBody } };
     const signed = aws4.sign(unsigned, credentials);
     const { silenceMs, bytesPerSecond } = this.#patience;
-    const limitMs = silenceMs + (1000 * body.bytes.length) / bytesPerSecond;
+    const limitMs = silenceMs + this.#workMs(request) + (1000 * body.bytes.length) / bytesPerSecond;
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
       const options = { method, path: signed.path, headers: signed.headers, ca, signal, agent: false };
