@@ -15,6 +15,7 @@ import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { MockS3, s3Error } from '../env/testing/mock-s3.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { checkFiles } from '../node/check-files.js';
+import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { checkOptions, resolveOptions, toNodeOptions } from '../options/resolve-options.js';
@@ -35,6 +36,8 @@ class Rig extends ManualClock {
   content = whole;
   /** Whether the store's reader would still be open. */
   isReading = false;
+  /** Runs when the content has been read, before the stream ends. */
+  onEnd = (): void => undefined;
   schedule!: BackupSchedule;
   #onIdle = (): void => undefined;
 
@@ -98,6 +101,7 @@ class Rig extends ManualClock {
     this.isReading = true;
     yield this.content.subarray(0, 100);
     yield this.content.subarray(100);
+    this.onEnd();
     this.isReading = false;
   }
 }
@@ -177,6 +181,27 @@ test('the temporary copy gives way to the data, and a full disk does not stop ba
   assert.deepEqual([rig.saved, rig.warned], ['1', '']);
 });
 
+test('a slow backup that fails without room for a temporary copy names that room', async (t) => {
+  const cluster = await PlacedCluster.of(t, { nodes: 1 });
+  await cluster.fill(1, 9, 500_000);
+  const { chunks } = await cluster.drive(cluster.node(1).kv.backup());
+  const rig = await Rig.create(t);
+  rig.content = await cluster.drive(buffer(Readable.from(chunks)));
+  for (const [freeBytes, tookMs, expected] of [
+    [0, HOUR, /no room for a temporary copy.*keep three times its size free.*: closed$/],
+    [0, 0, /\): closed$/],
+    [2 ** 30, HOUR, /\): closed$/],
+  ] as const) {
+    rig.disk.space = async () => ({ freeBytes, totalBytes: 2 ** 31 });
+    rig.onEnd = () => {
+      rig.advance(tookMs);
+      throw new Error('closed');
+    };
+    await rig.start();
+    assert.match(rig.warned, expected);
+  }
+});
+
 test('credentials that may not delete give a warning, unless all backups are kept', async (t) => {
   const rig = await Rig.create(t);
   rig.s3.faults.remove = () => s3Error(403, 'AccessDenied');
@@ -186,6 +211,18 @@ test('credentials that may not delete give a warning, unless all backups are kep
   await rig.start({ backupKeep: 'all' });
   await rig.pass(HOUR, HOUR);
   assert.deepEqual([rig.saved, rig.warned], ['1 2 3', '']);
+});
+
+test('files that the bucket protects cost few requests, and do not keep older ones from being deleted', async (t) => {
+  const rig = await Rig.create(t);
+  for (let number = 1; number <= 50; number += 1)
+    rig.s3.files.set(`prod/kvorum-20200101T000000Z-node1-aa-${number}.backup`, whole);
+  rig.s3.faults.remove = (work, _response, { url }) =>
+    /-[1-3]\.backup/.test(url ?? '') ? work() : s3Error(403, 'AccessDenied');
+  await rig.start();
+  assert.match(rig.saved, /^4 5 .* 51$/);
+  assert.match(rig.warned, /^BACKUP_NOT_DELETED/);
+  assert.ok(rig.s3.steps.filter((step) => step === 'remove').length <= 26);
 });
 
 for (const backupDir of ['s3://saved', 'folder']) {

@@ -8,6 +8,7 @@ import type { Env } from '../env/env.js';
 import type { BucketOptions } from '../options/backup-options.js';
 import { type BucketAddress, bucketUrl, prefixOf } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { BACKUP_STALL_MS } from '../shard/snapshots/backup-source.js';
 import type { FreeSpace } from '../storage/free-space.js';
 import {
   type BackupPlace,
@@ -20,7 +21,10 @@ import {
 } from './backup-place.js';
 import { Spooler } from './spooler.js';
 
-export interface BackupBucketDeps extends OwnerDeps, Pick<Env, 'disk' | 'log' | 'openBucket' | 'random'> {
+const NO_COPY =
+  'this node had no room for a temporary copy, so it had to read the backup at the speed of the bucket; keep three times its size free on the disk of the data, or use faster storage';
+
+export interface BackupBucketDeps extends OwnerDeps, Pick<Env, 'clock' | 'disk' | 'log' | 'openBucket' | 'random'> {
   readonly space: FreeSpace;
   readonly options: OwnerDeps['options'] & BucketOptions & Pick<ResolvedNodeOptions, 'dataDir' | 'storage'>;
 }
@@ -74,13 +78,17 @@ export class BackupBucket implements BackupPlace {
    * when the storage has accepted the upload. The copy gives way if the data needs its disk space.
    */
   async *#spooled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const { disk, log, options, random, space } = this.#deps;
+    const { clock, disk, log, options, random, space } = this.#deps;
     const folder = options.storage === 'disk' ? options.dataDir : undefined;
     const roomIn = (path: string) => space.roomAbove('backup', path);
     const hasRoom = async () => folder !== undefined && (await roomIn(folder)) > 0;
-    const onNoRoom = (cause: string) =>
+    let isWhole = true;
+    const onNoRoom = (cause: string) => {
+      isWhole = false;
       log.info('no room for a temporary copy of the whole backup, so it fails if the bucket is slow', { cause });
+    };
     const hadRoom = await hasRoom();
+    const beganMs = clock.nowMs();
     const spool = await new Spooler({ disk, random, folder, roomIn, onNoRoom }).read(this.#counted(chunks));
     try {
       for await (const chunk of spool.chunks) {
@@ -88,6 +96,9 @@ export class BackupBucket implements BackupPlace {
           throw new KvorumError('NO_SPACE', "the data needs the disk space of the backup's temporary copy");
         yield chunk;
       }
+    } catch (error) {
+      if (isWhole || clock.nowMs() - beganMs < BACKUP_STALL_MS) throw error;
+      throw new Error(`${NO_COPY}. The error was: ${error instanceof Error ? error.message : error}`, { cause: error });
     } finally {
       spool.close();
     }

@@ -5,7 +5,7 @@
 import { type Warning, warn } from '../env/warnings.js';
 import { BucketError } from '../env/bucket.js';
 import { DiskError } from '../env/disk.js';
-import type { Clock, Timer } from '../env/env.js';
+import type { Timer } from '../env/env.js';
 import type { BackupMetrics } from '../env/node-metrics.js';
 import { NOT_IN_BUCKET, usesBucket } from '../options/backup-options.js';
 import { isBucketAddress, parseBucketAddress } from '../options/bucket-address.js';
@@ -22,9 +22,10 @@ const RETRY_MS_MAX = 15 * 60_000;
 /** Unless it has failed, a backup may be late by `backupEvery`, within these bounds. */
 const LATE_MS_MIN = 60_000;
 const LATE_MS_MAX = 60 * 60_000;
+/** A bucket that deletes nothing has ever more files, and each takes a request and a line of the log. */
+const REFUSED_DELETES_MAX = 10;
 
 export interface BackupScheduleDeps extends BackupBucketDeps {
-  readonly clock: Clock;
   readonly options: BackupBucketDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
   readonly isReady: () => boolean;
   readonly open: () => Promise<Backup>;
@@ -161,18 +162,22 @@ export class BackupSchedule {
     await this.#delete(saved.slice(options.backupKeep - 1));
   }
 
+  /** The oldest first, because a bucket may protect files up to some age. */
   async #delete(files: readonly SavedBackup[]): Promise<void> {
     const { signal } = this.#closing;
     this.#deleteProblem = undefined;
-    for (const { path } of files) {
+    let refused = 0;
+    for (const { path } of files.toReversed()) {
       try {
         await this.#place.remove(path, signal);
       } catch (error) {
         if (signal.aborted) return;
         this.#deleteProblem = problemOf(error);
         this.#deps.log.warn('cannot delete an old backup', { file: path, cause: this.#deleteProblem });
-        // Each further file would wait as long.
-        if (error instanceof BucketError && error.code === 'BUCKET_UNAVAILABLE') return;
+        if (!(error instanceof BucketError)) continue;
+        refused += 1;
+        // While the storage is unavailable, each further file would wait as long.
+        if (error.code === 'BUCKET_UNAVAILABLE' || refused === REFUSED_DELETES_MAX) return;
       }
     }
   }
