@@ -52,14 +52,15 @@ test('the buffer for a slow reader is limited, and the log then has one gap with
 
 test('audit lines have a limited buffer of their own, and never cause the loss of other lines', async () => {
   const { taker, losses, output } = lossy();
-  const batch = `${'x'.repeat(1023)}\n`.repeat(1024);
-  for (let count = 0; count < 20; count += 1) output.writeAudit(batch, 1024);
+  const batch = `${'x'.repeat(1023)}\n`.repeat(512);
+  for (let count = 0; count < 20; count += 1) output.writeAudit(batch, 512, false);
+  output.writeAudit('large delete\n', 1, true);
+  for (let count = 0; count < 20; count += 1) output.writeAudit(batch, 512, true);
   output.write('other\n');
-  output.write('large delete\n', true);
   await taker.settle();
-  assert.deepEqual(taker.taken.slice(5), ['other\n', 'large delete\n']);
-  assert.deepEqual([output.lostAuditLines, output.lostLines, losses], [15 * 1024, 0, []]);
-  output.writeAudit('one\ntwo\n', 2);
+  assert.deepEqual(taker.taken.slice(9), ['large delete\n', batch, 'other\n']);
+  assert.deepEqual([output.lostAuditLines, output.lostLines, losses], [30 * 512, 0, []]);
+  output.writeAudit('one\ntwo\n', 2, false);
   await taker.settle(new Error('the disk is full'));
-  assert.equal(output.lostAuditLines, 15 * 1024 + 2);
+  assert.equal(output.lostAuditLines, 30 * 512 + 2);
 });

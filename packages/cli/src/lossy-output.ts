@@ -10,13 +10,15 @@ const WAITING_BYTES_MAX = 1024 * 1024;
 
 /** The same for audit lines, which have their own room. May be exceeded by one batch. */
 const AUDIT_BYTES_MAX = 4 * 1024 * 1024;
+/** Further room for those with priority. */
+const PRIORITY_BYTES = 1024 * 1024;
 
 export class LossyOutput {
   readonly #stream: Writable;
   readonly #onRecovered: (lines: number) => void;
   #lostLines = 0;
   #lostAuditLines = 0;
-  /** What waits in the stream, apart from audit lines without priority. */
+  /** What waits in the stream, apart from audit lines. */
   #waitingBytes = 0;
   #auditBytes = 0;
   /** Lines lost since the last call of `onRecovered`. */
@@ -46,10 +48,10 @@ export class LossyOutput {
   }
 
   /** Writes a line, which must end with a line break. */
-  write(line: string, isAudit = false): void {
+  write(line: string): void {
     this.#isBehind ||= this.#waitingBytes > WAITING_BYTES_MAX;
     if (this.#isBehind) {
-      this.#lose(isAudit);
+      this.#lose();
       return;
     }
     const bytes = Buffer.byteLength(line);
@@ -58,14 +60,14 @@ export class LossyOutput {
       this.#waitingBytes -= bytes;
       // Whether written or lost, nothing is buffered any more.
       if (this.#waitingBytes === 0) this.#isBehind = false;
-      if (!isWritten) this.#lose(isAudit);
+      if (!isWritten) this.#lose();
       else if (this.#unreportedLines > 0 && !this.#isBehind) this.#recover();
     });
   }
 
-  /** Writes audit lines without priority. However many wait, other lines keep their room. */
-  writeAudit(text: string, lines: number): void {
-    if (this.#auditBytes > AUDIT_BYTES_MAX) {
+  /** However many audit lines wait, other lines keep their room. */
+  writeAudit(text: string, lines: number, hasPriority: boolean): void {
+    if (this.#auditBytes > AUDIT_BYTES_MAX + (hasPriority ? PRIORITY_BYTES : 0)) {
       this.#lostAuditLines += lines;
       return;
     }
@@ -84,10 +86,9 @@ export class LossyOutput {
     });
   }
 
-  #lose(isAudit: boolean): void {
+  #lose(): void {
     this.#lostLines += 1;
     this.#unreportedLines += 1;
-    if (isAudit) this.#lostAuditLines += 1;
   }
 
   #recover(): void {

@@ -46,7 +46,7 @@ function wrap(logger: Logger, output: LossyOutput): Log {
     },
     // Always JSON, because the format for people could not keep up.
     audit: {
-      write: (text, lines, hasPriority) => (hasPriority ? output.write(text, true) : output.writeAudit(text, lines)),
+      write: (text, lines, hasPriority) => output.writeAudit(text, lines, hasPriority),
       get lostLines() {
         return output.lostAuditLines;
       },

@@ -133,7 +133,7 @@ export interface Log {
 
 /** Where the lines of the audit log go. */
 export interface AuditOutput {
-  /** Takes whole lines of JSON. Only those with priority, whose rate is limited, may take the room of other lines. */
+  /** Takes whole lines of JSON. Those with priority, whose rate is limited, should be dropped last. */
   write(text: string, lines: number, hasPriority: boolean): void;
   /** Lines that could not be written since the start. */
   readonly lostLines: number;
