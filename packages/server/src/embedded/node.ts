@@ -5,7 +5,7 @@ import { Client } from '@kvorum/client/internal/client.js';
 import { createRealEnv } from '../env/real-env.js';
 import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
-import { executeOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
+import { auditOf, executeOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
 import { startNode as startServerNode, type StartOptions as ServerOptions } from '../node/start.js';
 import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
 import { startUnlessOpen } from './open-directories.js';
@@ -74,7 +74,7 @@ class EmbeddedNode extends Client implements KvorumNode {
   constructor(node: ServerNode, deps: ClientDeps, options: ResolvedClientOptions) {
     super(deps, [ADDRESS], options);
     this.#node = node;
-    this.cluster = node.cluster;
+    this.cluster = withAuditedDrop(node);
     this.kv = node.kv;
     this.closed = node.closed;
     this.clientAddress = node.clientAddress;
@@ -107,4 +107,25 @@ class EmbeddedNode extends Client implements KvorumNode {
     await super.close();
     await this.#node.close();
   }
+}
+
+/** The client port uses the same service, and logs its own drops with their user. */
+function withAuditedDrop(node: ServerNode): ServerNode['cluster'] {
+  const { keyspaces } = node.cluster;
+  const drop: typeof keyspaces.drop = (name, options) => auditOf(node).followDrop(name, keyspaces.drop(name, options));
+  return replacing(node.cluster, 'keyspaces', replacing(keyspaces, 'drop', drop));
+}
+
+/** A view of `target` with one other member. Methods are bound, because they use private fields. */
+function replacing<Target extends object, Name extends keyof Target>(
+  target: Target,
+  name: Name,
+  member: Target[Name],
+): Target {
+  return new Proxy(target, {
+    get(_, asked) {
+      const found: unknown = asked === name ? member : Reflect.get(target, asked);
+      return typeof found === 'function' ? found.bind(target) : found;
+    },
+  });
 }

@@ -7,6 +7,7 @@ import type { ClusterService } from '../membership/cluster-service.js';
 import type { Timeout } from '../options/timeout.js';
 import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
+import type { Audit } from '../service/audit/audit.js';
 import { DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { createKv } from '../service/kv-facade.js';
 import type {
@@ -88,6 +89,11 @@ export function executeOf(node: KvorumNode): Execute {
   return node.execute;
 }
 
+export function auditOf(node: KvorumNode): Audit {
+  assert(node instanceof LocalNode, 'the node was not made by startNode');
+  return node.audit;
+}
+
 /** What the routes for operators use, such as `/readyz`. */
 export function infoOf(node: KvorumNode): NodeInfo {
   assert(node instanceof LocalNode, 'the node was not made by startNode');
@@ -97,6 +103,7 @@ export function infoOf(node: KvorumNode): NodeInfo {
 /** Accepts text where the service needs bytes, and hides the parts of the node. */
 export class LocalNode implements KvorumNode {
   readonly execute: Execute;
+  readonly audit: Audit;
   readonly info: NodeInfo;
   readonly kv: KvService;
   readonly cluster: ClusterService;
@@ -109,6 +116,7 @@ export class LocalNode implements KvorumNode {
   constructor(node: RunningNode) {
     this.#node = node;
     this.execute = node.execute;
+    this.audit = node.audit;
     this.info = node.info;
     this.kv = { ...createKv(node.execute), backup: (options) => node.backups.open(options ?? {}, 'local') };
     this.cluster = node.cluster;

@@ -90,7 +90,7 @@ export const metricList: readonly MetricRow[] = [
   counter('kvorum_log_lost_lines_total', 'Log lines that could not be written.', ({ counts }) => counts.log.lostLines),
   counter(
     'kvorum_audit_lost_lines_total',
-    'Audit lines that could not be written, or were above the limit for large deletes.',
+    'Audit lines that could not be written, or were above the limits for large deletes and refused requests.',
     ({ counts }) => counts.log.lostAuditLines,
   ),
   ...processRows(),

@@ -23,7 +23,7 @@ import { definite } from '../shard/outcome.js';
 import type { Access } from './access.js';
 import type { Call } from './execute.js';
 import { GuardedStreams } from './guarded-streams.js';
-import type { Operation } from './operation.js';
+import { type Operation, overlap } from './operation.js';
 import { LOCAL_OWNER, type Owner, ownerName } from './owner.js';
 import { failureError } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -130,13 +130,14 @@ export class Guard {
     return known === undefined ? credentialsEnded() : this.#refusalOf(known, access);
   }
 
-  /** Whether the caller may write all of the range, as far as this node knows. */
-  mayWrite(caller: Caller, keyspace: string, range: KeyRange): boolean {
+  /** Which keys of the range the caller may write, as far as this node knows. */
+  writableKeys(caller: Caller, keyspace: string, range: KeyRange): 'all' | 'some' | 'none' {
     const { rights } = this.#deps;
-    if (!this.isOn || caller === 'local') return true;
+    if (!this.isOn || caller === 'local') return 'all';
     const permissions = this.#lookUp(rights.local(), caller)?.permissions;
-    const granted = permissions?.keyspaces.get(rights.keyspaceId(keyspace || 'default') ?? -1);
-    return permissions?.isRoot === true || granted?.write.covers(range) === true;
+    const granted = permissions?.keyspaces.get(rights.keyspaceId(keyspace) ?? -1)?.write;
+    if (permissions?.isRoot === true || granted?.covers(range) === true) return 'all';
+    return granted?.ranges.some((own) => overlap(own, range)) === true ? 'some' : 'none';
   }
 
   /** For whom the caller's connections and streams count. Undefined while rights are off. */

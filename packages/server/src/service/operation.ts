@@ -1,4 +1,5 @@
 /** The form of a row in the table of operations. */
+import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import type { Transaction } from '@kvorum/core/kv/transaction.js';
@@ -82,4 +83,11 @@ export function defineOperation<Request, Result>(row: Operation<Request, Result>
 /** One key, or [key, rangeEnd) as in a transaction. */
 export function touched(access: TouchedRange['access'], key: Uint8Array, rangeEnd?: Uint8Array): TouchedRange {
   return { access, start: key, end: rangeEnd === undefined ? keyAfter(key) : limitOf(rangeEnd) };
+}
+
+export function overlap(a: KeyRange, b: KeyRange): boolean {
+  return (
+    (a.end === undefined || compareBytes(b.start, a.end) < 0) &&
+    (b.end === undefined || compareBytes(a.start, b.end) < 0)
+  );
 }

@@ -302,13 +302,14 @@ class ServedCall implements MethodCall, Receiver, Origin {
     this.caller = caller;
     this.audited?.identify(caller);
     const waiting = this.#calls.deps.guard.admit(caller, access, access === 'operate' || access === 'root');
-    if (waiting !== undefined) return waiting.then(() => this.#readHistoryId(keyspace));
-    this.#readHistoryId(keyspace);
+    if (waiting !== undefined) return waiting.then(() => this.#admitted(keyspace));
+    this.#admitted(keyspace);
     return undefined;
   }
 
   /** Another history of `default` refuses the whole call, before anything of it runs. */
-  #readHistoryId(keyspace: string): void {
+  #admitted(keyspace: string): void {
+    if (this.audited !== undefined) this.audited.isAdmitted = this.#row.access !== 'open';
     this.#historyId = this.server.metadata.get(historyIdHeader);
     if (this.#historyId !== undefined) this.#checkHistory(keyspace);
   }

@@ -98,6 +98,7 @@ function admitAs(caller: Caller, exchange: Exchange, route: Route, { guard }: Ro
 function serveRoute(exchange: Exchange, route: Route, deps: RouteDeps, mayWrite: boolean): Served {
   // A handler would wait for the end of a response that has ended already.
   if (exchange.isGone) return undefined;
+  if (exchange.audited !== undefined) exchange.audited.isAdmitted = route.access !== 'open';
   checkHeaders(exchange, route, deps, mayWrite);
   return route.serve(exchange, deps);
 }

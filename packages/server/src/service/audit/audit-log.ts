@@ -1,41 +1,77 @@
 /**
  * Numbers the audit lines, and hands those of one turn to the log together. Large deletes are written even while the
- * audit is off, so their rate is limited here.
+ * audit is off, and anybody can send requests that are refused, so the rates of both are limited here.
  */
 import { Buffer } from 'node:buffer';
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
 import { type Line, membersOf } from './line.js';
 import { LineBuffer } from './line-buffer.js';
 
-export const LARGE_PERIOD_MS = 60_000;
+export const PERIOD_MS = 60_000;
 /** Lines of large deletes in one period, for one source: a user, an address and an operation. */
 export const LARGE_LINES_PER_SOURCE = 60;
 /** Beyond this, only the first line of each source is written at once. */
 export const LARGE_LINES_MAX = 600;
 /** Further sources count as one. */
 export const SOURCES_MAX = 100;
+/** The same for callers without the right, whose source is a user and an address. */
+export const REFUSED_LINES_PER_SOURCE = 600;
+export const REFUSED_LINES_MAX = 3_000;
 
 const AFTER_KEY = Buffer.from('","outcome":"ok","revision":');
 const END = Buffer.from(',"msg":"audit"}\n');
 
 interface Source {
   lines: number;
-  /** The largest delete above the limit. It is written at the end of the period, with the number of the others. */
+  /** The largest delete, or the first refusal, above the limit. It is written at the end of the period, with the number of the others. */
   largest?: { readonly line: Line; readonly keys: number };
   omitted: number;
+}
+
+/** The lines of one kind in this period. */
+class Limit {
+  readonly #sources = new Map<string, Source>();
+  readonly #perSource: number;
+  readonly #linesMax: number;
+  #lines = 0;
+
+  constructor(perSource: number, linesMax: number) {
+    this.#perSource = perSource;
+    this.#linesMax = linesMax;
+  }
+
+  /** Counts a line. Returns its source if it is above the limit. */
+  exceededBy(...names: (string | undefined)[]): Source | undefined {
+    const own = JSON.stringify(names);
+    const name = this.#sources.has(own) || this.#sources.size < SOURCES_MAX ? own : '';
+    const source = this.#sources.get(name) ?? { lines: 0, omitted: 0 };
+    this.#sources.set(name, source);
+    if (source.lines > 0 && (source.lines >= this.#perSource || this.#lines >= this.#linesMax)) return source;
+    source.lines += 1;
+    this.#lines += 1;
+    return undefined;
+  }
+
+  /** Returns the lines that were held back. */
+  endPeriod(): Line[] {
+    const sources = [...this.#sources.values()];
+    this.#sources.clear();
+    this.#lines = 0;
+    return sources.flatMap(({ largest, omitted }) => (largest === undefined ? [] : { ...largest.line, omitted }));
+  }
 }
 
 export class AuditLog {
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #sources = new Map<string, Source>();
+  readonly #large = new Limit(LARGE_LINES_PER_SOURCE, LARGE_LINES_MAX);
+  readonly #refused = new Limit(REFUSED_LINES_PER_SOURCE, REFUSED_LINES_MAX);
   /** The lines of this turn, their number, and their common beginning. */
   readonly #buffer = new LineBuffer();
   #lines = 0;
   #head: Uint8Array = Buffer.alloc(0);
   #seq = 0;
-  #largeLines = 0;
-  #omitted = 0;
+  #lost = 0;
   #period: Timer | undefined;
   #isClosed = false;
 
@@ -46,14 +82,16 @@ export class AuditLog {
 
   /** Each has left a gap in the numbers. */
   get lostLines(): number {
-    return this.#omitted + (this.#log.audit?.lostLines ?? 0);
+    return this.#lost + (this.#log.audit?.lostLines ?? 0);
   }
 
-  write(line: Line): void {
-    const members = membersOf(line);
-    this.#begin(3 * members.length);
-    this.#buffer.text(`,${members}`);
-    this.#end();
+  /** @param isAllowed false if nothing has shown that the caller has the right */
+  write(line: Line, isAllowed = true): void {
+    if (isAllowed && line.error !== 'UNAUTHENTICATED' && line.error !== 'PERMISSION_DENIED') return this.#add(line);
+    this.#beginPeriod();
+    const source = this.#refused.exceededBy(line.user, line.address);
+    if (source === undefined) this.#add(line);
+    else this.#hold(source, line, 0);
   }
 
   /**
@@ -72,13 +110,10 @@ export class AuditLog {
 
   /** @param isWanted the options ask for this line, so the limit only takes its priority */
   writeLarge(line: Line, keys: number, isWanted: boolean): void {
-    if (!this.#isClosed) this.#period ??= this.#clock.setTimer(LARGE_PERIOD_MS, () => this.#endPeriod());
-    const source = this.#sourceOf(line);
-    if (source.lines === 0 || (source.lines < LARGE_LINES_PER_SOURCE && this.#largeLines < LARGE_LINES_MAX)) {
-      source.lines += 1;
-      this.#largeLines += 1;
-      this.#writeNow(line);
-    } else if (isWanted) this.write(line);
+    this.#beginPeriod();
+    const source = this.#large.exceededBy(line.user, line.address, line.operation);
+    if (source === undefined) this.#writeNow(line);
+    else if (isWanted) this.#add(line);
     else this.#hold(source, line, keys);
   }
 
@@ -86,6 +121,13 @@ export class AuditLog {
     this.#isClosed = true;
     this.#endPeriod();
     this.#flush(false);
+  }
+
+  #add(line: Line): void {
+    const members = membersOf(line);
+    this.#begin(3 * members.length);
+    this.#buffer.text(`,${members}`);
+    this.#end();
   }
 
   #begin(bytes: number): void {
@@ -106,19 +148,11 @@ export class AuditLog {
     if (this.#log.audit === undefined) this.#flush(false);
   }
 
-  #sourceOf({ user, address, operation }: Line): Source {
-    const own = JSON.stringify([user, address, operation]);
-    const name = this.#sources.has(own) || this.#sources.size < SOURCES_MAX ? own : '';
-    const source = this.#sources.get(name) ?? { lines: 0, omitted: 0 };
-    this.#sources.set(name, source);
-    return source;
-  }
-
   #hold(source: Source, line: Line, keys: number): void {
     const { largest } = source;
     if (largest !== undefined) {
       source.omitted += 1;
-      this.#omitted += 1;
+      this.#lost += 1;
       this.#seq += 1;
       if (keys <= largest.keys) return;
     }
@@ -126,18 +160,20 @@ export class AuditLog {
     source.largest = { line, keys };
   }
 
+  #beginPeriod(): void {
+    if (!this.#isClosed) this.#period ??= this.#clock.setTimer(PERIOD_MS, () => this.#endPeriod());
+  }
+
   #endPeriod(): void {
-    for (const { largest, omitted } of this.#sources.values())
-      if (largest !== undefined) this.#writeNow({ ...largest.line, omitted });
-    this.#sources.clear();
-    this.#largeLines = 0;
+    for (const line of this.#large.endPeriod()) this.#writeNow(line);
+    for (const line of this.#refused.endPeriod()) this.#add(line);
     this.#period?.cancel();
     this.#period = undefined;
   }
 
   #writeNow(line: Line): void {
     this.#flush(false);
-    this.write(line);
+    this.#add(line);
     this.#flush(true);
   }
 
@@ -146,8 +182,13 @@ export class AuditLog {
     if (lines === 0) return;
     this.#lines = 0;
     const text = this.#buffer.take();
-    if (this.#log.audit === undefined) this.#log.info('audit', flat(text));
-    else this.#log.audit.write(text, lines, hasPriority);
+    try {
+      if (this.#log.audit === undefined) this.#log.info('audit', flat(text));
+      else this.#log.audit.write(text, lines, hasPriority);
+    } catch {
+      // The log of an embedding program may throw. That must neither fail a request nor end the process.
+      this.#lost += lines;
+    }
   }
 
   #now(): string {

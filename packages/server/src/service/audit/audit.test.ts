@@ -1,12 +1,21 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
+import { once } from 'node:events';
+import { createConnection } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { post } from '../../api/etcd/testing/gateway-client.js';
 import { type Kv, type StartOptions, startNode } from '../../embedded/index.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { addUser, enable, startWithRights, tokenOf } from '../../rights/testing/closed-node.js';
 import { connect } from '@kvorum/client';
-import { AuditLog, LARGE_LINES_MAX, LARGE_LINES_PER_SOURCE, LARGE_PERIOD_MS, SOURCES_MAX } from './audit-log.js';
+import {
+  AuditLog,
+  LARGE_LINES_MAX,
+  LARGE_LINES_PER_SOURCE,
+  PERIOD_MS,
+  REFUSED_LINES_PER_SOURCE,
+  SOURCES_MAX,
+} from './audit-log.js';
 import { newLine, SHOWN_BYTES_MAX, shownBytes } from './line.js';
 import { AuditLines, essentials } from './testing/audit-lines.js';
 import { STEPS_MAX } from './txn-steps.js';
@@ -62,12 +71,14 @@ test('while it is off, the line of a large delete names no single key', async (t
   assert.deepEqual(await take(1), [{ operation: 'txn', ...ok, branch: 'success', steps, before: revision - 1 }]);
 });
 
-test('a deletePrefix names its user, and says if they may not write', async (t) => {
+test('a deletePrefix names its user, says if they may write only some keys, and has no line if none', async (t) => {
   const lines = new AuditLines();
   const { node, rights } = await startWithRights(t, { clientAddress: '127.0.0.1:0', log: lines.log });
-  await Promise.all([addUser(rights, 'ann', ['readwrite', 'a/']), addUser(rights, 'bob', ['read', 'a/'])]);
+  await addUser(rights, 'ann', ['readwrite', 'a/']);
+  await addUser(rights, 'bob', ['read', 'a/'], ['write', 'a/x']);
+  await addUser(rights, 'eve', ['read', 'a/'], ['write', 'a0']);
   await Promise.all([enable(rights), ...Array.from({ length: 100 }, (_, at) => node.put(`a/${at}`, ''))]);
-  for (const user of ['bob', 'ann']) {
+  for (const user of ['eve', 'bob', 'ann']) {
     const kv = await connect(node.clientAddress, { token: tokenOf(user) });
     await Promise.allSettled([kv.deletePrefix('a/')]);
     await kv.close();
@@ -79,6 +90,70 @@ test('a deletePrefix names its user, and says if they may not write', async (t) 
       ['ann', 'test', '127.0.0.1', 'started', undefined],
     ],
   );
+});
+
+test('a drop by the embedding program has a line while it is off, and one over HTTP has only its own', async (t) => {
+  const { kv, lines } = await start(t, { peerAddress: '127.0.0.1:0' });
+  await Promise.all(['a', 'b'].map((name) => kv.cluster.keyspaces.create(name, { replicas: 1 })));
+  await assert.rejects(kv.cluster.keyspaces.drop('missing'), { code: 'KEYSPACE_NOT_FOUND' });
+  await kv.cluster.keyspaces.drop('a');
+  await (await fetch(`http://${kv.clientAddress}/keyspaces/b`, { method: 'DELETE' })).text();
+  assert.deepEqual(
+    (await lines.take(2)).map((line) => [line.user, line.operation, line.keyspace, line.outcome]),
+    [
+      ['node:embedded', 'dropKeyspace', 'a', 'ok'],
+      ['anonymous', 'DELETE /keyspaces/{name}', 'b', 'ok'],
+    ],
+  );
+});
+
+test('a drop whose client leaves while its password is checked has failed', async (t) => {
+  const lines = new AuditLines();
+  const { node, rights } = await startWithRights(t, { clientAddress: '127.0.0.1:0', audit: 'admin', log: lines.log });
+  await enable(rights);
+  const [host = '', port] = (node.clientAddress ?? '').split(':');
+  const socket = createConnection(Number(port), host).resume();
+  socket.end(`DELETE /keyspaces/a HTTP/1.1\r\nHost: ${host}\r\nAuthorization: Basic ${base64('eve:wrong')}\r\n\r\n`);
+  await once(socket, 'close');
+  const [line] = await lines.take(1);
+  assert.deepEqual([line?.outcome, line?.error, line?.hasPriority], ['failed', 'CANCELLED', false]);
+});
+
+test('callers without the right get a limited number of lines, and others keep theirs', async (t) => {
+  const lines = new AuditLines();
+  const { node, rights } = await startWithRights(t, { clientAddress: '127.0.0.1:0', audit: 'writes', log: lines.log });
+  await addUser(rights, 'eve', ['readwrite', 'own/']);
+  await enable(rights);
+  const kv = await connect(node.clientAddress, { token: tokenOf('eve') });
+  const count = REFUSED_LINES_PER_SOURCE + 10;
+  await Promise.allSettled(Array.from({ length: count }, (_, at) => kv.set(`other/${at}`, '')));
+  await kv.set('own/1', '');
+  await kv.close();
+  const requests = ['POST /auth/sign-out', 'POST /auth/sign-in', 'POST /txn', 'POST /v3/kv/put', 'DELETE /keyspaces/a'];
+  const [host = '', port] = (node.clientAddress ?? '').split(':');
+  const socket = createConnection(Number(port), host);
+  for (let at = 0; at < count; at += 1) {
+    socket.write(`${requests[at % requests.length]} HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
+    await once(socket, 'data');
+  }
+  socket.destroy();
+  await node.close();
+  const found = await lines.take();
+  for (const user of ['eve', 'anonymous']) {
+    const own = found.filter((line) => line.user === user && line.key !== 'own/1');
+    assert.deepEqual([own.length, own.at(-1)?.omitted], [REFUSED_LINES_PER_SOURCE + 1, 9], user);
+  }
+  assert.ok(found.some(({ key }) => key === 'own/1'));
+});
+
+test('a log that throws fails no request, and its lines count as lost', async (t) => {
+  const ignore = (): void => undefined;
+  const info = (message: string): void => assert.notEqual(message, 'audit');
+  const { kv } = await start(t, { audit: 'all', log: { debug: ignore, info, warn: ignore, error: ignore } });
+  await kv.set('a', '');
+  await post(kv, 'maintenance/status', {});
+  assert.equal((await kv.get('a'))?.text(), '');
+  assert.match(await kv.metricsText(), /^kvorum_audit_lost_lines_total\S* 3$/m);
 });
 
 test('each write has a numbered line with its revision, also in a batch', async (t) => {
@@ -198,7 +273,7 @@ test('above the limit, the largest delete follows with the number of the others,
   for (let count = 0; count < LARGE_LINES_PER_SOURCE + 1_000; count += 1) remove('app', count === 500 ? 9_999 : 100);
   remove('ann', 100);
   assert.equal((await lines.take()).at(LARGE_LINES_PER_SOURCE)?.user, 'ann');
-  clock.advance(LARGE_PERIOD_MS);
+  clock.advance(PERIOD_MS);
   remove('app', 101);
   const [last, next] = await lines.take();
   assert.deepEqual([last?.count, last?.omitted, log.lostLines], [9_999, 999, 999]);

@@ -3,7 +3,6 @@
  * interfaces give all other requests an `AuditedRequest`. While the audit is off, only large deletes are looked at.
  */
 import { Buffer } from 'node:buffer';
-import { compareBytes } from '@kvorum/core/base/bytes.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
@@ -14,7 +13,7 @@ import { ANONYMOUS, type Rights } from '../../rights/rights.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute, type Origin } from '../execute.js';
 import type { Guard } from '../guard.js';
 import type { Listing, ListOptions, TxnResult } from '../kv-service.js';
-import type { Operation } from '../operation.js';
+import { type Operation, overlap } from '../operation.js';
 import { rangeOf } from '../operations/list-operations.js';
 import { operations } from '../operations/operations.js';
 import { LOCAL_OWNER, ownerName } from '../owner.js';
@@ -34,7 +33,7 @@ export interface AuditDeps {
   /** Without the audit. */
   readonly execute: Execute;
   readonly rights: { local(): Rights };
-  readonly guard: Pick<Guard, 'mayWrite'>;
+  readonly guard: Pick<Guard, 'writableKeys'>;
   readonly hostOf: (connection: object) => string;
 }
 
@@ -98,6 +97,21 @@ export class Audit {
     return running;
   };
 
+  /** For the program that embeds the node. Settles like `dropping`. */
+  async followDrop(keyspace: string, dropping: Promise<void>): Promise<void> {
+    const line = newLine(this.#local, 'dropKeyspace', shownText(String(keyspace)));
+    try {
+      await dropping;
+    } catch (error) {
+      setFailure(line, error, true);
+      throw error;
+    } finally {
+      const isWanted = this.wants('admin');
+      if (line.outcome !== 'failed') this.log.writeLarge(line, Number.POSITIVE_INFINITY, isWanted);
+      else if (isWanted) this.log.write(line);
+    }
+  }
+
   senderOf(caller: Caller, origin: Omit<Origin, 'audited'> | undefined, rights = this.rights): KnownSender {
     if (caller === 'local' || origin === undefined) return this.#local;
     const { api, connection } = origin;
@@ -130,7 +144,10 @@ export class Audit {
       else this.#followTxn(txn, call, running as Promise<TxnResult>);
     } catch (error) {
       // An untyped program can pass anything as a request. `execute` has refused it.
-      if (!(error instanceof TypeError) || call.caller !== 'local') throw error;
+      if (call.caller === 'local') return;
+      // The operation runs already, so its caller must get its result.
+      const cause = error instanceof Error ? error.stack : String(error);
+      this.#deps.log.error('bug in kvorum, please report it: a request has no audit line', { cause });
     }
   }
 
@@ -236,7 +253,6 @@ export class Audit {
     const isWanted = this.#takes(true, call) && this.#overlaps(range);
     const line = Object.assign(this.#newLine('deletePrefix', call), shownRange(range));
     const { keyspace, caller, historyId } = call;
-    const mayWrite = this.#deps.guard.mayWrite(caller, keyspace, range);
     const write = (count: number | undefined): void => {
       line.count = count;
       if (count === undefined || count >= LARGE_DELETE_KEYS) this.log.writeLarge(line, count ?? 0, isWanted);
@@ -244,8 +260,14 @@ export class Audit {
     };
     listing.then(
       ({ revision, cursor }) => {
-        // The caller may still have the right for some of the keys.
-        Object.assign(line, mayWrite ? { outcome: 'started' } : { outcome: 'unknown', error: 'PERMISSION_DENIED' });
+        // Asked only now, because the list has waited for the newest rights.
+        const writable = this.#deps.guard.writableKeys(caller, keyspace, range);
+        line.outcome = ({ all: 'started', some: 'unknown', none: 'failed' } as const)[writable];
+        if (writable !== 'all') line.error = 'PERMISSION_DENIED';
+        if (writable === 'none') {
+          if (isWanted) this.log.write(line);
+          return;
+        }
         line.before = cursor ?? revision;
         const keys = cursor === undefined ? { prefix, revision } : { prefix, cursor };
         // The list does not wait for the count. If that fails, the delete may be large.
@@ -274,9 +296,8 @@ export class Audit {
     return isWanted;
   }
 
-  #overlaps({ start, end }: KeyRange): boolean {
-    const isBelow = (key: Uint8Array, limit?: Uint8Array) => limit === undefined || compareBytes(key, limit) < 0;
-    return !this.isNarrowed || this.#prefixes.some((own) => isBelow(start, own.end) && isBelow(own.start, end));
+  #overlaps(range: KeyRange): boolean {
+    return !this.isNarrowed || this.#prefixes.some((own) => overlap(own, range));
   }
 
   #newLine(operation: string, call: Call): Line {

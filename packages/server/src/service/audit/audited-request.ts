@@ -33,6 +33,8 @@ export class AuditedRequest {
   isCovered = false;
   /** An operation has a line, so further reads are its steps. */
   hasLine = false;
+  /** The caller has the access that it needs. Until then, nothing has changed. Stays false if it needs none. */
+  isAdmitted = false;
   keyspace: string | undefined;
   /** For a request that was refused before its keys were known. */
   path: string | undefined;
@@ -74,13 +76,14 @@ export class AuditedRequest {
     const { operation, level, api } = this.row;
     const sender = this.#audit.senderOf(this.#caller, { api, connection: this.#connection }, this.#rights);
     const line = newLine(sender, operation, this.keyspace && shownText(this.keyspace));
-    if (failure !== undefined) setFailure(line, failure, level !== 'all');
+    if (failure !== undefined) setFailure(line, failure, level !== 'all' && this.isAdmitted);
     if (this.path !== undefined) line.path = shownPath(this.path);
     this.#setTarget(line);
     const isWanted = this.#audit.wants(level);
     if (level === 'always' && line.outcome !== 'failed')
       this.#audit.log.writeLarge(line, Number.POSITIVE_INFINITY, isWanted);
-    else if (isWanted) this.#audit.log.write(line);
+    // Of the requests that are open to all, only a sign-in that succeeds shows a right.
+    else if (isWanted) this.#audit.log.write(line, this.isAdmitted || (failure === undefined && 'target' in line));
   }
 
   #setTarget(line: Line): void {
