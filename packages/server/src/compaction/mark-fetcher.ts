@@ -18,13 +18,33 @@ export interface MarkFetcherDeps {
   readonly fail: (error: unknown) => void;
 }
 
-/** Returns a function that stops it. */
-export function fetchMissingMarks({ clock, call, fail }: MarkFetcherDeps, { shard, raw, time }: Replica): () => void {
+/** Begins to fetch for a replica. Returns a function that stops it. */
+export type FetchMarks = (replica: Replica) => () => void;
+
+/** Runs the task when the earlier ones for this node have settled. */
+type InTurn = (nodeId: number, task: () => Promise<boolean>) => Promise<boolean>;
+
+/**
+ * One per node. It has one call to each other node at a time. After an upgrade all its replicas lack marks, and their
+ * calls together would make that node refuse those that matter more.
+ */
+export function createMarkFetcher(deps: MarkFetcherDeps): FetchMarks {
+  const lastCalls = new Map<number, Promise<unknown>>();
+  const inTurn: InTurn = (nodeId, task) => {
+    const result = lastCalls.get(nodeId)?.then(task, task) ?? task();
+    lastCalls.set(nodeId, result);
+    return result;
+  };
+  return (replica) => fetchMissing(deps, inTurn, replica);
+}
+
+function fetchMissing({ clock, call, fail }: MarkFetcherDeps, inTurn: InTurn, { shard, raw, time }: Replica) {
   const { marks } = time;
   let timer: Timer | undefined;
   let isStopped = false;
   /** False if it is worth asking this node again. */
   const ask = async (nodeId: number): Promise<boolean> => {
+    if (isStopped) return true;
     try {
       marks.add(await call(nodeId, timeMarksCall, { shard }, ANSWER_MS));
       return true;
@@ -48,12 +68,12 @@ export function fetchMissingMarks({ clock, call, fail }: MarkFetcherDeps, { shar
           tries + 1,
           asked.filter((_, at) => done[at] !== true),
         );
-      Promise.all(asked.map(ask)).then(askRest, fail);
+      Promise.all(asked.map((id) => inTurn(id, () => ask(id)))).then(askRest, fail);
     });
   };
   marks.onGap = () => askLater(0);
   if (marks.hasGap) askLater(0);
-  return () => {
+  return (): void => {
     isStopped = true;
     timer?.cancel();
   };

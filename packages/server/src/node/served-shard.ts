@@ -5,7 +5,7 @@ import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
 import { answerCompaction, CompactionCalls } from '../compaction/compaction-calls.js';
 import { HistoryKeeper } from '../compaction/history-keeper.js';
-import { fetchMissingMarks, type MarkFetcherDeps } from '../compaction/mark-fetcher.js';
+import { createMarkFetcher, type FetchMarks } from '../compaction/mark-fetcher.js';
 import { shareToCompact } from '../compaction/shortage.js';
 import type { Env } from '../env/env.js';
 import { snapshotCall, timeMarksCall } from '../membership/calls/call-table.js';
@@ -37,6 +37,12 @@ export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'me
   readonly rights: Pick<RightsStore, 'forBackup' | 'markForBackup'>;
 }
 
+/** What all shards of a node share. */
+interface SharedParts {
+  readonly watchTotals: WatchTotals;
+  readonly fetchMarks: FetchMarks;
+}
+
 /** What only a placed shard has. It is served as long as this replica runs. */
 interface PlacedParts {
   readonly replica: Replica;
@@ -50,18 +56,19 @@ export class ServedShard {
   readonly voterSpace: VoterSpace;
   readonly compactions: CompactionCalls;
   readonly #history: HistoryKeeper;
-  readonly #forMarks: MarkFetcherDeps;
+  readonly #fetchMarks: FetchMarks;
   #stopFetching: (() => void) | undefined;
   readonly #loop: NodeParts['loop'];
   readonly #placed: Replica | undefined;
 
-  constructor(name: string, shard: number, deps: ServedShardDeps, watchTotals: WatchTotals, placed?: PlacedParts) {
+  constructor(name: string, shard: number, deps: ServedShardDeps, shared: SharedParts, placed?: PlacedParts) {
+    const { watchTotals, fetchMarks } = shared;
     const { cluster, env, fail, loop, membership, metrics, options } = deps;
     const { clock, log, random } = env;
     this.name = name;
     this.shard = shard;
     this.#loop = loop;
-    this.#forMarks = { clock, fail, call: (...call) => cluster.peers.call(...call) };
+    this.#fetchMarks = fetchMarks;
     this.#placed = placed?.replica;
     const requests = loop.requests(shard, placed?.replica);
     const members =
@@ -141,7 +148,7 @@ export class ServedShard {
   /** Call it when the shard is open. */
   start(): void {
     this.#history.start();
-    this.#stopFetching = fetchMissingMarks(this.#forMarks, this.replica);
+    this.#stopFetching = this.#fetchMarks(this.replica);
   }
 
   /** Cancels its timers, and ends its watches and lists. Idempotent. */
@@ -158,6 +165,7 @@ export class ServedShards {
   readonly #deps: ServedShardDeps;
   readonly #byShard = new Map<number, ServedShard>();
   readonly #answers: SharedAnswers;
+  readonly #shared: SharedParts;
   readonly watchTotals: WatchTotals;
 
   constructor(deps: ServedShardDeps) {
@@ -165,13 +173,16 @@ export class ServedShards {
     const { watchesMax, buffer } = deps.budget.plan;
     this.watchTotals = new WatchTotals(new WatchMemory(watchesMax), buffer);
     this.#answers = new SharedAnswers({ ...deps.cluster, clock: deps.env.clock });
+    const { cluster, env, fail } = deps;
+    const fetchMarks = createMarkFetcher({ clock: env.clock, fail, call: (...call) => cluster.peers.call(...call) });
+    this.#shared = { watchTotals: this.watchTotals, fetchMarks };
   }
 
   /** @param replica of a placed shard */
   open(name: string, shard: number, replica?: Replica): ServedShard {
     assert(!this.#byShard.has(shard), 'a shard is opened once');
     const placed = replica && { replica, answers: this.#answers };
-    const served = new ServedShard(name, shard, this.#deps, this.watchTotals, placed);
+    const served = new ServedShard(name, shard, this.#deps, this.#shared, placed);
     this.#byShard.set(shard, served);
     return served;
   }
