@@ -94,7 +94,16 @@ test('marks of another history are not used, and stored ones wait until the log 
 });
 
 test('entries that change no key leave nothing to store', () => {
-  const marks = new TimeMarks(state(5, 1000), undefined);
+  const marks = new TimeMarks(state(5, 1000), { historyId: 7, marks: [[5, 1000, 1000]] });
   marks.applied(state(5, HOUR_MS));
   assert.equal(marks.unsaved, 'nothing');
+});
+
+test('a shard that nobody writes to knows its past after a restart, also if other entries have moved its time', () => {
+  for (const revision of [1, 5]) {
+    const first = new TimeMarks(state(revision, 1000), undefined);
+    first.applied(state(revision, HOUR_MS));
+    const second = new TimeMarks(state(revision, HOUR_MS), first.unsaved === 'nothing' ? undefined : first.all());
+    assert.deepEqual(positionsAt(second.all().marks, 0, HOUR_MS, 60_000).before, { revision, ageMs: 60_000 });
+  }
 });

@@ -36,9 +36,13 @@ export class TimeMarks {
     this.#historyId = state.historyId;
     this.#compactRevision = state.compactRevision;
     this.#revision = state.currentRevision;
-    this.#fromMs = state.keyTimeMs;
+    // Entries that change no key move the key time, too. So a later start could not tell since when the revision is the
+    // newest, unless it is the first one.
+    const isFirst = state.currentRevision === 1;
+    this.#fromMs = isFirst ? 0 : state.keyTimeMs;
     this.#stored = stored;
-    this.hasGap = stored === undefined && state.currentRevision > 1;
+    this.hasGap = stored === undefined && !isFirst;
+    if (this.hasGap) this.unsaved = 'applied';
   }
 
   /** An entry was applied. */
