@@ -68,6 +68,12 @@ test('a time may be uncertain by a minute, or by a tenth of its age', async (t) 
   }
 });
 
+test('a position that is old enough only by the wall clock is not called a later one', async (t) => {
+  const ageMs = 60 * MINUTE_MS;
+  const find = await nodeThat(t, () => ({ before: { revision: 5, ageMs }, after: { revision: 9, ageMs } }));
+  await assert.rejects(find(1000), failsWith('TIME_UNCERTAIN', /--at 5\nIf the nodes were suspended.*--at 9$/));
+});
+
 test('a time is not passed by the clock of this machine, nor by that of the node', async (t) => {
   let aheadMs = 0;
   const find = await nodeThat(t, (ageMs) => ({

@@ -96,9 +96,11 @@ export async function findPosition(
   const message = isCompacted
     ? `the history of ${time} was deleted by compaction`
     : `it is not known which state the keys had at ${time}${why}`;
+  const isSuspended = later !== undefined && later.timeMs < past.timeMs - 1000;
+  const laterLabel = isSuspended ? 'If the nodes were suspended since, the nearest' : 'The nearest position after it';
   const hint = [
     ...named('The nearest position before it', earlier),
-    ...named(earlier === undefined ? 'The oldest known position' : 'The nearest position after it', later),
+    ...named(earlier === undefined && !isSuspended ? 'The oldest known position' : laterLabel, later),
     ...(isClock ? ['An age, such as --at 10m, does not depend on these clocks.'] : []),
     ...(earlier === undefined ? [backupHint(prefix, flags)] : []),
   ].join('\n');

@@ -46,6 +46,7 @@ class Rig {
       now: () => ({ shardMs: 0, keyMs: 0 }),
       knowsTime: () => true,
       timeMarks: () => [],
+      uncountedMsSince: () => 0,
       hasCaughtUp: () => true,
       isInTouch: () => true,
       onChange: () => () => undefined,

@@ -122,6 +122,11 @@ export class ShardRequests {
     return this.#replica.time.marks.all().marks;
   }
 
+  /** Time that may have passed since this key time, and that key time has not counted. */
+  uncountedMsSince(keyMs: number): number {
+    return this.#replica.time.uncountedMsSince(keyMs);
+  }
+
   /** False while the state may have keys that expired when the cluster was stopped. */
   hasCaughtUp(): boolean {
     return this.#replica.time.hasCaughtUp;

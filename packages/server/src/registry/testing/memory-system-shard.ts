@@ -47,6 +47,7 @@ export class MemorySystemShard {
       now: () => ({ shardMs: 0, keyMs: 0 }),
       knowsTime: () => true,
       timeMarks: () => [],
+      uncountedMsSince: () => 0,
       hasCaughtUp: () => true,
       isInTouch: () => true,
       onChange: (listener) => {

@@ -1,6 +1,7 @@
 /** Positions of the past in whole clusters: on every node, whatever happens to replicas and wall clocks. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { DiskError } from '../../env/disk.js';
 import { replaceFile } from '../../env/replace-file.js';
 import { executeOf } from '../../node/kvorum-node.js';
 import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
@@ -10,6 +11,7 @@ import { operations } from './operations.js';
 /** Longer than the gap between two marks, and than what a cold start loses. */
 const PAUSE_MS = 700;
 const KEYS = 8;
+const HOUR_MS = 3_600_000;
 
 /** Each round writes its number into the keys of `s`. `check` reads them at the end of each earlier round. */
 async function start(t: TestContext, nodes: number, replicas: number, shards?: number) {
@@ -24,10 +26,12 @@ async function start(t: TestContext, nodes: number, replicas: number, shards?: n
     endsMs.push(cluster.clock.nowMs());
     await cluster.pass(100);
   };
-  const valuesAt = async (id: number, ms: number): Promise<readonly (number | undefined)[] | undefined> => {
+  const positions = (id: number, ageMs: number) => {
     const call = { keyspace: 's', caller: 'local', timeoutMs: undefined } as const;
-    const ageMs = Math.ceil(cluster.clock.nowMs() - ms);
-    const { before } = await executeOf(cluster.node(id))(operations.position, { ageMs }, call);
+    return executeOf(cluster.node(id))(operations.position, { ageMs }, call);
+  };
+  const valuesAt = async (id: number, ms: number): Promise<readonly (number | undefined)[] | undefined> => {
+    const { before } = await positions(id, Math.ceil(cluster.clock.nowMs() - ms));
     if (before === undefined) return undefined;
     const { ageMs: _, ...position } = before;
     const values: (number | undefined)[] = [];
@@ -44,7 +48,7 @@ async function start(t: TestContext, nodes: number, replicas: number, shards?: n
     await cluster.restart(id);
     await cluster.drive(cluster.node(id).ready(20_000));
   };
-  return { cluster, shard, round, check, restart, valuesAt };
+  return { cluster, shard, round, check, restart, positions, valuesAt };
 }
 
 test('a rolling restart, a follower that lags, and wall clocks that jump change no position', async (t) => {
@@ -116,4 +120,62 @@ test('a single node stores its marks while it is written to, but not while it is
   await restart(1);
   assert.deepEqual(await cluster.drive(valuesAt(1, idleMs)), Array(KEYS).fill(1));
   assert.equal(await cluster.drive(valuesAt(1, -3_600_000)), undefined);
+});
+
+test('the time in which all voters were stopped counts towards an age', async (t) => {
+  const { cluster, round, check } = await start(t, 3, 3, 2);
+  await round();
+  await round();
+  await cluster.drive(Promise.all(cluster.ids.map((id) => cluster.node(id).close())));
+  for (const machine of cluster.machines) machine.kill();
+  await cluster.pass(8000);
+  await cluster.start();
+  await round();
+  await check();
+});
+
+test('a position from before a suspension has its age by the wall clock', async (t) => {
+  const { cluster, round, positions } = await start(t, 1, 1, 2);
+  for (let rounds = 0; rounds < 3; rounds += 1) await round();
+  const { clock } = cluster.machine(1).life?.env ?? assert.fail();
+  t.mock.method(clock, 'wallMs', () => cluster.clock.wallMs() + HOUR_MS);
+  await cluster.pass(500);
+  await round();
+  const agesOf = async (ageMs: number) => {
+    const { before, after } = await cluster.drive(positions(1, ageMs));
+    return [before, after].map((each) => each && Math.floor(each.ageMs / HOUR_MS));
+  };
+  // The state of the third round lasted until after the suspension.
+  assert.deepEqual(await agesOf(1500), [0, undefined]);
+  assert.deepEqual(await agesOf(2500), [1, 1]);
+  const cursorsOf = async (ageMs: number) => {
+    const { before, after } = await cluster.drive(positions(1, ageMs));
+    return { before: before?.cursor, after: after?.cursor };
+  };
+  assert.equal((await cursorsOf(HOUR_MS / 2)).after, (await cursorsOf(1500)).before);
+});
+
+test('a shard without keys does not make a time unknown after a restart', async (t) => {
+  const { cluster, restart, valuesAt } = await start(t, 1, 1);
+  await cluster.pass(2000);
+  const emptyMs = cluster.clock.nowMs();
+  await cluster.pass(2000);
+  await cluster.drive(cluster.node(1).keyspace('s').grantLease(HOUR_MS));
+  await cluster.drive(cluster.node(1).close());
+  cluster.machine(1).kill();
+  await restart(1);
+  assert.deepEqual(await cluster.drive(valuesAt(1, emptyMs)), []);
+});
+
+test('a disk that has no room for the marks stops nothing, and they are stored later', async (t) => {
+  const { cluster, shard, round, check, restart } = await start(t, 1, 1);
+  const saves = t.mock.method(cluster.replica(1, shard)?.state.store ?? assert.fail(), 'saveTimeMarks');
+  saves.mock.mockImplementationOnce(() => Promise.reject(new DiskError('write', 'TIMES.tmp', 'ENOSPC')));
+  await round();
+  await round();
+  await cluster.pass(2 * SAVE_MARKS_MS + 1000);
+  assert.equal(saves.mock.callCount(), 2);
+  cluster.machine(1).kill();
+  await restart(1);
+  await check();
 });

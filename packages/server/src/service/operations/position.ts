@@ -30,7 +30,10 @@ export interface Positions {
    * the two are equal. Undefined if no position that old is known. Always there for the present.
    */
   readonly before: AgedPosition | undefined;
-  /** The next known position, with the age of its newest write. Undefined if `before` is exact. */
+  /**
+   * The next known position, with the age of its newest write; after a suspension, the newest that is old enough by the
+   * wall clock. Undefined if `before` is exact.
+   */
   readonly after: AgedPosition | undefined;
   /** Whether `before` is missing because that history was compacted. */
   readonly isCompacted: boolean;
@@ -59,23 +62,31 @@ export const position = defineOperation<PositionRequest, Positions>({
     if (!(await waitUntil(clock, clock.nowMs() + TIME_MS_MAX, () => shard.knowsTime(), LOOK_MS)))
       throw new KvorumError('UNAVAILABLE', 'this node has not heard the time from the leader yet; try again');
     const { compactRevision } = reader.machine();
-    return positionsAt(shard.timeMarks(), compactRevision, reader.time().keyMs, ageMs);
+    return positionsAt(shard.timeMarks(), compactRevision, reader.time().keyMs, ageMs, (ms) =>
+      shard.uncountedMsSince(ms),
+    );
   },
 });
 
-/** @param marks end with the present revision */
+/**
+ * @param marks end with the present revision
+ * @param uncountedMsSince a key time. It may not really have passed, so it only adds to the ages of the positions.
+ */
 export function positionsAt(
   marks: readonly TimeMark[],
   compactRevision: number,
   nowMs: number,
   ageMs: number,
+  uncountedMsSince: (keyMs: number) => number = () => 0,
 ): Positions {
+  const ageOf = (keyMs: number): number => nowMs - keyMs + uncountedMsSince(keyMs);
   const kept = marks.filter(([revision]) => revision >= compactRevision);
   const at = kept.findLastIndex(([, fromMs]) => fromMs <= nowMs - ageMs);
-  const [found, next] = [kept[at], kept[at + 1]];
-  const before = found && { revision: found[0], ageMs: next === undefined ? ageMs : Math.max(ageMs, nowMs - found[2]) };
-  const after =
-    before?.ageMs === ageMs ? undefined : next && { revision: next[0], ageMs: Math.max(0, nowMs - next[1]) };
+  // After a suspension, this is the position that was wanted.
+  const byWallClock = kept.findLastIndex(([, fromMs]) => ageOf(fromMs) >= ageMs);
+  const [found, next] = [kept[at], kept[Math.max(at + 1, byWallClock)]];
+  const before = found && { revision: found[0], ageMs: next === undefined ? ageMs : Math.max(ageMs, ageOf(found[2])) };
+  const after = before?.ageMs === ageMs ? undefined : next && { revision: next[0], ageMs: Math.max(0, ageOf(next[1])) };
   return { before, after, isCompacted: before === undefined && kept.length < marks.length };
 }
 

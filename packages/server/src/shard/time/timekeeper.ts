@@ -96,6 +96,11 @@ export class Timekeeper {
     return this.#clock?.term === this.#replica.raw.term;
   }
 
+  /** Time that may have passed since this key time, and that key time has not counted. */
+  uncountedMsSince(keyMs: number): number {
+    return this.#wallClock.uncountedMsSince(keyMs);
+  }
+
   /** False while the state may have keys that expired when the cluster was stopped. */
   get hasCaughtUp(): boolean {
     const { machine } = this.#replica;

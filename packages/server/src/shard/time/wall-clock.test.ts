@@ -45,6 +45,18 @@ test('a reading is replaced only when the clocks have moved apart', async () => 
   assert.deepEqual(saved.slice(1), [{ wallMs: state.wallMs, keyTimeMs: 86_400_000 }]);
 });
 
+test('time that only the wall clock has counted is known for the times before it, until the clocks agree again', async () => {
+  const { state, wallClock, compare } = setup();
+  const uncounted = () => [500, 1500].map((ms) => wallClock.uncountedMsSince(ms));
+  await compare(0);
+  state.wallMs += 61_000;
+  await compare(1000);
+  assert.deepEqual(uncounted(), [60_000, 0]);
+  // Only this follower was suspended, and it hears the time of its leader.
+  await compare(61_000);
+  assert.deepEqual(uncounted(), [0, 0]);
+});
+
 test('a full disk is tried again later, and any other error stops the node', async () => {
   const { state, saved, failures, compare } = setup();
   state.error = new DiskError('write', 'CLOCK', 'ENOSPC');

@@ -12,6 +12,8 @@ import type { ReplicaDeps } from '../replica-deps.js';
 export const READING_ERROR_MS_MAX = 200;
 /** The pause after a full disk has refused a reading. */
 const RETRY_MS = 10_000;
+/** So many of the latest steps between the clocks are remembered. */
+const STEPS_MAX = 256;
 
 export interface WallClockDeps extends Pick<ReplicaDeps, 'log' | 'fail'> {
   readonly clock: Pick<ReplicaDeps['clock'], 'nowMs' | 'wallMs'>;
@@ -24,6 +26,8 @@ export class WallClock {
   /** Never rejects. */
   #saving: Promise<void> | undefined;
   #retryAtMs = Number.NEGATIVE_INFINITY;
+  /** Oldest first: by how much the wall clock moved more than key time, and the key time at which that was seen. */
+  #steps: readonly { readonly keyTimeMs: number; readonly byMs: number }[] = [];
   readonly #deps: WallClockDeps;
 
   constructor(deps: WallClockDeps) {
@@ -43,10 +47,22 @@ export class WallClock {
     if (this.#saving !== undefined) return;
     const wallMs = this.#wallMs();
     const last = this.#reading;
-    if (last !== undefined && Math.abs(wallMs - last.wallMs - (keyTimeMs - last.keyTimeMs)) <= READING_ERROR_MS_MAX)
-      return;
+    if (last !== undefined) {
+      const byMs = wallMs - last.wallMs - (keyTimeMs - last.keyTimeMs);
+      if (Math.abs(byMs) <= READING_ERROR_MS_MAX) return;
+      this.#steps = [...this.#steps.slice(1 - STEPS_MAX), { keyTimeMs, byMs }];
+    }
     if (this.#deps.clock.nowMs() < this.#retryAtMs) return;
     this.#saving = this.#save({ wallMs, keyTimeMs }).finally(() => (this.#saving = undefined));
+  }
+
+  /**
+   * How much more time than key time has passed since then, by the wall clock. Either all voters were suspended, or the
+   * clock was set ahead. It knows only what it has seen since its start.
+   */
+  uncountedMsSince(keyTimeMs: number): number {
+    const later = this.#steps.filter((step) => step.keyTimeMs >= keyTimeMs);
+    return Math.max(0, Math.ceil(later.reduce((sum, { byMs }) => sum + byMs, 0)));
   }
 
   /** Resolves when no reading is being stored. */
