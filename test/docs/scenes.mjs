@@ -36,6 +36,7 @@ export const scenes = {
     await readAndWrite(here, docs);
     await exportAndImport(here, docs);
     await undoDelete(here, docs);
+    await findDelete(here, node, docs);
     await leaseAndLock(here, docs);
     await node.stop();
   },
@@ -249,6 +250,17 @@ async function undoDelete(here, { line }) {
   await here.run(line('operations: kvorum export orders/').replace('10m', new Date(deletedMs).toISOString()));
   assert.match(await here.run(line('operations: kvorum import before.jsonl --dry')), /orders\/1/);
   assert.match(await here.run(line('operations: kvorum import before.jsonl --skip-existing')), /^imported 1 key/);
+}
+
+async function findDelete(here, node, { line }) {
+  const orders = Array.from({ length: 100 }, (_, at) => JSON.stringify({ key: `orders/${at}`, value: 'paid' }));
+  here.write('orders.jsonl', orders.join('\n'));
+  await here.run('kvorum import orders.jsonl && kvorum del orders/ --prefix');
+  await node.prints(/"event":"audit".*\n/);
+  here.write('node.log', node.output);
+  await here.run('cp node.log /var/log/kvorum.log');
+  const { prefix, before } = JSON.parse(await here.run(line('operations: grep \'"event":"audit"')));
+  assert.equal(await here.run(`kvorum export ${prefix} --at ${before} 2>/dev/null | grep -c '"key"'`), '100');
 }
 
 async function leaseAndLock(here, { line }) {
