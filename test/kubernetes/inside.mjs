@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
 import { imageName } from '../../scripts/lib/version.mjs';
 import { seconds } from '../cluster/lib/words.mjs';
+import { bucketScene } from './bucket-scene.mjs';
 import { closedScenes } from './closed-scenes.mjs';
 import { writeImages } from './lib/image.mjs';
 import { OneNode } from './lib/one-node.mjs';
@@ -18,6 +19,7 @@ import { storeScenes } from './store-scenes.mjs';
 const { scratch, cgroup, old, only } = JSON.parse(process.argv[2]);
 const chosen = [
   ...(only.short ? podScenes.filter(({ isShort }) => isShort) : []),
+  ...(only.bucket ? [bucketScene] : []),
   ...(only.closed ? closedScenes : []),
   ...(only.store ? storeScenes : []),
   ...(only.move ? moveScenes : []),

@@ -20,6 +20,7 @@ const CGROUPS = '/sys/fs/cgroup';
 const { values } = parseArgs({
   options: {
     short: { type: 'boolean' },
+    bucket: { type: 'boolean' },
     closed: { type: 'boolean' },
     store: { type: 'boolean' },
     move: { type: 'boolean' },
@@ -36,7 +37,8 @@ if (problem !== undefined) {
 }
 await preparePackage();
 // These scenes have no upgrade.
-const old = (only.short || only.store || only.move) && !only.closed ? {} : await prepareOldVersion(MANAGED_COMMIT);
+const old =
+  (only.short || only.bucket || only.store || only.move) && !only.closed ? {} : await prepareOldVersion(MANAGED_COMMIT);
 if (old.problem !== undefined) throw new Error(old.problem);
 removeLeftovers();
 const scratch = makeScratch();

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { hasOnlySlowDisks } from '../../packages/cli/dist/testing/slow-disks.js';
 import { imageName } from '../../scripts/lib/version.mjs';
 import { commandLines } from '../docs/command-lines.mjs';
+import { bucketScene } from './bucket-scene.mjs';
 import { closedScenes, createPeerSecrets } from './closed-scenes.mjs';
 
 const UPGRADE = 'helm upgrade kvorum deploy/helm/kvorum --reuse-values';
@@ -114,6 +115,7 @@ export const scenes = [
       await story.shell('kubectl delete pvc -l app.kubernetes.io/name=kvorum');
     },
   },
+  bucketScene,
   ...closedScenes,
   {
     name: 'certificates and gossip keys from secrets; during an upgrade from an old version that turns rights on, no call fails',

@@ -1,4 +1,4 @@
-/** S3 storage in memory, on a loopback port, with one bucket named `saved`. It checks hashes, but no signatures. */
+/** S3 storage in memory, by default on a loopback port, with one bucket. It checks hashes, but no signatures. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
@@ -35,18 +35,19 @@ export class MockS3 {
   readonly uploads = new Map<string, Buffer[]>();
   readonly steps: Step[] = [];
   faults: Partial<Record<Step, Fault>> = {};
+  bucket = 'saved';
   pageSize = 1000;
   endpoint = '';
   credentialsFile = '';
 
-  static async start(t: Pick<TestContext, 'after'>, folder: string): Promise<MockS3> {
+  static async start(t: Pick<TestContext, 'after'>, folder: string, host = '127.0.0.1'): Promise<MockS3> {
     const s3 = new MockS3();
     const server = createServer((request, response) => {
       s3.#serve(request, response).catch(() => response.destroy());
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await once(server.listen(0, host), 'listening');
     t.after(() => server.close().closeAllConnections());
-    s3.endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    s3.endpoint = `http://${host}:${(server.address() as AddressInfo).port}`;
     s3.credentialsFile = join(folder, 's3.credentials');
     await writeFile(s3.credentialsFile, 'aws_access_key_id=dummy\naws_secret_access_key=dummy-secret\n');
     return s3;
@@ -54,7 +55,7 @@ export class MockS3 {
 
   get place(): BucketPlace {
     const { endpoint, credentialsFile } = this;
-    return { url: `${endpoint}/saved`, region: 'us-east-1', credentialsFile, caFile: undefined };
+    return { url: `${endpoint}/${this.bucket}`, region: 'us-east-1', credentialsFile, caFile: undefined };
   }
 
   /** The fault happens once. */
@@ -76,7 +77,7 @@ export class MockS3 {
     const step = steps[request.method ?? ''] ?? 'get';
     this.steps.push(step);
     const work = (): Answer => {
-      if (bucket !== 'saved') return s3Error(404, 'NoSuchBucket');
+      if (bucket !== this.bucket) return s3Error(404, 'NoSuchBucket');
       const { 'content-md5': sentMd5, 'x-amz-content-sha256': sha256, range } = request.headers;
       if (sha256 !== createHash('sha256').update(body).digest('hex') || (body.length > 0 && sentMd5 !== md5(body)))
         return s3Error(400, 'InvalidDigest');
