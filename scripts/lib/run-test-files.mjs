@@ -1,6 +1,7 @@
 // Runs test files one after the other in this process. `test-file.mjs` starts it and reads the output of
 // `line-reporter.mjs`.
 import { createHook } from 'node:async_hooks';
+import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
@@ -23,6 +24,20 @@ function fail(error) {
   report({ name: 'the file itself', state: 'failed', error: inspect(error, { depth: 5 }) });
   process.exit(1);
 }
+
+/**
+ * After a synchronous `stat` of a pipe, Node.js 20 does not follow links to modules, and so loads a second copy of
+ * them. The command loads other packages on demand, so their paths are resolved now; Node.js remembers the results.
+ */
+function followLinks() {
+  for (const name of ['client', 'core', 'protocol', 'server']) {
+    const folder = new URL(`../../node_modules/@kvorum/${name}/dist/`, import.meta.url);
+    for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }))
+      if (/(?<!\.test)\.js$/.test(file)) import.meta.resolve(new URL(file, folder).href);
+  }
+}
+
+if (process.argv.some((path) => /packages.cli.dist/.test(path))) followLinks();
 
 // For properties without a seed of their own.
 if (process.env.FC_SEED !== undefined)
