@@ -151,7 +151,9 @@ export class Links {
 
   #ask(nodeId: number): Promise<Reach | undefined> {
     const reach = this.#deps.askLinks(nodeId, this.periodMs / 2).then((report) => report && reachOf(nodeId, report));
-    this.#answers.set(nodeId, { untilMs: this.#deps.clock.nowMs() + this.periodMs, reach });
+    const nowMs = this.#deps.clock.nowMs();
+    for (const [id, { untilMs }] of this.#answers) if (untilMs <= nowMs) this.#answers.delete(id);
+    this.#answers.set(nodeId, { untilMs: nowMs + this.periodMs, reach });
     return reach;
   }
 }

@@ -89,6 +89,7 @@ export class Ticker {
   async #addDue(live: LiveKeys, deadline: Deadline): Promise<number | undefined> {
     if (live.history !== this.#deps.history()) return undefined;
     const nowMs = wallMs(this.#deps);
+    for (const key of this.#reported.keys()) if (!live.rows.has(key)) this.#reported.delete(key);
     const due: Entry[] = [];
     let sleepMs: number | undefined;
     for (const [key, row] of live.rows) {

@@ -54,8 +54,9 @@ export class SharedAnswers {
 
   of(member: ClusterMember): Promise<NodeAnswer> {
     const atMs = this.#deps.clock.nowMs();
+    for (const [id, earlier] of this.#recent) if (atMs - earlier.atMs >= SHARED_MS) this.#recent.delete(id);
     const known = this.#recent.get(member.nodeId);
-    if (known !== undefined && atMs - known.atMs < SHARED_MS) return known.answer;
+    if (known !== undefined) return known.answer;
     const answer = fetchStats(this.#deps, member, ANSWER_MS_MAX);
     this.#recent.set(member.nodeId, { atMs, answer });
     return answer;

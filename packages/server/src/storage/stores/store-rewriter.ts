@@ -60,7 +60,7 @@ export class StoreRewriter {
   readonly #directory: string;
   readonly #options: RewriteOptions;
   /** Since when a shard's store meets the conditions. */
-  readonly #worthSince = new Map<number, number>();
+  readonly #worthSince = new WeakMap<GenerationStore, number>();
   #timer: Timer | undefined;
   #looking: Promise<void> | undefined;
   #rest: { readonly timer: Timer; readonly end: () => void } | undefined;
@@ -96,12 +96,13 @@ export class StoreRewriter {
     });
   }
 
-  #isWorthwhile({ shard, store, corruption }: GenerationStore): boolean {
+  #isWorthwhile(shardStore: GenerationStore): boolean {
+    const { store, corruption } = shardStore;
     const unusedBytes = store.unusedBytes();
     const isWorth = unusedBytes >= this.#options.unusedBytesMin && unusedBytes >= store.sizeBytes() / 2;
-    if (!isWorth || corruption !== undefined) this.#worthSince.delete(shard);
-    else if (!this.#worthSince.has(shard)) this.#worthSince.set(shard, this.#deps.clock.nowMs());
-    return this.#worthSince.has(shard);
+    if (!isWorth || corruption !== undefined) this.#worthSince.delete(shardStore);
+    else if (!this.#worthSince.has(shardStore)) this.#worthSince.set(shardStore, this.#deps.clock.nowMs());
+    return this.#worthSince.has(shardStore);
   }
 
   async #rewriteAll(stores: readonly GenerationStore[]): Promise<void> {
@@ -115,7 +116,7 @@ export class StoreRewriter {
           error: String(error),
         });
         // Restarts the waiting time, so that the next check does not retry at once.
-        this.#worthSince.delete(store.shard);
+        this.#worthSince.delete(store);
       }
     }
   }
@@ -125,7 +126,7 @@ export class StoreRewriter {
     const { clock, space } = this.#deps;
     const roomBytes = await space.roomAbove('shrink', this.#directory);
     const isFull = roomBytes < space.bytesAt('full') - space.bytesAt('shrink');
-    const sinceMs = clock.nowMs() - (this.#worthSince.get(shardStore.shard) ?? Number.POSITIVE_INFINITY);
+    const sinceMs = clock.nowMs() - (this.#worthSince.get(shardStore) ?? Number.POSITIVE_INFINITY);
     if (this.#isClosed || (sinceMs < this.#options.unusedMsMin && !isFull)) return;
     const bytes = usedBytes(shardStore.store) * ROOM_FACTOR + ROOM_BYTES_MIN;
     if (bytes > roomBytes) return;
@@ -155,7 +156,7 @@ export class StoreRewriter {
         if (copy.isNear) isDone = await gate.run(() => this.#finish(store, copy, install));
         else await this.#copySlice(copy);
       }
-      this.#worthSince.delete(shard);
+      this.#worthSince.delete(shardStore);
       log.info('store shrunk', { shard, bytesBefore, bytes: store.sizeBytes() });
     } catch (error) {
       // A new snapshot, or the end of the node, closes the copy.
