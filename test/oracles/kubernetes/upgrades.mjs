@@ -2,12 +2,13 @@
 
 const CHANGED = { settings: { logLevel: 'debug' } };
 const rolling = (partition) => ({ type: 'RollingUpdate', rollingUpdate: { partition } });
+const sized = (limits) => ({ resources: { requests: { cpu: '250m', memory: '512Mi' }, limits } });
 const STOPS_LAST = /stop kvorum-\S+-2 while kvorum-\S+-0 is not ready.*skipUpgradeCheck=true/;
 
 /**
  * `pods` has a letter for each pod: Ready, Unready, Terminating or Missing. `before` are the values of the release, and
  * `change` is added to them. `updated` pods have been replaced by a rollout. An older chart has left no hash. Pods may
- * only be read with `readsPods`. Without `says`, the upgrade passes.
+ * only be read with `readsPods`. `stored` replaces fields of the container. Without `says`, the upgrade passes.
  */
 export const upgrades = Object.entries({
   'first-down': { pods: 'URR', readsPods: true, says: STOPS_LAST },
@@ -23,15 +24,23 @@ export const upgrades = Object.entries({
     ...{ pods: 'URR', isOlder: true, readsPods: true, says: STOPS_LAST },
     ...{ before: { nodeSelector: { disk: 'ssd' } }, change: { nodeSelector: {} } },
   },
+  'image-set-by-hand': { pods: 'URR', change: {}, stored: { image: 'other' }, readsPods: true, says: STOPS_LAST },
+  'memory-set-by-hand': { pods: 'URR', change: {}, stored: sized({ memory: '2G' }), readsPods: true, says: STOPS_LAST },
   forbidden: { pods: 'URR', says: /the right to get pods, or skipUpgradeCheck=true/ },
 
   'all-ready': { pods: 'RRR' },
   unchanged: { pods: 'URR', change: { networkPolicy: { enabled: true } } },
   'older-unchanged': { pods: 'URR', isOlder: true, before: CHANGED },
+  'older-other-units': {
+    ...{ pods: 'URR', isOlder: true, change: {}, stored: sized({ cpu: '500m', memory: '2Gi' }) },
+    before: sized({ cpu: 0.5, memory: '2048Mi' }),
+  },
+  'added-by-hand': { pods: 'URR', change: {}, stored: { tty: true, ...sized({ cpu: '2', memory: '2Gi' }) } },
   'more-pods': { pods: 'URR', change: { replicas: 5 } },
   'no-pods': { pods: 'URR', change: { ...CHANGED, replicas: 0 } },
   skipped: { pods: 'URR', change: { ...CHANGED, skipUpgradeCheck: true } },
   'bad-image': { pods: 'RRU', updated: 1 },
+  'last-not-created': { pods: 'RRM', updated: 0 },
   'last-down': { pods: 'RRU', readsPods: true },
   'down-pod-goes': { pods: 'RRRUR', change: { ...CHANGED, replicas: 3 }, readsPods: true },
   'majority-lost': { pods: 'UUR' },
@@ -54,7 +63,10 @@ export function releaseOf(upgrade, installed) {
   if (upgrade.isOlder) delete set.metadata.annotations['kvorum/pod-template'];
   set.spec.updateStrategy = strategy;
   set.spec.template.spec.dnsPolicy = 'ClusterFirst';
+  Object.assign(set.spec.template.spec.containers[0], upgrade.stored);
   set.status = {
+    currentRevision: 'a',
+    updateRevision: updated === undefined ? 'a' : 'b',
     replicas: pods.length,
     // Kubernetes leaves out a 0.
     readyReplicas: upgrade.pods.match(/R/g)?.length,

@@ -20,12 +20,20 @@ only if the StatefulSet's own numbers leave the answer open.
   {{- $hasMajority := gt (int $status.readyReplicas) $tolerated }}
   {{- $isAtRisk := and (ge $voters 3) $hasMajority (ge $unready $tolerated) }}
 
-  {{- /* A release of an older chart has no hash. */}}
-  {{- $isChanged := and (ne .hash (dig "metadata" "annotations" "kvorum/pod-template" "" $set)) (include "kvorum.differs" (list .pod $set.spec.template)) }}
+  {{- $compared := list .pod $set.spec.template }}
+  {{- /* With the same values, Helm keeps what others have added, but undoes `kubectl set`. An older chart has no hash. */}}
+  {{- if eq .hash (dig "metadata" "annotations" "kvorum/pod-template" "" $set) }}
+    {{- $own := first .pod.spec.containers }}
+    {{- range $set.spec.template.spec.containers }}
+      {{- if eq .name $own.name }}{{ $compared = list (mergeOverwrite (deepCopy .) (pick $own "image" "resources")) . }}{{ end }}
+    {{- end }}
+  {{- end }}
+  {{- $isChanged := include "kvorum.differs" $compared }}
   {{- $rolls := ne (dig "spec" "updateStrategy" "type" "" $set) "OnDelete" }}
   {{- $partition := dig "spec" "updateStrategy" "rollingUpdate" "partition" 0 $set | int }}
-  {{- /* A rollout that has replaced one pod and touched no other is waiting for that pod. */}}
-  {{- $onlyLastIsDown := and (eq $unready 1) (eq $partition 0) (eq (int $status.updatedReplicas) 1) (eq (add1 $status.currentReplicas) (int $set.spec.replicas)) }}
+  {{- /* A rollout that has replaced one pod, or could not create it, and has touched no other is waiting for that pod. */}}
+  {{- $hasBegun := and (le (int $status.updatedReplicas) 1) (ne (get $status "currentRevision") (get $status "updateRevision")) }}
+  {{- $onlyLastIsDown := and (eq $unready 1) (eq $partition 0) $hasBegun (eq (add1 $status.currentReplicas) (int $set.spec.replicas)) }}
 
   {{- if and $isAtRisk $isChanged $rolls (not $onlyLastIsDown) }}
     {{- $down := list }}
@@ -60,8 +68,22 @@ only if the StatefulSet's own numbers leave the answer open.
 {{- if kindIs "map" $stored }}
   {{- $rendered = $rendered | default dict }}
   {{- $given := omit $stored "apiVersion" "creationTimestamp" "defaultMode" "dnsPolicy" "kubectl.kubernetes.io/restartedAt" "protocol" "restartPolicy" "schedulerName" "scheme" "serviceAccount" "successThreshold" "terminationMessagePath" "terminationMessagePolicy" "timeoutSeconds" }}
-  {{- range keys $rendered $given | uniq }}{{ include "kvorum.differs" (list (get $rendered .) (get $stored .)) }}{{ end }}
+  {{- range keys $rendered $given | uniq }}
+    {{- $pair := list (get $rendered .) (get $stored .) }}
+    {{- if has . (list "cpu" "memory" "ephemeral-storage") }}
+      {{- $pair = list (include "kvorum.quantity" (first $pair)) (include "kvorum.quantity" (last $pair)) }}
+    {{- end }}
+    {{- include "kvorum.differs" $pair }}
+  {{- end }}
 {{- else if and (kindIs "slice" $rendered) (kindIs "slice" $stored) (eq (len $rendered) (len $stored)) }}
   {{- range $at, $item := $rendered }}{{ include "kvorum.differs" (list $item (index $stored $at)) }}{{ end }}
 {{- else if ne (toJson $rendered) (toJson $stored) }}yes{{ end }}
+{{- end }}
+
+{{/* A quantity as a number, because Kubernetes stores 0.5 as 500m, and 2048Mi as 2Gi. Other text stays as it is. */}}
+{{- define "kvorum.quantity" -}}
+{{- $number := regexFind "^[0-9.]+(e[+]?[0-9]+)?" (toString .) }}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $factor := get $units (trimPrefix $number (toString .)) }}
+{{- if and $number $factor }}{{ mulf $number $factor }}{{ else }}{{ . }}{{ end }}
 {{- end }}
