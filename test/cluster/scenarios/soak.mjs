@@ -3,9 +3,11 @@
  * may be lost or keep growing. A run is long, so it goes on after a problem.
  */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Problems } from '../../failover/problems.mjs';
 import { requireNewestLevel } from '../lib/newer-operations.mjs';
-import { LAST_RELEASE } from '../lib/old-version.mjs';
+import { KEYSPACES_COMMIT, LAST_RELEASE } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 import { hasSeenAll, startWitness } from '../lib/witness.mjs';
 import { seconds } from '../lib/words.mjs';
@@ -33,14 +35,14 @@ const PRINTED_MAX = 10;
 export const soak = {
   name: 'soak',
   about: `5 nodes of ${LAST_RELEASE} with TLS and rights are upgraded; then splits, kills, new disks and backups`,
-  needs: ['linux', LAST_RELEASE],
+  needs: ['linux', KEYSPACES_COMMIT, LAST_RELEASE],
   limitMs: ({ minutes }) => (minutes + 45) * MINUTE_MS,
   async run(lab, versions, { minutes }) {
     lab.problems = new PrintedProblems();
     say(`data and logs are in ${lab.root}`);
     const parts = await setUp(lab, versions[LAST_RELEASE]);
     const reader = await parts.newClient();
-    const { ledgers, finish } = await startClients(parts, reader);
+    const { ledgers, finish } = await startClients(parts, reader, versions[KEYSPACES_COMMIT]);
     const roundMs = Math.min(MINUTE_MS, (minutes * MINUTE_MS) / ROUNDS_MIN);
     const backupMs = Math.min(BACKUP_MS_MAX, (minutes * MINUTE_MS) / 3);
     for (const id of lab.chance.shuffled(lab.cluster.ids)) {
@@ -72,17 +74,20 @@ export const soak = {
       say(`restoring ${backup.path}`);
       await attempt(lab, 'restore', () => requireRestore(parts, backup));
     }
+    reportLoggedBugs(lab);
     const note = isJudged ? '' : `; growth is judged only from ${JUDGED_MINUTES_MIN} minutes on`;
     return `${[...done, written && `${written} backups`].filter(Boolean).join(', ')}${note}`;
   },
 };
 
 /** Resolves with the `ledgers`, and `finish`, which checks and closes all clients, and says what they have done. */
-async function startClients(parts, reader) {
+async function startClients(parts, reader, older) {
   const { lab, old, newClient } = parts;
   const clients = [await newClient(old), await newClient()];
   const kvs = { old: clients[0].keyspace(SHARDED), new: clients[1].keyspace(SHARDED) };
-  const witnesses = await Promise.all(Object.entries(kvs).map(([name, kv]) => startWitness(lab, name, kv)));
+  const olderClient = await newClient(older);
+  const watched = { ...kvs, older: olderClient.keyspace(SHARDED) };
+  const witnesses = await Promise.all(Object.entries(watched).map(([name, kv]) => startWitness(lab, name, kv)));
   for (const witness of witnesses) await witness.lock(LASTING_TTL_MS);
   const etcdWatches = [LASTING, VICTIMS, VICTIMS.toReversed()].map((ids) => new EtcdWatch(parts, ids));
   const ledgers = ['default', SHARDED].map((keyspace) => new Ledger(keyspace, clients));
@@ -105,7 +110,7 @@ async function startClients(parts, reader) {
       eventually(async () => assert.ok(await hasSeenAll({ kv, seen }), 'a watch has seen all changes')),
     );
     await attemptEach('close', [...witnesses, ...etcdWatches], (watch) => watch.close());
-    await attemptEach('close', clients, (client) => client.close());
+    await attemptEach('close', [...clients, olderClient], (client) => client.close());
     const sum = (field) => etcdWatches.reduce((total, watch) => total + watch[field], 0);
     return [...done, `${sum('events')} etcd events in ${sum('streams')} streams`];
   };
@@ -130,7 +135,7 @@ async function runRounds(parts, reader, minutes, roundMs) {
       await attempt(lab, 'restart', () => startUntilReady(lab, node));
     await attempt(lab, 'sample', async () => {
       const sample = [];
-      for (const node of lab.cluster.nodes) sample.push(await eventually(() => usageOf(lab, node, reader)));
+      for (const node of lab.cluster.nodes) sample.push(await usageOf(lab, node, reader));
       samples.push(sample);
     });
     if (round % 2 === 0) await runIncident(parts, incidentAt(round / 2));
@@ -159,6 +164,15 @@ function requireNothingLeft(lab, reader, keys) {
       assert.deepEqual(left, nothing, `left on node ${node.id}: ${JSON.stringify(left)}`);
     }
   });
+}
+
+/** An error in a call between nodes, or in one that is retried, reaches no client. */
+function reportLoggedBugs(lab) {
+  for (const id of lab.cluster.ids) {
+    const lines = readFileSync(join(lab.root, `node-${id}.log`), 'utf8').split('\n');
+    for (const line of lines.filter((each) => /bug in kvorum|"replicaCorrupt"|"dataDamaged"/.test(each)))
+      lab.problems.report('log', `node ${id}: ${line}`);
+  }
 }
 
 /** Prints the first problems of each kind at once. */

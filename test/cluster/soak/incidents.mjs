@@ -7,7 +7,7 @@ import { KeyspaceLoad } from '../lib/keyspace-load.mjs';
 import { requireBalance, splitEvents } from '../lib/placement.mjs';
 import { LEDGER_BYTES } from './ledger.mjs';
 import { read, SHARDED, startUntilReady, VICTIMS } from './set-up.mjs';
-import { eventually } from './timeouts.mjs';
+import { eventually, STALL_MS } from './timeouts.mjs';
 
 /** Longer than an election takes. */
 const DOWN_MS = 4_000;
@@ -100,6 +100,8 @@ async function splitAndDrop({ lab, asRoot, newClient }) {
       .then(() => requireShards(lab, TEMPORARY, 2))
       .finally(() => load.finish());
     await load.requireData(client);
+    if (load.slowestMs > STALL_MS)
+      lab.problems.report('stall', `a call in a split took ${Math.round(load.slowestMs)} ms`);
   } finally {
     await client.close();
     await asRoot(`keyspace drop ${TEMPORARY} --yes`);

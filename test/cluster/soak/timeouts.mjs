@@ -5,6 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export const PATIENCE_MS = 120_000;
 /** The ttl of the leases, locks and jobs of clients that stay. No fault excuses the loss of one. */
 export const LASTING_TTL_MS = 20_000;
+/** What takes longer outside faults has stalled. */
+export const STALL_MS = 3_000;
 /** A longer wait is printed with its reason. */
 const NOTE_MS = 20_000;
 

@@ -8,7 +8,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from '@kvorum/client';
 import { SHARDED } from './set-up.mjs';
-import { eventually, isTimeout, LASTING_TTL_MS, PATIENCE_MS, pause } from './timeouts.mjs';
+import { eventually, isTimeout, LASTING_TTL_MS, PATIENCE_MS, pause, STALL_MS } from './timeouts.mjs';
 
 const TTL_MS = 5_000;
 const KEYS_AT_ONCE = 84;
@@ -16,9 +16,7 @@ const JOBS_AT_ONCE = 6;
 const VALUE = 'v'.repeat(256);
 /** The share of the planned steps that must have happened: a stalled load would not grow either. */
 const STEPS_MIN = 0.8;
-/** A step that takes longer outside faults has stalled. */
-const STALL_MS = 3_000;
-/** The same for one that starts a program, and waits until its leases have expired. */
+/** Replaces `STALL_MS` for a step that starts a program, and waits until its leases have expired. */
 const VISIT_MS = 15_000;
 /** The result of a step that has timed out or lost its short lease. */
 const TIMED_OUT = 'timed out';
@@ -32,7 +30,7 @@ async function ledgerWrites({ lab, ledgers, faults, signal }) {
   return `${steps * ledgers.length} writes and as many increments`;
 }
 
-/** A watch must see each key come once, and expire once, but not early. */
+/** A watch must see each key come once, and expire once, neither early nor late. */
 async function expiringKeys({ lab, newClient, faults, signal }) {
   const client = await newClient();
   const open = new Map();
@@ -47,6 +45,9 @@ async function expiringKeys({ lab, newClient, faults, signal }) {
       known.next = 'delete';
       if (event.type === 'put') assert.equal(event.kv.text(), VALUE, `the value of ${key}`);
       else assert.ok(open.delete(key) && event.expired && performance.now() >= known.dueMs, `${key} expires in time`);
+      const lateMs = Math.round(faults.calmMsSince(known.dueMs));
+      // The put has its own limit.
+      if (lateMs > 2 * STALL_MS) lab.problems.report('stall', `${key} expired ${lateMs} ms late outside faults`);
     }
   };
   const put = (key) => {

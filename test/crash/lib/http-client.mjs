@@ -1,6 +1,7 @@
 /** HTTP over persistent connections, for a caller that must know whether a request without an answer was sent. */
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { createSecureContext } from 'node:tls';
 
 /** Longer than a node's own timeout, so that its answer about the outcome arrives. */
 const TIMEOUT_MS = 6000;
@@ -14,7 +15,7 @@ export class HttpClient {
   /** Later requests use TLS, and trust this authority. */
   useTls(ca) {
     this.#agent.destroy();
-    this.#agent = new https.Agent({ ...AGENT, ca });
+    this.#agent = new https.Agent({ ...AGENT, secureContext: createSecureContext({ ca }) });
   }
 
   /**
