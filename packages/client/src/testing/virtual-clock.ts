@@ -32,6 +32,11 @@ export class VirtualClock implements ClientClock {
     return this.#pending.length;
   }
 
+  /** Time passes while no timer can run, as in a busy process. */
+  block(milliseconds: number): void {
+    this.#nowMs += milliseconds;
+  }
+
   /** Runs promises until nothing is left to do at this time. */
   async settle(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));

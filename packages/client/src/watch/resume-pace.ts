@@ -1,15 +1,73 @@
 /**
- * Spreads the attempts of watches that have failed together. Otherwise thousands of them would each try several times a
- * second, and overload the client and the servers so that none is answered in time.
+ * Lets watches that have failed together resume in small groups. Otherwise thousands of them would overload the client
+ * and the servers, so that none is answered in time. A group begins a while after the one before, and not at a planned
+ * time: a busy client would start all overdue ones at once.
  */
+import type { ClientClock, Scheduled } from '../base/deps.js';
 import { WATCH_RESUMES_PER_SECOND } from './limits.js';
 
-export class ResumePace {
-  #nextMs = Number.NEGATIVE_INFINITY;
+const GROUP_SIZE = 20;
+const GROUP_MS = (1_000 * GROUP_SIZE) / WATCH_RESUMES_PER_SECOND;
+/** Each attempt that fails delays the next group, so that an outage or a full node costs little CPU. */
+const FAILURE_MS = 2;
+/** After this time a group ends even if it is not full, so that single watches never wait. */
+const GROUP_MS_MAX = 1_000;
 
-  /** Takes the next turn, and returns the time until it. */
-  delayMs(nowMs: number): number {
-    this.#nextMs = Math.max(nowMs, this.#nextMs + 1_000 / WATCH_RESUMES_PER_SECOND);
-    return Math.floor(this.#nextMs - nowMs);
+export class ResumePace {
+  readonly #clock: ClientClock;
+  /** Those that have failed only once go first, because the others may wait for a shard that is down. */
+  readonly #waiting = [new Set<() => void>(), new Set<() => void>()] as const;
+  #leftInGroup = 0;
+  #groupSinceMs = Number.NEGATIVE_INFINITY;
+  #failedAttempts = 0;
+  #timer: Scheduled | undefined;
+
+  constructor(clock: ClientClock) {
+    this.#clock = clock;
+  }
+
+  /** Calls `resume` at the watch's turn, and not before `pauseMs`. */
+  schedule(pauseMs: number, hasFailedAgain: boolean, resume: () => void): Scheduled {
+    const waiting = this.#waiting[hasFailedAgain ? 1 : 0];
+    if (hasFailedAgain) this.#failedAttempts += 1;
+    const pause = this.#clock.schedule(pauseMs, () => {
+      waiting.add(resume);
+      if (this.#timer !== undefined) return;
+      if (this.#clock.nowMs() - this.#groupSinceMs >= GROUP_MS_MAX) this.#beginGroup();
+      else this.#resumeGroup();
+    });
+    return {
+      cancel: () => {
+        pause.cancel();
+        waiting.delete(resume);
+        if (this.#waiting.some(({ size }) => size > 0)) return;
+        this.#timer?.cancel();
+        this.#timer = undefined;
+      },
+    };
+  }
+
+  #resumeGroup(): void {
+    for (const waiting of this.#waiting) {
+      for (const resume of waiting) {
+        if (this.#leftInGroup === 0) return this.#scheduleGroup();
+        this.#leftInGroup -= 1;
+        waiting.delete(resume);
+        resume();
+      }
+    }
+  }
+
+  #scheduleGroup(): void {
+    const delayMs = GROUP_MS + FAILURE_MS * Math.min(this.#failedAttempts, GROUP_SIZE);
+    this.#failedAttempts = 0;
+    this.#timer = this.#clock.schedule(delayMs, () => this.#beginGroup());
+  }
+
+  #beginGroup(): void {
+    this.#timer = undefined;
+    this.#groupSinceMs = this.#clock.nowMs();
+    this.#leftInGroup = GROUP_SIZE;
+    this.#resumeGroup();
   }
 }

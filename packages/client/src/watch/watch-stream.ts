@@ -40,7 +40,8 @@ export class WatchStream {
 
   /** Ends the call. Idempotent. */
   close(): void {
-    this.#abort.abort();
+    // Without a reason, each signal would create an error with a stack.
+    this.#abort.abort('the watch has left this stream');
     this.#messages.return?.().catch(() => undefined);
   }
 

@@ -16,7 +16,7 @@ const prefix = KeyPrefix.none;
 class Bench {
   readonly clock = new VirtualClock();
   readonly servers = new ScriptedServers();
-  readonly pace = new ResumePace();
+  readonly pace = new ResumePace(this.clock);
   ended = 0;
 
   watch(options: WatchOptions = {}): Watch {
@@ -383,7 +383,8 @@ test('watches that fail together resume at a limited rate', async () => {
   const watches = Array.from({ length: 3 * perTenth }, () => bench.watch());
   await Promise.all(watches.map((watch) => watch.started()));
   await bench.clock.settle();
-  for (const [at, ms] of [99, 100, 100].entries()) {
+  // The first group waits for its backoff of 19 ms.
+  for (const [at, ms] of [118, 100, 100].entries()) {
     await bench.clock.advance(ms);
     assert.equal(bench.servers.openStreams, (at + 1) * perTenth);
   }

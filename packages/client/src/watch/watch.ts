@@ -184,14 +184,14 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     try {
       let { state, outputs } = startWatch<WatchEvent, ClientError>(fromRevision, cursor);
       for (;;) {
-        let pauseMs = 0;
+        let failures = 0;
         for (const output of outputs) {
           if (output.kind === 'deliver') for (const shown of this.#deps.show(output.batch)) yield shown;
-          else if (output.kind === 'pause') pauseMs = this.#pauseMs(output.failures);
+          else if (output.kind === 'pause') failures = output.failures;
           else if (output.kind === 'open') await this.#open(output.fromRevision, output.cursor);
           else this.#perform(output);
         }
-        const news = await this.#news(state, pauseMs);
+        const news = await this.#news(state, failures);
         if (this.#isClosed) return undefined;
         if (news.kind === 'response') this.#server?.succeeded(news.historyId ?? 0);
         else if (news.kind === 'silent' || news.kind === 'finished') this.#server?.fellSilent();
@@ -214,9 +214,9 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     else if (isFirst && news.catchUp !== true) onContact?.('oldServer');
   }
 
-  #pauseMs(failures: number): number {
-    const { clock, pace, random } = this.#deps;
-    return Math.max(backoffMs(failures, random), pace.delayMs(clock.nowMs()));
+  #pause(failures: number, onOver: () => void): Scheduled {
+    const { pace, random } = this.#deps;
+    return pace.schedule(backoffMs(failures, random), failures > 1, onOver);
   }
 
   #perform(output: Exclude<Output, { kind: 'deliver' | 'pause' | 'open' }>): void {
@@ -235,12 +235,12 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   }
 
   /** Waits for the event that the current state needs, or for the end. Never rejects. */
-  async #news(state: ResumeState<WatchEvent>, pauseMs: number): Promise<WatchNews> {
+  async #news(state: ResumeState<WatchEvent>, failures: number): Promise<WatchNews> {
     let timer: Scheduled | undefined;
     const news = await new Promise<WatchNews>((resolve) => {
       this.#wake = () => resolve({ kind: 'finished' });
       if (this.#cancelled !== undefined) this.#wake();
-      else if (state.name === 'pausing') timer = this.#deps.clock.schedule(pauseMs, () => resolve({ kind: 'paused' }));
+      else if (state.name === 'pausing') timer = this.#pause(failures, () => resolve({ kind: 'paused' }));
       else
         void this.#stream?.next(state.name === 'opening' ? WATCH_OPEN_TIMEOUT_MS : WATCH_IDLE_TIMEOUT_MS).then(resolve);
     });

@@ -24,11 +24,12 @@ export class Watches {
   readonly #deps: Pick<ClientDeps, 'clock' | 'random'>;
   readonly #servers: Servers;
   readonly #keyspace: string;
-  readonly #pace = new ResumePace();
+  readonly #pace: ResumePace;
   readonly #open = new Set<Pick<Watch, 'fail'>>();
 
   constructor(deps: Pick<ClientDeps, 'clock' | 'random'>, servers: Servers, { keyspace }: WatchesOptions) {
     this.#deps = deps;
+    this.#pace = new ResumePace(deps.clock);
     this.#servers = servers;
     this.#keyspace = keyspace;
   }

@@ -24,6 +24,15 @@ import { responseHeaders, trailers } from './response-headers.js';
 import type { ServerCall } from './server-call.js';
 
 const NOTHING = new Uint8Array(0);
+const cancellations = new WeakMap<StreamClosed, GrpcError>();
+
+/** The calls of a lost connection share one error: there can be thousands, and a stack is slow to capture. */
+function cancelledBy(cause: StreamClosed | undefined): GrpcError {
+  const known = cause && cancellations.get(cause);
+  const error = known ?? new GrpcError(Status.CANCELLED, 'the client cancelled the call or disconnected', { cause });
+  if (cause !== undefined) cancellations.set(cause, error);
+  return error;
+}
 
 /** The client of the call. */
 export interface ClientEnd {
@@ -188,7 +197,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     this.#freeResponse();
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#release(new GrpcError(Status.CANCELLED, 'the client cancelled the call or disconnected', { cause: error }));
+    this.#release(cancelledBy(error));
   }
 
   onExpired(): void {
