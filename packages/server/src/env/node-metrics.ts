@@ -105,8 +105,9 @@ export interface ShardMetrics {
   proposals: number;
   failedProposals: number;
   appliedCommands: number;
-  /** By shard. */
+  /** By shard, for the replicas that the node still has. */
   readonly leaderChanges: Map<number, number>;
+  leaderChangesOfRemoved: number;
   readIndexRounds: number;
   /** Reads of entries from the log on disk. */
   logReads: number;
@@ -212,6 +213,7 @@ export function createNodeMetrics(): NodeMetrics {
       failedProposals: 0,
       appliedCommands: 0,
       leaderChanges: new Map(),
+      leaderChangesOfRemoved: 0,
       readIndexRounds: 0,
       logReads: 0,
       logReadBytes: 0,

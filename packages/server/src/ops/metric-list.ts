@@ -186,7 +186,7 @@ function shardCounterRows(): MetricRow[] {
       ({ counts }) => counts.shard.appliedCommands,
     ),
     counter('kvorum_shard_leader_changes_total', 'Changes of leader that this node has seen.', ({ counts }) =>
-      [...counts.shard.leaderChanges.values()].reduce((sum, count) => sum + count, 0),
+      [...counts.shard.leaderChanges.values()].reduce((sum, count) => sum + count, counts.shard.leaderChangesOfRemoved),
     ),
     counter(
       'kvorum_shard_read_index_rounds_total',

@@ -64,7 +64,8 @@ test('status values are gauges, and disappear with their subject', async () => {
 
 test("etcd's metrics describe the keyspace default, so that one failover is one change of leader", async () => {
   const { counts, info, metrics, probe } = registry();
-  counts.shard.leaderChanges.set(0, 4).set(1, 2).set(7, 3);
+  counts.shard.leaderChanges.set(0, 4).set(1, 2).set(7, 1);
+  counts.shard.leaderChangesOfRemoved = 2;
   counts.shard.failedProposals = 5;
   counts.wal.syncMs.observe(500);
   counts.store.flushMs.observe(250);

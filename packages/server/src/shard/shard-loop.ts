@@ -101,6 +101,9 @@ export class ShardLoop {
     this.#replicas.delete(replica.shard);
     replica.remove();
     closeUsers();
+    const { metrics } = this.#deps;
+    metrics.leaderChangesOfRemoved += metrics.leaderChanges.get(replica.shard) ?? 0;
+    metrics.leaderChanges.delete(replica.shard);
     for (const listener of this.#removedListeners) listener(replica);
   }
 
