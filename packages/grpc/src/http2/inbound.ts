@@ -58,6 +58,8 @@ export interface InboundOwner {
 export class Inbound implements FrameHandler {
   readonly #deps: InboundDeps;
   readonly #isServer: boolean;
+  /** Shared, because a peer can reset many streams at once, and a stack is slow to capture. */
+  #lastReset: StreamClosed | undefined;
   readonly #block: HeaderBlock;
   readonly #rules = new HeaderRules();
   readonly #facts: HeaderFacts = { contentLength: -1, status: 0, isHead: false };
@@ -384,13 +386,13 @@ export class Inbound implements FrameHandler {
     // down by the limit of open streams, like any other.
     if (this.#isServer && !streams.hasSentHeaders(stream)) this.#spendReset();
     const isComplete = !this.#isServer && stream.isRemoteEnded && code === ErrorCode.noError;
-    const error = isComplete
-      ? undefined
-      : new StreamClosed(code, `the other side reset the HTTP/2 stream (${errorCodeName(code)})`, {
-          isByPeer: true,
-          isUnprocessed: !this.#isServer && code === ErrorCode.refusedStream,
-        });
-    streams.close(stream, error, Closing.resetByPeer);
+    if (!isComplete && this.#lastReset?.code !== code) {
+      this.#lastReset = new StreamClosed(code, `the other side reset the HTTP/2 stream (${errorCodeName(code)})`, {
+        isByPeer: true,
+        isUnprocessed: !this.#isServer && code === ErrorCode.refusedStream,
+      });
+    }
+    streams.close(stream, isComplete ? undefined : this.#lastReset, Closing.resetByPeer);
   }
 
   #onSettings(flags: number, bytes: Uint8Array, start: number, end: number): void {

@@ -29,7 +29,10 @@ const cancellations = new WeakMap<StreamClosed, GrpcError>();
 /** The calls of a lost connection share one error: there can be thousands, and a stack is slow to capture. */
 function cancelledBy(cause: StreamClosed | undefined): GrpcError {
   const known = cause && cancellations.get(cause);
-  const error = known ?? new GrpcError(Status.CANCELLED, 'the client cancelled the call or disconnected', { cause });
+  if (known !== undefined) return known;
+  const error = new GrpcError(Status.CANCELLED, 'the client cancelled the call or disconnected', { cause });
+  // The frames of its stack would keep the first call in memory.
+  error.stack = String(error);
   if (cause !== undefined) cancellations.set(cause, error);
   return error;
 }

@@ -35,3 +35,19 @@ test('revoked watches end in slices, and one that is still open gets no item', a
   clock.runDeferred();
   assert.equal(closed.size, reads.length);
 });
+
+test('after a revocation, the end of a list is checked, and that of a watch is not', async () => {
+  const granted = { isEnabled: true, isKnown: true };
+  let now = granted;
+  const rights = { local: () => now, onChange: () => undefined };
+  const gate = new GuardedStreams({ rights } as unknown as GuardDeps).gate(() => assert.ok(now === granted, 'revoked'));
+  async function* nothing(): AsyncGenerator<string> {
+    yield* await Promise.resolve([]);
+  }
+  const ends = [undefined, { close: () => undefined }].map((watch) =>
+    gate(nothing(), watch)[Symbol.asyncIterator]().next(),
+  );
+  now = { ...granted };
+  const states = (await Promise.allSettled(ends)).map(({ status }) => status);
+  assert.deepEqual(states, ['rejected', 'fulfilled']);
+});

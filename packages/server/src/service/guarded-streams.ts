@@ -132,7 +132,8 @@ class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
   }
 
   #pass(result: IteratorResult<Item>): IteratorResult<Item> {
-    this.review();
+    // The end of a watch tells nothing. Thousands end at once when the connections of a revoked token are closed.
+    if (result.done !== true || this.#watch === undefined) this.review();
     return this.#failure === undefined ? result : this.#fail(this.#failure.cause);
   }
 

@@ -265,7 +265,6 @@ class ServedCall implements MethodCall, Receiver, Origin {
     answer: (input: Input, call: MethodCall) => AsyncIterable<unknown>,
     input: Input,
   ): AsyncGenerator<unknown> {
-    const { server } = this;
     // Remains if the stream is abandoned while it waits for room.
     let code: number = Status.CANCELLED;
     let failure: GrpcError | undefined;
@@ -281,7 +280,8 @@ class ServedCall implements MethodCall, Receiver, Origin {
       code = failure.code;
       throw failure;
     } finally {
-      this.#end(code, server.isOver ? server.signal.reason : failure);
+      // A signal is slow to create, and only these two need its reason.
+      this.#end(code, this.server.isOver && (this.#span ?? this.audited) ? this.server.signal.reason : failure);
     }
   }
 
