@@ -45,3 +45,13 @@ test('closed watches are not resumed, and leave no timer', async () => {
   await clock.until(new Promise<void>((resolve) => pace.schedule(0, false, resolve)));
   assert.equal(seen.attempts, 20);
 });
+
+test('running watches that fail all the time leave turns to the others', async () => {
+  const { clock, pace } = outage(0);
+  const fail = (): void => void pace.schedule(1, false, fail);
+  for (let n = 0; n < 100; n += 1) fail();
+  let isResumed = false;
+  pace.schedule(PAUSE_MS, true, () => (isResumed = true));
+  await clock.advance(100);
+  assert.ok(isResumed);
+});

@@ -10,12 +10,12 @@ const GROUP_SIZE = 20;
 const GROUP_MS = (1_000 * GROUP_SIZE) / WATCH_RESUMES_PER_SECOND;
 /** Each attempt that fails delays the next group, so that an outage or a full node costs little CPU. */
 const FAILURE_MS = 2;
-/** After this time a group ends even if it is not full, so that single watches never wait. */
+/** After this time a group ends even if it is not full, so that rare failures do not add up. */
 const GROUP_MS_MAX = 1_000;
 
 export class ResumePace {
   readonly #clock: ClientClock;
-  /** Those that have failed only once go first, because the others may wait for a shard that is down. */
+  /** Those that were running go first, because the others may wait for a shard that is down. */
   readonly #waiting = [new Set<() => void>(), new Set<() => void>()] as const;
   #leftInGroup = 0;
   #groupSinceMs = Number.NEGATIVE_INFINITY;
@@ -27,9 +27,9 @@ export class ResumePace {
   }
 
   /** Calls `resume` at the watch's turn, and not before `pauseMs`. */
-  schedule(pauseMs: number, hasFailedAgain: boolean, resume: () => void): Scheduled {
-    const waiting = this.#waiting[hasFailedAgain ? 1 : 0];
-    if (hasFailedAgain) this.#failedAttempts += 1;
+  schedule(pauseMs: number, couldNotOpen: boolean, resume: () => void): Scheduled {
+    const waiting = this.#waiting[couldNotOpen ? 1 : 0];
+    if (couldNotOpen) this.#failedAttempts += 1;
     const pause = this.#clock.schedule(pauseMs, () => {
       waiting.add(resume);
       if (this.#timer !== undefined) return;
@@ -39,7 +39,7 @@ export class ResumePace {
     return {
       cancel: () => {
         pause.cancel();
-        waiting.delete(resume);
+        for (const queue of this.#waiting) queue.delete(resume);
         if (this.#waiting.some(({ size }) => size > 0)) return;
         this.#timer?.cancel();
         this.#timer = undefined;
@@ -68,6 +68,10 @@ export class ResumePace {
     this.#timer = undefined;
     this.#groupSinceMs = this.#clock.nowMs();
     this.#leftInGroup = GROUP_SIZE;
+    // So that they get a turn, even if running watches fail all the time.
+    const [first, others] = this.#waiting;
+    const [oldest] = others;
+    if (oldest !== undefined && others.delete(oldest)) first.add(oldest);
     this.#resumeGroup();
   }
 }

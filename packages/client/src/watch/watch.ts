@@ -183,6 +183,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   ): AsyncGenerator<WatchBatch<Value>, undefined, undefined> {
     try {
       let { state, outputs } = startWatch<WatchEvent, ClientError>(fromRevision, cursor);
+      let wasOpening = false;
       for (;;) {
         let failures = 0;
         for (const output of outputs) {
@@ -191,11 +192,12 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
           else if (output.kind === 'open') await this.#open(output.fromRevision, output.cursor);
           else this.#perform(output);
         }
-        const news = await this.#news(state, failures);
+        const news = await this.#news(state, failures, wasOpening);
         if (this.#isClosed) return undefined;
         if (news.kind === 'response') this.#server?.succeeded(news.historyId ?? 0);
         else if (news.kind === 'silent' || news.kind === 'finished') this.#server?.fellSilent();
-        this.#tellContact(news, state.name === 'opening');
+        wasOpening = state.name === 'opening';
+        this.#tellContact(news, wasOpening);
         ({ state, outputs } = stepWatch(state, news, this.#options));
       }
     } catch (error) {
@@ -214,9 +216,9 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     else if (isFirst && news.catchUp !== true) onContact?.('oldServer');
   }
 
-  #pause(failures: number, onOver: () => void): Scheduled {
+  #pause(failures: number, wasOpening: boolean, onOver: () => void): Scheduled {
     const { pace, random } = this.#deps;
-    return pace.schedule(backoffMs(failures, random), failures > 1, onOver);
+    return pace.schedule(backoffMs(failures, random), wasOpening, onOver);
   }
 
   #perform(output: Exclude<Output, { kind: 'deliver' | 'pause' | 'open' }>): void {
@@ -235,12 +237,12 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   }
 
   /** Waits for the event that the current state needs, or for the end. Never rejects. */
-  async #news(state: ResumeState<WatchEvent>, failures: number): Promise<WatchNews> {
+  async #news(state: ResumeState<WatchEvent>, failures: number, wasOpening: boolean): Promise<WatchNews> {
     let timer: Scheduled | undefined;
     const news = await new Promise<WatchNews>((resolve) => {
       this.#wake = () => resolve({ kind: 'finished' });
       if (this.#cancelled !== undefined) this.#wake();
-      else if (state.name === 'pausing') timer = this.#pause(failures, () => resolve({ kind: 'paused' }));
+      else if (state.name === 'pausing') timer = this.#pause(failures, wasOpening, () => resolve({ kind: 'paused' }));
       else
         void this.#stream?.next(state.name === 'opening' ? WATCH_OPEN_TIMEOUT_MS : WATCH_IDLE_TIMEOUT_MS).then(resolve);
     });
