@@ -26,6 +26,7 @@ export const upgrades = Object.entries({
   },
   'image-set-by-hand': { pods: 'URR', change: {}, stored: { image: 'other' }, readsPods: true, says: STOPS_LAST },
   'memory-set-by-hand': { pods: 'URR', change: {}, stored: sized({ memory: '2G' }), readsPods: true, says: STOPS_LAST },
+  'first-not-created': { pods: 'MRR', updated: 0, readsPods: true, says: STOPS_LAST },
   forbidden: { pods: 'URR', says: /the right to get pods, or skipUpgradeCheck=true/ },
 
   'all-ready': { pods: 'RRR' },
@@ -40,7 +41,7 @@ export const upgrades = Object.entries({
   'no-pods': { pods: 'URR', change: { ...CHANGED, replicas: 0 } },
   skipped: { pods: 'URR', change: { ...CHANGED, skipUpgradeCheck: true } },
   'bad-image': { pods: 'RRU', updated: 1 },
-  'last-not-created': { pods: 'RRM', updated: 0 },
+  'last-not-created': { pods: 'RRM', updated: 0, readsPods: true },
   'last-down': { pods: 'RRU', readsPods: true },
   'down-pod-goes': { pods: 'RRRUR', change: { ...CHANGED, replicas: 3 }, readsPods: true },
   'majority-lost': { pods: 'UUR' },
@@ -65,8 +66,6 @@ export function releaseOf(upgrade, installed) {
   set.spec.template.spec.dnsPolicy = 'ClusterFirst';
   Object.assign(set.spec.template.spec.containers[0], upgrade.stored);
   set.status = {
-    currentRevision: 'a',
-    updateRevision: updated === undefined ? 'a' : 'b',
     replicas: pods.length,
     // Kubernetes leaves out a 0.
     readyReplicas: upgrade.pods.match(/R/g)?.length,

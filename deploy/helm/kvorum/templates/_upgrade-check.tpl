@@ -21,7 +21,8 @@ only if the StatefulSet's own numbers leave the answer open.
   {{- $isAtRisk := and (ge $voters 3) $hasMajority (ge $unready $tolerated) }}
 
   {{- $compared := list .pod $set.spec.template }}
-  {{- /* With the same values, Helm keeps what others have added, but undoes `kubectl set`. An older chart has no hash. */}}
+  {{- /* With the same values, Helm keeps what others have added, but puts the image and the resources back. */}}
+  {{- /* A release of an older chart has no hash. */}}
   {{- if eq .hash (dig "metadata" "annotations" "kvorum/pod-template" "" $set) }}
     {{- $own := first .pod.spec.containers }}
     {{- range $set.spec.template.spec.containers }}
@@ -31,9 +32,8 @@ only if the StatefulSet's own numbers leave the answer open.
   {{- $isChanged := include "kvorum.differs" $compared }}
   {{- $rolls := ne (dig "spec" "updateStrategy" "type" "" $set) "OnDelete" }}
   {{- $partition := dig "spec" "updateStrategy" "rollingUpdate" "partition" 0 $set | int }}
-  {{- /* A rollout that has replaced one pod, or could not create it, and has touched no other is waiting for that pod. */}}
-  {{- $hasBegun := and (le (int $status.updatedReplicas) 1) (ne (get $status "currentRevision") (get $status "updateRevision")) }}
-  {{- $onlyLastIsDown := and (eq $unready 1) (eq $partition 0) $hasBegun (eq (add1 $status.currentReplicas) (int $set.spec.replicas)) }}
+  {{- /* A rollout that has replaced one pod and touched no other is waiting for that pod. */}}
+  {{- $onlyLastIsDown := and (eq $unready 1) (eq $partition 0) (eq (int $status.updatedReplicas) 1) (eq (add1 $status.currentReplicas) (int $set.spec.replicas)) }}
 
   {{- if and $isAtRisk $isChanged $rolls (not $onlyLastIsDown) }}
     {{- $down := list }}
