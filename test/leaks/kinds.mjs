@@ -1,6 +1,6 @@
 /**
- * The things that recur in the life of a cluster. `event(rig, n)` does one from its beginning to its end, with new
- * names, so that whatever is kept by name grows. The last `events` are judged.
+ * The things that recur in the life of a cluster. `event(rig, n, caller)` does one from its beginning to its end, with new
+ * names, so that whatever is kept by name grows. A run has at least `events` of them.
  * Slow kinds run one at a time, and too rarely to judge native memory or disk space.
  */
 import assert from 'node:assert/strict';
@@ -9,12 +9,15 @@ import { USER, waitFor } from './rig.mjs';
 
 export const kinds = {
   connection: {
-    events: 2_000,
-    async event({ address, call, options }, n) {
-      if (n % 2 === 0) return call('GET /auth/me', { n, headers: { Connection: 'close' } });
+    events: 1_000,
+    async event({ address, options }, n) {
       const client = await connect(address(n), options);
-      return client.get(`key/${n}`).finally(() => client.close());
+      await client.get(`key/${n}`).finally(() => client.close());
     },
+  },
+  'http-connection': {
+    events: 1_000,
+    event: ({ call }, n) => call('GET /auth/me', { n, headers: { Connection: 'close' } }),
   },
   'sign-in': {
     events: 5_000,
@@ -36,40 +39,47 @@ export const kinds = {
     },
   },
   session: {
-    events: 2_000,
+    events: 1_000,
     async event({ address, options }, n) {
       const client = await connect(address(n), options);
       await client.increment('counter').finally(() => client.close());
     },
   },
   lease: {
-    events: 5_000,
-    async event({ call, client }, n) {
-      if (n % 4 === 0) return call('POST /leases?ttl=100ms', { n });
+    events: 10_000,
+    async event({ client }, n) {
       const lease = await client.lease({ ttl: '1m' });
       await client.set(`leased/${n}`, 'value', { lease });
-      return lease.revoke();
+      await lease.revoke();
     },
+  },
+  'expired-lease': {
+    events: 10_000,
+    event: ({ call }, n) => call('POST /leases?ttl=100ms', { n }),
   },
   job: {
     events: 4_000,
-    async event({ client }, n) {
+    async event({ client }, n, caller) {
       // A backlog in one queue would delay compaction for five minutes.
-      const queue = client.queue(`jobs-${n}`);
+      const queue = client.queue(`jobs-${caller}`);
       const [job] = await Promise.all([queue.take(), queue.add(n)]);
       await job.done();
     },
   },
   scrape: {
-    events: 4_000,
+    events: 2_000,
     event: ({ call }, n) => call('GET /metrics', { n }),
   },
-  // The first asks each other node. Two of three nodes forward the second.
+  // A node asks each other one.
   'peer-call': {
-    events: 2_000,
-    setUp: ({ call }) => call('PUT /keyspaces/far?replicas=1'),
-    event: ({ call }, n) =>
-      call(n % 2 === 0 ? 'GET /cluster/history?since=9999999999999' : 'PUT /ks/far/kv/key', { n }),
+    events: 1_000,
+    event: ({ call }, n) => call('GET /cluster/history?since=9999999999999', { n }),
+  },
+  // Two of the three nodes forward it.
+  'forwarded-call': {
+    events: 5_000,
+    setUp: (rig) => createKeyspace(rig, 'far', 'replicas=1'),
+    event: ({ lab, call }) => Promise.all(lab.cluster.ids.map((n) => call('GET /ks/far/kv/1', { n }))),
   },
   backup: {
     isSlow: true,
@@ -88,7 +98,7 @@ export const kinds = {
   // Both halves of a move: a node copies a shard, and one deletes its copy.
   move: {
     isSlow: true,
-    events: 15,
+    events: 30,
     setUp: (rig) => createKeyspace(rig, 'moved', 'replicas=2'),
     async event(rig) {
       for (const replicas of [3, 2]) {
@@ -99,7 +109,7 @@ export const kinds = {
   },
   keyspace: {
     isSlow: true,
-    events: 40,
+    events: 80,
     async event(rig, n) {
       await createKeyspace(rig, `brief-${n}`, 'replicas=3');
       await rig.call(`DELETE /keyspaces/brief-${n}`, { n });

@@ -11,7 +11,9 @@ const USAGE = `usage: npm run leak-test -- [--times N] [KIND…]
   KIND       only these of test/leaks/kinds.mjs, or "planted": a leak in watches that the test must find
   --times N  N times as many events, which shows smaller leaks (default: 1)`;
 const LEAKING_SCRIPT = fileURLToPath(new URL('leaking-node.mjs', import.meta.url));
-const KIND_MS_MAX = 600_000;
+const KIND_MS_MAX = 1_200_000;
+
+const memory = folderInMemory();
 
 await runCommand({ readOptions, usage: USAGE, run });
 
@@ -42,7 +44,7 @@ async function runKind(kind, limitMs, onStarted) {
   const { measure } = await import('./measure.mjs');
   const { startRig } = await import('./rig.mjs');
   const startMs = performance.now();
-  const lab = new Lab({ chance: createChance(1), memory: folderInMemory() });
+  const lab = new Lab({ chance: createChance(1), memory });
   const onEnded = onStarted(() => lab.close({ keepsData: false }));
   let timer;
   const overdue = new Promise((_, reject) => {

@@ -3,51 +3,64 @@ import { probe } from './probe.mjs';
 import { LOG_BYTES, waitFor } from './rig.mjs';
 import { judge } from './verdict.mjs';
 
-/** The last so many are judged. */
+/** Of one run. */
 const ROUNDS = 5;
-/** A pool that still fills stops growing, and a leak does not. So the rounds go on while something grows. */
-const ROUNDS_MAX = 3 * ROUNDS;
+/**
+ * While something grows, another run has more events. Noise and pools that still fill then count less for each event,
+ * and a leak counts the same.
+ */
+const RUN_FACTORS = [1, 2, 4];
 /** Before all those, so that code is compiled, and pools and caches are full. */
 const WARM_UP_ROUNDS = 2;
 const FLUSHES = 3;
+const COUNTS = 3;
 const AT_ONCE = 32;
 
-/** Resolves with the result of `judge`, and the number of all `events`. */
+/** Resolves with the result of `judge`, and the number of `events` that it has judged. */
 export async function measure(rig, kind) {
   const { lab } = rig;
   let n = 0;
-  const round = async () => {
-    const end = n + kind.events / ROUNDS;
-    const work = async () => {
-      while (n < end) await kind.event(rig, n++);
+  const round = async (events) => {
+    const end = n + events / ROUNDS;
+    const work = async (_, caller) => {
+      while (n < end) await kind.event(rig, n++, caller);
     };
     await Promise.all(Array.from({ length: kind.isSlow ? 1 : AT_ONCE }, work));
+    // The number of idle connections is a matter of chance.
+    lab.http.close();
     await (kind.isSlow ? emptyLogs(rig) : settle(rig));
   };
-  const sample = async (node) => ({
-    ...(kind.isSlow && (await node.ask({ type: 'classes' }))),
-    ...(await probe(lab, node)),
-  });
+  const sample = (node) => (kind.isSlow ? countLasting(lab, node) : probe(lab, node));
   await kind.setUp?.(rig);
   const sampleAll = () => Promise.all(lab.cluster.nodes.map(sample));
-  for (let i = 0; i < WARM_UP_ROUNDS; i += 1) await round();
+  for (let i = 0; i < WARM_UP_ROUNDS; i += 1) await round(kind.events);
   await Promise.all(lab.cluster.nodes.map((node) => node.ask({ type: 'steady' })));
   // The probe has to warm up, too.
   await sampleAll();
-  const samples = [];
-  for (;;) {
-    await round();
-    samples.push(await sampleAll());
-    if (samples.length < ROUNDS) continue;
-    const verdict = judge(kind, samples.slice(-ROUNDS));
-    if (Object.keys(verdict.failures).length === 0 || samples.length === ROUNDS_MAX) return { ...verdict, events: n };
+  let verdict;
+  for (const events of RUN_FACTORS.map((factor) => factor * kind.events)) {
+    const samples = [];
+    while (samples.length < ROUNDS) {
+      await round(events);
+      samples.push(await sampleAll());
+    }
+    verdict = { ...judge({ ...kind, events }, samples), events };
+    if (Object.keys(verdict.failures).length === 0) break;
   }
+  return verdict;
+}
+
+/** The least of several counts, because one call that happens to be open has more objects than a leak of a round. */
+async function countLasting(lab, node) {
+  const counts = [];
+  while (counts.length < COUNTS) counts.push([await probe(lab, node), (await node.ask({ type: 'classes' })).classes]);
+  const least = (all) =>
+    Object.fromEntries(Object.keys(all[0]).map((name) => [name, Math.min(...all.map((each) => each[name] ?? 0))]));
+  return { ...least(counts.map(([usage]) => usage)), classes: least(counts.map(([, classes]) => classes)) };
 }
 
 /** Waits until what the events have left is gone from the data. */
 async function settle({ lab, call, client }) {
-  // The number of idle connections is a matter of chance.
-  lab.http.close();
   await waitFor('short leases end', async () => (await client.leases()).every(({ ttlMs }) => ttlMs > 1_000));
   const { revision } = await client.set('settled', '');
   await call(`POST /compact?revision=${revision}`);

@@ -7,6 +7,8 @@ import { getHeapCodeStatistics, getHeapSpaceStatistics, getHeapStatistics, setFl
 import { runInNewContext } from 'node:vm';
 
 setFlagsFromString('--expose-gc');
+// Otherwise a function gets its type feedback only after many calls, so the heap grows for as long as rare ones warm up.
+setFlagsFromString('--no-lazy-feedback-allocation');
 const collect = runInNewContext('gc');
 const require = createRequire(import.meta.url);
 
@@ -15,7 +17,8 @@ process.on('message', async ({ type, path }) => {
   if (type === 'classes') process.send({ type, classes: await countObjects() });
   if (type === 'steady') {
     // V8 goes on optimizing and discarding code for hours, which changes more memory than a small leak does.
-    for (const flag of ['--no-turbofan', '--no-maglev', '--no-flush-bytecode']) setFlagsFromString(flag);
+    for (const flag of ['--no-turbofan', '--no-maglev', '--no-sparkplug', '--no-flush-bytecode'])
+      setFlagsFromString(flag);
     process.send({ type });
   }
 });
@@ -64,6 +67,7 @@ async function countObjects() {
  * and the marks of `TimeMarks`.
  */
 function countByClass() {
+  const { types } = process.getBuiltinModule('node:util');
   const classOf = (object) => Object.getPrototypeOf(object)?.constructor?.name;
   const history = new Set([this.find((object) => classOf(object) === 'Telemetry').since(0)]);
   for (const object of history)
@@ -72,6 +76,9 @@ function countByClass() {
   const counts = {};
   for (const name of this.filter((object) => !history.has(object) && !isMark(object)).map(classOf))
     counts[name] = (counts[name] ?? 0) + 1;
+  // These can keep numbers and strings, which are no objects.
+  const collections = this.filter((object) => types.isMap(object) || types.isSet(object));
+  counts['entries of maps and sets'] = collections.reduce((sum, { size }) => sum + size, 0);
   return counts;
 }
 

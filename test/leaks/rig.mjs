@@ -6,15 +6,18 @@ import { buildAddon } from './probe.mjs';
 
 export const USER = { user: 'shop', password: 'the password of this test' };
 export const LOG_BYTES = 4_096;
+const RING_BYTES = 4 * 2 ** 20;
 const WAIT_MS = 60_000;
 const FLAGS = [
   ...['--wal-segment-bytes', '64KiB', '--log-retain-bytes', String(LOG_BYTES), '--log-retain-bytes-node', '16KiB'],
-  ...['--ring-bytes', '4MiB', '--disk-reserve-bytes', '0', '--request-timeout-ms', String(WAIT_MS)],
+  ...['--ring-bytes', String(RING_BYTES), '--disk-reserve-bytes', '0', '--request-timeout-ms', String(WAIT_MS)],
 ];
 
 /** Resolves with what the kinds of events use. `call` is root, and `client` is `USER`. */
 export async function startRig(lab, script) {
   buildAddon(lab);
+  // Freed blocks in the cache of a thread would count as used.
+  process.env.GLIBC_TUNABLES = 'glibc.malloc.tcache_count=0';
   const tls = await useTls(lab);
   await lab.startManaged({ script, flags: [...FLAGS, ...tls.flags] });
   const addresses = lab.cluster.nodes.map(({ address }) => address);
@@ -38,7 +41,10 @@ export async function startRig(lab, script) {
   await post('enable', { password: USER.password });
   lab.http.headers = { Authorization: `Bearer ${(await post('sign-in', { ...USER, user: 'root' })).token}` };
   const options = { token, tls: { ca: tls.ca }, timeoutMs: WAIT_MS, connectTimeoutMs: WAIT_MS };
-  return { lab, address, call, options, client: await lab.client(undefined, options) };
+  const client = await lab.client(undefined, options);
+  const value = Buffer.alloc(LOG_BYTES);
+  for (let bytes = 0; bytes < RING_BYTES; bytes += value.length) await client.set('settled', value);
+  return { lab, address, call, options, client };
 }
 
 export async function waitFor(what, isSo) {
