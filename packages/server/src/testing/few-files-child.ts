@@ -6,6 +6,7 @@ import { closeSync, openSync } from 'node:fs';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import process from 'node:process';
+import { errorCode } from '../env/disk-failure.js';
 import { silentLog } from '../env/silent-log.js';
 
 // Node.js opens the modules of one import together, and unlike those of the package, these are not bundled.
@@ -59,7 +60,12 @@ for (let attempt = 0; isTakenWithout && attempt < 50; attempt += 1) {
   takeAll();
   // For the client's own end.
   for (const descriptor of held.splice(0, 1)) closeSync(descriptor);
-  isTakenWithout = await isTaken();
+  try {
+    isTakenWithout = await isTaken();
+  } catch (error) {
+    // One of those files was opened first, so the client had no descriptor.
+    if (errorCode(error) !== 'EMFILE') throw error;
+  }
 }
 takeAll();
 const value = 'x'.repeat(8 * KIB);
