@@ -5,8 +5,9 @@ import { Metadata } from './metadata.js';
 import { Status } from './status.js';
 
 test('text and bytes are unchanged after encoding them as headers', () => {
+  const textName = fc.stringMatching(/^x-[a-z0-9_.]{1,9}$/).filter((name) => name !== 'x-bin');
   const field = fc.oneof(
-    fc.tuple(fc.stringMatching(/^x-[a-z0-9_.]{1,9}$/), fc.stringMatching(/^([!-~]([ -~]{0,9}[!-~])?)?$/)),
+    fc.tuple(textName, fc.stringMatching(/^([!-~]([ -~]{0,9}[!-~])?)?$/)),
     fc.tuple(fc.stringMatching(/^x-[a-z]{1,5}-bin$/), fc.uint8Array({ maxLength: 20 })),
   );
   fc.assert(
