@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { newMessage } from '@kvorum/core/raft/message.js';
 import type { Address } from '../env/network.js';
 import { AdmittedRuns, type RunFinder } from './admitted-runs.js';
@@ -186,5 +186,31 @@ for (const copied of [1, 2]) {
     judge.transport.setPeers(new Map([[copied, cluster.addresses.get(copied)]]));
     await cluster.pass(8_000);
     assert.deepEqual([original.transport.isConnected(other), copy.transport.isConnected(other)], [true, false]);
+  });
+}
+
+const newsDuringCheck: Record<string, (identities: MemoryIdentities) => void> = {
+  removed: (identities) => identities.remove(1),
+  incarnation: (identities) => identities.known.set(1, incarnationOf(1, 2)),
+};
+
+for (const [reason, learn] of Object.entries(newsDuringCheck)) {
+  test(`what a node learns about a peer while it checks its process counts: ${reason}`, async () => {
+    const cluster = new Cluster(2);
+    const identities = new MemoryIdentities([1]);
+    const runAt = async () => void learn(identities);
+    const judge = await cluster.start(
+      2,
+      undefined,
+      identities,
+      {},
+      { finder: { registeredAddress: () => 'n1:2380', runAt } },
+    );
+    const registered = mock.method(identities, 'register');
+    const peer = await cluster.start(1);
+    await cluster.pass(300);
+    assert.equal(registered.mock.callCount(), 0);
+    assert.equal(peer.handler.refusals[0]?.refusal.reason, reason);
+    assert.equal(judge.transport.isConnected(1), false);
   });
 }

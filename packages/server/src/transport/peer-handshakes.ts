@@ -4,6 +4,7 @@ import type { AdmittedRuns } from './admitted-runs.js';
 import type { FrameLink } from './frame-link.js';
 import type { HandshakeRole } from './handshake.js';
 import { type Hello, PASSING_REASONS, type Refusal } from './handshake-codec.js';
+import { judgeHello } from './handshake-rules.js';
 import { Handshaker } from './handshaker.js';
 import type { FirstFrame } from './peer-listener.js';
 import type { Identity, PeerIdentities, TransportHandler } from './transport.js';
@@ -63,7 +64,10 @@ export class PeerHandshakes {
       lookup: (nodeId: number) => this.#lookup(nodeId),
       admit: (hello: Hello) => this.#admit(hello),
       register: async (hello: Hello) => {
-        const refusal = await this.#deps.runs.check(hello, role.kind === 'dialer');
+        const refusal =
+          (await this.#deps.runs.check(hello, role.kind === 'dialer')) ??
+          // During the check, the peer may have been removed, or another directory registered under its id.
+          judgeHello(this.#deps.identity, hello, undefined, this.#lookup(hello.nodeId));
         // The node may have stopped during the check, and then must not write.
         if (refusal === undefined && !link.isClosing) await this.#register(hello.nodeId, hello.incarnation);
         return refusal;
