@@ -43,7 +43,7 @@ const DEPLOY = [
 ];
 const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
 
-/** The slowest long tests of packages, which take about as long as all others together. */
+/** The slowest long tests of packages, which take longer than all others together. */
 const SLOW = [
   ...within('packages/cli/src', 'demo/demo. largest-value. lock/locked-command. backup/restore-advice.'),
   ...within('packages/cli/src', 'commands/backup-fetch. transfer/read-backup.'),
@@ -51,6 +51,14 @@ const SLOW = [
   ...inServer('autopilot/distant-members. forwarding/sharded-cluster. node/damaged-store. node/space/full-memory.'),
   ...inServer('api/paced-streams. recovery/recover. recovery/backup-faults.'),
   ...inServer('testing/shard-rules. testing/full-disk. testing/membership/power-cut. testing/power-cut/'),
+  ...inServer('shard/first-election. api/audited-ports. api/transfers. api/limits. api/http/queue-routes.'),
+  ...inServer('node/outvoted-nodes. node/watch-load. node/resource-error. recovery/recover-keyspace.'),
+  ...inServer('node/replicas/splitter. node/replicas/kept-data. node/replicas/damage. recovery/recover-split.'),
+  ...within('packages/server/src/testing', 'joining/copies. joining/broken-link. joining/signals. joining/moves.'),
+  ...within('packages/client/src', 'new-history. recovered-cluster. sharded-cluster. forgotten-connections.'),
+  ...within('packages/client/src', 'adapters/sharded. recipes/mirror. recipes/queue/worker.'),
+  ...within('packages/cli/src', 'queue-worker. transfer/undo. backup/keyspaces. commands/neighbours. commands/lock.'),
+  ...within('packages/cli/src', 'main.memory. recovery/kept-data. transfer/round-trip.'),
 ];
 
 export const parts = {
