@@ -3,7 +3,7 @@
  * Everything ends with the scenario.
  */
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from '@kvorum/client';
@@ -99,6 +99,13 @@ export class Lab {
 
   dataDir(id) {
     return this.#plans.get(id).dataDir;
+  }
+
+  /** The complete lines that this process has logged in all its runs. */
+  logLines(id) {
+    return readFileSync(join(this.root, `node-${id}.log`), 'utf8')
+      .split('\n')
+      .slice(0, -1);
   }
 
   /** Changes the place or flags for the next start of this process. */

@@ -76,10 +76,8 @@ export function sentSnapshots(lab, shards) {
 /** What a node has logged about splits. */
 export function splitEvents(lab, { id }) {
   const kinds = [logEvents.splitStarted, logEvents.splitCancelled, logEvents.splitDone];
-  const lines = readFileSync(join(lab.root, `node-${id}.log`), 'utf8')
-    .split('\n')
-    .slice(0, -1);
-  return lines
+  return lab
+    .logLines(id)
     .filter((line) => kinds.some((kind) => line.includes(`"event":"${kind}"`)))
     .map((line) => JSON.parse(line));
 }

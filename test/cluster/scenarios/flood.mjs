@@ -1,12 +1,10 @@
 /** A busy leader gets new connections without a pause. It must accept them, and still lead. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
-import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { kvorum } from '../lib/commands.mjs';
+import { useTls } from '../lib/rights.mjs';
 
 const WRITERS = 1_000;
 const PROBERS = 100;
@@ -52,15 +50,12 @@ export const floods = [false, true].map((hasTls) => ({
 }));
 
 async function certificates(lab) {
-  const file = (name) => join(lab.root, 'certs', name);
-  await kvorum(['certs', 'create', '--node', 'node=127.0.0.1', '--out', file('')]);
-  const ca = readFileSync(file('ca.crt'), 'utf8');
-  lab.http.useTls(ca);
+  const { ca, flags } = await useTls(lab);
   return {
     tls: { ca },
     // The first choice of Node.js 20. A system can prefer P-384, which takes three times the CPU of this process.
     secureContext: createSecureContext({ ca, ecdhCurve: 'X25519' }),
-    flags: ['--tls-cert', file('node.crt'), '--tls-key', file('node.key')],
+    flags,
   };
 }
 

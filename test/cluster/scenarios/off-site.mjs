@@ -79,7 +79,8 @@ async function backUpAndRestore(lab, storage, { megabytes, isMinio }) {
     async work() {
       await storage.createBucket();
       if (isMinio) await killDuringUpload(lab, storage, megabytes);
-      await waitFor(lab, () => lab.cluster.ids.every((id) => logOf(lab, id).includes('backup written and verified')));
+      const hasBackup = (id) => lab.logLines(id).some((line) => line.includes('backup written and verified'));
+      await waitFor(lab, () => lab.cluster.ids.every(hasBackup));
     },
   });
   const { backups } = JSON.parse(await kvorum(['backup', 'list', PLACE, '--json', ...storage.flags]));
@@ -190,10 +191,6 @@ function waitFor(lab, isSo) {
     lab.signal.throwIfAborted();
     return isSo() || undefined;
   });
-}
-
-function logOf(lab, id) {
-  return readFileSync(join(lab.root, `node-${id}.log`), 'utf8');
 }
 
 /** Without the pages of mapped files, which the system takes back at any time. */

@@ -3,8 +3,6 @@
  * may be lost or keep growing. A run is long, so it goes on after a problem.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { Problems } from '../../failover/problems.mjs';
 import { requireNewestLevel } from '../lib/newer-operations.mjs';
 import { KEYSPACES_COMMIT, LAST_RELEASE } from '../lib/old-version.mjs';
@@ -169,8 +167,7 @@ function requireNothingLeft(lab, reader, keys) {
 /** An error in a call between nodes, or in one that is retried, reaches no client. */
 function reportLoggedBugs(lab) {
   for (const id of lab.cluster.ids) {
-    const lines = readFileSync(join(lab.root, `node-${id}.log`), 'utf8').split('\n');
-    for (const line of lines.filter((each) => /bug in kvorum|"replicaCorrupt"|"dataDamaged"/.test(each)))
+    for (const line of lab.logLines(id).filter((each) => /bug in kvorum|"replicaCorrupt"|"dataDamaged"/.test(each)))
       lab.problems.report('log', `node ${id}: ${line}`);
   }
 }
