@@ -53,6 +53,7 @@ try {
   for (const scene of scenes) {
     ({ name } = scene);
     await timed(name, () => scene.run(story));
+    await story.requireNoRuntimeWarning();
   }
   console.log(`${scenes.length} passed, 0 failed in ${seconds(performance.now() - startedMs)}`);
   process.exit();

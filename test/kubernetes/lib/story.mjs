@@ -54,6 +54,12 @@ export class Story {
     return output;
   }
 
+  /** Node.js only prints a warning for some bugs, such as a timer without a limit. */
+  async requireNoRuntimeWarning() {
+    const logs = 'kubectl logs -l app.kubernetes.io/component=node --tail=-1 --ignore-errors';
+    await this.shell(`! ${logs} | grep -m 3 '^(node:'`);
+  }
+
   /** Creates or changes objects of Kubernetes. */
   apply(items) {
     writeFileSync(join(this.#clone, 'objects.json'), JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));

@@ -53,8 +53,9 @@ export function connectSocket<T>(
     };
     const beginStep = (isLookup: boolean) => {
       clearTimeout(timer);
-      if (socket.destroyed || (isLookup && totalMs === undefined)) return;
       const ms = Math.round(Math.min(endMs - performance.now(), isLookup ? Number.POSITIVE_INFINITY : timeoutMs));
+      // Node.js would fire a timer without a limit after one millisecond.
+      if (socket.destroyed || ms === Number.POSITIVE_INFINITY) return;
       untilMs = performance.now() + ms;
       const [what, code] = isLookup ? ['no answer from DNS', 'EAI_AGAIN'] : ['no answer', 'ETIMEDOUT'];
       timer = setTimeout(() => giveUp(`${what} within ${ms} ms`, code), Math.max(0, ms));

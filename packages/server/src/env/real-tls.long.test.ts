@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { before, test, type TestContext } from 'node:test';
 import { type KeyPair, TestAuthority } from '@kvorum/grpc/internal/node/testing/certificates.js';
+import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
 import type { Connection } from './network.js';
 import { inspectCertificates } from './real-certificates.js';
 import { createRealNetwork } from './real-network.js';
@@ -35,7 +36,7 @@ function endOf(material: TlsMaterial): { readonly network: PeerNetwork; readonly
 }
 
 /** Listens and answers each connection with one byte. */
-async function listen(t: TestContext, network: PeerNetwork) {
+async function listen(t: TestContext, network: Pick<PeerNetwork, 'listen'>) {
   const accepted: Connection[] = [];
   const listener = await network.listen({ host: '127.0.0.1', port: 0 }, (connection) => {
     connection.setHandler({ onData: () => {}, onDrain: () => {}, onClose: () => {} });
@@ -62,6 +63,21 @@ function outcome(connection: Connection): Promise<'taken' | 'closed'> {
     });
   });
 }
+
+test('with and without TLS, only a deadline ends the wait for a slow lookup', async (t) => {
+  const lookups = holdLookups(t);
+  for (const network of [createRealNetwork(turn), endOf(good).network]) {
+    const address = { ...(await listen(t, network)).address, host: HELD_NAME };
+    const patient = Promise.all([
+      network.connect(address, 30_000).then(outcome),
+      network.connect(address, 30_000, 30_000).then(outcome),
+      network.connect(address, 30_000, 30_000, Number.POSITIVE_INFINITY).then(outcome),
+    ]);
+    await assert.rejects(network.connect(address, 10, undefined, 50), { code: 'EAI_AGAIN' });
+    lookups.answer();
+    assert.deepEqual(await patient, ['taken', 'taken', 'taken']);
+  }
+});
 
 test('both ends check whether the other certificate belongs to a node', async (t) => {
   const other = await TestAuthority.create();
