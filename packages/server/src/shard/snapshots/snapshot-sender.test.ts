@@ -47,11 +47,16 @@ function setup(end: 'installed' | 'refused' | 'lost') {
     notifyCore: (notify: (core: RawNode) => void) => notify(raw),
   } as unknown as SnapshotSource;
   const transport = {
-    sendSnapshot: () => (end === 'lost' ? Promise.reject(new Error('busy')) : Promise.resolve(end)),
+    sendSnapshot: () =>
+      end === 'lost'
+        ? Promise.reject(new Error('cannot connect', { cause: new Error('no route') }))
+        : Promise.resolve(end),
   } as unknown as Transport;
   const fail = (error: unknown): void => assert.fail(String(error));
-  const deps = { clock: new ManualClock(), log: silentLog, transport: () => transport, fail };
-  return { world, offers, reports, sender: new SnapshotSender(replica, deps) };
+  const logged: unknown[] = [];
+  const log = { ...silentLog, info: (_: string, fields: unknown) => void logged.push(fields) };
+  const deps = { clock: new ManualClock(), log, transport: () => transport, fail };
+  return { world, offers, reports, logged, sender: new SnapshotSender(replica, deps) };
 }
 
 test('an offered snapshot that became too old is replaced by a newer one', () => {
@@ -66,12 +71,25 @@ test('an offered snapshot that became too old is replaced by a newer one', () =>
 /** Sends a snapshot whose transfer ends like this; returns what the core was told, and how to continue. */
 async function sentWith(end: 'installed' | 'refused' | 'lost') {
   const { sender, reports } = setup(end);
-  sender.want();
-  const snapshot = { index: 10, term: 1, confState: confStateOf([1, 2, 3]), data: new Uint8Array(0) };
-  sender.send({ ...newMessage('MsgSnap', 2), snapshot });
-  await new Promise(setImmediate);
+  await sendTo(sender, 2);
   return { sender, reports };
 }
+
+async function sendTo(sender: SnapshotSender, to: number): Promise<void> {
+  sender.want();
+  const snapshot = { index: 10, term: 1, confState: confStateOf([1, 2, 3]), data: new Uint8Array(0) };
+  sender.send({ ...newMessage('MsgSnap', to), snapshot });
+  await new Promise(setImmediate);
+}
+
+test('the reason of failed transfers is logged once for each receiver', async () => {
+  const { sender, logged } = setup('lost');
+  for (const to of [2, 3, 2, 3]) await sendTo(sender, to);
+  assert.deepEqual(
+    logged,
+    [2, 3].map((to) => ({ shard: 1, to, reason: 'cannot connect: no route' })),
+  );
+});
 
 test('a receiver that refuses a snapshot does not get the next one at once', async () => {
   assert.deepEqual((await sentWith('installed')).reports, [[2, true]]);

@@ -48,6 +48,8 @@ export class SnapshotSender {
   readonly #transfers = new Map<Message, { readonly to: number; readonly bytes: number; readonly sinceMs: number }>();
   /** Refused or interrupted transfers that are reported after some ticks. */
   #refused: { readonly to: number; readonly isDelivered: boolean; ticks: number }[] = [];
+  /** By receiver: why the last attempt failed. */
+  readonly #failures = new Map<number, string>();
   #isStopped = false;
   readonly #replica: SnapshotSource;
   readonly #deps: SnapshotSenderDeps;
@@ -87,7 +89,7 @@ export class SnapshotSender {
     const running = this.#stream(message, open)
       .then(
         (end) => this.#ended(message.to, end),
-        () => this.#ended(message.to, 'lost'),
+        (error: unknown) => this.#lost(message.to, error),
       )
       .finally(() => {
         this.#release(open);
@@ -226,11 +228,21 @@ export class SnapshotSender {
     this.#deps.log.info('the transfer of a snapshot has ended', { event: logEvents.snapshotEnded, shard, to, bytes });
   }
 
+  /** Attempts repeat every second, so only a new reason is logged. */
+  #lost(to: number, error: unknown): void {
+    const reason = reasonOf(error);
+    if (!this.#isStopped && this.#failures.get(to) !== reason)
+      this.#deps.log.info('could not send a snapshot, trying again', { shard: this.#replica.shard, to, reason });
+    this.#failures.set(to, reason);
+    this.#ended(to, 'lost');
+  }
+
   /**
    * A receiver that refuses is alive, so the core treats the transfer as ended, and probes which entries are missing.
    */
   #ended(to: number, end: 'installed' | 'refused' | 'lost'): void {
     const isDelivered = end !== 'lost';
+    if (isDelivered) this.#failures.delete(to);
     if (end === 'installed' || this.#isStopped) this.#report(to, isDelivered);
     else this.#refused.push({ to, isDelivered, ticks: REFUSED_TICKS });
   }
@@ -245,4 +257,9 @@ export class SnapshotSender {
   #report(to: number, isDelivered: boolean): void {
     this.#replica.notifyCore((raw) => raw.reportSnapshot(to, isDelivered));
   }
+}
+
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
