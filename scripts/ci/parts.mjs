@@ -131,6 +131,7 @@ export const parts = {
     needs: ['gcc', 'libc6-dev'],
     scripts: () => ['leak-test'],
     after: [...within('test', 'leaks/ cluster/lib/ crash/lib/'), ...inPackages('core/ grpc/ server/')],
+    minutesMax: 90,
   },
   oracles: {
     needs: [
@@ -177,6 +178,7 @@ export const parts = {
     needs: KUBERNETES,
     scripts: () => ['kubernetes-test --no-skips'],
     after: [...DEPLOY, 'test/kubernetes/', ...inServer('ops/ membership/ api/etcd/')],
+    minutesMax: 60,
   },
   chart: {
     needs: [...NETWORK, 'deploy-parsers'],
