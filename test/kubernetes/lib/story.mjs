@@ -54,10 +54,13 @@ export class Story {
     return output;
   }
 
-  /** Node.js only prints a warning for some bugs, such as a timer without a limit. */
+  /** Node.js only prints a warning for some bugs, such as a timer without a limit. Checks the running pods. */
   async requireNoRuntimeWarning() {
-    const logs = 'kubectl logs -l app.kubernetes.io/component=node --tail=-1 --ignore-errors';
-    await this.shell(`! ${logs} | grep -m 3 '^(node:'`);
+    const pods = "-l 'app.kubernetes.io/component in (node,trial)' --field-selector status.phase=Running";
+    const read = 'for pod in $pods; do kubectl logs $pod || exit; done';
+    // Repeated, because a pod may be ending.
+    const logs = await this.until(`pods=$(kubectl get pods -o name ${pods}) && ${read}`);
+    assert.equal(/^\(node:.*/m.exec(logs)?.[0], undefined);
   }
 
   /** Creates or changes objects of Kubernetes. */
