@@ -66,6 +66,11 @@ export const kinds = {
       await job.done();
     },
   },
+  // Each job has its own queue.
+  queue: {
+    events: 2_000,
+    event: (rig, n) => kinds.job.event(rig, n, n),
+  },
   scrape: {
     events: 2_000,
     event: ({ call }, n) => call('GET /metrics', { n }),
@@ -75,11 +80,17 @@ export const kinds = {
     events: 1_000,
     event: ({ call }, n) => call('GET /cluster/history?since=9999999999999', { n }),
   },
-  // Two of the three nodes forward it.
+  // A write and a read through each node. Two of the three nodes forward them.
   'forwarded-call': {
     events: 5_000,
     setUp: (rig) => createKeyspace(rig, 'far', 'replicas=1'),
-    event: ({ lab, call }) => Promise.all(lab.cluster.ids.map((n) => call('GET /ks/far/kv/1', { n }))),
+    async event({ lab, call }) {
+      const through = async (n) => {
+        await call('DELETE /ks/far/kv/absent', { n });
+        await call('GET /ks/far/kv/1', { n });
+      };
+      await Promise.all(lab.cluster.ids.map(through));
+    },
   },
   backup: {
     isSlow: true,
