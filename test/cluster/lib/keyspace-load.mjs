@@ -19,7 +19,7 @@ export class KeyspaceLoad {
   calls = 0;
   slowestMs = 0;
   #lab;
-  /** Per keyspace: `name`, `kv`, `filled` keys, `values` by key, `writes` and watch `events` as text. */
+  /** Per keyspace: `name`, `kv`, `filled` keys, `values` and `failed` writes by key, `writes` and watch `events` as text. */
   #keyspaces;
   #isRunning = false;
   #running;
@@ -27,7 +27,15 @@ export class KeyspaceLoad {
   constructor(lab, client, names) {
     this.#lab = lab;
     this.#keyspaces = names.map((name) => {
-      return { name, kv: client.keyspace(name), filled: [], values: new Map(), writes: new Set(), events: [] };
+      return {
+        name,
+        kv: client.keyspace(name),
+        filled: [],
+        values: new Map(),
+        failed: new Map(),
+        writes: new Set(),
+        events: [],
+      };
     });
   }
 
@@ -70,17 +78,21 @@ export class KeyspaceLoad {
     return this.#keyspaces.reduce((sum, { events }) => sum + events.length, 0);
   }
 
-  /** Lists each keyspace: it has what was acknowledged, in order, and nothing else. Resolves with the number of keys. */
+  /**
+   * Lists each keyspace: it has what was acknowledged, in order. Resolves with the number of those keys. Beyond that,
+   * it may only have the effects of failed calls, which are reported as problems already.
+   */
   async requireData(client) {
     let count = 0;
-    for (const { name, filled, values } of this.#keyspaces) {
+    for (const { name, filled, values, failed } of this.#keyspaces) {
       const wanted = [...filled, ...values.keys()].sort();
       let at = 0;
       for await (const row of client.keyspace(name).list()) {
         const key = Buffer.from(row.key).toString();
+        if (failed.has(key) && !values.has(key)) continue;
         assert.equal(key, wanted[at], `key ${at} of ${name} is ${key}, not ${wanted[at]}`);
-        const value = values.has(key) ? Buffer.from(values.get(key)) : fillValue(name, key);
-        assert.ok(value.equals(row.value), `${key} of ${name} has a wrong value`);
+        if (values.has(key)) requireNumber(`${key} of ${name}`, row.value, values.get(key), failed.get(key));
+        else assert.ok(fillValue(name, key).equals(row.value), `${key} of ${name} has a wrong value`);
         at += 1;
       }
       assert.equal(at, wanted.length, `${name} has ${at} of ${wanted.length} keys`);
@@ -122,17 +134,30 @@ function fillValue(name, key) {
   return createHash('shake128', { outputLength: VALUE_BYTES }).update(`${name} ${key}`).digest();
 }
 
-async function write({ kv, values, writes }, n) {
+function requireNumber(what, bytes, acknowledged, failed = 0) {
+  const found = Buffer.from(bytes).toString();
+  const possible = Array.from({ length: failed + 1 }, (_, more) => String(Number(acknowledged) + more));
+  assert.ok(possible.includes(found), `${what} is ${found}, not ${possible.join(' or ')}`);
+}
+
+function countFailure(failed, key) {
+  return (error) => {
+    failed.set(key, (failed.get(key) ?? 0) + 1);
+    throw error;
+  };
+}
+
+async function write({ kv, values, failed, writes }, n) {
   const key = `${WATCHED}key-${n}`;
-  const { revision } = await kv.set(key, String(n));
+  const { revision } = await kv.set(key, String(n)).catch(countFailure(failed, key));
   values.set(key, String(n));
   writes.add(`${key}=${n}@${revision}`);
 }
 
 /** `values` counts the acknowledgements, so an increment that happens twice is noticed. */
-async function increment({ kv, values, writes }, n) {
+async function increment({ kv, values, failed, writes }, n) {
   const key = `${WATCHED}counter-${n % COUNTERS}`;
-  const { value, revision } = await kv.increment(key);
+  const { value, revision } = await kv.increment(key).catch(countFailure(failed, key));
   values.set(key, String(Number(values.get(key) ?? 0) + 1));
   writes.add(`${key}=${value}@${revision}`);
 }
