@@ -198,7 +198,9 @@ for (const [reason, learn] of Object.entries(newsDuringCheck)) {
   test(`what a node learns about a peer while it checks its process counts: ${reason}`, async () => {
     const cluster = new Cluster(2);
     const identities = new MemoryIdentities([1]);
-    const runAt = async () => void learn(identities);
+    const runAt = async (): Promise<undefined> => {
+      learn(identities);
+    };
     const judge = await cluster.start(
       2,
       undefined,
