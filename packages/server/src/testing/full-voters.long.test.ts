@@ -56,7 +56,8 @@ test('the leader refuses puts while too few voters have disk space, names the fu
     await until(async () => (await warningsOf(leader)) === warning);
     await assert.rejects(third.kv.expire(Buffer.from('key-0'), 1), { code: 'NO_SPACE' });
     const { revision } = await third.delete('key-0');
-    await leader.kv.compact(revision);
+    // A full cluster also compacts by itself, and may be first.
+    await leader.kv.compact(revision).catch((error: { code?: string }) => assert.equal(error.code, 'COMPACTED'));
 
     full.delete(third.status().nodeId);
     await until(async () => (await refusalOf(leader)) === undefined);
