@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 import { createSecureContext } from 'node:tls';
+import { until } from '../../crash/lib/cluster.mjs';
 import { useTls } from '../lib/rights.mjs';
 
 const WRITERS = 1_000;
@@ -13,6 +14,7 @@ const PROBES_MIN = 2_000;
 /** Less than a machine has ports for. */
 const PROBES_MAX = 25_000;
 const PROBE_MS_MAX = 5_000;
+const ELECTION_MS_MAX = 20_000;
 
 export const floods = [false, true].map((hasTls) => ({
   name: hasTls ? 'flood-tls' : 'flood',
@@ -23,7 +25,12 @@ export const floods = [false, true].map((hasTls) => ({
     const { flags, tls, secureContext } = hasTls ? await certificates(lab) : {};
     await lab.startStatic({ flags });
     const leader = lab.node(await lab.leader());
-    const before = await shardsOf(lab, leader);
+    // The system shard can elect its first leader after the shard of the keys.
+    const before = await until(ELECTION_MS_MAX, async () => {
+      const shards = await shardsOf(lab, leader);
+      return shards.every((shard) => shard.leader !== undefined) ? shards : undefined;
+    });
+    assert.ok(before, 'a shard has no leader');
     const follower = lab.cluster.nodes.find(({ id }) => before.every((shard) => shard.leader !== id));
     const client = await lab.client(undefined, { tls, maxBatchOperations: 1 });
     const arrive = async () => (await lab.client(undefined, { tls })).set('new', '');
