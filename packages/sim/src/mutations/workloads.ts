@@ -19,6 +19,12 @@ const expiring: FixedKnobs = {
   ...{ clients: 1, apiClients: 0, thinkMs: 5000, lifeEveryMs: 50, faults: ['isolateLeader'], faultsMs: 10_000 },
 };
 
+/** Mostly reads with a maximum age. */
+const bounded: FixedKnobs = {
+  ...{ ...fewFeatures, ...three, faultsMs: 8000, faultLastsMs: 2000 },
+  ...{ boundedReaders: 1, thinkMs: 40, keys: 5, clients: 12, heartbeatMs: 50, electionTimeoutMs: 300 },
+};
+
 /** Mostly programs that take turns with one lock. */
 const locking: FixedKnobs = {
   ...three,
@@ -68,12 +74,8 @@ const losing: FixedKnobs = { ...meeting('lost writes'), nodes: 3, logRetainBytes
 
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
-  stalenessWithoutQuorum: {
-    ...fewFeatures,
-    ...three,
-    ...{ boundedReaders: 1, thinkMs: 40, keys: 5, clients: 12, heartbeatMs: 50, electionTimeoutMs: 300 },
-    ...{ faults: ['isolateLeader', 'pause'], faultsMs: 8000, faultLastsMs: 2000 },
-  },
+  stalenessWithoutQuorum: { ...bounded, faults: ['isolateLeader', 'pause'] },
+  stalenessEchoUnchecked: { ...bounded, faults: ['slowLink'], faultEveryMs: 400, electionTimeoutMs: 1000 },
   // A delete, its compaction and a restart must all come between two saves of the index.
   savedKeyOutlivesRecord: {
     ...{ ...fewFeatures, nodes: 1, failpoints: [], clients: 12, thinkMs: 30, keys: 40, valueBytesMax: 10 },
@@ -85,6 +87,11 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     ...{ faults: ['processKill'], faultsMs: 5000 },
   },
   leaderCountsTimeTwice: expiring,
+  // The leader must propose an expiry while a renewal waits for its commit.
+  staleExpiryApplied: {
+    ...{ ...expiring, faults: ['resetLink'], faultsMs: 30_000 },
+    ...{ latencyMs: 40, heartbeatMs: 50, electionTimeoutMs: 1000 },
+  },
   // The leader deletes expired keys once per heartbeat: until then a read and a write can disagree.
   expiredKeyComesBack: { ...expiring, lifeEveryMs: 20, heartbeatMs: 200, electionTimeoutMs: 1000, latencyMs: 1 },
   electionResetsTime: { ...expiring, idleMinutes: 1 },
