@@ -24,11 +24,12 @@ export async function startRig(lab, script) {
   const address = (n) => addresses[n % addresses.length];
 
   /** Sends a `line` such as `GET /health` to the node whose turn `n` is. Resolves with the body. */
-  const call = async (line, { n = 0, json, headers } = {}) => {
+  const call = async (line, { n = 0, json, headers, allowedStatus = 200 } = {}) => {
     const [method, path] = line.split(' ');
     const body = json && Buffer.from(JSON.stringify(json));
     const answer = await lab.http.send(address(n), { method, path, headers, body, timeoutMs: WAIT_MS });
-    assert.ok(answer.status < 300, `${line}: ${answer.status ?? answer.kind} ${answer.body}`);
+    const isGood = answer.status < 300 || answer.status === allowedStatus;
+    assert.ok(isGood, `${line}: ${answer.status ?? answer.kind} ${answer.body}`);
     return answer.body.toString();
   };
 
