@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { root } from '../lib/root.mjs';
 import { OTHERS, parts } from './parts.mjs';
 
-const SAMPLE_EVERY = 8;
+const SAMPLE_EVERY = 16;
 
 const all = Object.keys(parts);
 export const extra = all.filter((name) => parts[name].after !== undefined);

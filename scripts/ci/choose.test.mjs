@@ -51,9 +51,9 @@ test('a test file belongs to the part with the longest matching path, also in a 
     assert.equal(partOfTest(path), part, path);
 });
 
-test('eight seeds in a row sample each slow file once; the data of releases is always read', () => {
+test('sixteen seeds in a row sample each slow file once; the data of releases is always read', () => {
   const files = listFiles(root).filter((path) => path.includes('.test.'));
-  const runs = Array.from({ length: 8 }, (_, at) => testsOf('long', files, 100 + at));
+  const runs = Array.from({ length: 16 }, (_, at) => testsOf('long', files, 100 + at));
   const sampled = runs.flat().filter((path) => partOfTest(path) !== 'long');
   assert.deepEqual(sampled.sort(), testsOf('slow', files, 0).sort());
   const ofData = files.filter((path) => /fixture|old-clusters/.test(path));
