@@ -15,7 +15,6 @@ const WARM_UP_ROUNDS = 2;
 const FLUSHES = 3;
 const COUNTS = 3;
 const AT_ONCE = 32;
-const COMPACTED = 410;
 
 /** Resolves with the result of `judge`, and the number of `events` that it has judged. */
 export async function measure(rig, kind) {
@@ -65,7 +64,7 @@ async function settle({ lab, call, client }) {
   await waitFor('short leases end', async () => (await client.leases()).every(({ ttlMs }) => ttlMs > 1_000));
   const { revision } = await client.set('settled', '');
   // With a history of one second, the automatic compaction can come first.
-  await call(`POST /compact?revision=${revision}`, { allowedStatus: COMPACTED });
+  await call(`POST /compact?revision=${revision}`, { allowedCode: 'COMPACTED' });
   // A backup flushes the store. It takes several, because lmdb keeps the rows of its last commits.
   const flush = async (n) => {
     await call('GET /kv/settled', { n });

@@ -23,12 +23,15 @@ export async function startRig(lab, script) {
   const addresses = lab.cluster.nodes.map(({ address }) => address);
   const address = (n) => addresses[n % addresses.length];
 
-  /** Sends a `line` such as `GET /health` to the node whose turn `n` is. Resolves with the body. */
-  const call = async (line, { n = 0, json, headers, allowedStatus = 200 } = {}) => {
+  /**
+   * Sends a `line` such as `GET /health` to the node whose turn `n` is. Resolves with the body, and rejects at any
+   * error but `allowedCode`.
+   */
+  const call = async (line, { n = 0, json, headers, allowedCode } = {}) => {
     const [method, path] = line.split(' ');
     const body = json && Buffer.from(JSON.stringify(json));
     const answer = await lab.http.send(address(n), { method, path, headers, body, timeoutMs: WAIT_MS });
-    const isGood = answer.status < 300 || answer.status === allowedStatus;
+    const isGood = answer.status < 300 || answer.body?.includes(`"code":"${allowedCode}"`);
     assert.ok(isGood, `${line}: ${answer.status ?? answer.kind} ${answer.body}`);
     return answer.body.toString();
   };
