@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { testsOf } from './ci/choose.mjs';
+import { partOfTest } from './ci/choose.mjs';
 import { folderInMemory } from './lib/folder-in-memory.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 import { isAllowedSkip } from './lib/skips.mjs';
@@ -17,7 +17,7 @@ import { label, testFiles } from './lib/test-files.mjs';
  * Long files outside `packages`, and the demo's, start several processes that must meet real timeouts. They run first,
  * with no other test beside them.
  */
-const ALONE = /^(?!packages\/).*\.long\.test\.|^packages\/cli\/src\/demo\/demo\.long\./;
+const ALONE = /^(?!packages\/).*\.(long|slow)\.test\.|^packages\/cli\/src\/demo\/demo\.slow\./;
 /**
  * Files that share a process, so that code is loaded and compiled once; it must stay the same code. The groups start in
  * this order, long ones first, so that all cores are busy to the end. Each other folder of `server`, and each other
@@ -124,8 +124,7 @@ const options = { skip: { type: 'string', multiple: true }, part: { type: 'strin
 const { values: flags, positionals: filters } = parseArgs({ options, strict: false });
 const set = ['all', 'long'].find((name) => flags[name]) ?? (filters.length === 0 && !flags.part ? 'short' : 'all');
 const found = testFiles(set, filters, flags.skip);
-const ofPart = flags.part && testsOf(flags.part, found.map(label), Number(process.env.FC_SEED ?? 0));
-const paths = ofPart ? found.filter((path) => ofPart.includes(label(path))) : found;
+const paths = flags.part ? found.filter((path) => partOfTest(label(path)) === flags.part) : found;
 if (paths.length === 0)
   console.log(`no test file${filters.length === 0 ? '' : ` with ${filters.join(' or ')} in its path`}`);
 const ending = set === 'short' ? `. To include the ${testFiles('long').length} long test files: npm run test:all` : '';

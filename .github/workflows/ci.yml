@@ -40,6 +40,6 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm test -- packages/client --skip .long.
+      - run: npm test -- packages/client --skip .long. --skip .slow.
       - run: npm run platform-test windows
         if: ${{ !cancelled() }}

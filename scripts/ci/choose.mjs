@@ -3,8 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { root } from '../lib/root.mjs';
 import { OTHERS, parts } from './parts.mjs';
 
-const SAMPLE_EVERY = 16;
-
 const all = Object.keys(parts);
 export const extra = all.filter((name) => parts[name].after !== undefined);
 export const usual = all.filter((name) => !extra.includes(name));
@@ -34,16 +32,10 @@ export function partsAfter(paths) {
 
 /** The part that runs a test file, by the path of its source. */
 export function partOfTest(path) {
+  if (path.includes('.slow.test.')) return 'slow';
   if (!path.includes('.long.test.')) return 'test';
   const starts = all.flatMap((name) => (parts[name].tests ?? []).map((start) => ({ name, start })));
   return starts.filter(({ start }) => path.startsWith(start)).sort((a, b) => b.start.length - a.start.length)[0].name;
-}
-
-/** Those of the test files that a part runs. */
-export function testsOf(name, paths, seed) {
-  const others = paths.filter((path) => partOfTest(path) === parts[name]?.sampleOf);
-  const sample = others.filter((_, at) => (at + seed) % SAMPLE_EVERY === 0);
-  return paths.filter((path) => partOfTest(path) === name || sample.includes(path));
 }
 
 /** Each command is a program and its arguments. */

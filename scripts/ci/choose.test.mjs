@@ -9,7 +9,7 @@ import { scenarios } from '../../test/cluster/scenarios/all.mjs';
 import { root } from '../lib/root.mjs';
 import { run } from '../lib/run.mjs';
 import { listFiles } from '../lib/source.mjs';
-import { chooseParts, commandsOf, partOfTest, partsAfter, seedOfCode, testsOf } from './choose.mjs';
+import { chooseParts, commandsOf, partOfTest, partsAfter, seedOfCode } from './choose.mjs';
 import { parts } from './parts.mjs';
 import { programNames } from './programs.mjs';
 
@@ -43,6 +43,7 @@ test('a test file belongs to the part with the longest matching path, also in a 
     ['packages/sim/src/a.test.ts', 'test'],
     ['packages/sim/src/a.long.test.ts', 'seeds'],
     ['packages/new/src/a.long.test.ts', 'long'],
+    ['packages/new/src/a.slow.test.ts', 'slow'],
     ['packages/grpc/src/interop/a.long.test.ts', 'oracles'],
     ['test/deploy/a.long.test.mjs', 'chart'],
     ['test/deploy/docker.long.test.mjs', 'docker'],
@@ -51,11 +52,8 @@ test('a test file belongs to the part with the longest matching path, also in a 
     assert.equal(partOfTest(path), part, path);
 });
 
-test('sixteen seeds in a row sample each slow file once; the data of releases is always read', () => {
+test('the usual parts read the data of all releases', () => {
   const files = listFiles(root).filter((path) => path.includes('.test.'));
-  const runs = Array.from({ length: 16 }, (_, at) => testsOf('long', files, 100 + at));
-  const sampled = runs.flat().filter((path) => partOfTest(path) !== 'long');
-  assert.deepEqual(sampled.sort(), testsOf('slow', files, 0).sort());
   const ofData = files.filter((path) => /fixture|old-clusters/.test(path));
   assert.deepEqual(new Set(ofData.map(partOfTest)), new Set(['test', 'long']));
 });

@@ -2,7 +2,7 @@
 //
 // - `needs`: programs of `programs.mjs`.
 // - `tests`: beginnings of the paths of its long test files. The longest match decides, so a file has exactly one part.
-// - `sampleOf`: another part, of whose test files it runs a few that the seed chooses.
+//   Files named `*.slow.test.*` belong to `slow`, wherever they are.
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `scripts(seed)`: npm scripts with their arguments.
 // - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
@@ -43,28 +43,10 @@ const DEPLOY = [
 ];
 const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
 
-/** The slowest long tests of packages, which take longer than all others together. */
-const SLOW = [
-  ...within('packages/cli/src', 'demo/demo. largest-value. lock/locked-command. backup/restore-advice.'),
-  ...within('packages/cli/src', 'commands/backup-fetch. transfer/read-backup.'),
-  ...within('packages/cli/src/recovery', 'recovery-advice. recover-command. sharded.'),
-  ...inServer('autopilot/distant-members. forwarding/sharded-cluster. node/damaged-store. node/space/full-memory.'),
-  ...inServer('api/paced-streams. recovery/recover. recovery/backup-faults.'),
-  ...inServer('testing/shard-rules. testing/full-disk. testing/membership/power-cut. testing/power-cut/'),
-  ...inServer('shard/first-election. api/audited-ports. api/transfers. api/limits. api/http/queue-routes.'),
-  ...inServer('node/outvoted-nodes. node/watch-load. node/resource-error. recovery/recover-keyspace.'),
-  ...inServer('node/replicas/splitter. node/replicas/kept-data. node/replicas/damage. recovery/recover-split.'),
-  ...within('packages/server/src/testing', 'joining/copies. joining/broken-link. joining/signals. joining/moves.'),
-  ...within('packages/client/src', 'new-history. recovered-cluster. sharded-cluster. forgotten-connections.'),
-  ...within('packages/client/src', 'adapters/sharded. recipes/mirror. recipes/queue/worker.'),
-  ...within('packages/cli/src', 'queue-worker. transfer/undo. backup/keyspaces. commands/neighbours. commands/lock.'),
-  ...within('packages/cli/src', 'main.memory. recovery/kept-data. transfer/round-trip.'),
-];
-
 export const parts = {
   check: { scripts: () => ['check'] },
   test: { needs: ['curl', 'strace', 'prometheus'], scripts: () => ['test --no-skips'] },
-  long: { needs: ['curl', 'strace', 'procps', 'fish', 'zsh'], tests: ['packages/'], sampleOf: 'slow' },
+  long: { needs: ['curl', 'strace', 'procps', 'fish', 'zsh'], tests: ['packages/'] },
   // Ten seeds have each kind of run twice.
   sim: { scripts: (seed) => [`sim --seeds 10 --base-seed ${seed} --twice --jobs 2`] },
   // Ten rounds have every kind of incident.
@@ -77,7 +59,7 @@ export const parts = {
   },
   pack: { scripts: () => ['pack-test publint npx'] },
 
-  slow: { needs: ['curl', 'procps'], tests: SLOW, after: inPackages('core/ protocol/ server/ client/ cli/') },
+  slow: { needs: ['curl', 'procps'], tests: [], after: inPackages('core/ protocol/ server/ client/ cli/') },
   seeds: {
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],

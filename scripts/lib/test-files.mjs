@@ -1,4 +1,4 @@
-// Finds the test files. Those named `*.long.test.*` are too long for `npm test`.
+// Finds the test files. Those named `*.long.test.*` or `*.slow.test.*` are the set `long`, which `npm test` leaves out.
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { packageFolders } from './prepare.mjs';
@@ -27,7 +27,7 @@ export function label(path) {
 }
 
 function isLong(path) {
-  return /\.long\.test\.m?js$/.test(path);
+  return /\.(long|slow)\.test\.m?js$/.test(path);
 }
 
 /** Ignores the repository's own folder, which can have any name. */

@@ -1,4 +1,4 @@
-/** The node of a test suite that also runs in a sharded keyspace; see `adapters/sharded.long.test.ts`. */
+/** The node of a test suite that also runs in a sharded keyspace; see `adapters/sharded.slow.test.ts`. */
 import type { TestContext } from 'node:test';
 import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
 import type { Kv } from '../kv-interface.js';

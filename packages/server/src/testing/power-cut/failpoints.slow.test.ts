@@ -8,7 +8,7 @@ import type { Machine } from '../machines/machine.js';
 
 /** Reached during the creation of a data directory, or its first start: each needs a new one. */
 const isOfCreation = (name: Failpoint) => /^(identity|registry|format|clock)/.test(name);
-/** Not reached by a running node: restore-cuts.long.test.ts. */
+/** Not reached by a running node: restore-cuts.slow.test.ts. */
 const isOfRestore = (name: Failpoint) => name.startsWith('restore');
 /** Nothing is corrupt here: corruption-mark.test.ts. */
 const isOfCorruption = (name: Failpoint) => name.startsWith('corrupt');
