@@ -22,6 +22,7 @@ export interface SessionDeps {
   readonly runtime: Runtime;
   readonly connector: Connector;
   readonly options: CompleteClientOptions;
+  readonly firstStreamId: number | undefined;
   /** Called once, as the first event. */
   onOpened(session: ClientSession): void;
   /** The server's SETTINGS have arrived, or a stream has become free. */
@@ -66,7 +67,7 @@ export class ClientSession implements Http2Handler {
     this.#deps = deps;
     this.#http2 = new Http2Connection(
       { connection, runtime, handler: this },
-      { role: 'client', limits: options.http2 },
+      { role: 'client', limits: options.http2, firstStreamId: deps.firstStreamId },
     );
     const kept = { ping: () => (this.#http2.openStreams > 0 ? this.#http2.ping() : Promise.resolve(0)) };
     const onDead = () => this.destroy(NO_PING_ANSWER);
@@ -79,6 +80,11 @@ export class ClientSession implements Http2Handler {
 
   get canOpen(): boolean {
     return this.#http2.canOpenStream();
+  }
+
+  /** It has no stream id left. Its calls continue. */
+  get isUsedUp(): boolean {
+    return this.#http2.isUsedUp;
   }
 
   get hasCalls(): boolean {

@@ -5,6 +5,8 @@
  * A NAT or a load balancer can forget a connection and drop its packets, while new connections work. So a connection
  * that may be dead is *checked*: it gets a PING, and new calls wait. Without a quick answer a second connection is
  * opened, and the calls take the one that answers first.
+ *
+ * A connection has stream ids for 2^30 calls. Later calls take a new one, while open calls end on the old one.
  */
 import { WheelTimer } from '../base/timer-wheel.js';
 import type { Messages } from '../grpc/message-pump.js';
@@ -76,6 +78,7 @@ export class GrpcClient {
       runtime: deps.runtime,
       connector: deps.connector,
       options: this.#options,
+      firstStreamId: deps.firstStreamId,
       onOpened: (session) => this.#sessions.add(session),
       onStreamsAvailable: (session) => this.#onStreamsAvailable(session),
       onDraining: (session) => this.#onDraining(session),
@@ -224,6 +227,7 @@ export class GrpcClient {
     if (session !== undefined && session.silentMs > SILENT_INTERVALS * this.#options.keepaliveMs) this.check();
     if (session?.canOpen === true && !this.#isChecking && this.#waiting.length === 0) call.open(session, false);
     else this.#wait(call);
+    if (session?.isUsedUp === true) this.#onDraining(session);
   }
 
   #onCheckPassed(session: ClientSession): void {
@@ -306,6 +310,7 @@ export class GrpcClient {
       if (call?.isOver === false) call.open(session, true);
     }
     if (at > 0) this.#waiting = this.#waiting.slice(at);
+    if (session.isUsedUp) this.#onDraining(session);
   }
 
   #onDraining(session: ClientSession): void {

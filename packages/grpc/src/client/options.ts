@@ -40,6 +40,8 @@ export interface GrpcClientDeps {
   onState?(state: ClientState, cause: Error | undefined): void;
   /** A call got no answer, and its connection is being checked. Other connections may have the same problem. */
   onSilent?(): void;
+  /** @internal The id of each connection's first stream. Tests begin near the last id. */
+  readonly firstStreamId?: number;
 }
 
 /** All times are in milliseconds. */

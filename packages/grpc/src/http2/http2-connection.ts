@@ -33,6 +33,11 @@ const TURN_BYTES_MAX = 1024 * 1024;
 const TOKENS_PER_DATA_FRAME = 4;
 /** After the last write, keep reading for this long, so that the peer gets the GOAWAY instead of a reset connection. */
 const LINGER_MS = 1000;
+/**
+ * Stream ids are never used twice (section 5.1.1), and some clients stop for good after the last one. So a server sends
+ * GOAWAY when 65,536 are left, which is more than a client opens until the frame arrives.
+ */
+const STREAM_ID_HIGH = STREAM_ID_MAX - 2 * 65_536;
 
 export interface Http2Deps {
   readonly connection: ByteConnection;
@@ -71,6 +76,8 @@ export class Http2Connection {
   /** Whether either side has sent GOAWAY, so that no new streams are opened. */
   #isDraining = false;
   #isFirstGoAwaySent = false;
+  /** Server: between its two GOAWAYs, when streams can still arrive. */
+  #isLastGoAwayDue = false;
   /** Whether reading has ended and all streams are closed. Queued output is still sent. */
   #isEnded = false;
   #error: Error | undefined;
@@ -93,6 +100,7 @@ export class Http2Connection {
     this.#handler = deps.handler;
     this.#isServer = options.role === 'server';
     this.#limits = limits;
+    if (options.firstStreamId !== undefined) this.#nextStreamId = options.firstStreamId;
     this.#prefaceLeft = this.#isServer ? PREFACE.length : 0;
     this.#encoder = new HpackEncoder({
       tableBytesMax: Math.min(this.#peer.headerTableBytes, limits.encoderTableBytesMax),
@@ -133,17 +141,18 @@ export class Http2Connection {
     return this.#roundTripMs;
   }
 
+  /** Client: whether all stream ids are used. The connection then closes after its last stream. */
+  get isUsedUp(): boolean {
+    return this.#nextStreamId > STREAM_ID_MAX;
+  }
+
   /**
    * Client: false while the peer's limit of streams is reached, after a GOAWAY from either side, and when all stream
    * ids are used.
    */
   canOpenStream(): boolean {
     return (
-      !this.#isServer &&
-      !this.#isDraining &&
-      !this.#isEnded &&
-      this.#streams.size < this.#peer.concurrentStreamsMax &&
-      this.#nextStreamId <= STREAM_ID_MAX
+      !this.#isServer && !this.#isDraining && !this.#isEnded && this.#streams.size < this.#peer.concurrentStreamsMax
     );
   }
 
@@ -157,6 +166,7 @@ export class Http2Connection {
     }
     const stream = this.#streams.open(this.#nextStreamId, handler);
     this.#nextStreamId += 2;
+    if (this.isUsedUp) this.closeWhenIdle();
     this.#isFull = this.#streams.size >= this.#peer.concurrentStreamsMax;
     stream.isHead = headers[0] === ':method' && headers[1] === 'HEAD';
     stream.sendHeaders(headers, end);
@@ -179,16 +189,22 @@ export class Http2Connection {
    * than once.
    */
   drain(): void {
-    if (this.#isFirstGoAwaySent || this.#isEnded) return;
+    if (this.#isEnded || this.#endTimer.isRunning) return;
+    this.#runtime.timers.start(this.#endTimer, this.#limits.drainTimeoutMs);
+    this.#drainWithoutDeadline();
+  }
+
+  #drainWithoutDeadline(): void {
+    if (this.#isFirstGoAwaySent) return;
     this.#isDraining = true;
     this.#isFirstGoAwaySent = true;
-    this.#runtime.timers.start(this.#endTimer, this.#limits.drainTimeoutMs);
     this.#schedule();
     if (!this.#isServer) {
       this.#output.goAway(0, ErrorCode.noError, NOTHING);
       return;
     }
     this.#output.goAway(STREAM_ID_MAX, ErrorCode.noError, NOTHING);
+    this.#isLastGoAwayDue = true;
     this.#pings.sendThen(() => this.#sendLastGoAway());
   }
 
@@ -295,6 +311,7 @@ export class Http2Connection {
       this.#fail(error);
     }
     if (this.#isEnded) return;
+    if (this.#inbound.lastStreamId >= STREAM_ID_HIGH) this.#drainWithoutDeadline();
     this.#watchFrame();
     if (this.#output.pendingBytes > 0 || this.#streams.hasNews || this.#streams.queue.canSend) this.#schedule();
   }
@@ -362,18 +379,15 @@ export class Http2Connection {
     if ((isBlocked || this.#streams.queue.queuedBytes > 0) && !this.#stallTimer.isRunning) {
       this.#runtime.timers.start(this.#stallTimer, this.#limits.stallTimeoutMs / 2);
     }
-    if (this.#isDraining && this.#streams.size === 0 && !this.#isEnded && this.#isLastGoAwaySent()) this.#end();
+    if (this.#isDraining && this.#streams.size === 0 && !this.#isEnded && !this.#isLastGoAwayDue) this.#end();
     if (this.#isEnded && !isBlocked && this.#output.pendingBytes === 0) this.#connection.end();
   }
 
   // End.
 
-  #isLastGoAwaySent(): boolean {
-    return !this.#isServer || !this.#isFirstGoAwaySent || this.#lastStreamIdTaken !== STREAM_ID_MAX;
-  }
-
   #sendLastGoAway(): void {
     if (this.#isEnded) return;
+    this.#isLastGoAwayDue = false;
     this.#lastStreamIdTaken = this.#inbound.lastStreamId;
     this.#output.goAway(this.#lastStreamIdTaken, ErrorCode.noError, NOTHING);
     this.#schedule();

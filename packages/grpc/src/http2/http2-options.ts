@@ -105,6 +105,8 @@ export const defaultLimits: Http2Limits = {
 export interface Http2Options {
   readonly role: 'client' | 'server';
   readonly limits?: Partial<Http2Limits>;
+  /** Client: an odd number, by default 1. Tests begin near the last id. */
+  readonly firstStreamId?: number | undefined;
 }
 
 /** Smallest and largest value of each limit. */
