@@ -165,6 +165,7 @@ test('health warns of a nearly full quota, also in one shard, but not of a full 
     assert.match(await kvorum(`put k ${'v'.repeat(length)} --keyspace ${name}`), /^ok/);
     assert.equal(/at least 90 %.*/.exec(await kvorum('health'))?.[0], expected);
   }
+  assert.match(await kvorum('health'), /^Codes: .*QUOTA_ALMOST_FULL/m);
 });
 
 test('a backup has format 3 only with a quota, and a restore brings that back', async (t) => {

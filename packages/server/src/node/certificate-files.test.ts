@@ -121,9 +121,9 @@ test('new files are used once they match; until then the old ones stay, and one 
   assert.match(
     certificates
       .warnings()
-      .map(({ message }) => message)
+      .map(({ code, message }) => `${code}: ${message}`)
       .join(),
-    /^the peer port still uses its old certificates/,
+    /^CERTIFICATE_INVALID: the peer port still uses its old certificates/,
   );
 
   files['n.key'] = second.key;
@@ -173,9 +173,9 @@ test('new certificates that a port rejects are reported and change nothing', asy
   assert.match(
     certificates
       .warnings()
-      .map(({ message }) => message)
+      .map(({ code, message }) => `${code}: ${message}`)
       .join(),
-    /^the peer port still uses its old certificates/,
+    /^CERTIFICATE_INVALID: the peer port still uses its old certificates/,
   );
 });
 
@@ -183,11 +183,11 @@ test('a warning appears if no client can connect', async () => {
   const ended = await authority.createBelow('ended', { notAfter: new Date(Date.now() - 1000) });
   const files = { ...filesOf(first), 'ca.crt': ended.cert };
   const warning =
-    /^the client port refuses all clients, because every CA certificate in ca.crt \(peerTlsCa\) has expired/;
+    /^CERTIFICATE_INVALID: the client port refuses all clients, because every CA certificate in ca.crt \(peerTlsCa\) has expired/;
   assert.match(
     (await world(files, 'client').open())
       .warnings()
-      .map(({ message }) => message)
+      .map(({ code, message }) => `${code}: ${message}`)
       .join(),
     warning,
   );
@@ -203,20 +203,23 @@ test('a warning appears if a certificate has expired, or expires within 14 days'
     [14.01, /^$/],
     [
       13.99,
-      /^the certificate of the peer port expires on \d{4}-\d\d-\d\d: put a new certificate into n.crt \(peerTlsCert\)$/,
+      /^CERTIFICATE_EXPIRES: the certificate of the peer port expires on \d{4}-\d\d-\d\d: put a new certificate into n.crt \(peerTlsCert\)$/,
     ],
     [
       -1,
-      /^the certificate of the peer port expired on \d{4}-\d\d-\d\d, so other nodes refuse it: put a new certificate into /,
+      /^CERTIFICATE_EXPIRES: the certificate of the peer port expired on \d{4}-\d\d-\d\d, so other nodes refuse it: put a new certificate into /,
     ],
-    [92, /^the certificate of the peer port is not valid before .*, so other nodes refuse it: check the clocks$/],
+    [
+      92,
+      /^CERTIFICATE_INVALID: the certificate of the peer port is not valid before .*, so other nodes refuse it: check the clocks$/,
+    ],
   ];
   for (const [daysLeft, warning] of rows) {
     clock.now = certificates.expiresMs - daysLeft * dayMs;
     assert.match(
       certificates
         .warnings()
-        .map(({ message }) => message)
+        .map(({ code, message }) => `${code}: ${message}`)
         .join(),
       warning,
     );

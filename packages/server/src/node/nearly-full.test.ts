@@ -11,17 +11,21 @@ import { startNode } from './start.js';
 const memory = { storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' } as const;
 
 test('each resource is reported from nine tenths of its limit on', () => {
-  const from = { connections: 45, watches: 9e4, httpWatches: 4_500, dashboards: 90 };
-  for (const [name, count] of Object.entries(from)) {
+  for (const [name, count, expected] of [
+    ['connections', 45, 'MANY_CONNECTIONS'],
+    ['watches', 9e4, 'MANY_WATCHES'],
+    ['httpWatches', 4_500, 'MANY_WATCHES'],
+    ['dashboards', 90, 'MANY_CONNECTIONS'],
+  ] as const) {
     const shares = new Shares((count / 9) * 10);
     shares.add(undefined, count - 1);
     assert.deepEqual(nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS), []);
     shares.add(undefined, 1);
     assert.match(
       nearlyFullWarnings({ [name]: { shares } }, NO_RIGHTS)
-        .map(({ message }) => message)
+        .map(({ code, message }) => `${code}: ${message}`)
         .join('\n'),
-      new RegExp(`^${count} of \\d+ .* in use\\. [^\n]+$`),
+      new RegExp(`^${expected}: ${count} of \\d+ .* in use\\. [^\n]+$`),
     );
   }
 });
@@ -33,14 +37,14 @@ test('shards are reported from nine tenths of a limit on, in one sentence for ea
   });
   const said = (...shards: ReturnType<typeof shard>[]) =>
     fullShardWarnings(shards, NO_RIGHTS)
-      .map(({ message }) => message)
+      .map(({ code, message }) => `${code}: ${message}`)
       .join('\n');
   assert.equal(said(shard('default', 8_999, 899_999), shard('a', 8_999, 899_999)), '');
-  assert.match(said(shard('default', 9_000, 0)), /^9000 of 10000 client sessions are in use\. .*$/);
-  assert.match(said(shard('default', 0, 900_000)), /^900000 of 1000000 leases are in use\. .* lease ls$/);
+  assert.match(said(shard('default', 9_000, 0)), /^MANY_SESSIONS: 9000 of 10000 client sessions are in use\. .*$/);
+  assert.match(said(shard('default', 0, 900_000)), /^MANY_LEASES: 900000 of 1000000 leases are in use\. .* lease ls$/);
   assert.match(
     said(shard('a', 0, 900_000), shard('a', 0, 900_000), shard('b', 0, 950_000), shard('c', 0, 1)),
-    /^950000 of 1000000 leases are in use in keyspaces a and b\. .* lease ls --keyspace b$/,
+    /^MANY_LEASES: 950000 of 1000000 leases are in use in keyspaces a and b\. .* lease ls --keyspace b$/,
   );
 });
 

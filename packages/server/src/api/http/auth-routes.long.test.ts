@@ -65,6 +65,22 @@ test('grants come back as they were given, and /auth/me has those of the caller'
   assert.equal((await call('GET /auth/me', { authorization: 'wrong' })).status, 401);
 });
 
+test('a refused change of users, roles or tokens has its status and code', async (t) => {
+  const { call } = await start(t);
+  await call('POST /auth/tokens', root, { name: 'ci' });
+  for (const [request, body, ...expected] of [
+    ['POST /auth/users', { name: 'ada' }, 409, 'USER_EXISTS'],
+    ['POST /auth/roles', { name: 'shop' }, 409, 'ROLE_EXISTS'],
+    ['POST /auth/tokens', { name: 'ci' }, 409, 'TOKEN_EXISTS'],
+    ['DELETE /auth/users/missing', undefined, 404, 'USER_NOT_FOUND'],
+    ['DELETE /auth/roles/missing', undefined, 404, 'ROLE_NOT_FOUND'],
+    ['DELETE /auth/users/root', undefined, 409, 'RIGHTS_REFUSED'],
+  ] as const) {
+    const { status, json } = await call(request, root, body);
+    assert.deepEqual([status, json.error?.code], expected, request);
+  }
+});
+
 test('users read their own user and roles, and replace their password; all else is for root', async (t) => {
   const { call } = await start(t);
   await call('POST /auth/roles/anonymous/grant', root, { access: 'read', prefix: '' });

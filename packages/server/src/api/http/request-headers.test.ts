@@ -67,8 +67,9 @@ test('whatever the Content-Encoding, a value is stored as sent, and other routes
     ] as const)
       assert.equal((await send(request, coding, plain)).status, 200, `${request} with ${coding}`);
     for (const request of ['POST /txn', 'POST /auth/users', 'POST /restore?keyspace=b']) {
-      const { status, accepted } = await send(request, coding, body);
+      const { status, accepted, bytes } = await send(request, coding, body);
       assert.deepEqual([status, accepted], refusal, `${request} with ${coding}`);
+      assert.equal(JSON.parse(String(bytes)).error.code, status === 415 ? 'UNSUPPORTED_ENCODING' : 'INVALID_ARGUMENT');
     }
     assert.equal((await send('POST /v3/kv/range', coding, body)).status, 400);
   }

@@ -359,6 +359,21 @@ test("a node's own warnings keep their codes, and those of an older node get one
   ]);
 });
 
+test('a problem of one node or of the voters has its code', () => {
+  const withThird = (given: Partial<ClusterMember>) => three.with(2, fakeMember(3, given));
+  for (const [code, nodeId, members, others] of [
+    ['NODE_UNREACHABLE', 3, three, [silent]],
+    ['NODE_BEHIND', 3, three, [well({ appliedIndex: -10_000 })]],
+    ['NO_REPLACEMENT', 3, withThird({ state: 'leaving' }), [well()]],
+    ['GOSSIP_BLOCKED', 3, withThird({ gossip: 'dead' }), [well()]],
+    ['EVEN_VOTERS', undefined, [...three, fakeMember(4)], [well(), well()]],
+  ] as const) {
+    const answers = new Map([leads, well(), ...others].map((answer, at) => [at + 1, answer]));
+    const found = diagnose(view(members), answers).problems.map((problem) => [problem.code, problem.nodeId]);
+    assert.deepEqual(found, [[code, nodeId]]);
+  }
+});
+
 test('a clock is wrong if it is far from most others; nodes of older versions have none', () => {
   const named = (...seconds: readonly (number | undefined)[]) => {
     const answers = seconds.map((ahead, at): [number, NodeAnswer] => [

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { WarningCode } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { EMPTY_REGISTRY } from '../../registry/registry.js';
 import { describeKeyspace, placedVotes, reportsOf, unplacedVotes } from '../keyspaces/keyspace-view.js';
 import { type FakeKeyspace, fakeKeyspaces } from '../testing/fake-keyspaces.js';
-import { diagnose, type NodeAnswer } from './diagnose.js';
+import { diagnose, type NodeAnswer, withoutTolerance } from './diagnose.js';
 
 interface Situation {
   /** Default: 5. The first `voters` vote. */
@@ -49,103 +50,122 @@ const [FOUR, FIVE] = ['node 4 (10.0.0.4:2380)', 'node 5 (10.0.0.5:2380)'];
 const RECOVER = 'kvorum recover --keyspace a';
 const noLeader = { leader: undefined };
 
-const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, warning: string])[] = [
+const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, WarningCode, warning: string])[] = [
   [
     many,
     { down: [5] },
+    'REPLICA_MISSING',
     `${FIVE} is missing as a replica of keyspaces k0, k1, k2 and 197 more: start it. Otherwise other nodes take over after deadNodeGraceMs, or at once with kvorum remove 5`,
   ],
   [
     { a: { on, row: { planned: [2, 3, 4] } } },
     { down: [5] },
+    'REPLICA_MISSING',
     `${FIVE} is missing as a replica of keyspace a: other nodes take over. To see the progress: kvorum rebalance`,
   ],
   [
     { a: { on: [1, 2, 3, 4, 5] } },
     { down: [5] },
+    'REPLICA_MISSING',
     `${FIVE} is missing as a replica of keyspace a, and too few nodes are left to take over: start it, or add a node`,
   ],
   [
     { a: { on, reports: { 5: null } } },
     {},
+    'REPLICA_MISSING',
     `${FIVE} is missing as a replica of keyspace a: the node answers, and gets a new copy; wait a moment`,
   ],
   [
     { a: { on, row: { corrupt: [5] }, reports: { 5: null } } },
     {},
+    'REPLICA_CORRUPT',
     `${FIVE} has a corrupt replica of keyspace a: it is deleted and copied again. If this repeats, check the node's disk and memory`,
   ],
   [
     { a: { on } },
     { down: [4, 5] },
+    'KEYSPACE_DOWN',
     `no majority in keyspace a, so reads and writes fail there. Start ${FOUR} and ${FIVE}. If they are lost for good: ${RECOVER}`,
   ],
   [
     { a: { on }, b: { on } },
     { down: [4, 5] },
+    'KEYSPACE_DOWN',
     `no majority in keyspaces a and b, so reads and writes fail there. Start ${FOUR} and ${FIVE}. If they are lost for good: ${RECOVER}, and the same for each other keyspace`,
   ],
   [
     { a: { shards: [on, on, [1, 2, 6], on] } },
     { nodes: 6, down: [4, 5, 6] },
+    'KEYSPACE_DOWN',
     `no majority for slots 0-8191 and 12288-16383 of keyspace a (3 of 4 shards), so reads and writes of their keys fail; the other slots serve. Start ${FOUR} and ${FIVE}. If they are lost for good: ${RECOVER}`,
   ],
   [
     { a: { shards: Array.from({ length: 256 }, (_, at) => (at % 2 === 0 ? [5] : [1])) } },
     { down: [5] },
+    'KEYSPACE_DOWN',
     `no majority for slots 0-63, 128-191, 256-319, 384-447, 512-575, 640-703, 768-831, 896-959 and 120 more ranges of keyspace a (128 of 256 shards), so reads and writes of their keys fail; the other slots serve. Start ${FIVE}. If it is lost for good: ${RECOVER}`,
   ],
   [
     { a: { shards: [on], reports: { 3: null } } },
     { down: [4, 5], lost: [4, 5] },
+    'KEYSPACE_DOWN',
     `no majority for slots 0-16383 of keyspace a (1 of 1 shard), so reads and writes of their keys fail. Too many replicas are lost or corrupt. To go on with what is left: ${RECOVER}`,
   ],
   [
     { a: { on: [5] } },
     { down: [5], lost: [5] },
+    'KEYSPACE_DOWN',
     `no majority in keyspace a, so reads and writes fail there. Too many replicas are lost or corrupt. To go on with what is left: ${RECOVER}`,
   ],
   [
     { a: { on: [5], reports: { 5: null } } },
     {},
+    'KEYSPACE_DOWN',
     `no majority in keyspace a, so reads and writes fail there. Wait a moment for the replicas on ${FIVE} to start. If they do not, read the log there; if a recovery was interrupted: ${RECOVER}`,
   ],
   [
     { a: { on, reports: { 3: noLeader, 4: noLeader, 5: noLeader } } },
     {},
+    'NO_LEADER',
     'no leader in keyspace a: an election usually takes a second or two',
   ],
   [
     { a: { on: [1], replicas: 3 } },
     { nodes: 1, voters: 1 },
+    'TOO_FEW_NODES',
     'keyspace a should have 3 replicas, but only 1 node can hold one: start 2 more nodes with --join, or lower the number with kvorum keyspace alter a --replicas 1',
   ],
   [
     { a: { state: 'restoring' }, b: { state: 'restoring' } },
     {},
+    'RESTORE_NEEDED',
     'no data in keyspaces a and b since the restore. Load it: kvorum keyspace restore FILE',
   ],
   [
     { a: { on: [1], state: 'restoring' } },
     {},
+    'RESTORE_RUNNING',
     'restoring keyspace a: wait. If kvorum keyspace restore was interrupted, run it again',
   ],
   [
     { a: { on, state: 'dropping' } },
     { down: [4, 5] },
+    'DROP_BLOCKED',
     'dropping keyspace a needs a majority of the replicas: start the nodes that are down. Remove those that are lost for good with kvorum remove',
   ],
   [
     { a: { on, row: { planned: [2, 3, 4] } }, b: { on } },
     { isPaused: true },
+    'MOVES_PAUSED',
     'moves are paused for keyspace a. To continue: kvorum rebalance --resume',
   ],
 ];
 
-for (const [given, situation, warning] of cases) {
+for (const [given, situation, code, warning] of cases) {
   test(`one warning: ${warning.slice(0, 110)}`, () => {
-    const { status, warnings } = healthOf(given, situation);
+    const { status, warnings, problems } = healthOf(given, situation);
     assert.deepEqual({ status, warnings }, { status: 'degraded', warnings: [warning] });
+    assert.equal(problems.at(-1)?.code, code);
   });
 }
 
@@ -202,9 +222,15 @@ test('the system shard counts, and with rights on nothing serves without it', ()
     const health = healthOf({}, { systemVoters: on, down: [4, 5], areRightsOn });
     const warning = `no majority in the system shard, so ${effect}: start those of its voters that are down (node ids: 3, 4, 5)`;
     assert.deepEqual([health.status, health.warnings], [status, [warning]]);
+    assert.equal(health.problems.at(-1)?.code, 'NO_SYSTEM_QUORUM');
   }
   const { summary } = healthOf({ a: { on } }, { down: [1, 2], areRightsOn: true });
   assert.equal(summary, 'The cluster is down: it serves no reads or writes.');
+});
+
+test('a node with an old list of shards says so, and claims no tolerance', () => {
+  const { status, toleratedFailures, problems } = withoutTolerance(healthOf({ a: { on } }));
+  assert.deepEqual([status, toleratedFailures, problems.map(({ code }) => code)], ['degraded', 0, ['SHARDS_UNKNOWN']]);
 });
 
 test('without a quorum, no warning advises recover --keyspace, which needs one', () => {

@@ -22,7 +22,7 @@ function see(settings: Partial<KeyspaceRow>, row: Partial<ShardRow>, up = on) {
   return {
     left: [movesLeft, bytesLeft, splits[0]?.state],
     warnings: keyspaceWarnings(infos, [], false, true)
-      .map(({ message }) => message)
+      .map(({ code, message }) => `${code}: ${message}`)
       .join(),
     stop: answerStop(placedVotes(placement, reports), reports, [1], false),
   };
@@ -40,9 +40,15 @@ for (const [what, settings, row, left, warning] of [
     large,
     { splitObstacle: { nodeId: 2, reason: 'disk' } },
     [1, 1_000, 'blocked'],
-    /^a split waits in keyspace a, because node 2 has no disk space/,
+    /^SPLIT_BLOCKED: a split waits in keyspace a, because node 2 has no disk space/,
   ],
-  ['health names a shard that stays too large', large, { slots: [0, 64] }, [0, 0, undefined], /too few slots/],
+  [
+    'health names a shard that stays too large',
+    large,
+    { slots: [0, 64] },
+    [0, 0, undefined],
+    /^SHARD_TOO_LARGE: .*too few slots/,
+  ],
 ] as const) {
   test(`splits: ${what}`, () => {
     const seen = see(settings, row);

@@ -43,9 +43,9 @@ for (const { error, waitsMs, tooLarge } of cases) {
         assert.match(
           copies
             .warnings()
-            .map(({ message }) => message)
+            .map(({ code, message }) => `${code}: ${message}`)
             .join(),
-          new RegExp(`keyspace a failed in attempt ${at + 1},`),
+          new RegExp(`^COPY_FAILED: .*keyspace a failed in attempt ${at + 1},`),
         );
         assert.deepEqual(copies.tooLarge(), tooLarge);
         nowMs += 1;

@@ -5,6 +5,7 @@ import type { KvorumError } from '@kvorum/protocol';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import { addUser } from '../../rights/testing/closed-node.js';
+import { messagesOf } from '../warnings.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
 
 const together = { join: '10.0.0.1,10.0.0.2,10.0.0.3', bootstrapExpect: 3 };
@@ -46,7 +47,7 @@ async function assertRefuses(world: JoiningWorld, node: KvorumNode, message: Reg
   ];
   for (const call of calls) await assert.rejects(world.drive<unknown>(call()), { code: 'UNAVAILABLE', message });
   assert.equal(node.status().isReady, false);
-  assert.match(JSON.stringify(await world.drive(node.cluster.health())), message);
+  assert.match(messagesOf(await world.drive(node.cluster.health()), 'TWO_CLUSTERS'), message);
 }
 
 const setUps: Readonly<Record<string, readonly [first: StartOptions, others: StartOptions]>> = {
