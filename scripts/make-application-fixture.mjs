@@ -11,7 +11,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KEYSPACES_COMMIT, prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
+import {
+  ENCRYPTION_COMMIT,
+  KEYSPACES_COMMIT,
+  prepareOldVersion,
+  releasesFrom,
+} from '../test/cluster/lib/old-version.mjs';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 import { run } from './lib/run.mjs';
 
@@ -29,6 +34,11 @@ const { default: kvorumDriver } = await load('client', 'adapters/unstorage.js');
 
 /** Whether the release has splits, caches, repeating jobs, tokens that expire and exports as CSV. */
 const hasLevel5 = commit !== KEYSPACES_COMMIT;
+/** Whether it has encrypted backups, the file TIMES, and queues with rates, stacks and `overlap`. */
+const hasLevel6 = releasesFrom(ENCRYPTION_COMMIT).includes(commit);
+/** A key pair that was made for tests. */
+const IDENTITY = 'AGE-SECRET-KEY-1E9W2JSF40796N57CZ8YFVK84Y2ZCN8S00GYCCM60VNEKAJ4QLG3QGUZ6K6';
+const RECIPIENT = 'age1ryuynpxf7nna3aeqmndknjqzujwxvqlrktq6llk9k869me9kagls8nhmjl';
 const KEYSPACES = ['default', 'plain', 'sharded'];
 /** With the one of the cluster itself. */
 const SHARDS = hasLevel5 ? 8 : 5;
@@ -97,6 +107,39 @@ async function writeLevel5(client, part) {
   await client.keyspace('cache').set(`${part}/page`, 'x'.repeat(20_000), { ttl: LASTING_MS });
 }
 
+/** A worker with a rate has failed two jobs: one is dead, and the other in its backoff. */
+async function writeLimitedJobs(kv) {
+  const queue = kv.queue('limited', { backoff: LASTING_MS });
+  await queue.repeat('rare', 'tick', { every: LASTING_MS, overlap: 'skip' });
+  await queue.add('dead', { id: 'dead', attempts: 1 });
+  await queue.add('failed', { id: 'failed' });
+  const stop = new AbortController();
+  const fail = () => Promise.reject(Object.assign(new Error('it failed'), { stack: 'the stack' }));
+  const onError = (error) => assert.equal(error.message, 'it failed');
+  const working = queue.work(fail, { rate: { limit: 3, per: LASTING_MS }, signal: stop.signal, onError });
+  while ((await queue.counts()).delayed === 0) await sleep(50);
+  stop.abort();
+  await working;
+}
+
+/** What the release itself reads from each file TIMES among `files`, by shard. */
+async function readTimes(files) {
+  const { readTimeMarks } = await load('server', 'storage/directory/time-marks-file.js');
+  const disk = { readFile: async (path) => Buffer.from(files[path], 'base64') };
+  const times = {};
+  for (const path of Object.keys(files)) {
+    const [, shardPath, shard] = /^(.*-(\d+))\/TIMES$/.exec(path) ?? [];
+    if (shard !== undefined) times[shard] = (await readTimeMarks({ disk }, shardPath)).marks;
+  }
+  assert.ok(times[1].length > 1, 'times of the default keyspace');
+  return times;
+}
+
+async function backUp(node, ...flags) {
+  await kvorum(node, 'backup --force', output, ...flags);
+  return readFileSync(output, 'base64');
+}
+
 async function split(node) {
   await kvorum(node, 'keyspace alter sharded --shards 4 --split-at 2GiB');
   const leading = () =>
@@ -117,6 +160,7 @@ async function write(node, part) {
   const client = await connect(node.clientAddress, { user: 'root', password: PASSWORD });
   for (const name of KEYSPACES) await writeAll(client.keyspace(name).prefix(`${part}/`));
   if (hasLevel5) await writeLevel5(client, part);
+  if (hasLevel6) for (const name of KEYSPACES) await writeLimitedJobs(client.keyspace(name).prefix(`${part}/`));
   await client.close();
 }
 
@@ -155,15 +199,17 @@ const level5 = hasLevel5
       tokens: JSON.parse(await kvorum(node, 'token list --json')),
     }
   : undefined;
-await kvorum(node, 'backup --force', output);
-const backup = readFileSync(output, 'base64');
+const level6 = hasLevel6
+  ? { identity: IDENTITY, encryptedBackup: await backUp(node, '--recipient', RECIPIENT), times: await readTimes(files) }
+  : undefined;
 writeFixture(join('applications', commit), {
   password: PASSWORD,
   token,
   lastingMs: LASTING_MS,
   exports,
   level5,
-  backup,
+  level6,
+  backup: await backUp(node),
   files,
 });
 await node.close();

@@ -94,6 +94,8 @@ export const parts = {
       'shared-queue',
       'upgrade-shards-1d553504',
       'splits-1d553504',
+      'upgrade-shards-4c2c45f5',
+      'splits-4c2c45f5',
     ],
     after: [
       ...CLUSTER_RIGS,

@@ -29,6 +29,13 @@ interface Fixture {
   readonly exports: Readonly<Record<string, string>>;
   /** From this feature level on, the data also has what {@link requireLevel5} and {@link requireNewerWork} check. */
   readonly level5?: { readonly csvExports: Fixture['exports']; readonly tokens: unknown };
+  /** From this one on, also what {@link requireLimitedJobs} checks. */
+  readonly level6?: {
+    readonly identity: string;
+    readonly encryptedBackup: string;
+    /** The marks in the file TIMES, by shard. */
+    readonly times: Readonly<Record<string, unknown>>;
+  };
   readonly backup: string;
   readonly files: Readonly<Record<string, string>>;
 }
@@ -41,13 +48,16 @@ const savePace = { lookMs: 86_400_000, keysMin: 1, partBytes: 1024, pauseMs: 0 }
 for (const file of await readdir(new URL('applications/', fixturesUrl))) {
   const fixture: Fixture = JSON.parse(await readFixture(`applications/${file}`));
 
-  test(`${file}: the data directory opens, with its saved indexes`, async (t) => {
+  test(`${file}: the data directory opens, with its saved indexes and times`, async (t) => {
     const dataDir = await temporaryDirectory();
     await unpackFiles(dataDir, fixture.files);
     const { address, loops } = await start(t, { dataDir });
     await requireRightsAndWork(t, address, fixture);
-    const indexed = loops.flatMap(({ all }) => [...all]).filter(({ state }) => state.store.savedIndex?.head);
+    const replicas = loops.flatMap(({ all }) => [...all]);
+    const indexed = replicas.filter(({ state }) => state.store.savedIndex?.head);
     assert.equal(indexed.length, fixture.level5 === undefined ? 5 : 8);
+    for (const { shard, state } of replicas)
+      assert.deepEqual(state.store.timeMarks?.marks, fixture.level6?.times[shard]);
   });
 
   test(`${file}: the backup is restored`, async (t) => {
@@ -66,6 +76,17 @@ for (const file of await readdir(new URL('applications/', fixturesUrl))) {
     await writeFile(backup, fixture.backup, 'base64');
     await requireImported(t, fixture, (name) => [['import', backup, '--from-keyspace', name]]);
   });
+
+  const { level6 } = fixture;
+  if (level6 !== undefined) {
+    test(`${file}: the keys of the encrypted backup are imported`, async (t) => {
+      const folder = await temporaryDirectory();
+      const [backup, key] = [join(folder, 'backup.age'), join(folder, 'key')];
+      await writeFile(backup, level6.encryptedBackup, 'base64');
+      await writeFile(key, level6.identity);
+      await requireImported(t, fixture, (name) => [['import', backup, '--from-keyspace', name, '--identity', key]]);
+    });
+  }
 
   for (const [format, exports] of Object.entries({ 'JSON Lines': fixture.exports, CSV: fixture.level5?.csvExports })) {
     if (exports === undefined) continue;
@@ -163,7 +184,27 @@ async function requireNewerWork(kv: Kv, lastingMs: number): Promise<void> {
   assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 0, dead: 1 }, 'it had one attempt');
 }
 
-async function requireWork(kv: Kv, { lastingMs, level5 }: Fixture): Promise<void> {
+async function requireLimitedJobs(kv: Kv, lastingMs: number): Promise<void> {
+  const queue = kv.queue('limited');
+  assert.equal((await queue.repeating())[0]?.overlap, 'skip');
+  const [dead, failed] = [await queue.get('dead'), await queue.get('failed')];
+  assert.deepEqual([dead?.state, dead?.error, dead?.stack], ['dead', 'it failed', 'the stack']);
+  assert.deepEqual([failed?.state, failed?.error, failed?.attemptsMade], ['delayed', 'it failed', 1]);
+  await queue.add('third');
+  const stop = new AbortController();
+  await queue.work(() => stop.abort(), { rate: { limit: 3, per: lastingMs }, signal: stop.signal });
+  const counters = (await kv.list({ prefix: 'queues/' }).toArray()).filter((row) =>
+    row.keyText().endsWith(`/rate/${lastingMs}`),
+  );
+  assert.deepEqual(
+    counters.map((row) => row.text()),
+    ['3'],
+    'the two old attempts still count',
+  );
+}
+
+async function requireWork(kv: Kv, { lastingMs, level5, level6 }: Fixture): Promise<void> {
+  if (level6 !== undefined) await requireLimitedJobs(kv, lastingMs);
   if (level5 !== undefined) await requireNewerWork(kv, lastingMs);
   assert.deepEqual([...((await kv.get(Uint8Array.of(255, 0)))?.value ?? [])], [0, 254]);
   assert.deepEqual((await kv.config('{shop}/', { retry: { max: 0, ms: 1 } })).values, { retry: { max: 7, ms: 1 } });

@@ -22,8 +22,11 @@ export const KEYSPACES_COMMIT = '1d553504';
 /** The first release with quotas and caches. */
 export const QUOTAS_COMMIT = '4c2c45f5';
 
+/** The first release with encrypted backups, reads at a time, and workers with a rate. */
+export const ENCRYPTION_COMMIT = '2e417b46';
+
 /** Oldest first. The scenarios, and the tests of test/fixtures, cover each release that is listed here. */
-export const RELEASES = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT, QUOTAS_COMMIT];
+export const RELEASES = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT, QUOTAS_COMMIT, ENCRYPTION_COMMIT];
 
 export const LAST_RELEASE = RELEASES.at(-1);
 

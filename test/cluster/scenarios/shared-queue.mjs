@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
-import { KEYSPACES_COMMIT, LAST_RELEASE, RECIPES_COMMIT, releasesFrom } from '../lib/old-version.mjs';
+import { KEYSPACES_COMMIT, LAST_RELEASE, QUOTAS_COMMIT, RECIPES_COMMIT, releasesFrom } from '../lib/old-version.mjs';
 import { requireQueueUnderKills } from '../lib/queue-kills.mjs';
 
 const SHARING = releasesFrom(RECIPES_COMMIT);
@@ -30,8 +30,10 @@ export const sharedQueue = {
     assert.ok(await node.start(), 'the upgraded node starts');
     await requireEachState(await lab.client());
     const counts = await requireSharing(lab, versions, 'new-node');
-    const takenOver = await requireWorkersOfBoth(lab, versions[LAST_RELEASE]);
-    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver}`;
+    const takenOver = [];
+    for (const commit of releasesFrom(QUOTAS_COMMIT))
+      takenOver.push(await requireWorkersOfBoth(lab, commit, versions[commit]));
+    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}`;
     if (jobs === 0) return summary;
     await lab.destroy(1);
     const releases = { old: versions[KEYSPACES_COMMIT], last: versions[LAST_RELEASE] };
@@ -66,13 +68,13 @@ async function requireEachState(client) {
 }
 
 /**
- * `work` of the last release, beside new workers with a rate and a repeating job that skips. Each version takes over the
+ * `work` of a release, beside new workers with a rate and a repeating job that skips. Each version takes over the
  * jobs of the other one's crash, and its failed jobs and dead letters.
  */
-async function requireWorkersOfBoth(lab, last) {
-  const name = 'both';
+async function requireWorkersOfBoth(lab, commit, release) {
+  const name = `both-${commit}`;
   const rate = { limit: 20, per: 200 };
-  const [oldQueue, newQueue] = [(await lab.client(last)).queue(name), (await lab.client()).queue(name)];
+  const [oldQueue, newQueue] = [(await lab.client(release)).queue(name), (await lab.client()).queue(name)];
   /** The signal of each job's latest run. It aborts before another worker may get the job. */
   const running = new Map();
   const [done, problems] = [[], []];
@@ -80,7 +82,7 @@ async function requireWorkersOfBoth(lab, last) {
   const stop = new AbortController();
   const workers = [];
   const start = async (version, run) => {
-    const client = await lab.client(version === 'old' ? last : undefined);
+    const client = await lab.client(version === 'old' ? release : undefined);
     const checked = async (job) => {
       if (running.get(job.id)?.aborted === false) problems.push(`job ${job.id} is held twice`);
       running.set(job.id, job.signal);
@@ -136,7 +138,7 @@ async function requireWorkersOfBoth(lab, last) {
   }
   assert.deepEqual([done.toSorted((a, b) => a - b), problems], [all, []]);
   assert.ok(by.old > 0, 'the old worker has worked');
-  return `after a crash of each, ${by.old} by a worker of ${LAST_RELEASE} and ${by.new} by new ones with a rate`;
+  return `after a crash of each, ${by.old} by a worker of ${commit} and ${by.new} by new ones with a rate`;
 }
 
 async function untilSo(isSo) {
