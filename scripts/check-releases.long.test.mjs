@@ -43,12 +43,16 @@ const CHANGES = [
   ['function f(): «1→Promise<1>»', 'f() can now be Promise<1>'],
   ['function f(): { kind: "a" } «→| { kind: "b" }»', 'f() can now be { kind: "b"; }'],
   ['interface A { next: A; code: "a" «→| "b"» }', 'A.code can now be "b"'],
+  ['interface A { a: 1 «→| 2» }; function f(a: A): A «→& { a: 1 }»', 'A.a can now be 2'],
+  ['type A = { a: 1 «→| 2» }; function f(a?: A): Promise<«A→{ a: 1 }»[]>', 'A.a can now be 2'],
+  ['type A = 1 | 2 «→| 3»; function f(a: A, run: (a: «A→1 | 2») => void): void', 'A can now be 3'],
   ['class AnError { code«→?»: "A" }', 'AnError.code can now be undefined'],
 
   ['type ErrorCode = "A" «→| "B"»; class AnError { code: ErrorCode }'],
   ['const version = «"1"→"2"»; «→function f(): void»'],
   ['class A { #private; private «a→b»; «→m(): void» }; function f(a: A): A'],
   ['interface O { a?: 1 «→| 2; b?: 1» }; function f(o?: O): void'],
+  ['interface O { p: P }; interface P { a: 1 «→| 2» }; function f(o: O): void'],
   ['function f(«a: 1→b?: number, c?: 1»): «void→number»'],
   ['function f(): { a: «number→1; b: 1» }'],
   ['function f(run: (a: 1«→, b: 1») => void): void'],
@@ -72,11 +76,13 @@ for (const [at, [text, ...breaks]] of CHANGES.entries()) {
   });
 }
 
-test('the two breaks of release 0.2.0 are found', () => {
+test('the two breaks of release 0.2.0 are found, and the one that 0.3.0 has kept', () => {
   const read = (commit) => readFileSync(join(import.meta.dirname, `../test/fixtures/types/${commit}.json.gz`));
-  const releases = compile(['1d553504', '4c2c45f5'].map((commit) => JSON.parse(gunzipSync(read(commit)))));
-  const breaks = findBreaks(releases, ...releases.modules).filter((text) => !text.startsWith('TxnResult.results'));
-  assert.deepEqual(breaks, ['GrpcListener.limitConnections is gone', 'ResolvedNodeOptions.voters can now be "auto"']);
+  const releases = compile(['1d553504', '4c2c45f5', '2e417b46'].map((commit) => JSON.parse(gunzipSync(read(commit)))));
+  const [first, ...later] = releases.modules;
+  const breaksOf = (now) => findBreaks(releases, first, now).filter((text) => !text.startsWith('TxnResult.results'));
+  const voters = 'ResolvedNodeOptions.voters can now be "auto"';
+  assert.deepEqual(later.map(breaksOf), [['GrpcListener.limitConnections is gone', voters], [voters]]);
 });
 
 test('a lost entry point is a break', () => {

@@ -11,6 +11,8 @@ import { root } from './lib/root.mjs';
 const ALLOWED = [
   // Only in other keyspaces than `default`, which came with it. Later releases have promised this value.
   'ServerInfo.role can now be "none"',
+  // Since 0.2.0, which has promised it. `resolveOptions` returns it only to a program that passes it.
+  'ResolvedNodeOptions.voters can now be "auto"',
   // Only for a keyspace that was given this policy.
   'Quota.whenFull can now be "evict-oldest"',
   // `node.kv.txn` has one result for each operation, so only a program that sends these gets them.

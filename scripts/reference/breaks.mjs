@@ -35,7 +35,9 @@ class Comparison {
   #known = new Map();
   /** The generic types that are being compared. Their methods can return ever new instances. */
   #open = [];
-  #reached = new Set();
+  /** The old types that programs pass, and those that they get. */
+  #inputs = new Set();
+  #results = new Set();
 
   constructor({ checker, isForeign }) {
     this.#checker = checker;
@@ -44,10 +46,13 @@ class Comparison {
 
   entries(old, now) {
     const kept = [...old.keys()].filter((entry) => now.has(entry));
+    const ofValues = kept.flatMap((entry) => this.#values(old.get(entry), now.get(entry), entry));
+    // A copy, because the names of types are all walked as results.
+    const results = new Set(this.#results);
     return [
       ...[...old.keys()].filter((entry) => !now.has(entry)).map((entry) => `the entry ${entry} is gone`),
-      ...kept.flatMap((entry) => this.#values(old.get(entry), now.get(entry), entry)),
-      ...kept.flatMap((entry) => this.#typeNames(old.get(entry), now.get(entry), entry)),
+      ...ofValues,
+      ...kept.flatMap((entry) => this.#typeNames(old.get(entry), now.get(entry), entry, results)),
     ];
   }
 
@@ -64,22 +69,26 @@ class Comparison {
     });
   }
 
-  /** The values have shown which way most types travel. Any other counts as a result, such as an answer over HTTP. */
-  #typeNames(old, now, entry) {
+  /**
+   * The values have shown which types programs only make; those may take more. Any other counts as a result, such as an
+   * answer over HTTP. That holds even if each function now returns a narrower type: programs also use the name.
+   */
+  #typeNames(old, now, entry, results) {
     return this.#checker.getExportsOfModule(old).flatMap((symbol) => {
       const other = this.#checker.tryGetMemberInModuleExports(symbol.name, now);
       if (other === undefined) return `${symbol.name} of ${entry} is gone`;
       const [was, is] = [symbol, other].map((each) => this.#checker.getDeclaredTypeOfSymbol(each));
       const breaks = this.#types(was, is, false, symbol.name);
-      return this.#reached.has(was.aliasSymbol ?? was.symbol)
+      const named = was.aliasSymbol ?? was.symbol;
+      return this.#inputs.has(named) && !results.has(named)
         ? breaks.filter((text) => text.endsWith(' is gone'))
         : breaks;
     });
   }
 
   #types(old, now, isInput, place) {
-    if (isInput)
-      for (const type of [old, old.getNonNullableType()]) this.#reached.add(type.aliasSymbol ?? type.symbol ?? type);
+    const reached = isInput ? this.#inputs : this.#results;
+    for (const type of [old, old.getNonNullableType()]) reached.add(type.aliasSymbol ?? type.symbol ?? type);
     const [given, allowed] = isInput ? [old, now] : [now, old];
     if (old === now || allowed.flags & (TypeFlags.Any | TypeFlags.Unknown | TypeFlags.Void)) return [];
     // Where a type has become a parameter, old programs get its default.
