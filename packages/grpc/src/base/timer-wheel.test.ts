@@ -97,3 +97,18 @@ test('a timer fires whatever the origin of the wheel, also where the time passes
     }
   }
 });
+
+test('short and very long timers are exact while the time passes 2^30, 2^31 and 2^32 ms', () => {
+  const delaysMs = [1, 5, 6, 40, 60_000, 2 ** 29, 2 ** 29 + 1, 2 ** 30, 2 ** 31, 2 ** 32, 2 ** 32 + 7, 2 ** 36];
+  for (const startMs of [0, 2 ** 30 - 5, 2 ** 31 - 5, 2 ** 32 - 5]) {
+    const clock = new ManualClock();
+    const wheel = new TimerWheel(clock);
+    const firedMs: number[] = [];
+    const owner = { onExpired: () => firedMs.push(clock.now() - startMs) };
+    wheel.start(new WheelTimer(owner), Number.POSITIVE_INFINITY);
+    clock.advance(startMs);
+    for (const delayMs of delaysMs) wheel.start(new WheelTimer(owner), delayMs);
+    clock.advance(2 ** 37);
+    assert.deepEqual(firedMs, delaysMs);
+  }
+});

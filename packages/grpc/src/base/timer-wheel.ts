@@ -12,8 +12,8 @@ const SLOT_BITS = 5;
 const SLOTS = 1 << SLOT_BITS;
 const LEVELS = 6;
 
-/** The longest delay of a {@link WheelTimer}: six days. Longer delays are capped at this. */
-export const WHEEL_DELAY_MS_MAX = 2 ** (SLOT_BITS * LEVELS - 1);
+/** How far the slots reach ahead: six days. A later timer waits in the slot of that time, and is then placed again. */
+const REACH_MS = 2 ** (SLOT_BITS * LEVELS - 1);
 
 /** Receives the timer's event. */
 export interface Expiring {
@@ -67,7 +67,7 @@ export class TimerWheel {
     const nowMs = this.#clock.now() - this.#originMs;
     // No timer is running, so the wheel can move to the current time at once.
     if (!this.#isAdvancing && this.#running === 0) this.#nowMs = Math.max(this.#nowMs, Math.floor(nowMs));
-    const dueMs = Math.ceil(nowMs + Math.min(delayMs, WHEEL_DELAY_MS_MAX));
+    const dueMs = Math.ceil(nowMs + delayMs);
     timer.dueMs = Math.max(dueMs, this.#nowMs + 1);
     this.#link(timer);
     if (!this.#isAdvancing) this.#arm();
@@ -165,9 +165,10 @@ export class TimerWheel {
   }
 
   #link(timer: WheelTimer): void {
-    const difference = timer.dueMs ^ this.#nowMs;
+    const slotMs = Math.min(timer.dueMs, this.#nowMs + REACH_MS);
+    const difference = slotMs ^ this.#nowMs;
     const level = Math.min(LEVELS - 1, ((31 - Math.clz32(difference | 1)) / SLOT_BITS) | 0);
-    const index = (timer.dueMs >>> (level * SLOT_BITS)) & (SLOTS - 1);
+    const index = (slotMs >>> (level * SLOT_BITS)) & (SLOTS - 1);
     const slot = level * SLOTS + index;
     const head = this.#heads[slot];
     this.#running += 1;

@@ -20,12 +20,13 @@ interface Waiting {
 /** The PINGs of one connection. */
 export class Pings implements Expiring {
   readonly #runtime: Runtime;
-  readonly #output: Output;
+  readonly #output: Pick<Output, 'ping'>;
   readonly #timeoutMs: number;
   readonly #waiting = new Map<number, Waiting>();
-  #nextId = 1;
+  #nextId: number;
 
-  constructor(runtime: Runtime, output: Output, timeoutMs: number) {
+  constructor(runtime: Runtime, output: Pick<Output, 'ping'>, timeoutMs: number, firstId = 1) {
+    this.#nextId = firstId;
     this.#runtime = runtime;
     this.#output = output;
     this.#timeoutMs = timeoutMs;
@@ -62,7 +63,7 @@ export class Pings implements Expiring {
 
   #send(resolve: (roundTripMs: number) => void, reject: (error: Error) => void): void {
     const id = this.#nextId;
-    this.#nextId += 1;
+    this.#nextId = (id + 1) >>> 0;
     const payload = new Uint8Array(PING_BYTES);
     writeU32(payload, 0, MARK);
     writeU32(payload, 4, id);

@@ -48,3 +48,13 @@ test('a timer never fires early', async () => {
   clock.setTimer(0, () => assert.fail('cancelled')).cancel();
   await new Promise<void>((resolve) => clock.setTimer(5, resolve));
 });
+
+test('a timer beyond the 2^31 ms of setTimeout neither fires nor warns', async (t) => {
+  const clock = createRealClock();
+  const warn = t.mock.method(process, 'emitWarning');
+  const fire = t.mock.fn();
+  const timers = [2 ** 31 - 1, 2 ** 31, 2 ** 32 + 1].map((delayMs) => clock.setTimer(delayMs, fire));
+  await new Promise<void>((resolve) => clock.setTimer(3, resolve));
+  for (const timer of timers) timer.cancel();
+  assert.deepEqual([fire.mock.callCount(), warn.mock.callCount()], [0, 0]);
+});
