@@ -21,7 +21,7 @@ export class EntryPlaces {
   #count = 0;
   #head = 0;
   #terms = new Float64Array(CAPACITY_MIN);
-  #segments = new Uint32Array(CAPACITY_MIN);
+  #segments = new Float64Array(CAPACITY_MIN);
   #offsets = new Uint32Array(CAPACITY_MIN);
   #sizes = new Uint32Array(CAPACITY_MIN);
   /**
@@ -171,7 +171,7 @@ export class EntryPlaces {
     const [from, to] = [this.#head, this.#head + this.#count];
     const moved = {
       terms: new Float64Array(capacity),
-      segments: new Uint32Array(capacity),
+      segments: new Float64Array(capacity),
       offsets: new Uint32Array(capacity),
       sizes: new Uint32Array(capacity),
     };

@@ -3,7 +3,7 @@
  *
  *  0 u32 crc         CRC32 of everything after it: the header from byte 4 on and the padded payload
  *  4 u32 payload bytes, without padding
- *  8 u32 segment     number of its segment
+ *  8 u32 segment     number of its segment, modulo 2^32
  * 12 u32 offset      its own offset in the segment
  * 16 u64 batch       number of its batch, never reused
  * 24 u32 batchStart  offset of the batch's first record; a batch is in one segment
@@ -134,6 +134,6 @@ function looksLikeRecord(bytes: Uint8Array, at: number, segment: number, offset:
     bytes[at + 36] === (MAGIC & 0xff) &&
     bytes[at + 37] === MAGIC >>> 8 &&
     readU32(bytes, at + 12) === offset &&
-    readU32(bytes, at + 8) === segment
+    readU32(bytes, at + 8) === segment >>> 0
   );
 }

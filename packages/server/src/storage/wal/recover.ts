@@ -94,9 +94,8 @@ async function readSegments(disk: Disk, segments: readonly Segment[], scan: LogS
 
 /** Fills `segments` up to the first missing one. */
 async function findSegments(disk: Disk, directory: string, segments: Segment[]): Promise<void> {
-  for (const name of await disk.list(directory)) {
-    const number = segmentNumber(name);
-    if (number === undefined) continue;
+  const numbers = (await disk.list(directory)).flatMap((name) => segmentNumber(name) ?? []);
+  for (const number of numbers.sort((a, b) => a - b)) {
     const path = segmentPath(directory, number);
     const last = segments.at(-1);
     if (last !== undefined && number !== last.number + 1) {

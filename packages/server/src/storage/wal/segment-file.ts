@@ -2,8 +2,8 @@
  * Segment files: their names, and their header, which is written and synced before the file gets its name. So a file
  * with a segment's name is complete: an invalid header or a wrong size is damage, never a crash during its creation.
  *
- * Header: 0 magic (8 bytes), 8 u32 format, 12 u32 segment number, 16 u32 bytes of the file, 20 u32 CRC32 of bytes 0–19;
- * padded to 64 bytes. Magic, format and their places stay the same in every format.
+ * Header: 0 magic (8 bytes), 8 u32 format, 12 u32 segment number modulo 2^32, 16 u32 bytes of the file, 20 u32 CRC32 of
+ * bytes 0–19; padded to 64 bytes. Magic, format and their places stay the same in every format.
  */
 import { crc32 } from 'node:zlib';
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
@@ -27,7 +27,7 @@ const READ_PIECE_BYTES = 1024 * 1024;
 const ZEROS = new Uint8Array(64 * 1024);
 
 const NAME_DIGITS = 10;
-const SEGMENT_NAME = /^(\d{10})\.wal$/;
+const SEGMENT_NAME = /^(\d{10}|[1-9]\d{10,14})\.wal$/;
 const TEMPORARY_NAME = 'next-segment.tmp';
 
 /** A segment on disk. */
@@ -160,7 +160,7 @@ export function checkSegment(content: Uint8Array, path: string, number: number):
   }
   const format = readU32(content, FORMAT_AT);
   if (format !== SEGMENT_FORMAT) throw new WalVersionError(path, format, SEGMENT_FORMAT);
-  if (readU32(content, 12) !== number)
+  if (readU32(content, 12) !== number >>> 0)
     throw new WalDamagedError(
       path,
       12,
