@@ -5,6 +5,9 @@ import { buildBatch } from './entry-codec.js';
 import type { RecordStore } from './ports.js';
 import { revisionKeyMain } from './revision.js';
 import { createStateMachine } from './state-machine.js';
+import { RECORD_HEADER_BYTES, writeRecordHeader } from './record.js';
+import { RecordRing } from './record-ring.js';
+import { ChainLinker } from './version-chain.js';
 
 const VERSIONS = 40_000;
 
@@ -38,4 +41,19 @@ test('any version of a key written 40,000 times is found in few steps, even if m
     most = Math.max(most, reads);
   }
   assert.ok(most <= 40, `${most} reads`);
+});
+
+test('after 2^32 versions of a key, a new run of links begins', () => {
+  const ring = new RecordRing(4 << 20);
+  const linker = new ChainLinker(ring);
+  const { links } = linker;
+  links.chainDepth = 2 ** 32 - 2;
+  const depths = [10, 11, 12].map((main) => {
+    ring.reserve(main, 0, RECORD_HEADER_BYTES);
+    writeRecordHeader(ring.bytes, ring.start, 0, links, 0);
+    linker.linkAfter(main, 0);
+    assert.deepEqual([links.previousMain, links.jumpMain], [main, main]);
+    return links.chainDepth;
+  });
+  assert.deepEqual(depths, [2 ** 32 - 1, 0, 1]);
 });

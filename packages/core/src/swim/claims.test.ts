@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { addressOf, alive, EngineHarness, VERSIONS } from './testing/engine-harness.js';
 import type { PacketMessage } from './message.js';
+import { FIRST_INCARNATION_MAX } from './options.js';
 import { CONTRADICTIONS_MAX } from './refutation.js';
 
 const suspect = (node: string, incarnation: number, from = 'x'): PacketMessage => ({
@@ -292,4 +293,12 @@ test('malformed claims, other protocols, refused members and too many members do
   // A known member can be refused later, too.
   engine.hear(alive('b', 2, { meta: Uint8Array.of(9) }));
   assert.equal(engine.incarnationOf('b'), 1);
+});
+
+test('a node refutes across 2^31, which its first incarnation reaches in 2038, and from the highest first one', () => {
+  for (const first of [2 ** 31 - 1, FIRST_INCARNATION_MAX]) {
+    const engine = new EngineHarness({ incarnation: first }).hear(alive('a', first));
+    engine.hear(suspect('me', first)).hear(alive('a', first + 1));
+    assert.deepEqual([engine.incarnationOf('me'), engine.incarnationOf('a')], [first + 1, first + 1]);
+  }
 });

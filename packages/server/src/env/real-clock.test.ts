@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { listenOn } from '@kvorum/grpc';
-import { ACCEPT_MS_MAX, Turn } from './real-clock.js';
+import { ACCEPT_MS_MAX, createRealClock, Turn } from './real-clock.js';
 
 async function listen(t: TestContext) {
   const server = createServer();
@@ -51,3 +51,13 @@ for (const [connections, turnMs, waitMs] of [
     assert.equal(ranMs, waitMs);
   });
 }
+
+test('a timer beyond the 2^31 ms of setTimeout neither fires nor warns', async (t) => {
+  const clock = createRealClock(new Turn());
+  const warn = t.mock.method(process, 'emitWarning');
+  const fire = t.mock.fn();
+  const timers = [2 ** 31 - 1, 2 ** 31, 2 ** 32 + 1].map((delayMs) => clock.setTimer(delayMs, fire));
+  await new Promise<void>((resolve) => clock.setTimer(3, resolve));
+  for (const timer of timers) timer.cancel();
+  assert.deepEqual([fire.mock.callCount(), warn.mock.callCount()], [0, 0]);
+});

@@ -53,7 +53,7 @@ const messages: fc.Arbitrary<Message> = fc
     to: u53,
     term: u53,
     logTerm: u53,
-    index: fc.nat(),
+    index: fc.nat(2 ** 52),
     commit: u53,
     rejectHint: u53,
     context: u53,
