@@ -37,7 +37,7 @@ test('a command waits for a slow lookup, and names it if its time ends first', a
   const patient = runBoth('--timeout', '50s');
   // Longer than any time limit for connecting.
   for (const { err } of await runBoth('--timeout', '5500ms')) assert.match(err, /the DNS lookup/);
-  assert.equal(lookups.running(), 1);
+  assert.equal(lookups.running(), 2);
   // Each further connection has its own lookup.
   const answering = setInterval(() => lookups.answer(), 1);
   t.after(() => clearInterval(answering));
