@@ -11,6 +11,9 @@ export interface Address {
   readonly port: number;
 }
 
+/** Gets the running DNS lookup of `address`, and resolves with the IP addresses to connect to. */
+export type ChooseHosts = (address: Address, lookup: Promise<readonly string[]>) => Promise<readonly string[]>;
+
 export interface Network {
   /** Fails with a {@link NetworkError} (`EADDRINUSE`, `EACCES`, …). */
   listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener>;
@@ -20,6 +23,8 @@ export interface Network {
    * @param totalMs for a caller with a deadline: a limit for all steps together, including the lookup
    */
   connect(address: Address, timeoutMs: number, handshakeMs?: number, totalMs?: number): Promise<Connection>;
+  /** From now on, `connect` asks `choose` for each name. A network without DNS lacks this. */
+  onLookup?(choose: ChooseHosts): void;
   /**
    * Opens a UDP socket; a TCP port and a UDP port can have the same number. `onDatagram` gets a view that is only valid
    * during the call. Fails with a {@link NetworkError}.

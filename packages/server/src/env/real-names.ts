@@ -1,15 +1,13 @@
 /** Names as the system resolves them (including the hosts file), and SRV records from its name servers. */
 import { systemWords } from '@kvorum/protocol';
-import { lookup, resolveSrv } from 'node:dns/promises';
+import { resolveSrv } from 'node:dns/promises';
+import { lookUpAll } from '@kvorum/grpc/internal/node/lookup.js';
 import { errorCode } from './disk-failure.js';
 import type { Names } from './names.js';
 import { NetworkError } from './network.js';
 
 export const realNames: Names = {
-  async addresses(host) {
-    const found = await named(host, lookup(host, { all: true, order: 'verbatim' }));
-    return found.map(({ address }) => address);
-  },
+  addresses: (host) => named(host, lookUpAll(host, { order: 'verbatim' })),
   async service(name) {
     const found = await named(name, resolveSrv(name));
     const byWish = [...found].sort((a, b) => a.priority - b.priority || b.weight - a.weight);

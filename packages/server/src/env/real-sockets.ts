@@ -3,12 +3,12 @@
  * start, because an unhandled error would end the process.
  */
 import { systemWords } from '@kvorum/protocol';
-import { createServer, Socket } from 'node:net';
+import { createServer, isIP, type LookupFunction, Socket } from 'node:net';
 import { listenOn } from '@kvorum/grpc';
-import { sharedLookup } from '@kvorum/grpc/internal/node/lookup.js';
+import { lookUpAll } from '@kvorum/grpc/internal/node/lookup.js';
 import { clearTimeout, performance, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
 import { errorCode } from './disk-failure.js';
-import { type Address, type Listener, NetworkError } from './network.js';
+import { type Address, type ChooseHosts, type Listener, NetworkError } from './network.js';
 import { WRITE_MARK_BYTES } from './real-connection.js';
 
 // `net.Socket` passes its options on to the stream, which supports this one; the types do not say so.
@@ -32,14 +32,19 @@ export async function listenForSockets(address: Address, onSocket: (socket: Sock
   };
 }
 
+interface ConnectOptions {
+  readonly timeoutMs: number;
+  readonly totalMs: number | undefined;
+  readonly chooseHosts: ChooseHosts | undefined;
+}
+
 /**
  * Passes the connected socket to `use` in the same turn, and resolves with its result; `use` must add an error handler.
  * It also gets what is left of `timeoutMs`. See `Network.connect` for the limits. Fails with a NetworkError.
  */
 export function connectSocket<T>(
   address: Address,
-  timeoutMs: number,
-  totalMs: number | undefined,
+  { timeoutMs, totalMs, chooseHosts = (_, lookup) => lookup }: ConnectOptions,
   use: (socket: Socket, leftMs: number) => T | Promise<T>,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -72,7 +77,19 @@ export function connectSocket<T>(
       socket.off('error', refuse);
       resolve(used);
     });
-    socket.connect({ host: address.host, port: address.port, lookup: sharedLookup(beginStep) });
+    const lookup: LookupFunction = (host, options, callback) => {
+      beginStep(true);
+      chooseHosts(address, lookUpAll(host, options)).then(
+        (hosts) => {
+          beginStep(false);
+          const [first = ''] = hosts;
+          const all = hosts.map((each) => ({ address: each, family: isIP(each) }));
+          callback(null, options.all ? all : first, isIP(first));
+        },
+        (error: Error) => callback(error, ''),
+      );
+    };
+    socket.connect({ host: address.host, port: address.port, lookup });
   });
 }
 

@@ -8,7 +8,7 @@ import { connect, createSecureContext, type SecureContext, type TLSSocket } from
 import { describeTlsFailure, TlsGate } from '@kvorum/grpc';
 import { clearTimeout, performance, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
 import { errorCode } from './disk-failure.js';
-import { type Address, type Connection, type Listener, NetworkError } from './network.js';
+import { type Address, type ChooseHosts, type Connection, type Listener, NetworkError } from './network.js';
 import { inspectCertificates, objectionTo } from './real-certificates.js';
 import { RealConnection, WRITE_MARK_BYTES } from './real-connection.js';
 import { bindDatagrams } from './real-datagrams.js';
@@ -38,6 +38,7 @@ class RealPeerNetwork implements PeerNetwork {
   readonly #gates = new Set<TlsGate>();
   #material: TlsMaterial;
   #context: SecureContext;
+  #chooseHosts: ChooseHosts | undefined;
 
   constructor(turn: Turn, material: TlsMaterial, rules: PeerRules, onRejected: OnRejected) {
     this.#turn = turn;
@@ -95,9 +96,13 @@ class RealPeerNetwork implements PeerNetwork {
     totalMs = Number.POSITIVE_INFINITY,
   ): Promise<Connection> {
     const endMs = performance.now() + totalMs;
-    return connectSocket(address, timeoutMs, totalMs, (socket, leftMs) =>
+    return connectSocket(address, { timeoutMs, totalMs, chooseHosts: this.#chooseHosts }, (socket, leftMs) =>
       this.#secure(socket, address, Math.min(handshakeMs ?? leftMs, endMs - performance.now())),
     );
+  }
+
+  onLookup(choose: ChooseHosts): void {
+    this.#chooseHosts = choose;
   }
 
   #secure(plain: Socket, address: Address, timeoutMs: number): Promise<Connection> {

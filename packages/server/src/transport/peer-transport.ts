@@ -23,6 +23,7 @@ import type { FrameLink } from './frame-link.js';
 import { PeerHandshakes } from './peer-handshakes.js';
 import { ADDRESS_BYTES_MAX, type Hello, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from './handshake-codec.js';
 import { LinkSet } from './link-set.js';
+import { PeerNames } from './peer-names.js';
 import { PeerPort } from './peer-port.js';
 import { Peer, type PeerCounters, type PeerDeps } from './peer.js';
 import { type FirstFrame, PeerListener } from './peer-listener.js';
@@ -134,7 +135,11 @@ export class PeerTransport implements Transport {
   /** Listens and connects. Fails with a NetworkError if it cannot listen. Returns the bound address. */
   async start(handler: TransportHandler): Promise<Address> {
     this.#handler = handler;
-    const { clock, random, network } = this.#deps.env;
+    const { clock, log, random, network } = this.#deps.env;
+    const answersAt = async (id: number, address: string): Promise<boolean> =>
+      (await this.#deps.finder.runAt(address, this.#deps.identities.lookup(id) ?? '')) !== undefined;
+    const names = new PeerNames({ clock, log, answersAt, peers: () => this.#peers.values() });
+    network.onLookup?.((address, lookup) => names.choose(address, lookup));
     this.#peerDeps = {
       clock,
       random,

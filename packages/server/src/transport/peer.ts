@@ -50,6 +50,8 @@ export class Peer {
   obstacle: string | undefined;
   /** It has refused a connection, and has given no sign of life since. */
   isDown = false;
+  /** The IP address at the other end of its latest connection. */
+  lastHost: string | undefined;
   readonly frames: SharedFrames;
   readonly #deps: PeerDeps;
   readonly #identity: Identity;
@@ -166,6 +168,7 @@ export class Peer {
     );
     link.open(connection, FRAME_BYTES_MAX, this.counters);
     this.#connection = connection;
+    this.lastHost = link.remote.slice(0, link.remote.lastIndexOf(':'));
     this.met(hello);
     this.loggedRefusals.clear();
     this.obstacle = undefined;
