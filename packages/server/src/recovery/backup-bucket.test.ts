@@ -238,10 +238,38 @@ for (const backupDir of ['s3://saved', 'folder']) {
     await rig.pass(1000, 60_000);
     assert.equal(rig.saved, '2.age 3.age');
     assert.deepEqual(await opened([...rig.s3.files.values()][1] ?? rig.disk.files()[1]?.inode.live.view()), whole);
-    await rig.start({ ...options, backupKeep: 1 });
+    await rig.start({ ...options, backupRecipients: recipient, backupKeep: 1 });
     rig.content = Buffer.from(whole).fill(7, 300, 310);
     await rig.pass(60_000);
     assert.equal(rig.saved, '3.age');
+  });
+
+  test(`${backupDir}: without recipients, a node deletes no file that the operator has made of its backups`, async (t) => {
+    const rig = await Rig.create(t);
+    await rig.start({ backupDir, backupEvery: '1m' });
+    const [path] = [...rig.s3.files.keys(), ...rig.disk.files().map((file) => file.path)];
+    for (const ending of ['.age', '.age.part', '.gpg']) {
+      if (backupDir === 'folder') await (await rig.disk.open(path + ending, 'create')).close();
+      else rig.s3.files.set(path + ending, whole);
+    }
+    await rig.pass(60_000);
+    assert.equal(rig.saved, '1 1.age 1.age.part 1.gpg 2');
+    await rig.pass(60_000, 60_000);
+    assert.equal(rig.saved, '1.age 1.age.part 1.gpg 3 4');
+    await rig.start({ backupDir, backupEvery: '1m', backupKeep: 1 });
+    await rig.pass(60_000);
+    assert.deepEqual([rig.saved, rig.warned], ['1.age 1.age.part 1.gpg 5', '']);
+  });
+
+  test(`${backupDir}: numbers keep rising while recipients are off, so the oldest files go first afterwards`, async (t) => {
+    const rig = await Rig.create(t);
+    const options = { backupDir, backupEvery: '1m' };
+    await rig.start({ ...options, backupRecipients: recipient });
+    await rig.start(options);
+    assert.equal(rig.saved, '1.age 2');
+    await rig.start({ ...options, backupRecipients: recipient });
+    await rig.pass(60_000);
+    assert.equal(rig.saved, '2 3.age');
   });
 }
 

@@ -53,8 +53,8 @@ export class BackupFolder implements BackupPlace {
         `${this.#path}/${name}`,
       );
       if (own === undefined) continue;
-      if (isUnfinished) await disk.remove(own.path);
-      else saved.push(own);
+      if (!isUnfinished) saved.push(own);
+      else if (!own.isArchived) await disk.remove(own.path);
     }
     return saved;
   }

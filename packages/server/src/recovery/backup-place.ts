@@ -10,9 +10,14 @@ export interface SavedBackup {
   readonly number: number;
   /** When it began. */
   readonly wallMs: number;
+  /**
+   * It is encrypted, but the node has no recipients. The operator may have made it from a backup, so it is not the
+   * node's: it is never deleted, and only its number counts.
+   */
+  readonly isArchived?: boolean;
 }
 
-export type NextBackup = Omit<SavedBackup, 'path'>;
+export type NextBackup = Pick<SavedBackup, 'number' | 'wallMs'>;
 
 /** One call at a time. It never touches the files of others. */
 export interface BackupPlace {
@@ -44,7 +49,9 @@ export function ownBackup(deps: OwnerDeps, name: string, path: string): SavedBac
   const { cluster, nodeId, incarnation } = ownerOf(deps);
   const found = parseBackupName(name);
   const isOwn = found?.cluster === cluster && found.nodeId === nodeId && found.incarnation === incarnation;
-  return isOwn ? { path, number: found.number, wallMs: found.wallMs } : undefined;
+  if (!isOwn) return undefined;
+  const isArchived = found.isEncrypted && deps.options.backupRecipients.length === 0;
+  return { path, number: found.number, wallMs: found.wallMs, isArchived };
 }
 
 /** The bytes of the file. They end only if the backup is complete and correct. */

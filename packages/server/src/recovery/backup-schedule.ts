@@ -124,13 +124,15 @@ export class BackupSchedule {
     const { lookMs } = this.#place;
     const isScanFresh = this.#scannedMs !== undefined && clock.nowMs() < this.#scannedMs + lookMs;
     if (isScanFresh && clock.nowMs() >= this.#dueMs && !isReady()) return RETRY_MS_MIN;
-    const saved = (await this.#place.scan(this.#closing.signal)).toSorted((a, b) => b.number - a.number);
+    const found = (await this.#place.scan(this.#closing.signal)).toSorted((a, b) => b.number - a.number);
+    const saved = found.filter(({ isArchived }) => !isArchived);
     this.#scannedMs = clock.nowMs();
     this.#follow(saved[0]);
     this.#doubt = await this.#place.doubt?.();
     if (clock.nowMs() >= this.#dueMs) {
       if (!isReady()) return RETRY_MS_MIN;
-      await this.#save(saved);
+      // Above archived files, too: once the node has recipients, they must not seem newer than this one.
+      await this.#save((found[0]?.number ?? 0) + 1, saved);
     }
     this.#problem = undefined;
     this.#retryMs = RETRY_MS_MIN;
@@ -148,12 +150,12 @@ export class BackupSchedule {
     else this.#dueMs = ageMs < 0 ? clock.nowMs() : dueMs;
   }
 
-  async #save(saved: readonly SavedBackup[]): Promise<void> {
+  async #save(number: number, saved: readonly SavedBackup[]): Promise<void> {
     const { clock, log, open, options } = this.#deps;
     // After `backupKeep` was lowered, the new file may need their space.
     await this.#delete(saved.slice(options.backupKeep));
     const beganMs = clock.nowMs();
-    const next = { number: (saved[0]?.number ?? 0) + 1, wallMs: clock.wallMs() };
+    const next = { number, wallMs: clock.wallMs() };
     const backup = await open();
     this.#backup = backup;
     this.#newest = await this.#place.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
