@@ -74,6 +74,36 @@ test('a stream takes several requests, sends lines at once, and ends with its cl
   await closed;
 });
 
+test("only progress that nobody asked for has an empty list of events; other answers have etcd's fields", async (t) => {
+  const node = await startEtcdNode(t);
+  const watch = async (...requests: object[]) => {
+    const lines = linesOf(await send(node, 'watch', requests.map((request) => JSON.stringify(request)).join('')));
+    return async () => {
+      const { header, ...fields } = JSON.parse((await lines.next()).value).result;
+      return [header.revision, fields];
+    };
+  };
+  const key = 'YQ';
+  const cases = [
+    [await watch({ create_request: { key } }), { events: [] }],
+    [await watch({ create_request: { key, watch_id: 7 } }), { watch_id: '7', events: [] }],
+    [await watch({ create_request: { key, progress_notify: true } }), {}],
+  ] as const;
+  for (const [next] of cases) await next();
+  await node.kv.batch([1, 2, 3].map(() => ({ kind: 'put', key: Buffer.from('busy'), value: Buffer.of() })));
+  await node.cluster.changeSettings({ history: '1s' });
+  for (const [next, fields] of cases) assert.deepEqual(await next(), ['4', fields]);
+
+  for (const [request, fields] of [
+    [{ progress_request: {} }, { watch_id: '-1' }],
+    [{ cancel_request: {} }, { canceled: true }],
+  ] as const) {
+    const next = await watch({ create_request: { key } }, request);
+    assert.deepEqual(await next(), ['4', { created: true }]);
+    assert.deepEqual(await next(), ['4', fields]);
+  }
+});
+
 test('answers and events of many chunks arrive whole, and a page can follow the longest key', async (t) => {
   const node = await startEtcdNode(t);
   const value = Buffer.alloc(400_000, 7);

@@ -6,6 +6,7 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvorum/grpc';
 import { KvorumError } from '@kvorum/protocol';
+import { isObject } from '../../storage/checksummed-file.js';
 import { auditRowOf } from '../grpc/method-row.js';
 import { admitCall } from '../grpc/served-calls.js';
 import { AUTH_BODY_BYTES_MAX } from '../http/auth-routes.js';
@@ -191,7 +192,10 @@ async function sendStream(
   const send = async (message: unknown): Promise<void> => {
     // As bytes, because the events of a revision may be too long for a string.
     const line = [Buffer.from('{"result":')];
-    for await (const piece of jsonOf(exchange, type, method.response.encode(message))) line.push(Buffer.from(piece));
+    const bytes = method.response.encode(message);
+    if (hasEmptyEvents(message))
+      line.push(Buffer.from([...toJson(type, bytes)].join('').replace(/}$/, ',"events":[]}')));
+    else for await (const piece of jsonOf(exchange, type, bytes)) line.push(Buffer.from(piece));
     if (exchange.isGone) return;
     if (!response.headersSent) exchange.begin(200, ['Content-Type', 'application/json']);
     if (!response.write(Buffer.concat([...line, Buffer.from('}\n')]))) await drained(exchange, call);
@@ -202,6 +206,12 @@ async function sendStream(
   }
   if (response.headersSent) response.end();
   else exchange.send(200, [], '');
+}
+
+/** The encoded message cannot tell an empty list from a missing one. Unasked progress needs it: see watch.ts. */
+function hasEmptyEvents(message: unknown): boolean {
+  const { events } = isObject(message) ? message : {};
+  return Array.isArray(events) && events.length === 0;
 }
 
 /** A large answer is converted only as fast as the client reads: its JSON is several times the size of its bytes. */

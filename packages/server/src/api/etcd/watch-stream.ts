@@ -46,7 +46,8 @@ export type WatchStreamRequest =
   | { readonly kind: 'progress' };
 
 export type WatchAnswer = { readonly id: bigint; revision: number } & (
-  | { readonly kind: 'created' | 'progress' }
+  | { readonly kind: 'created' }
+  | { readonly kind: 'progress'; readonly isUnasked?: boolean }
   | { readonly kind: 'refused'; readonly reason: string | KvorumError }
   | { readonly kind: 'canceled'; readonly reason?: KvorumError }
   | { readonly kind: 'events'; readonly events: WatchEvent[]; readonly mayFragment: boolean }
@@ -360,7 +361,7 @@ export class WatchStream implements AsyncIterableIterator<WatchAnswer> {
       watcher.reported = revision;
       watcher.lastAnswer = 0;
       this.#output.bytes += REFERENCE_BYTES;
-      this.#enqueue({ kind: 'progress', id: watcher.id, revision });
+      this.#enqueue({ kind: 'progress', id: watcher.id, revision, isUnasked: !watcher.options.progress });
     }
     watcher.isAsked = false;
     watcher.complete = Math.max(watcher.complete, revision);

@@ -119,6 +119,8 @@ function encodedEvent(event: WatchEvent): Uint8Array {
 
 function fieldsOf(answer: WatchAnswer, call: MethodCall): Init<WatchResponse> {
   if (answer.kind === 'refused') return { created: true, canceled: true, cancelReason: textOf(answer.reason, call) };
+  // etcd sends no such answer, so clients of the gateway, such as APISIX, loop over the events without a check.
+  if (answer.kind === 'progress' && answer.isUnasked) return { events: [] };
   if (answer.kind !== 'canceled') return { created: answer.kind === 'created' };
   return { canceled: true, compactRevision: answer.reason?.details.compactRevision };
 }
