@@ -1,94 +1,10 @@
-/** `kvorum queue work` as a real process. */
+/** Further cases of `queue-worker.long.test.ts`. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { describe, type TestContext, test } from 'node:test';
-import { startNode } from '@kvorum/server/internal/embedded/index.js';
-import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { CommandProcesses } from './lock/command-processes.js';
-import { hasProc, listProcesses, rowFromProc } from './lock/process-table.js';
-import { eventually, script } from './testing/demo-process.js';
-import { run } from './testing/run.js';
-
-const skip = hasProc() && spawnSync('script', ['--version']).status === 0 ? false : 'needs Linux and script';
-
-/** `wait NAME [TRAP]` writes its pid to the file NAME, and runs until the file `end` exists, or for a minute. */
-const WAIT = `#!/bin/sh
-eval "$2"; echo $$ >"$1.tmp"; mv "$1.tmp" "$1"; left=600
-while [ ! -e end ] && [ $((left -= 1)) -gt 0 ]; do sleep .1; done`;
-const FAMILY = `(./wait orphan &)
-bash -c 'set -m; ./wait other-group &'
-./wait stubborn 'trap "" TERM' &
-exec ./wait first 'trap "exit 0" TERM'`;
-const family = ['orphan', 'other-group', 'stubborn', 'first'];
-
-const isRunning = (pid: number): boolean => rowFromProc(pid) !== undefined;
-
-/** A node, and a folder in which `command` is the script `./job`. */
-async function setUp(t: TestContext, command: string) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  const queue = node.queue('q');
-  const cwd = await temporaryDirectory();
-  const write = (name: string, text = ''): void => writeFileSync(join(cwd, name), text, { mode: 0o755 });
-  const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
-  write('wait', WAIT);
-  write('job', `#!/bin/sh\n${command}`);
-  write('kvorum', `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"`);
-  const seen = new Set<number>();
-  t.after(async () => {
-    write('end');
-    await node.close();
-    await eventually('the end of the programs', () => ![...seen].some(isRunning));
-  });
-  const pidOf = async (name: string): Promise<number> => {
-    const pid = await eventually(name, () => existsSync(join(cwd, name)) && Number(read(name)));
-    seen.add(pid);
-    return pid;
-  };
-  const start = (program: string, ...args: string[]) => {
-    const env = { PATH: `${cwd}:${process.env['PATH']}`, KVORUM_ENDPOINTS: node.clientAddress, SHELL: '/bin/sh' };
-    const child = spawn(program, args, { cwd, env, detached: true });
-    t.after(() => child.kill('SIGKILL'));
-    let output = '';
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
-    const printed = (text: string) =>
-      eventually(
-        () => `${text} in: ${output}`,
-        () => output.includes(text),
-      );
-    const code = once(child, 'exit').then(([first]: unknown[]) => first);
-    /** Signals that follow each other closely count as one. */
-    const signalUntil = (isDone: () => boolean) =>
-      eventually('the effect of a signal', () => isDone() || (child.kill('SIGTERM') && false));
-    return { child, printed, code, signalUntil, output: () => output };
-  };
-  const counted = (wanted: object) => {
-    const all = JSON.stringify({ waiting: 0, delayed: 0, active: 0, dead: 0, ...wanted });
-    return eventually(all, async () => JSON.stringify(await queue.counts()) === all);
-  };
-  const work = (line: string) => start('kvorum', 'queue', 'work', 'q', ...line.split(' '));
-  return { node, queue, write, read, pidOf, start, work, counted };
-}
+import { describe, test } from 'node:test';
+import { eventually } from './testing/demo-process.js';
+import { family, FAMILY, isRunning, setUp, skip } from './testing/worker-rig.js';
 
 describe('kvorum queue work', { skip, concurrency: 2 }, () => {
-  test('the program gets the text of the request, its arguments and its variables, and no shell', async (t) => {
-    const rig = await setUp(
-      t,
-      'cat >"in$KVORUM_JOB_ATTEMPT"; printf "%s|" "$KVORUM_QUEUE" "$KVORUM_JOB_ID" "$@"; [ -e in2 ]',
-    );
-    const json = `{"id": 18446744073709551615, "text": "$(touch x) ${'ä'.repeat(700_000)}"}`;
-    await fetch(`http://${rig.node.clientAddress}/queues/q/jobs?id=a%00;b`, { method: 'POST', body: json });
-    const worker = rig.work('--backoff 0 -- ./job $HOME; * --json');
-    await rig.counted({});
-    assert.ok(rig.read('in1') === json && rig.read('in2') === json);
-    await worker.printed('q|"a\\u0000;b"|$HOME;|*|--json|');
-    await worker.printed('kvorum: job "a\\u0000;b" failed in attempt 1: exit code 1\n');
-    worker.child.kill('SIGTERM');
-    assert.equal(await worker.code, 0);
-  });
-
   test('a program need not read its input, and may leave a process with its stderr that has detached', async (t) => {
     const rig = await setUp(t, 'setsid -f ./wait detached; until [ -e detached ]; do sleep .1; done');
     await rig.queue.add('x'.repeat(1_500_000));
@@ -156,31 +72,6 @@ esac`,
     assert.equal((await rig.queue.get('left'))?.attemptsMade, 0);
   });
 
-  test('further signals end all processes, and the job keeps its attempt even after exit code 0', async (t) => {
-    const rig = await setUp(t, FAMILY);
-    const id = await rig.queue.add(1, { attempts: 1 });
-    const worker = rig.work('-- ./job');
-    const pids = await Promise.all(family.map(rig.pidOf));
-    await worker.signalUntil(() => !pids.some(isRunning));
-    assert.equal(await worker.code, 130);
-    await rig.counted({ waiting: 1 });
-    assert.equal((await rig.queue.get(id))?.attemptsMade, 0);
-  });
-
-  test('while the worker stops, an end by SIGTERM is no attempt, and a failure is one', async (t) => {
-    const rig = await setUp(t, `exec ./wait "$KVORUM_JOB_ID" 'trap "exit 1" USR1'`);
-    for (const id of ['stopped', 'failed']) await rig.queue.add(1, { id, attempts: 1 });
-    const worker = rig.work('--concurrency 2 -- ./job');
-    const [stopped, failed] = [await rig.pidOf('stopped'), await rig.pidOf('failed')];
-    worker.child.kill('SIGTERM');
-    await worker.printed('waiting for 2');
-    process.kill(stopped, 'SIGTERM');
-    process.kill(failed, 'SIGUSR1');
-    assert.equal(await worker.code, 0);
-    assert.equal((await rig.queue.get('stopped'))?.attemptsMade, 0);
-    assert.equal((await rig.queue.get('failed'))?.state, 'dead');
-  });
-
   for (const [how, words] of [
     ['revoked', 'was lost'],
     ['unreachable', 'is about to expire'],
@@ -214,16 +105,6 @@ esac`,
     const [first] = [await rig.pidOf('first'), await rig.pidOf('reader')];
     await rig.node.close();
     await eventually('the end of the program', () => !isRunning(first));
-  });
-
-  test('with a rate, the other jobs wait', async (t) => {
-    const rig = await setUp(t, '');
-    await rig.queue.addMany([1, 2, 3, 4, 5]);
-    const worker = rig.work('--concurrency 5 --rate 2/1h -- ./job');
-    await rig.counted({ waiting: 3 });
-    worker.child.kill('SIGTERM');
-    assert.equal(await worker.code, 0);
-    await rig.counted({ waiting: 3 });
   });
 
   test('a worker whose user has only another queue exits, and runs nothing', async (t) => {
@@ -263,42 +144,4 @@ esac`,
     );
     assert.equal(worker.output(), '');
   });
-});
-
-test('commands that look at their processes together share one list', { skip }, async () => {
-  let lists = 0;
-  const list = () => {
-    lists += 1;
-    return listProcesses();
-  };
-  const all = Array.from(
-    { length: 10 },
-    () => new CommandProcesses(['cat'], process.env, { isBackground: true, list }),
-  );
-  const look = () => all.map((processes) => processes.look());
-  assert.deepEqual(
-    look(),
-    all.map(({ first }) => [first.pid]),
-  );
-  for (const { first } of all) first.stdin?.end();
-  await Promise.all(all.map(({ first }) => once(first, 'exit')));
-  assert.deepEqual(look().flat(), []);
-  for (const processes of all) processes.close();
-  assert.equal(lists, 2);
-});
-
-test('kvorum queue work refuses wrong arguments before it connects', async () => {
-  for (const line of [
-    'q',
-    'q ./job',
-    'q --',
-    '-- ./job',
-    '-- sh job',
-    'q x -- ./job',
-    'q --concurrency 0 -- a',
-    'q --ttl 30 -- a',
-    'q --rate 10 -- a',
-    'q --time-limit 30d -- a',
-  ])
-    assert.equal((await run(['queue', 'work', ...line.split(' ')])).code, 2, line);
 });

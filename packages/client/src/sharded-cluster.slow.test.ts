@@ -1,60 +1,9 @@
-/** A client of a sharded keyspace on real nodes: routing, merging, lost answers, moves, and a shard without a quorum. */
+/** Further cases of `sharded-cluster.long.test.ts`. */
 import assert from 'node:assert/strict';
-import { test, type TestContext } from 'node:test';
-import { slotOf } from '@kvorum/protocol';
+import { test } from 'node:test';
 import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
-import type { Channel, ClientDeps } from './base/deps.js';
-import type { Client } from './client.js';
 import { failure } from './testing/client-error.js';
-import { realCluster } from './testing/real-cluster.js';
-
-const PATIENCE_MS = 60_000;
-const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `k${1_000 + at}`);
-const lost = (): Error => Object.assign(new Error('lost'), { code: 14, delivery: 'unknown' });
-
-/** A cluster with the keyspace `app`, and a client whose calls a test can count and whose answers it can lose. */
-async function setUp(t: TestContext, size: number, settings: { shards: number; replicas: number }) {
-  const { cluster, nodeOf, connectTo } = await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 1_000 });
-  const { shards } = await nodeOf(1).cluster.keyspaces.create('app', { ...settings, timeoutMs: PATIENCE_MS });
-  const shardOf = (key: string) =>
-    shards[Math.floor((slotOf(Buffer.from(key)) * shards.length) / 16_384)] ?? assert.fail(key);
-  const tap = { calls: [] as string[], timers: 0, isLost: (_method: string): boolean => false };
-  const tapped = (deps: ClientDeps): Partial<ClientDeps> => {
-    const begin = (path: string): string => {
-      tap.calls.push(path.slice(path.lastIndexOf('/') + 1));
-      return tap.calls.at(-1) ?? '';
-    };
-    const open = (address: string): Channel => {
-      const channel = deps.connections.open(address);
-      return {
-        async unary(path, request, attempt) {
-          const method = begin(path);
-          const answer = await channel.unary(path, request, attempt);
-          if (tap.isLost(method)) throw lost();
-          return answer;
-        },
-        async *stream(path, request, attempt) {
-          const method = begin(path);
-          for await (const message of channel.stream(path, request, attempt)) {
-            if (tap.isLost(method)) throw lost();
-            yield message;
-          }
-        },
-        share: () => channel.share?.(),
-        close: () => channel.close(),
-      };
-    };
-    const schedule: typeof deps.clock.schedule = (delayMs, run) => {
-      if (delayMs > PATIENCE_MS) tap.timers += 1;
-      return deps.clock.schedule(delayMs, run);
-    };
-    return { clock: { ...deps.clock, schedule }, connections: { open } };
-  };
-  const options = { timeoutMs: PATIENCE_MS, attemptTimeoutMs: PATIENCE_MS / 2, refreshMs: 500 };
-  const connect = (): Client => connectTo(nodeOf(1).clientAddress ?? '', options, tapped);
-  const count = (method: string): number => tap.calls.filter((each) => each === method).length;
-  return { cluster, nodeOf, shardOf, tap, count, connect };
-}
+import { keysOf, PATIENCE_MS, setUp } from './testing/sharded-client.js';
 
 test('calls go to the node of their shard, in one message per node, with one session per shard', async (t) => {
   const { nodeOf, shardOf, tap, count, connect } = await setUp(t, 3, { shards: 16, replicas: 1 });
@@ -85,50 +34,6 @@ test('calls go to the node of their shard, in one message per node, with one ses
   );
   await client.close();
   assert.equal(count('CloseSession'), 16);
-});
-
-test('merged lists and watches continue after lost connections without a gap or a repeat', async (t) => {
-  const { tap, count, connect } = await setUp(t, 3, { shards: 4, replicas: 1 });
-  const kv = connect().keyspace('app');
-  const keys = keysOf(60);
-  await kv.setMany(keys.map((key) => [key, 'old'] as const));
-  let messages = 0;
-  tap.isLost = (method) =>
-    method === 'List' ? (messages += 1) % 17 === 0 : method === 'Watch' && (messages += 1) % 4 === 0;
-  const list = kv.list({ prefix: 'k' });
-  const cursor = await list.cursor();
-  await kv.setMany(keys.map((key) => [key, 'new'] as const));
-  assert.deepEqual(
-    (await list.toArray()).map(String),
-    keys.map((key) => `${key}=old`),
-  );
-  assert.deepEqual(
-    (await kv.list({ reverse: true, limit: 40 }).toArray()).map((row) => row.keyText()),
-    keys.toReversed().slice(0, 40),
-  );
-  assert.deepEqual(await kv.deletePrefix('k'), { deleted: 60, revision: 0 });
-  const seen = new Map(keys.map((key): [string, string[]] => [key, []]));
-  // The second watch continues from the cursor of the first.
-  let [from, total] = [cursor, 0];
-  for (const until of [1, 120]) {
-    if (total >= until) break;
-    for await (const batch of kv.watch({ prefix: 'k', cursor: from })) {
-      for (const event of batch.events) seen.get(event.keyText())?.push(event.type);
-      total += batch.events.length;
-      from = batch.cursor ?? assert.fail('no cursor');
-      if (total >= until) break;
-    }
-  }
-  const events = kv.watch({ prefix: 'k', cursor: from }).events();
-  for (const key of keys.slice(0, 8)) {
-    await kv.set(key, 'last');
-    assert.equal(String((await events.next()).value), `put ${key}=last`);
-  }
-  assert.deepEqual(
-    [...seen.values()],
-    keys.map(() => ['put', 'delete']),
-  );
-  assert.ok(count('List') > 3 && count('Watch') > 3, 'connections were lost');
 });
 
 test('writes happen once while answers are lost and shards move', async (t) => {

@@ -1,34 +1,10 @@
-/** `kvorum lock` as a real process, with commands of many processes, without and with a terminal. */
+/** Further cases of `locked-command.long.test.ts`. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { describe, test, type TestContext } from 'node:test';
-import { connect } from '@kvorum/client';
-import { startNode } from '@kvorum/server';
-import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { eventually, script } from '../testing/demo-process.js';
+import { describe, test } from 'node:test';
+import { eventually } from '../testing/demo-process.js';
 import { CommandProcesses } from './command-processes.js';
-import { codeOf, hasProc, listFromPs, rowFromProc } from './process-table.js';
-
-const works = (...words: string[]): boolean => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
-const skip = hasProc() && works('script', '--version') && works('bash', '--version') ? false : 'needs Linux and script';
-
-/** `worker NAME [TRAP]` writes its pid to the file NAME, and runs until the file `end` exists, or for a minute. */
-const WORKER = `#!/bin/sh
-eval "$2"; echo $$ >"$1.tmp"; mv "$1.tmp" "$1"; left=600
-while [ ! -e end ] && [ $((left -= 1)) -gt 0 ]; do sleep .1; done`;
-/** A process for each way of losing sight of one. */
-const FAMILY = `
-./worker child &
-(./worker orphan &)
-(env -i PATH="$PATH" ./worker no-environment &)
-bash -c './worker no-descriptor 19<&- &'
-bash -c 'set -m; ./worker other-group &'
-./worker stubborn 'trap "" TERM' &
-setsid ./worker detached &`;
-const family = ['child', 'orphan', 'no-environment', 'no-descriptor', 'other-group', 'stubborn'];
+import { codeOf, listFromPs, rowFromProc } from './process-table.js';
+import { family, FAMILY, isRunning, LOCK, setUp, skip, works } from '../testing/lock-rig.js';
 
 const services = ['service', 'silent', 'of-node', 'from-sh', 'after-and'];
 /** Node.js stops ignoring SIGHUP, and so does its child. The script goes on when all run. */
@@ -41,56 +17,8 @@ nohup '${process.execPath}' app.cjs from-sh >log 2>&1 &
 bash -c 'cd . && nohup ./worker after-and >log 2>&1 &'
 for name in ${services.join(' ')}; do until [ -e $name ]; do sleep .1; done; done`;
 
-const LOCK = 'kvorum lock a';
-const isRunning = (pid: number): boolean => rowFromProc(pid) !== undefined;
-
-/** A node, and a folder in which `command` is the script `./job`. */
-async function setUp(t: TestContext, command: string) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
-  const address = node.clientAddress ?? assert.fail();
-  const kv = await connect(address);
-  const cwd = await temporaryDirectory();
-  const write = (name: string, text = ''): void => writeFileSync(join(cwd, name), text, { mode: 0o755 });
-  write('worker', WORKER);
-  write('job', `#!/bin/sh\n${command}`);
-  write('kvorum', `#!/bin/sh\necho $$ >kvorum.pid; exec '${process.execPath}' '${script}' "$@"`);
-  const seen = new Set<number>();
-  t.after(async () => {
-    write('end');
-    await kv.close();
-    await node.close();
-    await eventually('the end of the workers', () => ![...seen].some(isRunning));
-  });
-  const pidOf = async (name: string): Promise<number> => {
-    const path = join(cwd, name);
-    const pid = await eventually(name, () => existsSync(path) && Number(readFileSync(path, 'utf8')));
-    seen.add(pid);
-    return pid;
-  };
-  const start = (program: string, ...args: string[]) => {
-    const env = { PATH: `${cwd}:${process.env['PATH']}`, KVORUM_ENDPOINTS: address, SHELL: '/bin/sh' };
-    const child = spawn(program, args, { cwd, env, detached: true });
-    t.after(() => child.kill('SIGKILL'));
-    let output = '';
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
-    const printed = (text: string) => eventually(text, () => output.includes(text));
-    return { child, printed, code: once(child, 'exit').then(([code]: unknown[]) => code) };
-  };
-  return {
-    ...{ node, kv, cwd, write, pidOf, start },
-    plain: (line: string) => start('sh', '-c', `exec ${line}`),
-    inTerminal: (line: string) => start('script', '-qec', line, '/dev/null'),
-    /** The names of those workers that run at the moment when the next holder gets the lock. */
-    runningBesideNext: async (names: readonly string[], stop: () => unknown) => {
-      const pids = await Promise.all(names.map(pidOf));
-      const next = kv.lock('a');
-      await stop();
-      await next;
-      return names.filter((_, at) => isRunning(pids[at] ?? 0));
-    },
-    isHeld: async () => (await kv.list({ prefix: 'locks/a/' }).toArray()).length === 1,
-  };
-}
+const inContainer = ['--user', '--map-root-user', '--pid', '--kill-child', '--mount-proc'];
+const noNamespaces = works('unshare', ...inContainer, 'true') ? false : 'needs user namespaces';
 
 describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
   test('after SIGTERM, a process that is left behind and ignores it is killed', async (t) => {
@@ -104,15 +32,6 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
   });
 
   for (const place of ['plain', 'inTerminal'] as const) {
-    test(`${place}: the lock is held until the last background process ends`, async (t) => {
-      const rig = await setUp(t, `${FAMILY}\nexit 7`);
-      const lock = rig[place](`${LOCK} -- ./job`);
-      await lock.printed('kvorum: ./job has ended, but left ');
-      assert.ok(await rig.isHeld());
-      assert.deepEqual(await rig.runningBesideNext(family, () => rig.write('end')), []);
-      assert.equal(await lock.code, 7);
-    });
-
     test(`${place}: services run on after the command, and are named`, async (t) => {
       const rig = await setUp(t, `${SERVICES}\nexit 7`);
       const lock = rig[place](`sh -c '${LOCK} -- ./job; echo "code $?"; ./worker shell'`);
@@ -222,18 +141,6 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     assert.equal(await lock.code, 143);
   });
 
-  test('if the store comes back empty, the command is killed at once, because the lock is free', async (t) => {
-    const rig = await setUp(t, `exec ./worker first 'trap "" TERM'`);
-    const lock = rig.plain(`${LOCK} --ttl 6s -- ./job`);
-    await rig.pidOf('first');
-    const { clientAddress = assert.fail() } = rig.node;
-    await rig.node.close();
-    const emptied = await startNode({ storage: 'memory', clientAddress, peerAddress: '127.0.0.1:0' });
-    t.after(() => emptied.close());
-    await lock.printed('kvorum: a was lost, because the cluster was restored');
-    assert.equal(await lock.code, 137);
-  });
-
   test('in a terminal, SIGINT from a program that collects the output reaches the command', async (t) => {
     const rig = await setUp(t, `exec ./worker first 'trap "exit 5" INT'`);
     const lock = rig.inTerminal(`${LOCK} -- ./job 2>log`);
@@ -298,8 +205,6 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     assert.equal(rowFromProc(pid)?.session, pid);
   });
 
-  const inContainer = ['--user', '--map-root-user', '--pid', '--kill-child', '--mount-proc'];
-  const noNamespaces = works('unshare', ...inContainer, 'true') ? false : 'needs user namespaces';
   test('as the first process of a container, kvorum does not wait for zombies', { skip: noNamespaces }, async (t) => {
     const rig = await setUp(t, '(true &); exit 7');
     assert.equal(await rig.start('unshare', ...inContainer, ...`${LOCK} -- ./job`.split(' ')).code, 7);

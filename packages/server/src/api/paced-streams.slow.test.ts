@@ -1,3 +1,4 @@
+/** Further cases of `paced-streams.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientHttp2Stream, connect } from 'node:http2';
@@ -8,43 +9,15 @@ import { runInNewContext } from 'node:vm';
 import { encodeWatchRequest as encodeEtcdWatch } from '@kvorum/protocol/etcd/watch.js';
 import { encodeGetRequest, encodeListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { encodeWatchRequest } from '@kvorum/protocol/kvorum/v1/watch.js';
-import { ManualClock } from '../env/testing/manual-clock.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { actingAs } from '../rights/testing/closed-node.js';
-import { AnswerRoom } from '../service/answer-room.js';
-import type { KeyValue } from '../service/kv-service.js';
 import { operations } from '../service/operations/operations.js';
-import { TransferPool } from '../shard/transfer-pool.js';
-import { startCluster } from '../testing/cluster.js';
-import { pacedList } from './paced-streams.js';
+import { KEYS, MIB, prefix, smallNodes, write } from './testing/small-nodes.js';
 
-const MIB = 1024 * 1024;
 const READERS = 16;
-const KEYS = [0, 1, 2, 3, 4, 5];
-const prefix = Buffer.from('k');
 const ignore = () => undefined;
 
 type Call = readonly [method: string, path: string, message?: Uint8Array | string];
-
-/** Two nodes, each with 8 MiB for answers and nothing to lend. Resolves with the one that has no replica of `plain`. */
-async function smallNodes(t: TestContext) {
-  const options = { clientAddress: '127.0.0.1:0', memoryBytes: '64MiB', drainTimeoutMs: 0, electionTimeoutMs: 2_000 };
-  const cluster = await startCluster(2, options);
-  t.after(() => cluster.close());
-  const leader = await cluster.leader();
-  await leader.cluster.keyspaces.create('sharded', { shards: 4, replicas: 1 });
-  await leader.cluster.keyspaces.create('plain', { replicas: 1 });
-  const { voters = [] } = (await actingAs(leader, 'local', 'plain')(operations.findKeyspace, {})) ?? {};
-  return [...cluster.nodes].find(([id]) => !voters.includes(id))?.[1] ?? assert.fail('no node without a replica');
-}
-
-/** Every second value is small. Each begins with its number, which is found also in base64. */
-async function write(node: KvorumNode, keyspace: string): Promise<void> {
-  for (const number of KEYS) {
-    const value = Buffer.alloc(number % 2 === 0 ? MIB : 10, 'x').fill(`<<${number}>>>`, 0, 6);
-    await actingAs(node, 'local', keyspace)(operations.put, { key: Buffer.from(`k${number}`), value, options: {} });
-  }
-}
 
 function open(t: TestContext, node: KvorumNode, [method, path, message = '']: Call): ClientHttp2Stream {
   const session = connect(`http://${node.status().clientAddress}`).on('error', ignore);
@@ -138,36 +111,6 @@ test('large changes and rows wait for the readers before them, and each comes on
       for (const numbers of all) assert.deepEqual(numbers, expected);
       await untilUsed(t, node, (bytes) => bytes === 0);
     });
-  }
-});
-
-test('a list keeps no value while it waits, and its revision outlasts a compaction', async (t) => {
-  const node = await smallNodes(t);
-  for (const keyspace of ['', 'plain', 'sharded']) {
-    const execute = actingAs(node, 'local', keyspace);
-    await write(node, keyspace);
-    const pool = new TransferPool(MIB);
-    const payer = { account: 1, disconnect: () => assert.fail() };
-    const openItemRoom = () => new AnswerRoom(pool, new TransferPool(1), payer, new ManualClock());
-    const { pages } = await pacedList({ openItemRoom }, { prefix }, (rest) => execute(operations.list, rest));
-    const reader = pages[Symbol.asyncIterator]();
-    const rows: KeyValue[] = [];
-    const lengths: number[] = [];
-    for (;;) {
-      const unread = [pool.take(1, MIB), pool.take(1, MIB)];
-      const state = { hasPage: false };
-      const next = reader.next().finally(() => (state.hasPage = true));
-      while (!pool.hasWaiters && !state.hasPage) await pause(5, undefined, { signal: t.signal });
-      assert.ok(rows.every(({ value }) => value.length < MIB));
-      const { revision } = await execute(operations.put, { key: Buffer.from('k4'), value: prefix, options: {} });
-      if (keyspace === '') await node.kv.compact(revision);
-      for (const release of unread) release();
-      const page = await next;
-      if (page.done === true) break;
-      rows.push(...page.value);
-      lengths.push(...page.value.map(({ value }) => value.length));
-    }
-    assert.deepEqual(lengths, [MIB, 10, MIB, 10, MIB, 10], keyspace);
   }
 });
 

@@ -1,72 +1,9 @@
-/** After disks were put back, the nodes that come late are outvoted. Every shard must keep its majority. */
+/** Further cases of `outvoted-nodes.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shardsCall } from '../membership/calls/call-table.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
-import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { DiskCluster } from './replicas/testing/disk-cluster.js';
-
-/** Each transfer begins a term, and adds an entry. */
-async function handAround(cluster: DiskCluster, shard: number, leaders: readonly number[]): Promise<void> {
-  for (const to of leaders) {
-    const leader = await cluster.leader(shard);
-    if (leader === to) continue;
-    await cluster.drive(cluster.loop(leader).requests(shard).transferLeader(to, 2_000));
-    await cluster.led();
-  }
-  await cluster.pass(200);
-}
-
-async function serveUntil(cluster: DiskCluster, isDone: () => boolean): Promise<void> {
-  for (let round = 0; !isDone(); round += 1) {
-    assert.ok(round < 300, cluster.alarms.join('\n'));
-    await cluster.serve(200);
-  }
-}
-
-/** The ids that the machines' nodes have now; 0 for one that is not ready. */
-function readyIds({ machines }: DiskCluster): readonly number[] {
-  return machines.map(({ life }) => (life?.node?.status().isReady === true ? life.node.status().nodeId : 0));
-}
-
-test('a node that returns with a later term does not outvote the two that went on without it', async (t) => {
-  const cluster = await DiskCluster.of(t, { shards: 1 });
-  const older = cluster.snapshot(3);
-  cluster.machine(2).kill();
-  await cluster.write(1, 5);
-  for (const shard of cluster.shards) await handAround(cluster, shard, [1, 3, 1, 3, 1, 3, 1]);
-  cluster.machine(1).kill();
-  cluster.putBack(3, older);
-  for (const id of [2, 3]) await cluster.restart(id);
-  await cluster.write(2, 20);
-  await cluster.pass(200);
-  cluster.machine(1).start();
-  await serveUntil(cluster, () => readyIds(cluster).join() === '4,2,3');
-  assert.deepEqual(await cluster.counts(1), [20, 20]);
-});
-
-test('a node whose last term the others have used again is found as soon as it returns', async (t) => {
-  const cluster = await DiskCluster.of(t, { shards: 1 });
-  const shard = cluster.shards[2] ?? assert.fail();
-  await handAround(cluster, shard, [2]);
-  const older = cluster.snapshot(3);
-  cluster.machine(2).kill();
-  await cluster.write(1, 0);
-  await cluster.fill(shard, 1, 10);
-  await cluster.pass(200);
-  const { term } = cluster.replica(1, shard)?.raw ?? assert.fail();
-  cluster.machine(1).kill();
-  cluster.putBack(3, older);
-  for (const id of [2, 3]) await cluster.restart(id);
-  await cluster.led();
-  await cluster.fill(shard, 1, 20);
-  assert.equal(cluster.replica(2, shard)?.raw.term, term);
-  cluster.machine(1).start();
-  await cluster.serve(2_000);
-  assert.ok(
-    cluster.alarms.some((line) => line.startsWith('node-1:') && line.includes(`"shard":${shard},"cause":"minority"`)),
-  );
-});
+import { handAround, readyIds, serveUntil } from './replicas/testing/outvoting.js';
 
 for (const shard of [DEFAULT_SHARD, SYSTEM_SHARD]) {
   test(`two nodes that are outvoted in shard ${shard} join anew one after the other`, async (t) => {
@@ -133,25 +70,6 @@ for (const [nodes, shards] of [
     assert.ok(ran.has('later') && !ran.has('lost'));
   });
 }
-
-test('a node that is outvoted in the system shard waits for an answer, but not for that of an older version', async (t) => {
-  const cluster = await DiskCluster.of(t, { shards: 1 });
-  const older = [1, 2].map((id) => [id, cluster.snapshot(id)] as const);
-  await cluster.create('lost', 3);
-  cluster.machine(3).kill();
-  for (const [id, disk] of older) cluster.putBack(id, disk);
-  for (const id of [1, 2]) await cluster.restart(id);
-  await cluster.write(1, 1);
-  let code = 'UNAVAILABLE';
-  t.mock.method(shardsCall.request, 'decode', () => {
-    throw new PeerCallError(code, 'no answer', true);
-  });
-  await cluster.restart(3);
-  await cluster.serve(5_000);
-  assert.ok(cluster.replica(3, SYSTEM_SHARD)?.guard.corruption?.hasLostWrites);
-  code = 'UNKNOWN_CALL';
-  await serveUntil(cluster, () => readyIds(cluster).join() === '1,2,4');
-});
 
 test('a node that is outvoted in the system shard joins anew when the dead voter of its shards is replaced', async (t) => {
   const cluster = await DiskCluster.of(t, { nodes: 5, shards: 1, node: { deadNodeGraceMs: 10_000 } });

@@ -1,87 +1,11 @@
-/**
- * Missing permissions, disk space and file descriptors at every disk call: the node stops with the cause, and leaves no
- * trace of the problem.
- */
+/** Further cases of `resource-error.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import type { Env } from '../env/env.js';
-import { createRealEnv } from '../env/real-env.js';
-import { silentLog } from '../env/silent-log.js';
-import { MemoryDisk } from '../env/testing/memory-disk.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
-import { NodeFailedError } from './errors.js';
-import { MemoryStoreDisk } from '../storage/stores/memory-revision-store.js';
-import { fastTimings } from '../testing/cluster.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
-
-const KIB = 1024;
-const codes = Object.entries({
-  EACCES: /no permission to /,
-  EPERM: /no permission to /,
-  EROFS: /the file system is read-only: .* Mount the file system for writing/,
-  EMFILE: /too many open files in this process: .* ulimit -n/,
-  ENFILE: /too many open files on this machine: /,
-  ENOSPC: /the disk is full: .* Free some space/,
-  EDQUOT: /disk quota exceeded: /,
-});
-
-const ways: Readonly<Record<string, StartOptions>> = {
-  'fixed peers': {},
-  'its own membership': {
-    bootstrap: true,
-    peerAddress: '127.0.0.1:0',
-    gossipAddress: '127.0.0.1:0',
-    gossipPreset: 'local',
-  },
-};
-
-class Host {
-  readonly disk = new MemoryDisk();
-  readonly #stores = new MemoryStoreDisk();
-  readonly #options: StartOptions;
-
-  constructor(way: StartOptions) {
-    const limits = {
-      diskReserveBytes: 0,
-      walSegmentBytes: 16 * KIB,
-      logRetainBytes: 16 * KIB,
-      logRetainBytesNode: 16 * KIB,
-    };
-    this.#options = { dataDir: 'data', clientAddress: 'off', ...fastTimings, ...limits, ...way };
-  }
-
-  start(): Promise<KvorumNode> {
-    const env: Env = { ...createRealEnv({ log: silentLog }), disk: this.disk };
-    return startNode(this.#options, { env, storeKind: this.#stores });
-  }
-
-  /** From call number `first` on, the disk answers all of them with `code`. */
-  trouble(code: string, first: number): void {
-    let calls = 0;
-    this.disk.faults.trouble = () => {
-      calls += 1;
-      return calls >= first ? code : undefined;
-    };
-  }
-
-  recover(): void {
-    this.disk.faults.trouble = undefined;
-  }
-
-  async identity(): Promise<string> {
-    return new TextDecoder().decode(await this.disk.readFile('data/IDENTITY'));
-  }
-
-  /** Any mark that says that the data is damaged. */
-  marks(): readonly string[] {
-    const paths = this.disk.files().map(({ path }) => path);
-    return paths.filter((path) => /CORRUPT|OPENING|\/(next|damaged|removed)/.test(path));
-  }
-}
+import { codes, Host, KIB, ways } from './testing/troubled-host.js';
 
 for (const [name, way] of Object.entries(ways)) {
   test(`with ${name}: a problem at any call of a start ends it with the cause, and the next start works`, async () => {
@@ -111,34 +35,6 @@ for (const [name, way] of Object.entries(ways)) {
     await last.ready();
     assert.equal((await last.get('precious')).kv?.version, 1);
     await last.close();
-  });
-
-  test(`with ${name}: a problem while a node runs stops it with the cause, and it returns with everything acknowledged`, async () => {
-    const host = new Host(way);
-    let written = 0;
-    for (const [at, [code, cause]] of codes.entries()) {
-      const node = await host.start();
-      await node.ready();
-      host.trouble(code, 1 + 5 * at);
-      const value = 'x'.repeat(KIB);
-      await assert.rejects(async () => {
-        for (;;) {
-          await node.put(`key-${written}`, value);
-          written += 1;
-        }
-      });
-      await assert.rejects(node.closed, (error) => {
-        assert.ok(error instanceof NodeFailedError && error.kind === 'disk', String(error));
-        assert.match(error.message, cause);
-        return true;
-      });
-      host.recover();
-    }
-    const node = await host.start();
-    await node.ready();
-    for (let i = 0; i < written; i += 1) assert.ok((await node.get(`key-${i}`)).kv !== undefined, `key-${i}`);
-    await node.close();
-    assert.deepEqual(host.marks(), []);
   });
 }
 

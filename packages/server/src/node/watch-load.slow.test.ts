@@ -1,29 +1,11 @@
-/**
- * Watches beside a full connection, and watches with a slow reader. Real sockets, and a client made only of other
- * libraries.
- */
+/** Further cases of `watch-load.long.test.ts`. */
 import assert from 'node:assert/strict';
-import { test, type TestContext } from 'node:test';
-import { ForeignClient } from '../api/grpc/testing/foreign-client.js';
+import { test } from 'node:test';
 import { TestEventSource } from '../api/http/testing/event-source.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { startNode } from './start.js';
+import { MIB, start, writeMore } from './testing/watched-node.js';
 
 const KV = 'kvorum.v1.KV';
-const MIB = 1 << 20;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
-async function start(t: TestContext): Promise<{ node: KvorumNode; client: ForeignClient; port: number }> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  await node.ready();
-  const port = Number(node.clientAddress?.split(':').at(-1));
-  const client = new ForeignClient(port);
-  t.after(async () => {
-    client.close();
-    await node.close();
-  });
-  return { node, client, port };
-}
 
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
@@ -72,22 +54,6 @@ test('while responses of 1 MiB fill its connection, a watch gets each write in l
   assert.ok(p99(delays) < 1_000, `p99 ${p99(delays)} ms`);
 });
 
-test('a compaction waits for a slow gRPC watch, which then gets every change', async (t) => {
-  const { node, client } = await start(t);
-  const watch = client.watch({ key: Buffer.from('k') });
-  await watch.begun();
-  watch.pause();
-  const last = await writeMore(node);
-  assert.ok((await node.kv.compact(last)).compactRevision < last);
-  watch.resume();
-  await watch.until(`put k=${value}@${last}`);
-  assert.deepEqual(
-    watch.events.map((event) => Number(event.split('@')[1])),
-    Array.from({ length: 100 }, (_, at) => at + 2),
-  );
-  assert.equal((await node.kv.compact(last)).compactRevision, last);
-});
-
 test('a compaction waits for a slow EventSource, which then gets every change', async (t) => {
   const { node, port } = await start(t);
   const source = new TestEventSource(port, '/kv/k?watch');
@@ -104,12 +70,3 @@ test('a compaction waits for a slow EventSource, which then gets every change', 
   );
   assert.equal((await node.kv.compact(last)).compactRevision, last);
 });
-
-const value = 'v'.repeat(MIB / 4);
-
-/** More than all windows and buffers can take. Resolves with the last revision. */
-async function writeMore(node: KvorumNode): Promise<number> {
-  let last = 0;
-  for (let write = 0; write < 100; write += 1) ({ revision: last } = await node.put('k', value));
-  return last;
-}

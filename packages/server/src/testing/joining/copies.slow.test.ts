@@ -1,91 +1,23 @@
-/** Copies of data directories beside their cluster, and the ordinary events that look like them. */
+/** Further cases of `copies.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Connection, NetworkError } from '../../env/network.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import type { StartOptions } from '../../node/start.js';
-import type { Machine } from '../machines/machine.js';
-import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
-
-const numbers = [1, 2, 3] as const;
-const hosts = numbers.map((number) => `10.0.0.${number}`);
-const join = hosts.join(',');
-const CLONE = '10.0.9.9';
-
-function cloneOf(world: JoiningWorld, number: number, host = CLONE): Machine {
-  return Object.assign(world.machine(number).copyAfterCut(world), { host });
-}
-
-function nodeOn(machine: Machine): KvorumNode {
-  return machine.life?.node ?? assert.fail(`no node on ${machine.host}: ${machine.life?.failure}`);
-}
-
-/** The error of the start, if any. */
-async function start(world: JoiningWorld, machine: Machine, options: StartOptions = {}): Promise<Error | undefined> {
-  const life = machine.start({ join, ...options });
-  await world.until(() => life.node !== undefined || life.failure !== undefined, `the start on ${machine.host}`);
-  return life.failure;
-}
-
-async function assertRefused(world: JoiningWorld, machine: Machine, message: RegExp, options?: StartOptions) {
-  const failure = await start(world, machine, options);
-  assert.match(failure?.message ?? 'it runs', message);
-  assert.equal(Object(failure).code, 'DATA_DIR_COPY');
-}
-
-function cut(world: JoiningWorld, a: string, b: string): void {
-  world.network.cut(a, b);
-  world.network.cut(b, a);
-}
-
-/** The first three nodes are the voters, each takes a write, and they have the key `before`. */
-async function assertWhole(world: JoiningWorld, machines = numbers.map((number) => world.machine(number))) {
-  for (const [at, machine] of machines.entries()) {
-    const node = nodeOn(machine);
-    await world.drive(node.ready(30_000));
-    await world.drive(node.put('after', 'value'));
-    assert.ok((await world.drive(node.get('before'))).kv !== undefined);
-    assert.deepEqual([node.status().nodeId, votersOf(node), machine.life?.failure], [at + 1, numbers, undefined]);
-  }
-}
-
-function inCluster(run: (world: JoiningWorld) => Promise<void>): Promise<void> {
-  return inWorld(async (world) => {
-    await world.cluster(3);
-    await world.drive(nodeOn(world.machine(1)).put('before', 'value'));
-    await world.pass(1_000);
-    await run(world);
-  });
-}
-
-async function warningCodes(world: JoiningWorld): Promise<readonly string[]> {
-  const { problems } = await world.drive(nodeOn(world.machine(1)).cluster.health());
-  return problems.map(({ code }) => code);
-}
-
-function linesOf(world: JoiningWorld, from: number, pattern: RegExp): readonly string[] {
-  return world.lines.slice(from).filter((line) => pattern.test(line));
-}
-
-test('copies of all disks do not start beside their cluster, nor later while it is down', () =>
-  inCluster(async (world) => {
-    const clones = numbers.map((number) => cloneOf(world, number, `10.0.9.${number}`));
-    const options = { join: clones.map(({ host }) => host).join(',') };
-    for (const [at, clone] of clones.entries())
-      await assertRefused(world, clone, new RegExp(`^node ${at + 1} already runs at ${hosts[at]}:2380`), options);
-    await assertWhole(world);
-    for (const number of numbers) world.machine(number).kill();
-    for (const clone of clones) {
-      clone.cut();
-      await assertRefused(world, clone, /is a copy: .* delete the file data\/COPY/, options);
-    }
-    // The advice, for originals that are lost.
-    for (const clone of clones) {
-      await clone.disk.afterProcess().remove('data/COPY');
-      assert.equal(await start(world, clone, options), undefined);
-    }
-    await assertWhole(world, clones);
-  }));
+import type { JoiningWorld } from './joining-world.js';
+import {
+  assertRefused,
+  assertWhole,
+  CLONE,
+  cloneOf,
+  cut,
+  hosts,
+  inCluster,
+  join,
+  linesOf,
+  nodeOn,
+  numbers,
+  runRefusedClone,
+  start,
+} from './clones.js';
 
 test('a copy does not start while its original is starting', () =>
   inCluster(async (world) => {
@@ -102,46 +34,13 @@ test('a copy does not start while its original is starting', () =>
     await assertWhole(world);
   }));
 
-test('a clone that gives the address of its original does not start', () =>
-  inCluster(async (world) => {
-    await assertRefused(world, cloneOf(world, 1), /node 1 already runs/, { advertisePeerAddress: '10.0.0.1:2380' });
-    await assertWhole(world);
-  }));
-
-test('the directory that a move left behind does not start while the node runs, and is not marked', () =>
-  inCluster(async (world) => {
-    const left = world.machine(3);
-    await left.stop();
-    const moved = cloneOf(world, 3);
-    assert.equal(await start(world, moved), undefined);
-    await assertWhole(world, [world.machine(1), world.machine(2), moved]);
-    await world.pass(2_000);
-    await assertRefused(world, left, /node 3 already runs at 10.0.9.9:2380/);
-    assert.equal(await left.disk.exists('data/COPY'), false);
-  }));
-
 for (const number of numbers) {
-  for (const isSameAddress of [false, true]) {
+  for (const isSameAddress of number === 2 ? [false] : [false, true]) {
     const kind = isSameAddress ? 'the same' : 'a new';
     test(`peers refuse a clone of node ${number} with ${kind} address that does not reach its original`, () =>
-      inCluster(async (world) => {
-        const clone = cloneOf(world, number);
-        const { host } = world.machine(number);
-        cut(world, CLONE, host);
-        const from = world.lines.length;
-        const advertisePeerAddress = isSameAddress ? `${host}:2380` : undefined;
-        assert.equal(await start(world, clone, { advertisePeerAddress }), undefined);
-        await assert.rejects(world.drive(nodeOn(clone).put('staging', 'value')));
-        await world.pass(15_000);
-        assert.deepEqual(linesOf(world, from, /peer connected|connection with another node ended/), []);
-        assert.notDeepEqual(linesOf(world, from, /^10.0.9.9: node . rejects this node: node . already runs at/), []);
-        await assertWhole(world);
-        assert.equal((await world.drive(nodeOn(world.machine(number)).get('staging'))).kv, undefined);
-        assert.ok((await warningCodes(world)).includes('SECOND_PROCESS'));
-        clone.kill();
-        await world.pass(16_000);
-        assert.deepEqual(await warningCodes(world), []);
-      }));
+      inCluster(async (world) =>
+        assert.ok((await runRefusedClone(world, number, isSameAddress)).includes('SECOND_PROCESS')),
+      ));
   }
 
   test(`peers that restart beside a refused clone of node ${number} keep to the original`, () =>
@@ -276,18 +175,4 @@ test('a start waits for no silent address if the node has not moved', () =>
     assert.equal(await start(world, machine), undefined);
     await world.until(() => nodeOn(machine).status().members[1]?.isConnected === true, 'a connection');
     assert.ok(world.clock.nowMs() - beganMs < 200, `connected after ${world.clock.nowMs() - beganMs} ms`);
-  }));
-
-test('a clone of a node with fixed peers does not start', () =>
-  inWorld(async (world) => {
-    const peers = Object.fromEntries(numbers.map((number) => [number, `10.0.0.${number}:2380`]));
-    const optionsOf = (nodeId: number) => ({ nodeId, peers, join: undefined, gossipAddress: 'off' });
-    await Promise.all(numbers.map((number) => start(world, world.machine(number), optionsOf(number))));
-    await world.drive(nodeOn(world.machine(1)).ready(30_000));
-    await world.drive(nodeOn(world.machine(1)).put('before', 'value'));
-    await world.pass(1_000);
-    await assertRefused(world, cloneOf(world, 2), /node 2 already runs/, optionsOf(2));
-    const moved = { ...optionsOf(2), peers: { ...peers, 2: `${CLONE}:2380` } };
-    await assertRefused(world, cloneOf(world, 2), /node 2 already runs .* data\/COPY/, moved);
-    await assertWhole(world);
   }));

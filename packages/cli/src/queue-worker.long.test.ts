@@ -1,0 +1,99 @@
+/** `kvorum queue work` as a real process. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { describe, test } from 'node:test';
+import { CommandProcesses } from './lock/command-processes.js';
+import { listProcesses } from './lock/process-table.js';
+import { run } from './testing/run.js';
+import { family, FAMILY, isRunning, setUp, skip } from './testing/worker-rig.js';
+
+describe('kvorum queue work', { skip, concurrency: 2 }, () => {
+  test('the program gets the text of the request, its arguments and its variables, and no shell', async (t) => {
+    const rig = await setUp(
+      t,
+      'cat >"in$KVORUM_JOB_ATTEMPT"; printf "%s|" "$KVORUM_QUEUE" "$KVORUM_JOB_ID" "$@"; [ -e in2 ]',
+    );
+    const json = `{"id": 18446744073709551615, "text": "$(touch x) ${'ä'.repeat(700_000)}"}`;
+    await fetch(`http://${rig.node.clientAddress}/queues/q/jobs?id=a%00;b`, { method: 'POST', body: json });
+    const worker = rig.work('--backoff 0 -- ./job $HOME; * --json');
+    await rig.counted({});
+    assert.ok(rig.read('in1') === json && rig.read('in2') === json);
+    await worker.printed('q|"a\\u0000;b"|$HOME;|*|--json|');
+    await worker.printed('kvorum: job "a\\u0000;b" failed in attempt 1: exit code 1\n');
+    worker.child.kill('SIGTERM');
+    assert.equal(await worker.code, 0);
+  });
+
+  test('further signals end all processes, and the job keeps its attempt even after exit code 0', async (t) => {
+    const rig = await setUp(t, FAMILY);
+    const id = await rig.queue.add(1, { attempts: 1 });
+    const worker = rig.work('-- ./job');
+    const pids = await Promise.all(family.map(rig.pidOf));
+    await worker.signalUntil(() => !pids.some(isRunning));
+    assert.equal(await worker.code, 130);
+    await rig.counted({ waiting: 1 });
+    assert.equal((await rig.queue.get(id))?.attemptsMade, 0);
+  });
+
+  test('while the worker stops, an end by SIGTERM is no attempt, and a failure is one', async (t) => {
+    const rig = await setUp(t, `exec ./wait "$KVORUM_JOB_ID" 'trap "exit 1" USR1'`);
+    for (const id of ['stopped', 'failed']) await rig.queue.add(1, { id, attempts: 1 });
+    const worker = rig.work('--concurrency 2 -- ./job');
+    const [stopped, failed] = [await rig.pidOf('stopped'), await rig.pidOf('failed')];
+    worker.child.kill('SIGTERM');
+    await worker.printed('waiting for 2');
+    process.kill(stopped, 'SIGTERM');
+    process.kill(failed, 'SIGUSR1');
+    assert.equal(await worker.code, 0);
+    assert.equal((await rig.queue.get('stopped'))?.attemptsMade, 0);
+    assert.equal((await rig.queue.get('failed'))?.state, 'dead');
+  });
+
+  test('with a rate, the other jobs wait', async (t) => {
+    const rig = await setUp(t, '');
+    await rig.queue.addMany([1, 2, 3, 4, 5]);
+    const worker = rig.work('--concurrency 5 --rate 2/1h -- ./job');
+    await rig.counted({ waiting: 3 });
+    worker.child.kill('SIGTERM');
+    assert.equal(await worker.code, 0);
+    await rig.counted({ waiting: 3 });
+  });
+});
+
+test('commands that look at their processes together share one list', { skip }, async () => {
+  let lists = 0;
+  const list = () => {
+    lists += 1;
+    return listProcesses();
+  };
+  const all = Array.from(
+    { length: 10 },
+    () => new CommandProcesses(['cat'], process.env, { isBackground: true, list }),
+  );
+  const look = () => all.map((processes) => processes.look());
+  assert.deepEqual(
+    look(),
+    all.map(({ first }) => [first.pid]),
+  );
+  for (const { first } of all) first.stdin?.end();
+  await Promise.all(all.map(({ first }) => once(first, 'exit')));
+  assert.deepEqual(look().flat(), []);
+  for (const processes of all) processes.close();
+  assert.equal(lists, 2);
+});
+
+test('kvorum queue work refuses wrong arguments before it connects', async () => {
+  for (const line of [
+    'q',
+    'q ./job',
+    'q --',
+    '-- ./job',
+    '-- sh job',
+    'q x -- ./job',
+    'q --concurrency 0 -- a',
+    'q --ttl 30 -- a',
+    'q --rate 10 -- a',
+    'q --time-limit 30d -- a',
+  ])
+    assert.equal((await run(['queue', 'work', ...line.split(' ')])).code, 2, line);
+});

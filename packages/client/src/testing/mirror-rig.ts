@@ -1,0 +1,43 @@
+/** Real nodes, and a client whose streams a test can disturb. */
+import type { TestContext } from 'node:test';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import type { Channel, Connections } from '../base/deps.js';
+import { realCluster } from './real-cluster.js';
+
+export const entries = (prefix: string, length: number) =>
+  Array.from({ length }, (_, at) => [prefix + at, 'x'.repeat(100)] as const);
+export const until = (isTrue: () => boolean) => waitFor(() => isTrue() || undefined, String(isTrue), 30_000);
+
+/** `reader` has streams that the test can disturb through `link`; `kv` has not. */
+export async function setUp(t: TestContext, keyspace: string, size = 1) {
+  const { cluster, nodeOf, connectTo } = await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 1_000 });
+  const node = nodeOf(1);
+  const link = { isDown: false, isOldServer: false, lists: 0, refusals: 0, onMessage: (): unknown => undefined };
+  const { watch, list } = kvMethods;
+  const open = (real: Connections, address: string): Channel => {
+    const channel = real.open(address);
+    return {
+      unary: (...call) => channel.unary(...call),
+      close: () => channel.close(),
+      async *stream(path, request, options) {
+        if (path === list.path) link.lists += 1;
+        if (path === watch.path && link.refusals-- > 0)
+          throw Object.assign(new Error('too many watches'), { code: 8, delivery: 'answered' });
+        const isOld = link.isOldServer && path === watch.path;
+        const sent = isOld ? watch.request.encode({ ...watch.request.decode(request), catchUp: false }) : request;
+        for await (const message of channel.stream(path, sent, options)) {
+          if (link.isDown) throw Object.assign(new Error('reset'), { code: 14, delivery: 'unknown' });
+          link.onMessage();
+          yield message;
+        }
+      },
+    };
+  };
+  if (keyspace === 'sharded') await node.cluster.keyspaces.create(keyspace, { shards: 2 });
+  const address = node.clientAddress ?? '';
+  const reader = connectTo(address, { keyspace }, ({ connections }) => ({
+    connections: { open: (to) => open(connections, to) },
+  }));
+  return { cluster, node, link, reader, kv: connectTo(address, { keyspace }, () => ({})) };
+}

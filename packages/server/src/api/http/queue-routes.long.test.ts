@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { Buffer } from 'node:buffer';
+import { type TestContext, test } from 'node:test';
+import { requestBytesMax } from '@kvorum/protocol';
+import { startNode } from '../../embedded/index.js';
+import { callerOf } from './testing/json-caller.js';
+
+const EMPTY = { waiting: 0, delayed: 0, active: 0, dead: 0, oldestWaitingMs: 0, paused: false };
+
+async function start(t: TestContext) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const call = callerOf(node.clientAddress);
+  for (const keyspace of ['plain?', 'sharded?shards=4&'])
+    assert.equal((await call(`PUT /keyspaces/${keyspace}replicas=1`)).status, 200);
+  return { node, call };
+}
+
+test('the routes and the client use the same queue, for each kind of keyspace, name and prefix', async (t) => {
+  const { node, call } = await start(t);
+  const json = '{"id": 18446744073709551615, "ä": [1.10, 1e400]}\n';
+  for (const keyspace of ['default', 'plain', 'sharded']) {
+    for (const [prefix, name] of [
+      ['', 'q'],
+      ['', 'q/jobs'],
+      ['', '{shop}/ä ?'],
+      ['app/', 'q'],
+      ['{app}/', 'q'],
+    ] as const) {
+      const queue = node.keyspace(keyspace).prefix(prefix).queue(name);
+      const path = `${keyspace === 'default' ? '' : `/ks/${keyspace}`}/queues/${encodeURIComponent(name)}`;
+      const query = `?prefix=${encodeURIComponent(prefix)}`;
+      assert.deepEqual(await call(`GET ${path}${query}`), { status: 200, name, ...EMPTY });
+      const { id } = await call(`POST ${path}/jobs${query}`, json);
+      await queue.addMany([2, 3]);
+      await call(`POST ${path}/jobs${query}&delay=1h`, '4');
+      const job = await queue.take();
+      assert.deepEqual([job?.id, job?.json], [id, json]);
+      await (await queue.take())?.bury('no');
+      await queue.pause();
+      const ageMs = await queue.oldestWaitingMs();
+      const { oldestWaitingMs, ...rest } = await call(`GET ${path}${query}`);
+      assert.deepEqual(rest, { status: 200, name, waiting: 1, delayed: 1, active: 1, dead: 1, paused: true });
+      assert.ok(oldestWaitingMs >= ageMs && oldestWaitingMs < ageMs + 60_000, String(oldestWaitingMs));
+    }
+  }
+});
+
+test('a job has the options of add, and its id keeps a repeated request from adding it twice', async (t) => {
+  const { node, call } = await start(t);
+  const queue = node.queue('q');
+  const post = (query: string, body = '1') => call(`POST /queues/q/jobs?${query}`, body);
+  assert.deepEqual(await post('id=a%2Fb&priority=3&attempts=1&backoff=5s&delay=-0.5s'), {
+    status: 200,
+    id: 'a/b',
+    added: true,
+  });
+  const { state, priority, attempts, backoff } = (await queue.get('a/b')) ?? assert.fail();
+  assert.deepEqual(
+    { state, priority, attempts, backoff },
+    { state: 'waiting', priority: 3, attempts: 1, backoff: 5_000 },
+  );
+  assert.equal((await post('id=a%2Fb')).added, false);
+  await (await queue.take())?.retry();
+  assert.equal((await post('id=a%2Fb')).added, false, 'a dead letter keeps its id');
+  const answers = await Promise.all(Array.from({ length: 50 }, () => post('id=once', '\uFEFF"x"')));
+  assert.deepEqual(
+    [answers.filter(({ added }) => added === true).length, answers.filter(({ added }) => added === false).length],
+    [1, 49],
+  );
+  const job = await queue.take();
+  assert.equal(job?.json, '"x"');
+  await job?.done();
+  assert.equal((await post('id=once&delay=0')).added, true);
+});
+
+test('wrong requests are refused, and add nothing', async (t) => {
+  const { node, call } = await start(t);
+  await call('PUT /keyspaces/cache?replicas=1&maxBytes=1MiB&whenFull=evict');
+  for (const [path, body, status, field] of [
+    ['/queues/q/jobs', '', 400, 'body'],
+    ['/queues/q/jobs', 'to=ann', 400, 'body'],
+    ['/queues/q/jobs', '1,"error":"x"', 400, 'body'],
+    ['/queues/q/jobs', Buffer.from('"\xe4"', 'latin1'), 400, 'body'],
+    ['/queues/q/jobs', `"${'x'.repeat(requestBytesMax)}"`, 413, 'body'],
+    ['/queues/q/jobs', `"${'x'.repeat(requestBytesMax - 10)}"`, 413, 'value'],
+    ['/queues/q/jobs?delay=30', '1', 400, 'delay'],
+    ['/queues/q/jobs?priority=10', '1', 400, 'priority'],
+    ['/queues/q/jobs?attempts=0', '1', 400, 'attempts'],
+    ['/queues/q/jobs?id=', '1', 400, 'id'],
+    ['/queues/q/jobs?id=%FF', '1', 400, 'id'],
+    [`/queues/q/jobs?id=${'x'.repeat(513)}`, '1', 400, 'id'],
+    ['/queues/q/jobs?jobId=1', '1', 400, 'jobId'],
+    ['/queues/%FF/jobs', '1', 400, 'name'],
+    ['/ks/sharded/queues/a%7Bb/jobs', '1', 400, 'name'],
+    ['/ks/cache/queues/q/jobs', '1', 400, 'keyspace'],
+    ['/ks/missing/queues/q/jobs', '1', 404, 'keyspace'],
+    ['/queues/a/b/jobs', '1', 404, undefined],
+    ['/queues/q', '1', 405, undefined],
+  ] as const) {
+    const answer = await call(`POST ${path}`, body);
+    assert.deepEqual([answer.status, answer.error.field], [status, field], path);
+    assert.notEqual(answer.error.mayHaveHappened, true);
+  }
+  assert.equal((await call('GET /queues/')).status, 404);
+  assert.equal(await node.count(), 0);
+});
+
+test('the largest jobs keep their place, and a full keyspace says that nothing was added', async (t) => {
+  const { node, call } = await start(t);
+  const jobs = ['1', `"${'x'.repeat(requestBytesMax - 40)}"`, '3'];
+  for (const json of jobs) assert.equal((await call('POST /ks/plain/queues/q/jobs', json)).status, 200);
+  for (const json of jobs) assert.ok((await node.keyspace('plain').queue('q').take())?.json === json);
+  await call('PUT /keyspaces/small?replicas=1&maxBytes=1MiB');
+  const { status, error } = await call('POST /ks/small/queues/q/jobs', jobs[1]);
+  assert.deepEqual([status, error.code, error.mayHaveHappened], [507, 'NO_SPACE', false]);
+});
+
+test('a user reaches only the queues that they have rights for', async (t) => {
+  const { node, call } = await start(t);
+  const post = (path: string, body: object) => call(`POST /auth/${path}`, JSON.stringify(body));
+  const user = async (name: string, access: string, queue: string) => {
+    await post('roles', { name });
+    await post(`roles/${name}/grant`, { access, prefix: `queues/${queue}/` });
+    await post(`roles/${name}/grant`, { access, prefix: `queues/{${queue}}/`, keyspace: 'sharded' });
+    await post('users', { name, roles: [name] });
+    return callerOf(node.clientAddress, (await post('tokens', { name, user: name })).token);
+  };
+  const [owner, reader, other] = [
+    await user('owner', 'readwrite', 'q'),
+    await user('reader', 'read', 'q'),
+    await user('other', 'readwrite', 'q2'),
+  ];
+  await post('enable', { password: 'secret-root' });
+  for (const base of ['', '/ks/sharded']) {
+    const statuses = async (caller: typeof call) => [
+      (await caller(`POST ${base}/queues/q/jobs`, '1')).status,
+      (await caller(`POST ${base}/queues/q/jobs?id=a&delay=1h&attempts=1`, '1')).status,
+      (await caller(`GET ${base}/queues/q`)).status,
+    ];
+    assert.deepEqual(await statuses(reader), [403, 403, 200]);
+    assert.deepEqual(await statuses(owner), [200, 200, 200]);
+    // It does not even learn that the id is taken.
+    assert.deepEqual(await statuses(other), [403, 403, 403]);
+    assert.deepEqual(await statuses(call), [401, 401, 401]);
+    assert.equal((await other(`POST ${base}/queues/q2/jobs`, '1')).status, 200);
+    const all = await Promise.all(
+      [owner, other, owner, other].map((caller) => caller(`POST ${base}/queues/q/jobs`, '1')),
+    );
+    assert.deepEqual(
+      all.map(({ status }) => status),
+      [200, 403, 200, 403],
+    );
+    const { waiting, delayed } = await owner(`GET ${base}/queues/q`);
+    assert.deepEqual([waiting, delayed], [3, 1]);
+  }
+  assert.equal((await owner('POST /ks/plain/queues/q/jobs', '1')).status, 403);
+  assert.equal((await owner('POST /queues/q/jobs?prefix=app/', '1')).status, 403);
+});
