@@ -13,6 +13,7 @@ import * as lockfile from './lockfile.mjs';
 import * as neutralText from './neutral-text.mjs';
 import * as privateMembers from './private-members.mjs';
 import * as testDirectories from './test-directories.mjs';
+import * as testedCodes from './tested-codes.mjs';
 import * as version from './version.mjs';
 
 const RULES = [
@@ -26,6 +27,7 @@ const RULES = [
   privateMembers,
   constants,
   testDirectories,
+  testedCodes,
   lockfile,
   version,
 ];

@@ -12,6 +12,7 @@ import * as lockfile from './lockfile.mjs';
 import * as neutralText from './neutral-text.mjs';
 import * as privateMembers from './private-members.mjs';
 import * as testDirectories from './test-directories.mjs';
+import * as testedCodes from './tested-codes.mjs';
 
 const MANIFESTS = Object.entries({
   'package.json': { devDependencies: { 'fast-check': '1' } },
@@ -219,4 +220,20 @@ test('names of constants', () => {
     'packages/core/src/a.ts:1 rename waitMs to WAIT_MS',
     'packages/core/src/a.ts:2 rename http2Name to HTTP2_NAME',
   ]);
+});
+
+test('tested codes: only a string or pattern in a usual test counts', () => {
+  const tables = Object.fromEntries(testedCodes.TABLES.map((path) => [path, 'const table = {\n  NO_TEA: [],\n};']));
+  for (const [path, text, isNamed] of [
+    ['server/src/a.test.ts', "is('NO_TEA');", true],
+    ['server/src/a.long.test.ts', 'is(/^NO_TEA: /);', true],
+    ['cli/src/a.test.ts', 'is(`NO_TEA`);', true],
+    ['server/src/a.test.ts', "is('NO_TEAPOT'); // NO_TEA", false],
+    ['server/src/a.slow.test.ts', "is('NO_TEA');", false],
+    ['sim/src/a.long.test.ts', "is('NO_TEA');", false],
+    ['server/src/a.ts', "is('NO_TEA');", false],
+  ])
+    assert.equal(found(testedCodes, { ...tables, [`packages/${path}`]: text }).length, isNamed ? 0 : 2, path + text);
+  assert.match(found(testedCodes, tables)[0], /errors\.ts:2 no usual test names NO_TEA: /);
+  assert.match(found(testedCodes, {})[0], /no codes found/);
 });
