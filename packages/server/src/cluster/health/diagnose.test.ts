@@ -1,3 +1,4 @@
+/** What health says about the nodes. Longer than 400 lines because the cases are one table. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterMember, ClusterView } from '../../membership/cluster-service.js';
