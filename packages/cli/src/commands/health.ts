@@ -19,7 +19,10 @@ export function healthCommand(terminal: Terminal): Command {
     .description(
       'Checks all nodes through the node at --endpoint, and says what to do about each problem. Exit code 0 if the cluster is healthy, 1 if it needs attention or is down.',
     );
-  return addClientFlags(command, 'how long to wait for the answers of the nodes (default: 2s)')
+  return addClientFlags(
+    command,
+    'how long to wait for the answers of the nodes (default: 2s, or 6s for a connected node)',
+  )
     .addHelpText('after', EXAMPLES)
     .action(async (flags: ClientFlags) => {
       const { shown, raw } = await fetchHealth(terminal, flags);

@@ -2,6 +2,8 @@
 
 /** Time for all nodes to report their health, in milliseconds. */
 export const HEALTH_MS_DEFAULT = 2_000;
+/** The same for a node that stays connected. The command waits a second longer. */
+export const HEALTH_MS_CONNECTED = 6_000;
 /** Health reports with different time limits that can run at once; callers with the same limit share one report. */
 export const HEALTHS_MAX = 16;
 /** Time for a membership change from request to completion, in milliseconds; moving replicas takes extra. */

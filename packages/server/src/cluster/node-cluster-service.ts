@@ -48,7 +48,7 @@ export class NodeClusterService implements ClusterService {
   readonly #changes: MemberChanges;
   readonly #transfer: LeaderTransfer;
   /** Running health reports, by time limit. */
-  readonly #reports = new Map<number, Promise<ClusterHealth>>();
+  readonly #reports = new Map<number | undefined, Promise<ClusterHealth>>();
   #underWay = 0;
 
   constructor(parts: ClusterParts) {
@@ -72,8 +72,8 @@ export class NodeClusterService implements ClusterService {
    * Callers that ask at the same time share one report: a node answers few calls at a time, and would look unreachable
    * otherwise.
    */
-  async health(timeout: Timeout = HEALTH_MS_DEFAULT): Promise<ClusterHealth> {
-    const timeoutMs = readTimeout(timeout);
+  async health(timeout?: Timeout): Promise<ClusterHealth> {
+    const timeoutMs = timeout === undefined ? undefined : readTimeout(timeout);
     const known = this.#reports.get(timeoutMs);
     if (known !== undefined) return known;
     if (this.#reports.size >= HEALTHS_MAX) {
@@ -90,7 +90,7 @@ export class NodeClusterService implements ClusterService {
   }
 
   /** Asks every node. */
-  async survey(timeoutMs = HEALTH_MS_DEFAULT): Promise<Survey> {
+  async survey(timeoutMs?: number): Promise<Survey> {
     const view = await this.members();
     const asked = view.members.map(
       async (member) => [member.nodeId, await fetchWithClock(this.#parts, member, timeoutMs)] as const,

@@ -1,5 +1,6 @@
 /** Asks a member for its stats, and checks that the right node answers. */
 import type { LinkReport } from '../../autopilot/links.js';
+import type { Timer } from '../../env/env.js';
 import { NetworkError } from '../../env/network.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { healthCall, historyCall, type NodeIdentity } from '../../membership/calls/call-table.js';
@@ -7,9 +8,13 @@ import { type AnswerCall, answerCall, stillStarting } from '../../membership/cal
 import type { ClusterMember, MemberHistory } from '../../membership/cluster-service.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { connectedIn } from '../keyspaces/keyspace-view.js';
+import { HEALTH_MS_CONNECTED, HEALTH_MS_DEFAULT } from '../limits.js';
 import type { NodeAnswer } from './diagnose.js';
 
 const OTHER_NODE = 'OTHER_NODE';
+const TOO_LATE = 'no answer in time';
+/** How often to look whether a late node is still connected. */
+const LOOK_MS = 100;
 /** A comparison of clocks can be wrong by half of the time that the answer took. */
 const CLOCK_ANSWER_MS_MAX = 2_000;
 
@@ -47,15 +52,37 @@ export async function fetchLinks(
 /** With replicas, and how far the member's wall clock is ahead of this node's, unless the answer was too slow to tell. */
 export async function fetchWithClock(
   parts: Pick<ClusterParts, 'clock' | 'self' | 'peers'>,
-  member: ClusterMember,
-  timeoutMs: number,
+  member: Pick<ClusterMember, 'nodeId' | 'incarnation'>,
+  timeoutMs: number | undefined,
 ): Promise<NodeAnswer> {
   const { clock } = parts;
   const [askedMs, askedWallMs] = [clock.nowMs(), clock.wallMs()];
-  const answer = await fetchStats(parts, member, timeoutMs, true);
+  const answer = await (timeoutMs === undefined && parts.peers.isConnected(member.nodeId)
+    ? fetchWhileConnected(parts, member)
+    : fetchStats(parts, member, timeoutMs ?? HEALTH_MS_DEFAULT, true));
   const tookMs = clock.nowMs() - askedMs;
   if ('error' in answer || answer.stats.wallMs === undefined || tookMs > CLOCK_ANSWER_MS_MAX) return answer;
   return { ...answer, clockAheadMs: answer.stats.wallMs - (askedWallMs + tookMs / 2) };
+}
+
+/**
+ * A call opens a connection, which takes several round trips. On a full line, or with little CPU, a working node
+ * misses the usual limit. So it gets more time while its messages arrive; a silent one soon loses its connection.
+ */
+async function fetchWhileConnected(
+  parts: Pick<ClusterParts, 'clock' | 'self' | 'peers'>,
+  member: Pick<ClusterMember, 'nodeId' | 'incarnation'>,
+): Promise<NodeAnswer> {
+  const { clock, peers } = parts;
+  let timer: Timer | undefined;
+  const silence = new Promise<NodeAnswer>((resolve) => {
+    const look = (): void => {
+      if (peers.isConnected(member.nodeId)) timer = clock.setTimer(LOOK_MS, look);
+      else resolve({ error: TOO_LATE, absence: 'unheard' });
+    };
+    timer = clock.setTimer(HEALTH_MS_DEFAULT, look);
+  });
+  return Promise.race([fetchStats(parts, member, HEALTH_MS_CONNECTED, true), silence]).finally(() => timer?.cancel());
 }
 
 /** Always resolves, after `timeoutMs` at the latest. */
@@ -110,7 +137,7 @@ function noAnswerOf({ code, message, retryable, cause }: PeerCallError): NodeAns
 /** Why a node did not answer, shown beside its name and address. */
 const noAnswerReasons: ReadonlyMap<string, string> = new Map([
   ['UNREACHABLE', 'unreachable'],
-  ['TIMEOUT', 'no answer in time'],
+  ['TIMEOUT', TOO_LATE],
   ['CONNECTION_LOST', 'connection lost'],
   ['UNKNOWN_CALL', 'its version is too old'],
 ]);
