@@ -266,7 +266,7 @@ export interface NodeOptions {
   readonly maxConnections?: number | undefined;
   /**
    * Bytes per second of all outgoing snapshots together; 0 means no limit. Large snapshots slower than 4 MiB per second
-   * are cancelled. Default 32 MiB.
+   * can be cancelled. Default 32 MiB.
    */
   readonly snapshotBytesPerSecond?: number | undefined;
 }

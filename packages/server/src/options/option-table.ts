@@ -512,7 +512,7 @@ export const optionTable = {
     // see bench/snapshot.mjs.
     default: 32 * MIB,
     description:
-      'maximum rate at which a node sends snapshots (copies of all data); 0 means no limit. Keep it above 4 MiB per second, or large snapshots time out',
+      'maximum rate at which a node sends snapshots (copies of all data); 0 means no limit. Keep it above 4 MiB per second, or large snapshots of busy shards time out',
   }),
 } satisfies Record<keyof NodeOptions, unknown>;
 

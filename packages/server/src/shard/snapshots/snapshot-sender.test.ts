@@ -6,7 +6,7 @@ import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import { confStateOf, type Snapshot } from '@kvorum/core/raft/snapshot.js';
 import { silentLog } from '../../env/silent-log.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
-import type { Transport } from '../../transport/transport.js';
+import type { OutgoingSnapshot, Transport } from '../../transport/transport.js';
 import { encodeConfState } from '../configuration/conf-state-codec.js';
 import { SnapshotSender, type SnapshotSource } from './snapshot-sender.js';
 
@@ -18,8 +18,8 @@ function sourceAt(appliedIndex: number, close: () => void) {
 }
 
 /** A replica whose store is at `flushedIndex`; each transfer ends as given. */
-function setup(end: 'installed' | 'refused' | 'lost') {
-  const world = { flushedIndex: 10, openSources: 0 };
+function setup(end: 'installed' | 'refused' | 'lost' | ((snapshot: OutgoingSnapshot) => Promise<'installed'>)) {
+  const world = { flushedIndex: 10, openSources: 0, firstIndex: 11 };
   const offers: (number | undefined)[] = [];
   const reports: [number, boolean][] = [];
   const state = {
@@ -38,25 +38,29 @@ function setup(end: 'installed' | 'refused' | 'lost') {
     shard: 1,
     state,
     confHistory: { lastIndex: 0 },
-    log: { offerSnapshot: (snapshot: Snapshot | undefined) => offers.push(snapshot?.index) },
+    log: {
+      offerSnapshot: (snapshot: Snapshot | undefined) => offers.push(snapshot?.index),
+      firstIndex: () => world.firstIndex,
+    },
     guard: {
       async *whileSound(chunks: AsyncIterable<Uint8Array>) {
-        yield* chunks;
+        // As if the store were large.
+        for await (const chunk of chunks) yield* Array.from({ length: 30 }, () => chunk);
       },
     },
     notifyCore: (notify: (core: RawNode) => void) => notify(raw),
   } as unknown as SnapshotSource;
   const transport = {
-    sendSnapshot: () =>
+    sendSnapshot: (_to: number, _shard: number, snapshot: OutgoingSnapshot) =>
       end === 'lost'
         ? Promise.reject(new Error('cannot connect', { cause: new Error('no route') }))
-        : Promise.resolve(end),
+        : Promise.resolve(typeof end === 'string' ? end : end(snapshot)),
   } as unknown as Transport;
   const fail = (error: unknown): void => assert.fail(String(error));
   const logged: unknown[] = [];
   const log = { ...silentLog, info: (_: string, fields: unknown) => void logged.push(fields) };
   const deps = { clock: new ManualClock(), log, transport: () => transport, fail };
-  return { world, offers, reports, logged, sender: new SnapshotSender(replica, deps) };
+  return { world, offers, reports, logged, clock: deps.clock, sender: new SnapshotSender(replica, deps) };
 }
 
 test('an offered snapshot that became too old is replaced by a newer one', () => {
@@ -116,4 +120,29 @@ test('an unreported refusal is reported at the end', async () => {
   const { sender, reports } = await sentWith('refused');
   await sender.close();
   assert.deepEqual(reports, [[2, true]]);
+});
+
+test('after its ten minutes, a transfer goes on while it advances and the log continues it', async () => {
+  for (const [trouble, fromMinute, expected] of [
+    ['none', 0, 'installed after 60'],
+    ['stall', 20, 'given up after 21'],
+    ['stall', 1, 'given up after 11'],
+    ['short log', 20, 'given up after 21'],
+    ['short log', 1, 'given up after 10'],
+  ] as const) {
+    let outcome = '';
+    const { sender, clock, world } = setup(async ({ chunks, signal }) => {
+      const minutes = (): number => clock.nowMs() / 60_000;
+      for await (const _ of chunks) {
+        if (trouble === 'short log' && minutes() >= fromMinute) world.firstIndex = 12;
+        do clock.advance(60_000);
+        while (trouble === 'stall' && minutes() >= fromMinute && signal?.aborted === false && minutes() < 100);
+        if (signal?.aborted === true) break;
+      }
+      outcome = `${signal?.aborted === true ? 'given up' : 'installed'} after ${minutes()}`;
+      return 'installed';
+    });
+    await sendTo(sender, 2);
+    assert.deepEqual([outcome, clock.timerCount], [expected, 0], `${trouble} from minute ${fromMinute}`);
+  }
 });

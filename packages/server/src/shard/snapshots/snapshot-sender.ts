@@ -17,7 +17,7 @@ import { encodeSnapshotSize } from './snapshot-size.js';
 export interface SnapshotSource extends Pick<Replica, 'shard' | 'notifyCore'> {
   readonly state: Pick<Replica['state'], 'flushedIndex' | 'flush' | 'openSnapshot'>;
   readonly confHistory: Pick<Replica['confHistory'], 'lastIndex'>;
-  readonly log: Pick<Replica['log'], 'offerSnapshot'>;
+  readonly log: Pick<Replica['log'], 'offerSnapshot' | 'firstIndex'>;
   readonly guard: Pick<Replica['guard'], 'whileSound'>;
 }
 
@@ -38,6 +38,9 @@ const IDLE_TICKS_MAX = 100;
  * those for others. If the core heard at once, it would open and send the next one immediately, again and again.
  */
 const REFUSED_TICKS = 10;
+
+/** A transfer that is beyond its time limit must advance within each such time. */
+const EXTENSION_MS = 60_000;
 
 /** One per replica. Every MsgSnap gets exactly one report. */
 export class SnapshotSender {
@@ -180,19 +183,28 @@ export class SnapshotSender {
   }
 
   /** Resolves when the receiver has installed or refused it, rejects if the connection was lost. */
-  async #stream(message: Message, { source, storeBytes }: Open): Promise<'installed' | 'refused'> {
+  async #stream(message: Message, { source, storeBytes, index }: Open): Promise<'installed' | 'refused'> {
     const { clock, transport, snapshotSlots } = this.#deps;
-    const { shard, guard } = this.#replica;
+    const { shard, guard, log } = this.#replica;
     const peers = transport();
     if (peers === undefined) throw new Error('no connection to the node that needs the snapshot');
-    // The encoder checks its time limit only when the next chunk is requested, which never happens if the receiver
-    // reads nothing.
     const tooSlow = new AbortController();
     const sendMsMax = snapshotSendMsMax(storeBytes) + (snapshotSlots?.pacedMs(storeBytes) ?? 0);
-    const timer = clock.setTimer(sendMsMax, () => tooSlow.abort());
+    // An open reader makes the file grow with each write, hence the limit. But on a slow line, a new start would end
+    // at the same place. So a transfer goes on while it advances and the log has the entries after it. The log's own
+    // limit, which a full disk lowers, then bounds the writes.
+    let seenBytes = 0;
+    const extend = (): void => {
+      const bytes = this.#transfers.get(message)?.bytes ?? 0;
+      if (bytes > seenBytes && log.firstIndex() <= index + 1) timer = clock.setTimer(EXTENSION_MS, extend);
+      else tooSlow.abort();
+      seenBytes = bytes;
+    };
+    let timer = clock.setTimer(sendMsMax, extend);
     this.#aborts.add(tooSlow);
     try {
-      const chunks = this.#logged(message, guard.whileSound(encodeSnapshot(clock, source, shard, { sendMsMax })));
+      const encoded = encodeSnapshot(clock, source, shard, { sendMsMax: Number.POSITIVE_INFINITY });
+      const chunks = this.#logged(message, guard.whileSound(encoded));
       const isPlaced = snapshotSlots !== undefined;
       return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal, isPlaced });
     } finally {
