@@ -37,8 +37,12 @@ export class SnapshotStreamSender implements FrameLinkHandler {
     this.#pacer = pacer;
   }
 
-  /** Call it once. See {@link import('./transport.js').Transport.sendSnapshot}. */
-  async run(shard: number, snapshot: OutgoingSnapshot): Promise<'installed' | 'refused'> {
+  /**
+   * Call it once. See {@link import('./transport.js').Transport.sendSnapshot}.
+   *
+   * @param refusalMs how long to wait for a refusal before the data follows the header
+   */
+  async run(shard: number, snapshot: OutgoingSnapshot, refusalMs: number): Promise<'installed' | 'refused'> {
     const { message, chunks, signal } = snapshot;
     const giveUp = () =>
       this.#link.destroy('timed out; if this repeats, check the network, or raise snapshotBytesPerSecond');
@@ -46,7 +50,8 @@ export class SnapshotStreamSender implements FrameLinkHandler {
       signal?.addEventListener('abort', giveUp);
       if (signal?.aborted === true) giveUp();
       this.#isBlocked = !this.#link.write(encodeSnapshotHeader(shard, message));
-      await this.#sendChunks(chunks);
+      await this.#until(this.#clock.nowMs() + refusalMs);
+      if (!this.#isOver) await this.#sendChunks(chunks);
       signal?.removeEventListener('abort', giveUp);
       if (!this.#isOver) {
         const trailer = { chunks: this.#chunks, bytes: this.#bytes, crc: this.#crc };
@@ -113,7 +118,11 @@ export class SnapshotStreamSender implements FrameLinkHandler {
   /** Waits until these bytes can be sent, or the stream has ended. */
   async #turn(bytes: number): Promise<void> {
     while (this.#isBlocked && !this.#isOver) await this.#change();
-    const atMs = this.#pacer.reserve(bytes);
+    await this.#until(this.#pacer.reserve(bytes));
+  }
+
+  /** Waits for this time, or until the stream has ended. */
+  async #until(atMs: number): Promise<void> {
     for (;;) {
       const waitMs = atMs - this.#clock.nowMs();
       if (waitMs <= 0 || this.#isOver) return;

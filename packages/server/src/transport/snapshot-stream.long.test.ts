@@ -6,6 +6,7 @@ import type { Address, Network } from '../env/network.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { CHUNK_QUEUE_BYTES_MAX, ChunkQueue } from './chunk-queue.js';
+import { at, Cluster } from './testing/cluster.js';
 import { identityOf, makeNode, type TestNode } from './testing/rig.js';
 import type { IncomingSnapshot, OutgoingSnapshot } from './transport.js';
 import type { TransportOptions } from './transport-options.js';
@@ -116,6 +117,21 @@ test('a snapshot refused as outdated ends the stream at once, and its source', a
   assert.equal(result, 'refused');
   assert.ok(isEnded);
   await closeAll(one, two);
+});
+
+test('at any distance, a refused snapshot of a placed shard sends no data, and an accepted one all', async () => {
+  for (const delayMs of [10, 100, 300]) {
+    const cluster = new Cluster(2);
+    const nodes = await cluster.startAll();
+    cluster.network.delayMs = delayMs;
+    for (const isAccepted of [false, true]) {
+      let isRead = false;
+      at(nodes, 1).handler.snapshotReader = async (incoming) => isAccepted && (await collect(incoming)).length === 300;
+      const outgoing = { ...snapshot(chunksOf(3, 100, () => (isRead = true))), isPlaced: true };
+      const [end] = await Promise.all([at(nodes, 0).transport.sendSnapshot(2, 7, outgoing), cluster.pass(5_000)]);
+      assert.deepEqual([end, isRead], [isAccepted ? 'installed' : 'refused', isAccepted], `${delayMs} ms`);
+    }
+  }
 });
 
 test('the source is read no faster than the receiver reads', async () => {

@@ -31,6 +31,8 @@ type SnapshotOptions = Pick<
   'snapshotsMax' | 'placedSnapshotsMax' | 'snapshotBytesPerSecond' | 'connectTimeoutMs' | 'handshakeMsMax'
 >;
 
+const REFUSAL_MS_MAX = 1_000;
+
 /** One per transport. */
 export class SnapshotStreams {
   readonly #deps: SnapshotStreamsDeps;
@@ -62,10 +64,15 @@ export class SnapshotStreams {
     }
     this.#sending += counted;
     try {
+      const { clock } = this.#deps.env;
+      const startedMs = clock.nowMs();
       const connection = await this.#dial(peer);
       const { link, sender } = await this.#shakeHands(peer, connection);
+      // A node that is busy with other placed shards refuses only after the header, and again every second. Data sent
+      // until then would take a slow line from those shards. Connecting took more round trips than a refusal does.
+      const refusalMs = snapshot.isPlaced === true ? Math.min(clock.nowMs() - startedMs, REFUSAL_MS_MAX) : 0;
       try {
-        return await sender.run(shard, snapshot);
+        return await sender.run(shard, snapshot, refusalMs);
       } finally {
         this.#links.delete(link);
       }
