@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { folderInMemory } from '../../scripts/lib/folder-in-memory.mjs';
 import { prepare } from '../../scripts/lib/prepare.mjs';
 import { buildGo } from '../oracles/lib/build-go.mjs';
+import { cpuLimitProblem } from './dull/cpu-limit.mjs';
 import { Network, networkProblem, OWN_NETWORK } from './lib/network.mjs';
 import { OLD_COMMITS, prepareOldVersion } from './lib/old-version.mjs';
 import { removeLeftovers } from './lib/scratch.mjs';
@@ -25,6 +26,7 @@ if (process.env[INSIDE] === undefined) await prepare();
 const { OptionsError, readOptions, USAGE } = await import('./options.mjs');
 const { runScenarios } = await import('./runner.mjs');
 const { SERVERS, storageProblem } = await import('../off-site/storage.mjs');
+const { slowLineProblem } = await import('./dull/slow-line.mjs');
 const { MUTEX_PROGRAM } = await import('./scenarios/etcd-mutex.mjs');
 
 /** Prepares what needs the machine's own network, then continues in a separate one. */
@@ -37,6 +39,8 @@ async function outside(args) {
   removeLeftovers();
   const network = await networkProblem();
   const missing = { network, linux: process.platform === 'linux' ? undefined : 'needs Linux' };
+  missing.cgroups = cpuLimitProblem();
+  missing['slow line'] = await slowLineProblem();
   for (const server of SERVERS) missing[server] = storageProblem(server);
   const versions = {};
   for (const commit of OLD_COMMITS.filter((each) => scenarios.some(({ needs }) => needs.includes(each)))) {
@@ -68,7 +72,7 @@ async function outside(args) {
 }
 
 async function inside(args, { missing, versions, memory }) {
-  const { scenarios, seed, allowsSkips, megabytes, minutes, jobs, kills, increments, keep } = readOptions(args);
+  const { scenarios, seed, allowsSkips, ...sizes } = readOptions(args);
   const network = missing.network === undefined ? await Network.open() : undefined;
   let lab;
   let ending;
@@ -89,7 +93,6 @@ async function inside(args, { missing, versions, memory }) {
     lab = current;
   };
   const isOver = () => ending !== undefined;
-  const sizes = { megabytes, minutes, jobs, kills, increments, keep };
   const counts = await runScenarios({
     scenarios,
     seed,

@@ -1,10 +1,13 @@
 /** The command line of the cluster test. */
 import { parseArgs } from 'node:util';
 import { readInteger, readSeed } from '../crash/lib/command.mjs';
+import { phases } from './dull/phases.mjs';
+import { RELEASES } from './lib/old-version.mjs';
 import { scenarios } from './scenarios/all.mjs';
 
 /** Every other scenario runs unless it is left out, so that a new one cannot be forgotten. */
 const ONLY_BY_NAME = ['overwrite', 'soak'];
+const PHASES = Object.keys(phases);
 const KILLS = 20;
 const MEGABYTES = 200;
 const MINUTES = 60;
@@ -24,6 +27,9 @@ ${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${a
   --jobs N        shared-queue also does this many jobs while leaders and workers are killed (default: 0)
   --kills N       how often failover kills the leader (default: ${KILLS})
   --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)
+  --phase NAME    dull runs only this phase; can be repeated:
+                    ${PHASES.join(', ')}
+  --release COMMIT  dull runs the nodes, client and command of this release
   --keep DIR      failover writes its histories there, one file per key, for \`npm run check-history\``;
 
 const FLAGS = {
@@ -36,6 +42,8 @@ const FLAGS = {
   jobs: { type: 'string', default: '0' },
   kills: { type: 'string', default: String(KILLS) },
   increments: { type: 'string', default: '0' },
+  phase: { type: 'string', multiple: true, default: PHASES },
+  release: { type: 'string' },
   keep: { type: 'string' },
   help: { type: 'boolean', default: false },
 };
@@ -48,8 +56,13 @@ export function readOptions(args) {
   try {
     const { values, positionals } = parseArgs({ args, options: FLAGS, allowPositionals: true });
     const integer = (name, min, max) => readInteger(`--${name}`, values[name], min, max);
+    const { phase, release } = values;
+    for (const name of phase) requireOneOf('--phase', name, PHASES);
+    const chosen = choose(positionals, values.skip);
     return {
-      scenarios: choose(positionals, values.skip),
+      scenarios: release === undefined ? chosen : chosen.map((scenario) => onRelease(scenario, release)),
+      phases: PHASES.filter((name) => phase.includes(name)),
+      release,
       allowsSkips: !values['no-skips'],
       isInMemory: values['in-memory'],
       seed: readSeed(values.seed),
@@ -64,6 +77,16 @@ export function readOptions(args) {
   } catch (error) {
     throw new OptionsError(error.message);
   }
+}
+
+function requireOneOf(flag, value, known) {
+  if (!known.includes(value)) throw new Error(`${flag} must be one of ${known.join(', ')}`);
+}
+
+function onRelease(scenario, release) {
+  requireOneOf('--release', release, RELEASES);
+  if (scenario.name !== 'dull') throw new Error('--release works only with the scenario dull');
+  return { ...scenario, needs: [...scenario.needs, release] };
 }
 
 function choose(named, skipped) {

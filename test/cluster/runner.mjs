@@ -56,9 +56,9 @@ async function runOne({ scenario, seed, sizes, network, versions, memory, onLab 
   return printed.short === undefined ? { mark: 'ok', lines: [printed] } : { mark: 'short', lines: [printed.short] };
 }
 
-/** Another system than Linux, or no right to make namespaces. */
+/** Another system than Linux, or no right to make namespaces or cgroups. */
 function isLimitOfMachine(need, reason) {
-  return need === 'linux' || (need === 'network' && !isMissingProgram(reason));
+  return need === 'linux' || need === 'cgroups' || (need === 'network' && !isMissingProgram(reason));
 }
 
 function overdue(signal, limitMs) {

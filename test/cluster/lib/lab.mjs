@@ -238,10 +238,10 @@ export class Lab {
     return load;
   }
 
-  /** A client with the address of any node, closed at the end. `version`: an earlier one, see old-version.mjs. */
-  async client(version, options = {}) {
+  /** A client of any node or of `target`, closed at the end. `version`: an earlier one, see old-version.mjs. */
+  async client(version, options = {}, target = this.anyAddress()) {
     const library = version === undefined ? { connect } : await import(pathToFileURL(version.client).href);
-    const client = await library.connect(this.anyAddress(), options);
+    const client = await library.connect(target, options);
     this.#clients.push(client);
     return client;
   }

@@ -12,6 +12,9 @@ const TTL_SECONDS = 5;
 const LATE_MS = 500;
 
 export class NameServer {
+  /** Whether this question from `host` gets no answer. */
+  loses = (_host) => false;
+  lost = 0;
   #socket = createSocket('udp4');
   #records = new Map();
   #service;
@@ -26,7 +29,8 @@ export class NameServer {
 
   async start(host) {
     this.#socket.on('message', (message, { address, port }) => {
-      this.#socket.send(this.#answer(message), port, address);
+      if (this.loses(address)) this.lost += 1;
+      else this.#socket.send(this.#answer(message), port, address);
     });
     this.#socket.bind(PORT, host);
     await once(this.#socket, 'listening');

@@ -11,7 +11,10 @@ import { run } from '../../../scripts/lib/run.mjs';
 const SUBNET = '10.77.0';
 /** The address of the process that opened the network; all places can reach it. */
 export const NETWORK_HOST = `${SUBNET}.1`;
-const BRIDGE = 'bridge0';
+export const NETWORK_RANGE = `${SUBNET}.0/24`;
+export const BRIDGE = 'bridge0';
+/** Without one of its own, a bridge changes its hardware address when links come and go. */
+const BRIDGE_ADDRESS = '02:00:00:00:00:01';
 /** The last number of the first node's address. */
 const FIRST_HOST = 11;
 
@@ -49,13 +52,19 @@ function needsTool({ command, pack }) {
   return `needs ${command} (Debian: ${pack})`;
 }
 
+/** The bytes that have passed between {@link NETWORK_HOST} and all places. */
+export async function hostBytes() {
+  const [{ stats64 }] = JSON.parse(await must('ip', ['-json', '-statistics', 'link', 'show', BRIDGE]));
+  return stats64.rx.bytes + stats64.tx.bytes;
+}
+
 export class Network {
   #places = [];
 
   /** Only for a process that is alone in its network namespace. */
   static async open() {
     await must('ip', ['link', 'set', 'lo', 'up']);
-    await must('ip', ['link', 'add', BRIDGE, 'type', 'bridge']);
+    await must('ip', ['link', 'add', BRIDGE, 'address', BRIDGE_ADDRESS, 'type', 'bridge']);
     await must('ip', ['address', 'add', `${NETWORK_HOST}/24`, 'dev', BRIDGE]);
     await must('ip', ['link', 'set', BRIDGE, 'up']);
     return new Network();
@@ -66,7 +75,7 @@ export class Network {
     const link = `node${this.#places.length + FIRST_HOST}`;
     // Keeps the namespace open, and ends when its input closes: with this process at the latest.
     const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
-    const place = new Place(host, holder);
+    const place = new Place(host, link, holder);
     this.#places.push(place);
     await Promise.race([once(holder.stdout, 'data'), once(holder, 'exit')]);
     const peer = ['name', 'eth0', 'netns', String(holder.pid)];
@@ -84,19 +93,20 @@ export class Network {
   }
 }
 
-/** The place of one node: its address, and how to start a program there. */
+/** The place of one node: its address, its link to the bridge, and how to start a program there. */
 class Place {
   #holder;
   #exited;
 
-  constructor(host, holder) {
+  constructor(host, link, holder) {
     this.host = host;
+    this.link = link;
     this.#holder = holder;
     this.#exited = once(holder, 'exit');
     this.prefix = ['nsenter', `--net=/proc/${holder.pid}/ns/net`, '--'];
   }
 
-  /** Runs a program here; rejects if it fails. */
+  /** Runs a program here, and resolves with its output; rejects if it fails. */
   run(command, args) {
     const [program, ...rest] = [...this.prefix, command, ...args];
     return must(program, rest);
@@ -123,4 +133,5 @@ class Place {
 async function must(command, args) {
   const { code, output } = await run(command, args);
   if (code !== 0) throw new Error(`${command} ${args.join(' ')}: ${output.trim() || `exit code ${code}`}`);
+  return output;
 }

@@ -26,9 +26,9 @@ export async function closeCluster(lab, { keyspace, grants, script, flags = [] }
 }
 
 /** Creates certificates with `script`, and makes `lab.http` trust them. Resolves with the nodes' `flags`, and the CA. */
-export async function useTls(lab, script) {
+export async function useTls(lab, script, hosts = ['127.0.0.1']) {
   const file = (name) => join(lab.root, 'certs', name);
-  await kvorum(['certs', 'create', '--node', 'node=127.0.0.1', '--out', file('')], { script });
+  await kvorum(['certs', 'create', '--node', `node=${hosts.join()}`, '--out', file('')], { script });
   writeFileSync(file('gossip.keys'), randomBytes(32).toString('base64'), { mode: 0o600 });
   const flags = [
     ...['--tls-cert', file('node.crt'), '--tls-key', file('node.key'), '--gossip-keys-file', file('gossip.keys')],

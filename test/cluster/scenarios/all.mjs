@@ -1,6 +1,7 @@
 /** Every scenario, in the order in which they run. */
 import { catchUp } from './catch-up.mjs';
 import { dns } from './dns.mjs';
+import { dull } from './dull.mjs';
 import { etcdMutex } from './etcd-mutex.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
@@ -19,9 +20,9 @@ import { splits } from './splits.mjs';
 import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
 
 /**
- * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, or commits and programs to build; `limitMs`,
+ * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, or commits and programs; `limitMs`,
  * a number or a function of the sizes; and `run(lab, versions, sizes)`, which fails or
- * resolves with its measurements as text. The sizes are `{ megabytes, minutes, jobs, kills, increments, keep }`.
+ * resolves with its measurements as text. The sizes are what `readOptions` returns.
  */
 export const scenarios = [
   join,
@@ -31,6 +32,7 @@ export const scenarios = [
   removed,
   move,
   dns,
+  dull,
   stopAll,
   recover,
   keyspaces,
