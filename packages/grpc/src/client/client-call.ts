@@ -15,6 +15,7 @@ import { ErrorCode, StreamClosed } from '../http2/error-code.js';
 import type { Http2Stream, StreamHandler } from '../http2/http2-stream.js';
 import { CallError, type Delivery, lostCall, NO_STATUS } from './call-error.js';
 import type { ClientSession } from './client-session.js';
+import { LateCall } from './late-call.js';
 import type { CallOptions, CompleteClientOptions } from './options.js';
 import { detailsOf, metadataOf, type ResponseHead } from './response-head.js';
 
@@ -68,6 +69,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
   #output: MessageOutput | undefined = undefined;
   #pump: MessagePump<Request> | undefined = undefined;
   #timer: WheelTimer | undefined = undefined;
+  #late: LateCall | undefined = undefined;
   readonly #onAbort = (): void => this.abort();
   #isAllSent = false;
   #isOver = false;
@@ -173,7 +175,22 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
   }
 
   onExpired(): void {
-    this.fail(new CallError(Status.DEADLINE_EXCEEDED, 'the call timed out (deadline exceeded)', this.#deliverySoFar()));
+    const { timeoutMs = 0, extraMs = 0 } = this.#spec.options;
+    const session = this.#session;
+    if (extraMs === 0 || session === undefined) {
+      this.#timeOut();
+      return;
+    }
+    this.#late = new LateCall({
+      runtime: this.#deps.runtime,
+      session,
+      timeoutMs,
+      untilMs: (this.#deadlineMs ?? 0) + extraMs,
+      requestBytes: this.#spec.payload?.length ?? 0,
+      isInTransfer: () => this.#head !== undefined || (this.#stream?.queuedBytes ?? 0) > 0,
+      onTimeout: () => this.#timeOut(),
+    });
+    this.#late.check();
   }
 
   onConsumed(byteCount: number): void {
@@ -236,6 +253,10 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
     else this.#output.afterMessages(() => this.#stream?.sendData(NOTHING, true));
   }
 
+  #timeOut(): void {
+    this.fail(new CallError(Status.DEADLINE_EXCEEDED, 'the call timed out (deadline exceeded)', this.#deliverySoFar()));
+  }
+
   #sendPayload(payload: Uint8Array, isEnd: boolean): boolean {
     if (this.#stream === undefined) return false;
     if (this.#output !== undefined) return this.#output.send(payload, isEnd);
@@ -287,6 +308,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
     this.#isOver = true;
     if (this.#timer !== undefined) this.#deps.runtime.timers.cancel(this.#timer);
     this.#spec.options.signal?.removeEventListener('abort', this.#onAbort);
+    this.#late?.stop();
     this.#input?.stop();
     this.#pump?.stop();
     this.#spec.sink.onDone(error);

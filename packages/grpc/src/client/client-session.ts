@@ -8,7 +8,7 @@ import type { Runtime } from '../base/runtime.js';
 import { acceptedEncodings } from '../grpc/encoding.js';
 import { WheelTimer } from '../base/timer-wheel.js';
 import { Keepalive } from '../grpc/keepalive.js';
-import { encodeTimeout } from '../grpc/timeout.js';
+import { encodeTimeout, TIMEOUT_AFTER_REQUEST } from '../grpc/timeout.js';
 import { ErrorCode } from '../http2/error-code.js';
 import { Http2Connection } from '../http2/http2-connection.js';
 import type { Http2Handler } from '../http2/http2-handler.js';
@@ -55,7 +55,9 @@ export class ClientSession implements Http2Handler {
   readonly #http2: Http2Connection;
   readonly #keepalive: Keepalive;
   readonly #resets: RateGuard;
-  readonly #replacedTimer = new WheelTimer({ onExpired: () => this.destroy(NO_PING_ANSWER) });
+  readonly #replacedTimer = new WheelTimer({ onExpired: () => this.#destroyIfSilent() });
+  /** Those who wait for the next PING, while one is on its way. */
+  #nextRoundTrip: (() => void)[] | undefined;
   readonly #known = new Map<string, KnownHeaders>();
   #lastHead: ResponseHead | undefined;
   #lastHeaders: HeaderList | undefined;
@@ -113,6 +115,21 @@ export class ClientSession implements Http2Handler {
       },
       () => this.destroy(NO_PING_ANSWER),
     );
+  }
+
+  /** Like `ping`, but callers share their PINGs, because servers limit them. */
+  afterRoundTrip(onAnswer: () => void): void {
+    if (this.#nextRoundTrip !== undefined) {
+      this.#nextRoundTrip.push(onAnswer);
+      return;
+    }
+    const next: (() => void)[] = [];
+    this.#nextRoundTrip = next;
+    this.ping(() => {
+      this.#nextRoundTrip = undefined;
+      if (next.length > 0) this.afterRoundTrip(() => next.map((each) => each()));
+      onAnswer();
+    });
   }
 
   /**
@@ -181,10 +198,15 @@ export class ClientSession implements Http2Handler {
     this.#deps.onClosed(this, error);
   }
 
+  /** On a slow line, the PING waits behind the data of calls. */
+  #destroyIfSilent(): void {
+    if (this.silentMs >= this.#deps.options.connectTimeoutMs) this.destroy(NO_PING_ANSWER);
+  }
+
   #headersOf(path: string, timeoutMs: number | undefined, options: CallOptions): HeaderList {
     if (options.compression !== undefined) return this.#makeHeaders(path, timeoutMs, options);
     const metadata: string[] = [];
-    options.metadata?.appendTo(metadata);
+    appendMetadata(metadata, options);
     const known = this.#known.get(path);
     if (known !== undefined && known.timeoutMs === timeoutMs && areEqual(known.metadata, metadata))
       return known.headers;
@@ -193,16 +215,22 @@ export class ClientSession implements Http2Handler {
     return headers;
   }
 
-  #makeHeaders(path: string, timeoutMs: number | undefined, { metadata, compression }: CallOptions): HeaderList {
+  #makeHeaders(path: string, timeoutMs: number | undefined, call: CallOptions): HeaderList {
+    const { compression } = call;
     const { connector, options } = this.#deps;
     const headers = [':method', 'POST', ':scheme', connector.scheme, ':path', path, ':authority', connector.authority];
     headers.push('te', 'trailers', 'content-type', 'application/grpc', 'user-agent', options.userAgent);
     if (timeoutMs !== undefined) headers.push('grpc-timeout', encodeTimeout(timeoutMs));
     if (compression !== undefined) headers.push('grpc-encoding', compression.name);
     if (options.compressions.length > 0) headers.push('grpc-accept-encoding', acceptedEncodings(options.compressions));
-    metadata?.appendTo(headers);
+    appendMetadata(headers, call);
     return headers;
   }
+}
+
+function appendMetadata(headers: string[], { metadata, extraMs = 0 }: CallOptions): void {
+  metadata?.appendTo(headers);
+  if (extraMs > 0) headers.push(TIMEOUT_AFTER_REQUEST, 'true');
 }
 
 function areEqual(a: readonly string[], b: readonly string[]): boolean {

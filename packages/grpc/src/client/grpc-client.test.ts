@@ -375,3 +375,16 @@ test('flush() writes the requests of a turn before its end, and later ones still
     [0, 0],
   );
 });
+
+test('extraMs does not keep a call waiting for a server that hangs behind a proxy that still sends', async () => {
+  const { client, servers, pass } = clientWithServer();
+  const codes: unknown[] = [];
+  for (let calls = 0; calls < 2; calls += 1)
+    client.unary(say, EMPTY, { timeoutMs: 3_000, extraMs: 7_000 }).catch((error: CallError) => codes.push(error.code));
+  await pass(2_990);
+  void servers[0]?.ping();
+  await pass(5);
+  assert.deepEqual(codes, []);
+  for (let turns = 0; turns < 10; turns += 1) await pass(2);
+  assert.deepEqual(codes, [Status.DEADLINE_EXCEEDED, Status.DEADLINE_EXCEEDED]);
+});

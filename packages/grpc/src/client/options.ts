@@ -71,7 +71,7 @@ export interface GrpcClientOptions {
   /** Compressions that responses may use. Default none. */
   readonly compressions?: readonly Compression[];
   /**
-   * Interval of PINGs while there are calls. If one is not answered within `http2.pingTimeoutMs`, the connection is
+   * Interval of PINGs while there are calls. If nothing arrives for `http2.pingTimeoutMs` after one, the connection is
    * closed. A silent connection is also checked after a call without an answer, and before it is used after two
    * intervals. Default 0: no PINGs.
    */
@@ -95,6 +95,11 @@ export interface CallOptions {
    * 0.
    */
   readonly answerMarginMs?: number | undefined;
+  /**
+   * For slow lines: the call may take this much longer than `timeoutMs`, while its request or answer is on the way and
+   * the connection is not silent. Default 0.
+   */
+  readonly extraMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Compresses requests. */
   readonly compression?: Compression | undefined;

@@ -1,5 +1,8 @@
 /** `grpc-timeout`: at most eight digits and a unit (gRPC over HTTP/2, "Timeout"). */
 
+/** An own header, with the value `true`: the server counts `grpc-timeout` from the end of the request. */
+export const TIMEOUT_AFTER_REQUEST = 'kvorum-timeout-after-request';
+
 const VALUE_MAX = 99_999_999;
 const DIGITS_MAX = 8;
 

@@ -113,7 +113,12 @@ export class Http2Connection {
     this.#output = new Output(connection, runtime.buffers);
     this.#controlGuard = new RateGuard(runtime.clock, limits.controlBurstMax, limits.controlFramesPerSecond);
     this.#streams = new StreamTable(this.#tableOwner(), this.#output, limits, this.#peer);
-    this.#pings = new Pings(runtime, this.#output, limits.pingTimeoutMs);
+    this.#pings = new Pings(
+      runtime,
+      this.#output,
+      limits.pingTimeoutMs,
+      this.#isServer ? {} : { silentMs: () => this.silentMs },
+    );
     this.#inbound = this.#makeInbound(options.role);
     this.#reader = new FrameReader(this.#inbound);
     const owner = { onExpired: (timer: WheelTimer) => this.#onExpired(timer) };

@@ -68,7 +68,7 @@ export interface Http2Limits {
   readonly stallTimeoutMs: number;
   /** Time limit for streams to end after `drain`. Then the rest is closed. */
   readonly drainTimeoutMs: number;
-  /** Time limit for the answer to a PING. */
+  /** Time limit for the answer to a PING. A client counts it from the last byte that has arrived. */
   readonly pingTimeoutMs: number;
 }
 

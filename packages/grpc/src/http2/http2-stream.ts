@@ -5,6 +5,8 @@ import type { ErrorCode, StreamClosed } from './error-code.js';
 /** A stream. Calls on a closed one do nothing. They never call the handler before they return. */
 export interface Http2Stream {
   readonly id: number;
+  /** Data that waits for window, or for the connection. */
+  readonly queuedBytes?: number;
   /**
    * Sends the response's headers (server) or trailers. After `end` nothing more may be sent. Trailers wait for queued
    * data.

@@ -17,16 +17,29 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
+interface PingOptions {
+  readonly firstId?: number;
+  /** If given, only time in which nothing arrives counts: on a slow line, a PING waits behind data. */
+  readonly silentMs?: () => number;
+}
+
 /** The PINGs of one connection. */
 export class Pings implements Expiring {
   readonly #runtime: Runtime;
   readonly #output: Pick<Output, 'ping'>;
   readonly #timeoutMs: number;
+  readonly #silentMs: (() => number) | undefined;
   readonly #waiting = new Map<number, Waiting>();
   #nextId: number;
 
-  constructor(runtime: Runtime, output: Pick<Output, 'ping'>, timeoutMs: number, firstId = 1) {
+  constructor(
+    runtime: Runtime,
+    output: Pick<Output, 'ping'>,
+    timeoutMs: number,
+    { firstId = 1, silentMs }: PingOptions,
+  ) {
     this.#nextId = firstId;
+    this.#silentMs = silentMs;
     this.#runtime = runtime;
     this.#output = output;
     this.#timeoutMs = timeoutMs;
@@ -49,6 +62,11 @@ export class Pings implements Expiring {
   }
 
   onExpired(timer: WheelTimer): void {
+    const leftMs = this.#silentMs === undefined ? 0 : this.#timeoutMs - this.#silentMs();
+    if (leftMs > 0) {
+      this.#runtime.timers.start(timer, leftMs);
+      return;
+    }
     for (const { id, timer: own } of this.#waiting.values()) {
       if (own !== timer) continue;
       this.#take(id)?.reject(new Http2Error(ErrorCode.cancel, 'no answer to a PING', { limit: 'pingTimeoutMs' }));

@@ -5,6 +5,9 @@
 
 /** Using half a window within this time counts as fast with any round trip, since the event loop has delays, too. */
 const FAST_MS_MIN = 4;
+/** On a slow line, updates also show the sender that its data arrives. They come after this much time and data. */
+const SLOW_MS = 500;
+const SLOW_BYTES = 4096;
 
 /** How much a peer may send. */
 export class ReceiveWindow {
@@ -37,11 +40,17 @@ export class ReceiveWindow {
     return this.#consumedBytes * 2 >= this.#sizeBytes;
   }
 
+  /** Whether an update is due after these consumed bytes, although less than half is used. It rarely reads the clock. */
+  isSlow(byteCount: number, clock: { nowMs(): number }): boolean {
+    if (this.#consumedBytes % SLOW_BYTES >= byteCount) return false;
+    return clock.nowMs() - this.#updatedMs >= SLOW_MS;
+  }
+
   /** The increment for the next WINDOW_UPDATE. */
   takeIncrement(nowMs: number, roundTripMs: number, sizeBytesMax: number): number {
     let increment = this.#consumedBytes;
     const isFast = nowMs - this.#updatedMs < Math.max(FAST_MS_MIN, roundTripMs * 2);
-    if (isFast && this.#sizeBytes < sizeBytesMax) {
+    if (isFast && increment * 2 >= this.#sizeBytes && this.#sizeBytes < sizeBytesMax) {
       const larger = Math.min(this.#sizeBytes * 2, sizeBytesMax);
       increment += larger - this.#sizeBytes;
       this.#sizeBytes = larger;

@@ -146,7 +146,8 @@ export class StreamTable {
 
   /** Returns window of the connection. */
   giveBack(byteCount: number): void {
-    if (byteCount === 0 || !this.#window.consume(byteCount)) return;
+    if (byteCount === 0) return;
+    if (!this.#window.consume(byteCount) && !this.#window.isSlow(byteCount, this.#owner)) return;
     const { nowMs, bytesMax } = { nowMs: this.#owner.nowMs(), bytesMax: this.#limits.connectionWindowBytesMax };
     this.#output.windowUpdate(0, this.#window.takeIncrement(nowMs, this.#owner.roundTripMs, bytesMax));
     this.#owner.schedule();

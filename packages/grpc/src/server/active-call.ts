@@ -49,7 +49,7 @@ type Owned = MessageInputOwner & MessageOutputOwner & PumpSink<unknown>;
 
 export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   readonly #client: ClientEnd;
-  readonly deadlineMs: number | undefined;
+  deadlineMs: number | undefined = undefined;
   readonly #deps: CallDeps;
   readonly #head: RequestHead;
   readonly #stream: Http2Stream;
@@ -82,7 +82,6 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     this.#stream = stream;
     this.#head = head;
     this.#client = client;
-    this.deadlineMs = head.timeoutMs === undefined ? undefined : deps.runtime.clock.now() + head.timeoutMs;
   }
 
   get peer(): string {
@@ -148,10 +147,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   begin(isEnd: boolean): void {
     this.#isRequestEnded = isEnd;
     const { kind } = this.#head.method;
-    if (this.#head.timeoutMs !== undefined) {
-      this.#timer = new WheelTimer(this);
-      this.#deps.runtime.timers.start(this.#timer, this.#head.timeoutMs);
-    }
+    if (this.#head.isTimeoutAfterRequest !== true) this.#startDeadline();
     if (kind === 'clientStream' || kind === 'bidi') {
       this.#requests = new MessageQueue((heldBytes) => this.#onTaken(heldBytes));
       this.#run();
@@ -235,6 +231,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   /** The client has sent everything. */
   onEnd(): void {
     if (this.#isOver) return;
+    if (this.#head.isTimeoutAfterRequest === true) this.#startDeadline();
     if (this.#requests !== undefined) this.#requests.end();
     else if (this.#requestBytes !== undefined) this.#admit(this.#requestBytes);
     else this.onError(new GrpcError(Status.UNIMPLEMENTED, 'the client sent no message; this method takes one'));
@@ -280,6 +277,15 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     const known = error instanceof GrpcError ? error : new GrpcError(code, message, { cause: error });
     this.#finish(known);
     if (known !== error) this.#deps.onError(error, this);
+  }
+
+  #startDeadline(): void {
+    const { timeoutMs } = this.#head;
+    if (timeoutMs === undefined) return;
+    const { clock, timers } = this.#deps.runtime;
+    this.deadlineMs = clock.now() + timeoutMs;
+    this.#timer = new WheelTimer(this);
+    timers.start(this.#timer, timeoutMs);
   }
 
   #freeRequest(): void {

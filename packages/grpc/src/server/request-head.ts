@@ -4,7 +4,7 @@ import { parseAcceptEncoding } from '../grpc/encoding.js';
 import { isGrpcContentType } from '../grpc/header-checks.js';
 import type { Metadata } from '../grpc/metadata.js';
 import { GrpcError, Status } from '../grpc/status.js';
-import { parseTimeout } from '../grpc/timeout.js';
+import { parseTimeout, TIMEOUT_AFTER_REQUEST } from '../grpc/timeout.js';
 import type { Method, ServiceTable } from './service.js';
 
 /** A request for an existing method. */
@@ -12,6 +12,8 @@ export interface RequestHead {
   readonly path: string;
   readonly method: Method;
   readonly timeoutMs: number | undefined;
+  /** The time in which the request arrives does not count. */
+  readonly isTimeoutAfterRequest?: boolean;
   /** `grpc-encoding`. */
   readonly encoding: string | undefined;
   readonly acceptedEncodings: readonly string[];
@@ -37,6 +39,7 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
   let path = '';
   let contentType = '';
   let timeout: string | undefined;
+  let isTimeoutAfterRequest = false;
   let encoding: string | undefined;
   let accepted = NO_ENCODINGS;
   for (let at = 0; at + 1 < headers.length; at += 2) {
@@ -54,6 +57,9 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
       case 'grpc-timeout':
         timeout = value;
         break;
+      case TIMEOUT_AFTER_REQUEST:
+        isTimeoutAfterRequest = value === 'true';
+        break;
       case 'grpc-encoding':
         encoding = value;
         break;
@@ -69,5 +75,14 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
   if (timeout !== undefined && timeoutMs === undefined) return new GrpcError(Status.INTERNAL, 'malformed grpc-timeout');
   const method = services.get(path);
   if (method === undefined) return new GrpcError(Status.UNIMPLEMENTED, `there is no method ${path}`);
-  return { path, method, timeoutMs, encoding, acceptedEncodings: accepted, headers, metadata: undefined };
+  return {
+    path,
+    method,
+    timeoutMs,
+    isTimeoutAfterRequest,
+    encoding,
+    acceptedEncodings: accepted,
+    headers,
+    metadata: undefined,
+  };
 }
