@@ -13,7 +13,7 @@ export interface Progress {
 export interface ProgressOptions {
   /** The activity, such as `verifying`. */
   readonly label: string;
-  /** The total amount, in the unit of `update`. Undefined if unknown. */
+  /** The total amount, in the unit of `update`. Undefined if unknown. It is read for each line. */
   readonly total: number | undefined;
   /** Formats an amount, such as `3.1 MiB`. */
   readonly show: (done: number) => string;

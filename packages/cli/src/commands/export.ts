@@ -113,11 +113,18 @@ async function writeKeys(
   } as const;
   // A bar would be drawn between the keys.
   const isQuiet = flags.json === true || (terminal.isTty && (flags.output ?? '-') === '-');
-  // A count takes no cursor.
-  const total = isQuiet || cursor !== undefined ? undefined : await client.count(keys);
+  let total: number | undefined;
+  // A count of the past can be as much work as the export. Without a total, the progress is a number of keys.
+  if (!isQuiet && flags.at === undefined)
+    void client.count(keys).then(
+      (count) => (total = count),
+      () => undefined,
+    );
   const progress = showProgress(terminal, {
     label: 'exporting',
-    total,
+    get total() {
+      return total;
+    },
     show: keysText,
     isJson: isQuiet,
     isErased: true,
