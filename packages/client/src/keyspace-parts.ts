@@ -59,6 +59,7 @@ export class KeyspaceParts {
     const { keyspace, timeoutMs, strictJson } = options;
     const verbs = {
       keyspace,
+      clock: upkeep.clock,
       dispatcher,
       untilLevel,
       isSharded,

@@ -230,10 +230,10 @@ export class KvView extends KeyCalls implements Kv {
     this.#parts.use();
     const { client, servers } = this.#parts;
     const { deps, aborts, options } = client;
-    const { timeoutMs, attemptTimeoutMs } = options;
+    const { timeoutMs, attemptTimeoutMs, extendsAttempts } = options;
     const { keyspace } = servers;
     const { prefix, closer } = this.#verbs;
-    return { deps, servers, aborts, timeoutMs, attemptTimeoutMs, keyspace, prefix, closer };
+    return { deps, servers, aborts, timeoutMs, attemptTimeoutMs, extendsAttempts, keyspace, prefix, closer };
   }
 }
 

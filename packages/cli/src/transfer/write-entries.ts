@@ -1,5 +1,6 @@
 /** The second reading of an import, which writes the keys, or only looks which of them exist. */
 import { type Client, ClientError } from '@kvorum/client';
+import { StepSize, stepsOf } from '@kvorum/client/internal/base/step-size.js';
 import { isJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Entries, Entry } from './entry.js';
 
@@ -11,27 +12,41 @@ export interface WriteFlags {
   readonly skipExisting?: boolean;
 }
 
-const STEP_KEYS_MAX = 4096;
-const STEP_BYTES_MAX = 4 * 1024 * 1024;
+const PART_KEYS_MAX = 4096;
+const PART_BYTES_MAX = 4 * 1024 * 1024;
 /** A dry run receives the values that exist, whose size it cannot know. */
 const LOOKS_MAX = 256;
 
-/** One step is written while the next is read. Stops after the first step with a failure. */
+/** One part of the source is written, in steps, while the next is read. Stops after the first step with a failure. */
 export async function writeEntries(
   client: Client,
   read: () => Entries,
   flags: WriteFlags,
   onDone: (outcome: Outcome, key: Buffer) => void,
 ): Promise<void> {
-  let running: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
+  const size = new StepSize();
+  let running: Promise<PromiseRejectedResult | undefined> = Promise.resolve(undefined);
   const finish = async (): Promise<void> => {
-    for (const result of await running) if (result.status === 'rejected') throw result.reason;
+    const failure = await running;
+    if (failure !== undefined) throw failure.reason;
   };
-  for await (const step of stepsWithJobsLast(read, flags.dryRun === true ? LOOKS_MAX : STEP_KEYS_MAX)) {
+  const writePart = async (part: readonly Entry[]): Promise<PromiseRejectedResult | undefined> => {
+    for (const step of stepsOf({ nowMs: () => performance.now() }, part, bytesOf, part.length, size)) {
+      const writes = step.map(async (entry) => onDone(await write(client, entry, flags), entry.key));
+      const failure = (await Promise.allSettled(writes)).find((result) => result.status === 'rejected');
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  };
+  for await (const part of partsWithJobsLast(read, flags.dryRun === true ? LOOKS_MAX : PART_KEYS_MAX)) {
     await finish();
-    running = Promise.allSettled(step.map(async (entry) => onDone(await write(client, entry, flags), entry.key)));
+    running = writePart(part);
   }
   await finish();
+}
+
+function bytesOf({ key, value }: Entry): number {
+  return key.length + value.length;
 }
 
 async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: WriteFlags): Promise<Outcome> {
@@ -53,36 +68,36 @@ async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: 
 }
 
 /** A worker takes a job at once unless the key with its delay is there. So jobs get a reading of their own. */
-async function* stepsWithJobsLast(read: () => Entries, keysMax: number): AsyncGenerator<readonly Entry[]> {
+async function* partsWithJobsLast(read: () => Entries, keysMax: number): AsyncGenerator<readonly Entry[]> {
   let hasJobs = false;
   const isJob = (name: string): boolean => {
     const found = isJobKey(name);
     hasJobs ||= found;
     return found;
   };
-  yield* stepsOf(read(), keysMax, (name) => !isJob(name));
-  if (hasJobs) yield* stepsOf(read(), keysMax, isJob);
+  yield* partsOf(read(), keysMax, (name) => !isJob(name));
+  if (hasJobs) yield* partsOf(read(), keysMax, isJob);
 }
 
-/** A step has only the last value of a key, because retries can reorder its writes. */
-async function* stepsOf(
+/** A part has only the last value of a key, because retries can reorder its writes. */
+async function* partsOf(
   source: Entries,
   keysMax: number,
   isWanted: (name: string) => boolean,
 ): AsyncGenerator<readonly Entry[]> {
-  const step = new Map<string, Entry>();
+  const part = new Map<string, Entry>();
   let bytes = 0;
   for await (const entries of source) {
     for (const entry of entries) {
       const name = entry.key.toString('latin1');
       if (!isWanted(name)) continue;
-      step.set(name, entry);
-      bytes += entry.key.length + entry.value.length;
-      if (step.size < keysMax && bytes < STEP_BYTES_MAX) continue;
-      yield [...step.values()];
-      step.clear();
+      part.set(name, entry);
+      bytes += bytesOf(entry);
+      if (part.size < keysMax && bytes < PART_BYTES_MAX) continue;
+      yield [...part.values()];
+      part.clear();
       bytes = 0;
     }
   }
-  yield [...step.values()];
+  yield [...part.values()];
 }

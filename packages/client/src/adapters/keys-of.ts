@@ -1,4 +1,5 @@
 /** What the adapters share: opening a client, and writing keys that expire or many at once. */
+import { stepsOf } from '../base/step-size.js';
 import type { Bytes } from '../base/bytes.js';
 import { invalidArgument } from '../base/errors.js';
 import { createClient } from '../connect.js';
@@ -50,12 +51,16 @@ export const WRITES_MAX = 1_000;
 export async function writeAll<Item, Result>(
   items: readonly Item[],
   write: (item: Item) => Promise<Result>,
+  storedOf: (item: Item) => unknown = () => undefined,
 ): Promise<Result[]> {
   // A copy, because the caller may change its list meanwhile.
   const all = items.slice();
   const results: Result[] = [];
-  for (let at = 0; at < all.length; at += WRITES_MAX) {
-    results.push(...(await Promise.all(all.slice(at, at + WRITES_MAX).map((item) => write(item)))));
-  }
+  const bytesOf = (item: Item): number => {
+    const stored = storedOf(item);
+    return typeof stored === 'string' ? stored.length : 0;
+  };
+  for (const step of stepsOf({ nowMs: () => performance.now() }, all, bytesOf, WRITES_MAX))
+    results.push(...(await Promise.all(step.map((item) => write(item)))));
   return results;
 }

@@ -103,7 +103,11 @@ export class KeyvKvorum extends EventEmitter {
   setMany(entries: readonly Entry[]): Promise<void>;
   setMany(entries: readonly Entry[]): Promise<boolean[]>;
   async setMany(entries: readonly Entry[]): Promise<boolean[] | void> {
-    return writeAll(entries, ({ key, value, expires, ttl }) => this.set(key, value, expires ?? ttl));
+    return writeAll(
+      entries,
+      ({ key, value, expires, ttl }) => this.set(key, value, expires ?? ttl),
+      ({ value }) => value,
+    );
   }
 
   async delete(key: string): Promise<boolean> {

@@ -65,7 +65,11 @@ export default function kvorumDriver(options: KvorumDriverOptions = {}) {
     },
     setItem: write,
     setItems: async (items: readonly Item[], common?: ItemOptions): Promise<void> => {
-      await writeAll(items, (item) => write(item.key, item.value, { ...common, ...item.options }));
+      await writeAll(
+        items,
+        (item) => write(item.key, item.value, { ...common, ...item.options }),
+        ({ value }) => value,
+      );
     },
     /** Text and bytes are stored unchanged, everything else as JSON. */
     setItemRaw: async (key: string, value: unknown, own?: ItemOptions): Promise<void> => write(key, rawOf(value), own),

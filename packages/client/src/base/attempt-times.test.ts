@@ -14,7 +14,7 @@ test('a server gives up before the attempt ends, and the attempt ends before the
     [0.4, undefined, 1, 0],
   ];
   for (const [leftMs, attemptTimeoutMs, timeoutMs, answerMarginMs] of rows) {
-    assert.deepEqual(attemptTimes(leftMs, attemptTimeoutMs), { timeoutMs, answerMarginMs }, `${leftMs}`);
+    assert.deepEqual(attemptTimes(leftMs, attemptTimeoutMs), { timeoutMs, answerMarginMs, extraMs: 0 }, `${leftMs}`);
   }
 });
 

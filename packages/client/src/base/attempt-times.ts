@@ -1,6 +1,13 @@
 /**
  * How long an attempt may take. Each side gives up a little before the one that waits for it. So the server's answer,
  * which says whether a write happened, still arrives before the attempt ends, and the attempt ends before the call.
+ *
+ * The limit of an attempt is there to leave a server that hangs. Where the line or the server is only slow, a new
+ * attempt adds to the load, and fails again. So unless the user has set the limit, it is extended in three cases:
+ *
+ * - The request or answer is still on the way (`extraMs`; see `late-call.ts` of gRPC).
+ * - The server has answered that an earlier attempt was too short. Each such answer doubles the limit.
+ * - The server of a list or count answers other reads (`stall-timer.ts`).
  */
 import type { AttemptOptions } from './deps.js';
 
@@ -15,12 +22,19 @@ const MARGIN_PART_MAX = 0.25;
  */
 const ATTEMPT_MS_MIN = 500;
 const ATTEMPT_PART_MIN = 0.5;
+/** Servers work no longer on one request. */
+const ATTEMPT_MS_MAX = 60_000;
 
 /** @param attemptTimeoutMs the limit of one attempt, if another can follow; undefined: all the time that is left */
-export function attemptTimes(leftMs: number, attemptTimeoutMs: number | undefined): AttemptOptions {
+export function attemptTimes(leftMs: number, attemptTimeoutMs: number | undefined, isExtended = false): AttemptOptions {
   const untilEndMs = Math.max(1, Math.ceil(leftMs) - marginOf(leftMs));
   const timeoutMs = attemptTimeoutMs === undefined ? untilEndMs : Math.min(attemptTimeoutMs, untilEndMs);
-  return { timeoutMs, answerMarginMs: marginOf(timeoutMs) };
+  return { timeoutMs, answerMarginMs: marginOf(timeoutMs), extraMs: isExtended ? untilEndMs - timeoutMs : 0 };
+}
+
+/** The limit of an attempt, after so many that were too short. */
+export function doubledLimit(attemptTimeoutMs: number, shortAttempts: number): number {
+  return Math.min(attemptTimeoutMs * 2 ** shortAttempts, ATTEMPT_MS_MAX);
 }
 
 /** @param timeoutMs the time limit of the whole call */

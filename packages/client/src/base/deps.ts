@@ -37,6 +37,8 @@ export interface AttemptOptions {
   readonly timeoutMs?: number | undefined;
   /** How much earlier the server should give up, so that its answer still arrives in time. */
   readonly answerMarginMs?: number | undefined;
+  /** How much longer than `timeoutMs` the call may take while its data is on the way. A channel may ignore it. */
+  readonly extraMs?: number | undefined;
   /** Cancels the attempt. */
   readonly signal?: AbortSignal | undefined;
   /** Sent as the metadata `kvorum-history-id`, unless it is 0. */

@@ -17,7 +17,10 @@ export interface ClientOptions {
   readonly strictJson?: boolean | undefined;
   /** The timeout of a call, including retries, unless the call sets its own. Default 10,000. */
   readonly timeoutMs?: number | string | undefined;
-  /** The timeout of one attempt of a call that can be retried. Default 3,000. */
+  /**
+   * A fixed timeout for one attempt of a call that can be retried. By default an attempt has 3,000, and more if the line
+   * or the server is slow but works.
+   */
   readonly attemptTimeoutMs?: number | string | undefined;
   /** Reads prefer followers in this zone. */
   readonly zone?: string | undefined;
@@ -63,7 +66,10 @@ export type ResolvedClientOptions = {
   readonly [Name in Exclude<keyof ClientOptions, WithoutDefault>]-?: Name extends `${string}Ms`
     ? number
     : Exclude<ClientOptions[Name], undefined>;
-} & { readonly [Name in WithoutDefault]: ClientOptions[Name] };
+} & { readonly [Name in WithoutDefault]: ClientOptions[Name] } & {
+  /** `attemptTimeoutMs` was not given, so attempts get more time where `attempt-times.ts` says. */
+  readonly extendsAttempts?: boolean;
+};
 
 const defaults: ResolvedClientOptions = {
   session: true,
@@ -119,7 +125,7 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
   }
   checkTls(resolved.tls);
   checkCredentials(resolved);
-  return resolved;
+  return { ...resolved, extendsAttempts: options.attemptTimeoutMs === undefined };
 }
 
 /** No message shows a value, because a secret may be in the wrong option. */

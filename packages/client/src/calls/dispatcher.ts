@@ -9,7 +9,7 @@
 import type { BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { AbortListeners } from '../base/abort-listeners.js';
-import { attemptTimes, hasTimeForAnother } from '../base/attempt-times.js';
+import { attemptTimes, doubledLimit, hasTimeForAnother } from '../base/attempt-times.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
 import type { Closer } from '../base/closer.js';
@@ -20,6 +20,7 @@ import {
   failureOf,
   isAnswerFull,
   isTooLarge,
+  isTooSlow,
   isTooStale,
   isUnauthenticated,
   moreTelling,
@@ -61,6 +62,7 @@ export interface DispatcherOptions {
   readonly session: boolean;
   readonly keyspace: string;
   readonly attemptTimeoutMs: number;
+  readonly extendsAttempts?: boolean;
   readonly maxBatchOperations: number;
   readonly maxBatchesInFlight: number;
 }
@@ -321,17 +323,20 @@ export class Dispatcher {
 
   #beginAttempt(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[]): AttemptOptions {
     let deadlineMs = 0;
+    let shortAttempts = 0;
     for (const operation of operations) {
       operation.isInFlight = true;
       operation.attempts += 1;
       if (operation.attempts > 1) this.retries += 1;
       if (operation.deadlineMs > deadlineMs) deadlineMs = operation.deadlineMs;
+      if (operation.shortAttempts > shortAttempts) shortAttempts = operation.shortAttempts;
     }
     endpoint.sent(lane, operations.length);
-    const { timeoutMs, answerMarginMs } = this.#attemptTimes(lane, deadlineMs);
+    const { timeoutMs, answerMarginMs, extraMs } = this.#attemptTimes(lane, deadlineMs, shortAttempts);
     return {
       timeoutMs,
       answerMarginMs,
+      extraMs,
       historyId: this.#servers.history.id,
       sendsAtOnce: operations.length >= AT_ONCE_CALLS_MIN,
     };
@@ -341,11 +346,16 @@ export class Dispatcher {
    * A write that can't be retried gets all the time for its only attempt. A lease keep-alive leaves time to try another
    * server.
    */
-  #attemptTimes(lane: LaneIndex, deadlineMs: number): AttemptOptions {
+  #attemptTimes(lane: LaneIndex, deadlineMs: number, shortAttempts: number): AttemptOptions {
     const leftMs = deadlineMs - this.#deps.clock.nowMs();
-    const { attemptTimeoutMs } = this.#options;
-    if (lane === Lane.lease) return attemptTimes(leftMs, Math.min(attemptTimeoutMs, Math.ceil(leftMs / 3)));
-    return attemptTimes(leftMs, isNumbered(lane) && this.#sessions === undefined ? undefined : attemptTimeoutMs);
+    const { attemptTimeoutMs, extendsAttempts = false } = this.#options;
+    if (isNumbered(lane) && this.#sessions === undefined) return attemptTimes(leftMs, undefined);
+    const limitMs = extendsAttempts ? doubledLimit(attemptTimeoutMs, shortAttempts) : attemptTimeoutMs;
+    return attemptTimes(
+      leftMs,
+      lane === Lane.lease ? Math.min(limitMs, Math.ceil(leftMs / 3)) : limitMs,
+      extendsAttempts,
+    );
   }
 
   #answered(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[], response: Uint8Array): void {
@@ -432,6 +442,7 @@ export class Dispatcher {
     const call = { isWrite: !isRead(operation), isOnce, isMaybeDone };
     const decision = decideRetry(call, failure);
     operation.lastFailure = moreTelling(operation.lastFailure, failure);
+    if (isTooSlow(failure)) operation.shortAttempts += 1;
     if (!failure.isNotDone) operation.isMaybeDone = true;
     if (failure.error.code === 'SESSION_EXPIRED' && session !== undefined)
       this.#sessionsOf(operation)?.expired(session);

@@ -67,6 +67,8 @@ interface OperationBase {
   /** The call must be sent alone, because its batch was too large. */
   isAlone: boolean;
   attempts: number;
+  /** How many of them needed more time than they had. */
+  shortAttempts: number;
   /** How many servers had data that was too old. */
   staleAnswers: number;
   /** The most informative failure so far. */
@@ -162,6 +164,7 @@ export function newOperation(given: Readonly<Record<string, unknown>>): Record<k
     isMaybeDone: false,
     isAlone: false,
     attempts: 0,
+    shortAttempts: 0,
     staleAnswers: 0,
     lastFailure: undefined,
     shardCalls: undefined,

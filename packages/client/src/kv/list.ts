@@ -12,19 +12,20 @@ import { type Bytes, copyOf } from '../base/bytes.js';
 import { checkCursor } from '../base/call-options-check.js';
 import { showCaller } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
-import type { AttemptOptions, Channel, ClientDeps, KeyPage, Scheduled } from '../base/deps.js';
+import type { AttemptOptions, Channel, ClientDeps, KeyPage } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { errorOf } from '../calls/call-errors.js';
 import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
-import { failureOf, isTooStale, naming } from '../servers/failure.js';
+import { failureOf, isOfServer, isTooStale, naming } from '../servers/failure.js';
 import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { type KeyValue, listedRow, pageOf } from '../base/key-value.js';
 import { Deferred, KeyList, type ListPosition } from './key-list.js';
+import { StallTimer } from './stall-timer.js';
 
 /** Which keys `list` reads, and how. Default: all, in ascending order. */
 export interface ListOptions extends ReadOptions {
@@ -53,6 +54,7 @@ export interface ListDeps {
   readonly servers: Servers;
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
+  readonly extendsAttempts?: boolean | undefined;
   readonly keyspace: string;
   readonly prefix: KeyPrefix;
   readonly closer: Closer;
@@ -194,20 +196,13 @@ async function* pagesFrom(
   listing: Listing,
   endpoint: Endpoint,
 ): AsyncGenerator<readonly KeyValue[], undefined, undefined> {
-  const { deps, attemptTimeoutMs } = list;
   const stall = new AbortController();
-  const waitMs = Math.min(attemptTimeoutMs, listing.timeoutMs);
-  let timer: Scheduled | undefined;
-  // One timer for all rows. It is checked only while a row is awaited, not while the reader is busy.
-  let giveUpMs = Math.min(deps.clock.nowMs() + attemptTimeoutMs, listing.untilMs);
-  const look = (): void => {
-    const leftMs = giveUpMs - deps.clock.nowMs();
-    if (leftMs <= 0) stall.abort(new Error(`${endpoint.address} did not send the next key in time`));
-    else timer = deps.clock.schedule(Math.min(leftMs, waitMs), look);
-  };
-  look();
+  const timer = stallTimer(list, listing, endpoint, () =>
+    stall.abort(new Error(`${endpoint.address} did not send the next key in time`)),
+  );
+  timer.start(listing.untilMs);
   // A reader may stop without ending the list. Then closing the client cleans up.
-  const stopListening = list.aborts.listen(listing.signal, () => timer?.cancel());
+  const stopListening = list.aborts.listen(listing.signal, () => timer.stop());
   endpoint.reads += 1;
   let ignored = CONFIRMED.find((name) => listing[name]);
   try {
@@ -225,13 +220,13 @@ async function* pagesFrom(
       pinPosition(listing, page.revision);
       const last = page.rows.at(-1);
       if (last === undefined) continue;
-      giveUpMs = Number.POSITIVE_INFINITY;
+      timer.pause();
       listing.rows += page.rows.length;
       if (listing.reverse) listing.end = copyOf(last.key);
       else listing.start = keyAfter(last.key);
       listing.failures = 0;
       yield page.rows.map((row) => listedRow(list.prefix.strip(row.key), row, page.revision));
-      giveUpMs = deps.clock.nowMs() + waitMs;
+      timer.start(listing.untilMs);
     }
     if (ignored === undefined) return undefined;
     const message = `the node at ${endpoint.address} did not confirm the option ${ignored}, which older versions of kvorum ignore: upgrade it, or list without ${ignored}`;
@@ -241,7 +236,7 @@ async function* pagesFrom(
     throw stall.signal.aborted ? stall.signal.reason : cause;
   } finally {
     stopListening();
-    timer?.cancel();
+    timer.stop();
   }
 }
 
@@ -266,21 +261,63 @@ async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint, sh
   const { path, request, response } = kvMethods.count;
   const { signal, history, failures, untilMs } = listing;
   const { limit, ...fields } = requestOf(list, listing);
-  // Each attempt gets more time, because a count at an old revision takes long after many changes.
   const leftMs = Math.max(1, Math.ceil(untilMs - list.deps.clock.nowMs()));
-  const timeoutMs = Math.min(list.attemptTimeoutMs * (failures + 1), leftMs);
+  const isProbed = mayProbe(list, listing, endpoint);
+  // Each attempt gets more time, because a count at an old revision takes long after many changes.
+  const timeoutMs = isProbed ? leftMs : Math.min(list.attemptTimeoutMs * (failures + 1), leftMs);
+  const attempt = new AbortController();
   endpoint.reads += 1;
   const answer = await new Promise<Uint8Array>((resolve, reject) => {
     // A node in this process does not end a read when its signal aborts.
-    const stopListening = list.aborts.listen(signal, () => reject(cancelled(list, listing)));
-    const options = { timeoutMs, signal, historyId: history.id };
-    void endpoint.channel
-      .unary(path, request.encode({ ...fields, shallow }), options)
-      .then(resolve, reject)
-      .finally(stopListening);
+    const giveUp = (error: Error): void => {
+      reject(error);
+      timer.stop();
+      attempt.abort(error);
+    };
+    const timer = stallTimer(list, listing, endpoint, () =>
+      giveUp(new Error(`${endpoint.address} did not answer in time`)),
+    );
+    const options = { timeoutMs, signal: attempt.signal, historyId: history.id };
+    const asked = endpoint.channel.unary(path, request.encode({ ...fields, shallow }), options);
+    if (isProbed) timer.start(Number.POSITIVE_INFINITY);
+    const stopListening = list.aborts.listen(signal, () => giveUp(cancelled(list, listing)));
+    void asked.then(resolve, reject).finally(() => {
+      timer.stop();
+      stopListening();
+    });
   });
   const { count } = response.decode(answer);
   return limit === 0 ? count : Math.min(count, limit);
+}
+
+/** Behind a load balancer, a probe may reach another node than the read. So there the first attempt has none. */
+function mayProbe({ extendsAttempts, servers }: ListDeps, { failures }: Listing, { address }: Endpoint): boolean {
+  const isOneNode = servers.list.length === 1 || servers.list.filter((each) => each.address === address).length === 1;
+  return extendsAttempts === true && (isOneNode || failures > 0);
+}
+
+function stallTimer(list: ListDeps, listing: Listing, endpoint: Endpoint, onStall: () => void): StallTimer {
+  const probe = async (timeoutMs: number): Promise<boolean> => {
+    const { path, request } = kvMethods.count;
+    const { prefix, signal, history } = listing;
+    const start = listing.start.length > 0 ? listing.start : prefix;
+    const oneKey = request.encode({ ...requestOf(list, listing), start, end: keyAfter(start) });
+    try {
+      await endpoint.channel.unary(path, oneKey, {
+        timeoutMs,
+        extraMs: listing.timeoutMs,
+        signal,
+        historyId: history.id,
+      });
+      return true;
+    } catch (cause) {
+      // A server that refuses the probe itself, as at a compacted revision, still works.
+      const failure = failureOf(cause);
+      return failure.isAnswer && !isOfServer(failure);
+    }
+  };
+  const times = { clock: list.deps.clock, limitMs: list.attemptTimeoutMs };
+  return new StallTimer({ ...times, probe: mayProbe(list, listing, endpoint) ? probe : undefined, onStall });
 }
 
 /** Yields decoded pages if the channel supports them, otherwise encoded messages. */

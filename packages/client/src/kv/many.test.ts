@@ -8,7 +8,7 @@ import { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import { deletePrefix, getMany } from './many.js';
 
-const plain = { prefix: KeyPrefix.none, isSharded: () => false };
+const plain = { prefix: KeyPrefix.none, isSharded: () => false, clock: { nowMs: () => 0 } };
 
 test('a deletion that fails during the listing rejects the call, without an unhandled rejection', async () => {
   const unhandled: unknown[] = [];
@@ -58,8 +58,12 @@ test('getMany reads a long list in groups, so that no read times out while it wa
     open.most = Math.max(open.most, open.now);
     await Promise.resolve();
     open.now -= 1;
-    return key as unknown as KeyValue;
+    return { key, value: '' } as unknown as KeyValue;
   };
-  assert.deepEqual(await getMany({ get }, plain, keys, {}), keys);
+  const rows = await getMany({ get }, plain, keys, {});
+  assert.deepEqual(
+    rows.map((row) => row?.key),
+    keys,
+  );
   assert.equal(open.most, 10_000);
 });

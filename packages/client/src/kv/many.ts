@@ -4,13 +4,14 @@ import { type Bytes, toBytes } from '../base/bytes.js';
 import { ClientError, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
+import { StepSize } from '../base/step-size.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './key-calls.js';
 import type { KeyList, ListPosition } from './key-list.js';
 import type { ListOptions } from './list.js';
 import type { VerbDeps } from './verb-deps.js';
 
-export type SlotDeps = Pick<VerbDeps, 'prefix' | 'isSharded'>;
+export type SlotDeps = Pick<VerbDeps, 'prefix' | 'isSharded' | 'clock'>;
 
 export interface ManyDeps {
   delete(key: Bytes, options: WriteOptions): Promise<DeleteResult>;
@@ -37,6 +38,10 @@ export const BATCH_KEYS = 1_000;
 
 /** How many reads wait at once. Their time runs while they wait, so all of a long list could not finish in it. */
 const READS_MAX = 10_000;
+/** One batch. It shows how large the values are. */
+const FIRST_READS = 256;
+/** Approximate size of a read besides key and value. */
+const READ_BYTES = 32;
 
 /** Reads the keys in groups. The timeout applies to each group. */
 export async function getMany(
@@ -56,9 +61,19 @@ export async function getMany(
       throw new ClientError('CROSS_SLOT', message, { field: 'revision' });
     }
   }
-  for (let at = 0; at < wanted.length; at += READS_MAX) {
-    const group = await Promise.all(wanted.slice(at, at + READS_MAX).map((key) => client.get(key, options)));
-    for (const row of group) rows.push(row);
+  const size = new StepSize();
+  for (let count = FIRST_READS; rows.length < wanted.length; ) {
+    const beganMs = slots.clock.nowMs();
+    const group = await Promise.all(
+      wanted.slice(rows.length, rows.length + count).map((key) => client.get(key, options)),
+    );
+    let bytes = 0;
+    for (const row of group) {
+      rows.push(row);
+      bytes += READ_BYTES + (row === undefined ? 0 : row.key.length + row.value.length);
+    }
+    size.took(bytes, slots.clock.nowMs() - beganMs);
+    count = Math.min(READS_MAX, Math.ceil((count * size.bytes) / bytes));
   }
   return rows;
 }

@@ -26,7 +26,12 @@ class Writer {
   }
 
   setMany(entries: Entries, options: SetManyOptions = {}): ReturnType<typeof setMany> {
-    return setMany(this, { prefix: KeyPrefix.none, isSharded: () => false }, entries, options);
+    return setMany(
+      this,
+      { prefix: KeyPrefix.none, isSharded: () => false, clock: { nowMs: () => 0 } },
+      entries,
+      options,
+    );
   }
 }
 

@@ -5,6 +5,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { printed } from '../base/printing.js';
+import { stepsOf } from '../base/step-size.js';
 import { type CallOptions, type LifetimeOptions, lifetimeFields, timeoutOf } from './call-options.js';
 import type { KeyCalls } from './key-calls.js';
 import { BATCH_KEYS, keyOutside, shownKey, type SlotDeps, throwFirstError } from './many.js';
@@ -30,8 +31,6 @@ interface Entry {
 }
 
 const optionNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl', 'lease']);
-/** The time of a write runs while it waits for its turn, so a step with large values has fewer keys. */
-const STEP_BYTES_MAX = 8 << 20;
 const ENTRIES_ALLOWED = 'allowed: an array of [key, value] pairs, a Map, or an object';
 
 /** Checks everything first, then writes in steps. Stops at the first step that fails. */
@@ -50,7 +49,7 @@ export async function setMany(
   let written = 0;
   let revision = 0;
   try {
-    for (const step of largestFirst([...wanted.values()])) {
+    for (const step of largestFirst(slots, [...wanted.values()])) {
       const results = await Promise.allSettled(step.map(({ key, value }) => client.set(key, value, options)));
       for (const result of results) {
         if (result.status === 'rejected') continue;
@@ -68,11 +67,12 @@ export async function setMany(
 }
 
 /** The cluster may refuse an entry above the default limit. Then nothing else must have been written. */
-function largestFirst(entries: readonly Entry[]): Iterable<readonly Entry[]> {
+function* largestFirst({ clock }: SlotDeps, entries: readonly Entry[]): Generator<readonly Entry[]> {
   let largest: Entry | undefined;
   for (const entry of entries) if (entry.bytes > (largest?.bytes ?? requestBytesMax)) largest = entry;
-  if (largest === undefined) return stepsOf(entries);
-  return [[largest], ...stepsOf(entries.filter((entry) => entry !== largest))];
+  if (largest !== undefined) yield [largest];
+  const others = entries.filter((entry) => entry !== largest);
+  yield* stepsOf(clock, others, ({ bytes }) => bytes, BATCH_KEYS);
 }
 
 /** Whether all keys have one slot. Throws CROSS_SLOT if there is a lease that cannot hold them all. */
@@ -131,18 +131,4 @@ function entryOf(pair: readonly [Bytes, Bytes], prefix: KeyPrefix): Entry {
 /** Equal exactly for equal keys, whether they are text or bytes: no key in text has a lone surrogate. */
 function nameOf(key: Bytes): string {
   return typeof key === 'string' ? key : (exactText(key) ?? `\ud800${printed(key)}`);
-}
-
-function* stepsOf(entries: Iterable<Entry>): Generator<readonly Entry[]> {
-  let step: Entry[] = [];
-  let bytes = 0;
-  for (const entry of entries) {
-    if (step.length === BATCH_KEYS || bytes + entry.bytes > STEP_BYTES_MAX) {
-      yield step;
-      [step, bytes] = [[], 0];
-    }
-    step.push(entry);
-    bytes += entry.bytes;
-  }
-  yield step;
 }

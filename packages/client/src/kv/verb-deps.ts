@@ -1,5 +1,6 @@
 /** How single calls reach the dispatcher. */
 import type { Closer } from '../base/closer.js';
+import type { ClientClock } from '../base/deps.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { Operation } from '../calls/operation.js';
 import type { CallOptions } from './call-options.js';
@@ -10,6 +11,7 @@ export const LIFETIMES_LEVEL = 3;
 /** What a call needs from its client. */
 export interface VerbDeps {
   readonly keyspace: string;
+  readonly clock: Pick<ClientClock, 'nowMs'>;
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined): void };
   /** Waits until all servers have a feature level; see `Resolver`. Returns undefined if they already do. */
   readonly untilLevel: (

@@ -150,7 +150,7 @@ class GrpcChannel implements Channel {
   }
 
   #callOptions(path: string, options: AttemptOptions): CallOptions {
-    const { timeoutMs, answerMarginMs, signal, onHeaders, historyId = 0 } = options;
+    const { timeoutMs, answerMarginMs, extraMs, signal, onHeaders, historyId = 0 } = options;
     const token = this.#tokenFor?.(path);
     const hasMetadata = historyId !== 0 || token !== undefined;
     if (hasMetadata && (historyId !== this.#historyId || token !== this.#token)) {
@@ -161,7 +161,7 @@ class GrpcChannel implements Channel {
       if (token !== undefined) this.#metadata.append('authorization', `Bearer ${token}`);
     }
     const metadata = hasMetadata ? this.#metadata : undefined;
-    return { timeoutMs, answerMarginMs, signal, metadata, onMetadata: onHeaders };
+    return { timeoutMs, answerMarginMs, extraMs, signal, metadata, onMetadata: onHeaders };
   }
 
   #connection(): Connection {

@@ -69,6 +69,11 @@ export function isTooStale({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'UNAVAILABLE' && error.details.field === 'max_staleness_ms';
 }
 
+/** The server works, but has not finished in the time that it was given. */
+export function isTooSlow({ error, isAnswer }: Failure): boolean {
+  return error.code === 'TIMEOUT' && (isAnswer || (isChannelError(error.cause) && error.cause.delivery === 'answered'));
+}
+
 export function isOfServer({ error }: Failure): boolean {
   return serverCodes.has(error.code);
 }

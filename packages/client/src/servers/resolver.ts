@@ -19,6 +19,8 @@ import type { ServerAnswer, Servers } from './servers.js';
 const GAP_MS = 100;
 /** The time limit for one server. A round gives it more if connecting may take longer. */
 const ASK_TIMEOUT_MS = 1_000;
+/** On a slow line, the request waits behind the data of calls. That must not count against the server. */
+const ASK_EXTRA_MS = 5_000;
 /** After this time without an answer, the next server is asked as well. */
 const HEAD_START_MS = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
@@ -80,7 +82,8 @@ export class Resolver {
       this.#needsAnotherRound = this.#round !== undefined;
       this.#startRound();
     };
-    servers.tryOut = (endpoint) => this.#askOne(endpoint, { timeoutMs: ASK_TIMEOUT_MS, isProbe: true });
+    servers.tryOut = (endpoint) =>
+      this.#askOne(endpoint, { timeoutMs: ASK_TIMEOUT_MS, extraMs: ASK_EXTRA_MS, isProbe: true });
   }
 
   /** Starts the regular rounds. @param onRound called after each that a server has answered */
@@ -248,7 +251,7 @@ export class Resolver {
       if (next !== undefined)
         open.set(
           next,
-          this.#askOne(next, { timeoutMs, isProbe }).then((reply) => [next, reply]),
+          this.#askOne(next, { timeoutMs, extraMs: ASK_EXTRA_MS, isProbe }).then((reply) => [next, reply]),
         );
       const first = await this.#firstOf(
         open.values(),

@@ -6,11 +6,11 @@
  * a timer and a log entry per shard. One that was unused for long is replaced before it can expire under a write.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import { attemptTimes } from '../base/attempt-times.js';
+import { attemptTimes, doubledLimit } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
-import { type Failure, failureOf, isUnauthenticated, moreTelling } from '../servers/failure.js';
+import { type Failure, failureOf, isTooSlow, isUnauthenticated, moreTelling } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
 import { Session } from './session.js';
@@ -25,6 +25,7 @@ const UNUSED_PART = 1 / 2;
 export interface SessionKeeperOptions {
   readonly keyspace: string;
   readonly attemptTimeoutMs: number;
+  readonly extendsAttempts?: boolean;
   readonly shard?: Shard | undefined;
 }
 
@@ -48,6 +49,8 @@ export class SessionKeeper {
   #usedMs = 0;
   #isOpening = false;
   #failures = 0;
+  /** The last attempt to open a session needed more time than it had. */
+  #wasTooShort = false;
   #timer: Scheduled | undefined = undefined;
   #isClosed = false;
   /** Why the last attempt to open a session failed. */
@@ -123,7 +126,10 @@ export class SessionKeeper {
     const { path, request, response } = kvMethods.openSession;
     const opening = request.encode({ keyspace: this.#keyspace, ...this.#place });
     const { history } = this.#servers;
-    const { bytes, endpoint } = await this.#ask(path, opening, this.#options.attemptTimeoutMs);
+    const { attemptTimeoutMs, extendsAttempts } = this.#options;
+    // Calls wait for this attempt however long an outage has lasted, so its limit doubles only once.
+    const limitMs = doubledLimit(attemptTimeoutMs, extendsAttempts === true && this.#wasTooShort ? 1 : 0);
+    const { bytes, endpoint } = await this.#ask(path, opening, limitMs, extendsAttempts === true ? limitMs : 0);
     const { session, idleMs, window, historyId } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
       throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
@@ -136,6 +142,7 @@ export class SessionKeeper {
     this.#isOpening = false;
     if (this.#isClosed) return;
     this.#failures = 0;
+    this.#wasTooShort = false;
     this.lastFailure = undefined;
     this.#session = session;
     this.#usedMs = this.#deps.clock.nowMs();
@@ -147,6 +154,7 @@ export class SessionKeeper {
     this.#isOpening = false;
     if (this.#isClosed) return;
     this.#failures += 1;
+    this.#wasTooShort = isTooSlow(failure);
     this.lastFailure = moreTelling(this.lastFailure, failure);
     if (failure.isAnswer && !failure.error.retryable && failure.error.code !== 'HISTORY_CHANGED') {
       this.#waiter.onNoSession(failure);
@@ -178,12 +186,17 @@ export class SessionKeeper {
     }
   }
 
-  async #ask(path: string, request: Uint8Array, timeoutMs: number): Promise<{ bytes: Uint8Array; endpoint: Endpoint }> {
+  async #ask(
+    path: string,
+    request: Uint8Array,
+    timeoutMs: number,
+    extraMs = 0,
+  ): Promise<{ bytes: Uint8Array; endpoint: Endpoint }> {
     const { shard } = this.#options;
     const endpoint = await this.#servers.choose(Lane.write, shard);
     // A server that waits for one shard must not look silent, or the other shards would avoid it.
-    const answerMarginMs = shard && attemptTimes(timeoutMs, undefined).answerMarginMs;
-    const attempt = { timeoutMs, answerMarginMs, historyId: this.#servers.history.id };
+    const answerMarginMs = shard !== undefined || extraMs > 0 ? attemptTimes(timeoutMs, undefined).answerMarginMs : 0;
+    const attempt = { timeoutMs, answerMarginMs, extraMs, historyId: this.#servers.history.id };
     try {
       const bytes = await endpoint.channel.unary(path, request, attempt);
       endpoint.succeeded();

@@ -77,7 +77,7 @@ export function drawClient(
     token: host.token,
     session: chance(random, 0.85),
     timeoutMs: Math.round(spread(random, 1_000, 10_000)),
-    attemptTimeoutMs: Math.round(spread(random, 200, 3_000)),
+    attemptTimeoutMs: orDefault(Math.round(spread(random, 200, 3_000))),
     refreshMs: Math.round(spread(random, 500, 5_000)),
     ...(chance(random, 0.2) ? { maxBatchOperations: 1 } : {}),
   };
@@ -90,4 +90,9 @@ export function drawClient(
     { ...deps, connections: wrap(deps.connections) },
   );
   return { client, target };
+}
+
+/** Only the default limit of an attempt is extended, so the clients with the longest limits take that. */
+function orDefault(attemptTimeoutMs: number): number | undefined {
+  return attemptTimeoutMs > 2_000 ? undefined : attemptTimeoutMs;
 }

@@ -86,6 +86,7 @@ function txnDeps(exchange: Exchange, ofKeyspace: Pick<VerbDeps, 'keyspace' | 'pr
   return {
     ...ofKeyspace,
     dispatcher: { submit },
+    clock: exchange.clock,
     untilLevel: () => undefined,
     timeoutMs: 0,
     strictJson: false,
