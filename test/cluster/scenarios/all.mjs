@@ -17,6 +17,7 @@ import { sharedQueue } from './shared-queue.mjs';
 import { soak } from './soak.mjs';
 import { failover, idle } from './speed.mjs';
 import { splits } from './splits.mjs';
+import { lastStreamId } from './stream-ids.mjs';
 import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
 
 /**
@@ -46,6 +47,7 @@ export const scenarios = [
   upgradeClients,
   ...upgradeShards,
   oldClients,
+  lastStreamId,
   sharedLocks,
   sharedQueue,
   partition,
