@@ -11,13 +11,23 @@ interface Given {
   /** The voters of each keyspace. */
   readonly on: Readonly<Record<string, readonly number[]>>;
   readonly down?: readonly number[];
+  readonly connected?: readonly number[];
   readonly lost?: readonly number[];
   readonly isPaused?: true;
   readonly state?: KeyspaceRow['state'];
   readonly split?: ShardSplit;
 }
 
-function why({ nodes: count, on, down = [], lost = [], isPaused, state = 'active', split }: Given): string | undefined {
+function why({
+  nodes: count,
+  on,
+  down = [],
+  connected = [],
+  lost = [],
+  isPaused,
+  state = 'active',
+  split,
+}: Given): string | undefined {
   const nodes = new Map<number, NodeRow>();
   for (let nodeId = 1; nodeId <= count; nodeId += 1) {
     const row = { nodeId, incarnation: '', peerAddress: '', clientAddress: '', zone: '', version: '' };
@@ -34,12 +44,25 @@ function why({ nodes: count, on, down = [], lost = [], isPaused, state = 'active
     shards: new Map(rows.map((row) => [row.id, { ...row, split }])),
     isPaused: isPaused === true,
   };
-  return whyNotDrained({ nodes, placement }, { nodeId: 3, isLost: lost.includes(3), isUp: (id) => !down.includes(id) });
+  return whyNotDrained(
+    { nodes, placement },
+    {
+      nodeId: 3,
+      isLost: lost.includes(3),
+      isUp: (id) => !down.includes(id),
+      isConnected: (id) => connected.includes(id),
+    },
+  );
 }
 
 const a = [1, 2, 3];
 const cases: readonly (readonly [string, Given, string | undefined])[] = [
   ['it holds nothing', { nodes: 3, on: { a: [1, 2] }, isPaused: true }, undefined],
+  [
+    'a majority is only connected',
+    { nodes: 4, on: { a }, down: [1, 2], connected: [2] },
+    'node 2 is connected, but does not answer. To see why: kvorum health',
+  ],
   ['another node can take its replica', { nodes: 4, on: { a } }, undefined],
   [
     'the parent of a split needs no taker',

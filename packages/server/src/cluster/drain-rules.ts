@@ -13,12 +13,14 @@ export interface Drain {
   readonly isLost: boolean;
   /** Whether a node answers. */
   readonly isUp: (nodeId: number) => boolean;
+  /** Whether Raft's connection to it works. Then it may vote, even if it does not answer. */
+  readonly isConnected: (nodeId: number) => boolean;
 }
 
 /** Why the node cannot be drained now; undefined if its replicas only need time to move. */
 export function whyNotDrained(
   { nodes: present, placement }: PlanInput,
-  { nodeId, isLost, isUp }: Drain,
+  { nodeId, isLost, isUp, isConnected }: Drain,
 ): string | undefined {
   const own = present.get(nodeId);
   const held = shardsHeldBy(placement, nodeId);
@@ -36,6 +38,9 @@ export function whyNotDrained(
     (row) => !isMajority(knownVoters(row), isUp) && (!isDropping(row) || isMajority(knownVoters(row), mayReturn)),
   );
   const isDown = (id: number): boolean => !isUp(id);
+  const committing = stopped.filter((row) => isMajority(knownVoters(row), (id) => isUp(id) || isConnected(id)));
+  const silent = committing.flatMap(knownVoters).find((id) => isDown(id) && isConnected(id));
+  if (silent !== undefined) return `node ${silent} is connected, but does not answer. To see why: kvorum health`;
   if (stopped.length > 0) return withoutMajority(stopped, stopped.flatMap(knownVoters).filter(isDown), placement);
   const kept = moving.filter(({ planned }) => planned.includes(nodeId));
   const staying = ({ planned }: ShardRow): number =>

@@ -42,6 +42,7 @@ interface Goal {
 
 export class MemberChanges {
   readonly #parts: ClusterParts;
+  readonly #isConnected = (nodeId: number): boolean => this.#parts.peers.isConnected(nodeId);
   readonly #health: () => Promise<ClusterHealth>;
 
   /** @param health the present health of all nodes, to find one that can replace a voter */
@@ -169,7 +170,7 @@ export class MemberChanges {
     const isUp = answering(health);
     // A machine that is gone is always marked as lost: that starts the repairs that are possible, and allows a drop.
     if (end === 'lost' && !isUp(nodeId)) return;
-    const obstacle = whyNotDrained(registry, { nodeId, isLost: end === 'lost', isUp });
+    const obstacle = whyNotDrained(registry, { nodeId, isLost: end === 'lost', isUp, isConnected: this.#isConnected });
     if (obstacle !== undefined) throw refusedChange(`the cluster needs node ${nodeId}: ${obstacle}`);
   }
 
@@ -194,7 +195,10 @@ export class MemberChanges {
     const isUp = answering((await this.#health()).nodes);
     const { nodes, placement } = await this.#readWhileDraining(nodeId);
     const row = nodes.get(nodeId);
-    const why = whyNotDrained({ nodes, placement }, { nodeId, isLost: row?.state === 'lost', isUp });
+    const why = whyNotDrained(
+      { nodes, placement },
+      { nodeId, isLost: row?.state === 'lost', isUp, isConnected: this.#isConnected },
+    );
     if (why !== undefined) throw new DrainStoppedError(nodeId, why);
     if (row?.state === 'active' && row.pin !== 'learner')
       throw refusedChange(`node ${nodeId} keeps its replicas, because the change was taken back; see kvorum members`);

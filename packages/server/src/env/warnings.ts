@@ -44,8 +44,8 @@ export const warningTable = {
   ],
   NODE_DOWN: ['A node does not answer.', '[Start or replace it](#3-a-node-is-gone).', 'KvorumNodeMissing'],
   NODE_UNREACHABLE: [
-    'A node does not answer, but gossip says that it is alive.',
-    'Check the network to its peer port, and read its log.',
+    'A node does not answer, but may still run.',
+    'Check DNS and the network to its peer port, and read its log.',
   ],
   LINK_BROKEN: [
     'Two running nodes have no connection to each other.',

@@ -8,6 +8,7 @@ import type {
   NodeHealth,
 } from '../../membership/cluster-service.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_SHARD } from '../../registry/placement.js';
+import { connectedIn } from '../keyspaces/keyspace-view.js';
 import { summaryOf, zoneSummary } from './health-summary.js';
 import type { NodeStats } from '../../membership/calls/call-table.js';
 import { keyspaceWarnings } from './keyspace-warnings.js';
@@ -22,6 +23,8 @@ export type NodeAnswer =
   | {
       readonly error: string;
       readonly absence?: Absence;
+      /** Raft's connection to it was still open when the question had failed. */
+      readonly isConnected?: boolean;
     };
 
 /** A disk is slow if 1 of 100 syncs takes longer, in milliseconds. */
@@ -45,20 +48,19 @@ export function diagnose(
   placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
   { votes, areRightsOn }: ServingShards = { votes: [], areRightsOn: false },
 ): Diagnosis {
-  const situation = situationOf(view, answers);
-  const { nodes, voters, away, quorum, hasLeader } = situation;
-  const alive = voters.length - away.length;
+  const situation = situationOf(view, answers, votes);
+  const { nodes, voters, hasQuorum, hasLeader } = situation;
   const stoppedSystem = votes.find((each) => each.shard === SYSTEM_SHARD && !hasMajority(each));
   const lacksRights = areRightsOn && stoppedSystem !== undefined;
   const isDefaultStopped = votes.some((each) => each.shard === DEFAULT_SHARD && !hasMajority(each));
-  const hasDefault = alive >= quorum && hasLeader && !isDefaultStopped;
+  const hasDefault = hasQuorum && hasLeader && !isDefaultStopped;
   const others = placed.keyspaces.filter(({ name }) => name !== 'default');
   const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
   const problems = [
     ...nodeWarnings(situation),
     ...(hasDefault && stoppedSystem !== undefined ? systemWarning(stoppedSystem, areRightsOn) : []),
     ...memoryWarnings(nodes, placed.keyspaces),
-    ...keyspaceWarnings(others, holding, placed.isRebalancePaused, alive >= quorum),
+    ...keyspaceWarnings(others, holding, placed.isRebalancePaused, hasQuorum),
   ];
   const active = others.filter(({ state }) => state === 'active');
   const health = {
@@ -97,9 +99,14 @@ function systemWarning({ voters, faults }: ShardVotes, areRightsOn: boolean): re
   );
 }
 
-function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Situation {
+function situationOf(
+  view: ClusterView,
+  answers: ReadonlyMap<number, NodeAnswer>,
+  votes: readonly ShardVotes[],
+): Situation {
   const answered = [...answers.values()].flatMap((answer) => ('stats' in answer ? [answer.stats] : []));
   const leader = answered.find(({ role }) => role === 'leader');
+  const linked = new Set(answered.flatMap(({ links = [] }) => connectedIn(links)));
   const nodes = view.members.map((member) => {
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
@@ -113,15 +120,21 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
       health: healthOf(member, answer, leader),
       isDiskSlow: isDiskSlow(answer),
       absence,
+      isOnlyConnected: answer !== undefined && 'error' in answer && answer.isConnected === true,
+      mayRun: absence === 'unresolved' || (absence !== 'stopped' && linked.has(member.nodeId)),
     };
   });
   const voters = nodes.filter(({ membership }) => membership === 'voter');
+  const away = voters.filter(isAway);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const commits = votes.some(({ shard, hasConnectedMajority }) => shard === DEFAULT_SHARD && hasConnectedMajority);
   return {
     view,
     nodes,
     voters,
-    away: voters.filter(isAway),
-    quorum: Math.floor(voters.length / 2) + 1,
+    away,
+    quorum,
+    hasQuorum: commits || voters.length - away.length >= quorum,
     hasLeader: leader !== undefined || answered.some((stats) => stats.leader !== undefined),
     spares: nodes.filter(isSpare),
     awaited: answered.some(({ awaited }) => awaited !== undefined)

@@ -32,7 +32,8 @@ export async function fetchStats(
     const other = otherThan({ ...member, clusterId: self.clusterId }, stats);
     return other === undefined ? { stats } : { error: `its address is now used by ${other}`, absence: 'gone' };
   } catch (error) {
-    if (error instanceof PeerCallError) return noAnswerOf(error);
+    if (error instanceof PeerCallError)
+      return { ...noAnswerOf(error), ...(peers.isConnected(member.nodeId) && { isConnected: true }) };
     return { error: error instanceof Error ? error.message : String(error) };
   }
 }
@@ -129,6 +130,10 @@ function noAnswerOf({ code, message, retryable, cause }: PeerCallError): NodeAns
   if (code === OTHER_NODE) return { error: message, absence: 'gone' };
   if (cause instanceof NetworkError && cause.code === 'ECONNREFUSED') {
     return { error: 'connection refused', absence: 'stopped' };
+  }
+  // Not ENOTFOUND: the name of a pod or container ends with it.
+  if (cause instanceof NetworkError && cause.code === 'EAI_AGAIN') {
+    return { error: 'the DNS lookup of its name fails', absence: 'unresolved' };
   }
   const error = noAnswerReasons.get(code) ?? message;
   return code === 'UNREACHABLE' || code === 'TIMEOUT' ? { error, absence: 'unheard' } : { error };

@@ -5,8 +5,9 @@
 import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
+import { isMajority } from '../../shard/configuration/membership.js';
 import { oversizedShards } from '../keyspaces/split-view.js';
-import { bytesAtFullest, counted, listed, nameOf, namesOf, slotsOf, START_WORKERS } from './words.js';
+import { bytesAtFullest, counted, listed, mayStillRun, nameOf, namesOf, slotsOf, START_WORKERS } from './words.js';
 
 /** Further sharded keyspaces that are down are only named. */
 const SLOT_WARNINGS_MAX = 5;
@@ -16,10 +17,12 @@ const QUOTA_WARNING_PERCENT = 90;
 /** A member, and whether it has answered. */
 export interface HoldingNode extends ClusterMember {
   readonly isAway: boolean;
+  readonly isOnlyConnected?: boolean;
+  readonly mayRun?: boolean;
   readonly isLogHung?: boolean | undefined;
 }
 
-/** @param hasQuorum whether most voters of the cluster answer */
+/** @param hasQuorum whether the cluster has one */
 export function keyspaceWarnings(
   keyspaces: readonly KeyspaceInfo[],
   nodes: readonly HoldingNode[],
@@ -33,7 +36,8 @@ export function keyspaceWarnings(
   const bySlots = down.filter(({ isSharded }) => isSharded).slice(0, SLOT_WARNINGS_MAX);
   const byName = down.filter((keyspace) => !bySlots.includes(keyspace));
   const up = inState('active').filter((keyspace) => !isDown(keyspace));
-  const leaderless = having(up, ({ leader }) => leader === null);
+  // If no replica has answered, the leader is only unknown.
+  const leaderless = having(up, ({ leader, missing, replicas }) => leader === null && missing.length < replicas.length);
   const restoring = inState('restoring');
   const unloaded = restoring.filter(({ shards }) => shards.length === 0);
   const loading = restoring.filter(({ shards }) => shards.length > 0);
@@ -100,6 +104,13 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
   const missingIds = new Set(shards.flatMap(({ missing }) => missing));
   const missing = nodes.filter(({ nodeId, state }) => missingIds.has(nodeId) && state !== 'lost');
   const away = missing.filter(({ isAway }) => isAway);
+  const running = away.filter(({ mayRun }) => mayRun);
+  const mayCommit = ({ replicas, missing, corrupt }: ShardInfo): boolean =>
+    isMajority(
+      replicas,
+      (id) => !corrupt.includes(id) && (!missing.includes(id) || running.some(({ nodeId }) => nodeId === id)),
+    );
+  if (running.length > 0 && shards.some(mayCommit)) return mayStillRun(running);
   const recover = `kvorum recover --keyspace ${down[0]?.name}${down.length > 1 ? ', and the same for each other keyspace' : ''}`;
   if (away.length > 0)
     return `Start ${listed(away.map(nameOf), 'and')}. If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
@@ -113,7 +124,8 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
 }
 
 function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): readonly Warning[] {
-  const { nodeId } = node;
+  const { nodeId, isOnlyConnected } = node;
+  if (isOnlyConnected) return [];
   const isMissing = ({ missing, corrupt }: ShardInfo) => missing.includes(nodeId) && !corrupt.includes(nodeId);
   const keyspaces = having(up, isMissing);
   return about('REPLICA_MISSING', keyspaces, (names) => {

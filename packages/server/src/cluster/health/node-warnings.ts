@@ -9,7 +9,7 @@ import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-
 import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
 import { isFreeLearner, isSpare } from './spares.js';
-import { counted, listed, nameOf, roughTime, warnOf } from './words.js';
+import { counted, listed, mayStillRun, nameOf, roughTime, warnOf } from './words.js';
 
 /** Clocks that differ by more than this cause a warning, in milliseconds. */
 const CLOCKS_APART_MS = 10_000;
@@ -20,9 +20,9 @@ const LAGGING_ENTRIES = 10_000;
 
 /**
  * `starting`: it will answer. `gone`: another node runs at its address, so it never will. `stopped`: its machine
- * refuses the connection. `unheard`: no answer at all, as in a network partition.
+ * refuses the connection. `unheard`: no answer at all, as in a network partition. `unresolved`: DNS does not answer.
  */
-export type Absence = 'starting' | 'gone' | 'stopped' | 'unheard';
+export type Absence = 'starting' | 'gone' | 'stopped' | 'unheard' | 'unresolved';
 
 /** A member with its own report. */
 export interface Seen extends ClusterMember {
@@ -30,6 +30,10 @@ export interface Seen extends ClusterMember {
   readonly isDiskSlow: boolean;
   readonly ring?: RingView | undefined;
   readonly absence: Absence | undefined;
+  /** It does not answer, but Raft's connection to it works. */
+  readonly isOnlyConnected: boolean;
+  /** Its silence is no sign that it is down: a node is connected to it, or DNS has kept the question from it. */
+  readonly mayRun: boolean;
   readonly dataDir?: string | undefined;
   readonly links?: NodeStats['links'];
   readonly isLogHung?: boolean | undefined;
@@ -44,6 +48,8 @@ export interface Situation {
   readonly away: readonly Seen[];
   /** Voters that are needed for a quorum. */
   readonly quorum: number;
+  /** Enough voters answer, or `default` commits with those that are only connected. */
+  readonly hasQuorum: boolean;
   readonly hasLeader: boolean;
   /** Learners that can replace a voter. */
   readonly spares: readonly Seen[];
@@ -72,35 +78,43 @@ const rules: readonly Rule[] = [
     });
     return warn('CLUSTER_FORMING', waitingToStart(missing.join('; ')));
   },
-  function quorum({ nodes, voters, away, quorum, awaited }) {
+  function quorum({ nodes, voters, away, quorum, hasQuorum, awaited }) {
     const alive = voters.length - away.length;
-    if (alive >= quorum || awaited !== undefined) return [];
+    if (hasQuorum || awaited !== undefined) return [];
     if (voters.length === 0)
       return warn(
         'NODE_STARTING',
         'the node that answered has no copy of the data yet: wait, or ask another node (--endpoint)',
       );
     const answer = alive === 1 ? 'answers' : 'answer';
+    const count = `${alive} of ${voters.length} voters ${answer}, ${quorum} are needed`;
+    const running = away.filter(({ mayRun }) => mayRun);
+    if (alive + running.length >= quorum) return warn('NO_QUORUM', `no quorum: ${count}. ${mayStillRun(running)}`);
+    const mayBeCutOff = away.filter(({ absence, mayRun }) => mayRun || absence === 'unheard').length >= quorum;
+    const ask = mayBeCutOff
+      ? ' The others may still work without this node, so first ask one of them (--endpoint).'
+      : '';
     const missing = away.filter(({ absence }) => absence !== 'starting' && absence !== 'gone').map(nameOf);
     const start = missing.length === 0 ? '' : ` Start ${listed(missing, 'or')}.`;
     return warn(
       'NO_QUORUM',
-      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
+      `no quorum: ${count}.${ask}${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
     );
   },
-  function awayNodes({ nodes, voters, away, quorum, spares, awaited }) {
+  function awayNodes({ nodes, hasQuorum, spares, awaited }) {
     if (awaited !== undefined) return [];
-    const isQuorumLost = voters.length - away.length < quorum;
     return nodes.filter(isAway).flatMap((node) => {
       if (node.absence === 'starting')
         return warnOf(node, 'NODE_STARTING', `${nameOf(node)} is starting: wait a moment`);
       if (node.state === 'lost') return [];
       if (node.absence === 'gone') {
-        const advice = isQuorumLost ? 'Without a quorum, it cannot be replaced or removed' : wayOut(node, nodes);
+        const advice = hasQuorum ? wayOut(node, nodes) : 'Without a quorum, it cannot be replaced or removed';
         return warnOf(node, 'NODE_GONE', `${nameOf(node)} is gone: ${node.health.error}. ${advice}`);
       }
-      if (isQuorumLost && node.membership === 'voter') return [];
+      if (!hasQuorum && node.membership === 'voter') return [];
       const what = `${nameOf(node)} does not answer (${node.health.error})`;
+      if (node.absence === 'unresolved')
+        return warnOf(node, 'NODE_UNREACHABLE', `${what}: check the name servers, and that the node runs`);
       // Gossip needs a moment to notice that a process has ended; its machine knows at once.
       if (node.gossip === 'alive' && node.absence !== 'stopped') {
         const advice =
@@ -108,6 +122,10 @@ const rules: readonly Rule[] = [
             ? `check the network between node ${node.nodeId} and the node that you asked`
             : `wait a moment, then read the log of node ${node.nodeId}`;
         return warnOf(node, 'NODE_UNREACHABLE', `${what}, but gossip says that it is alive: ${advice}`);
+      }
+      if (node.isOnlyConnected) {
+        const advice = 'check its load, and that its peer port takes new connections';
+        return warnOf(node, 'NODE_UNREACHABLE', `${what}, but it is still connected: ${advice}`);
       }
       if (node.membership !== 'voter') {
         return warnOf(node, 'NODE_DOWN', `${what}: start it, or remove it with kvorum remove ${node.nodeId}`);
@@ -188,8 +206,8 @@ const rules: readonly Rule[] = [
     );
   },
   // After the nodes' own warnings, which may name the cause.
-  function leader({ voters, away, quorum, hasLeader, awaited }) {
-    if (hasLeader || awaited !== undefined || voters.length - away.length < quorum) return [];
+  function leader({ voters, hasQuorum, hasLeader, awaited }) {
+    if (hasLeader || awaited !== undefined || !hasQuorum) return [];
     const advice =
       voters.length > 1
         ? 'check that the voters reach each other on their peer ports'

@@ -35,6 +35,8 @@ export interface ShardVotes {
   readonly faults: ReadonlyMap<number, VoterFault>;
   /** Pairs of these nodes that answer, but have no connection to each other. */
   readonly brokenLinks?: readonly Link[];
+  /** It has a majority, perhaps only with voters that are connected but do not answer. No stop may rely on those. */
+  readonly hasConnectedMajority?: boolean;
   readonly isSplitting?: boolean;
 }
 
@@ -56,6 +58,7 @@ export function survivalOf(shards: readonly ShardVotes[], without: readonly numb
 
 /** Whether a shard can elect a leader as it is. */
 export function hasMajority(shard: ShardVotes): boolean {
+  if (shard.hasConnectedMajority) return true;
   const faults = new Map([...shard.faults].filter(([, fault]) => !VOTING_FAULTS.has(fault)));
   return spareVoters({ ...shard, faults, votersBetween: shard.voters, votersNext: shard.voters }, []) >= 0;
 }

@@ -20,6 +20,11 @@ export function warnOf({ nodeId }: ClusterMember, code: WarningCode, message: st
   return warn(code, message, { nodeId });
 }
 
+/** In place of the advice to recover, which would lose writes if these nodes still commit. */
+export function mayStillRun(nodes: readonly ClusterMember[]): string {
+  return `But ${listed(nodes.map(nameOf), 'and')} may still run: ask another node (--endpoint), and check the name servers and the network`;
+}
+
 /** `keyspace a`, `keyspaces a and b`, or `keyspaces a, b, c and 7 more`. */
 export function namesOf(keyspaces: readonly { readonly name: string }[]): string {
   const names = keyspaces.slice(0, NAMES_MAX).map(({ name }) => name);

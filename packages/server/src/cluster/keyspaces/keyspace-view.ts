@@ -37,7 +37,10 @@ export interface SeenReplica extends ReplicaReport {
 }
 
 /** The replicas of each node that has answered, by shard. Undefined if they are not known: then none is missing. */
-export type Reports = ReadonlyMap<number, ReadonlyMap<number, SeenReplica> | undefined>;
+export interface Reports extends ReadonlyMap<number, ReadonlyMap<number, SeenReplica> | undefined> {
+  /** Nodes that have not answered, although Raft's connection to them works. */
+  readonly onlyConnected?: readonly number[];
+}
 
 /** The keyspace `default`, as far as the answering node knows it by itself. */
 export interface DefaultKeyspace {
@@ -55,7 +58,8 @@ export interface ClusterVotes {
 
 export function reportsOf(answers: ReadonlyMap<number, NodeAnswer>): Reports {
   const answered = [...answers].flatMap(([nodeId, answer]) => ('stats' in answer ? nodeId : []));
-  return new Map(
+  const onlyConnected = [...answers].flatMap(([id, answer]) => ('error' in answer && answer.isConnected ? id : []));
+  const reports: Reports = new Map(
     [...answers].flatMap(([nodeId, answer]) => {
       if ('error' in answer) return [];
       const { replicas, systemReplica, dataDir, isNoSpace, isLogHung, isStoreHung, links } = answer.stats;
@@ -67,6 +71,7 @@ export function reportsOf(answers: ReadonlyMap<number, NodeAnswer>): Reports {
       return [[nodeId, seen && new Map(seen.map((replica) => [replica.shard, { ...replica, ...faults }]))]];
     }),
   );
+  return Object.assign(reports, { onlyConnected });
 }
 
 export function connectedIn(links: NonNullable<NodeStats['links']>): readonly number[] {
@@ -244,11 +249,23 @@ function seeShard(
   const splitting = row.split && { isSplitting: true };
   const brokenLinks = brokenLinksOf(id, [...nodes, ...replicas], reports);
   const configurations = { voters, votersOutgoing, votersBetween, votersNext };
-  const votes = { shard: id, keyspace, ...configurations, faults, brokenLinks, ...splitting };
+  const answering = { shard: id, keyspace, ...configurations, faults, brokenLinks, ...splitting };
+  const isLeaderless = leader === null && sound.length > 0;
+  const votes = isLeaderless ? answering : withConnected(answering, leader, reports);
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: hasMajority(votes) };
   const cacheCounts = sound.flatMap(({ cache }) => cache ?? []);
   return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes, cacheCounts };
+}
+
+/** A question needs a new connection, and Raft does not. So a shard can commit with voters that do not answer. */
+function withConnected(votes: ShardVotes, leader: number | null, { onlyConnected = [] }: Reports): ShardVotes {
+  const connected = onlyConnected.filter((nodeId) => votes.faults.get(nodeId) === 'away');
+  if (connected.length === 0) return votes;
+  const faults = new Map([...votes.faults].filter(([nodeId]) => !connected.includes(nodeId)));
+  // A leader without a majority steps down.
+  const isLed = leader !== null && connected.includes(leader);
+  return { ...votes, hasConnectedMajority: isLed || hasMajority({ ...votes, faults }) };
 }
 
 function isBehind(nodeId: number, own: ReplicaReport | undefined, all: readonly ReplicaReport[]): boolean {
