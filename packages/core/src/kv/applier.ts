@@ -77,6 +77,7 @@ export class Applier {
     this.#execution.entryTerm = term;
     this.#outcomes = [];
     this.#liveBytesBefore = this.#state.index.liveBytes;
+    this.#state.peakBytes = Math.max(this.#state.peakBytes, this.#liveBytesBefore);
     this.#state.isApplying = true;
   }
 

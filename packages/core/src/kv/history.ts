@@ -12,11 +12,17 @@ import { isExpired, isRecordHeader, isTombstone, RECORD_HEADER_BYTES, RecordLink
 import type { Revision } from './revision.js';
 import { RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
+import { sizeClassOf, sizeOfClass } from './size-class.js';
 import { verifyContent, verifyOutline } from './record-checksums.js';
 
 /** Default limit of a slice, which takes about 2 ms. */
 export const HISTORY_SLICE_RECORDS_MAX = 1_000;
 export const HISTORY_SLICE_BYTES_MAX = 1 << 20;
+/** Fewer for sizes, because each record needs a lookup. */
+const SIZES_SLICE_RECORDS_MAX = 250;
+
+/** Gets by how much a record has changed the state machine's `liveBytes` and `supersededBytes`. */
+export type SizeVisitor = (revision: number, liveBytes: number, supersededBytes: number) => void;
 
 /** A record of the history. The object is reused and its bytes are views, so it is valid only during the visit. */
 export interface HistoryRecord {
@@ -102,6 +108,26 @@ export class History {
     return isBefore(from.main, from.sub, end) ? end : from;
   }
 
+  /** Like {@link History.slice}, for sizes. `from` must be above the compactRevision, so that replaced records exist. */
+  sizes(from: Revision, until: Revision, visit: SizeVisitor): Revision {
+    const found: (Revision & { bytes: number; isLive: boolean; previous: Revision })[] = [];
+    const next = this.slice({ from, until, recordsMax: SIZES_SLICE_RECORDS_MAX }, (record) => {
+      const { main, sub, previous } = record;
+      found.push({ main, sub, previous, bytes: this.#record.size, isLive: !record.isTombstone });
+      return true;
+    });
+    let readBytes = 0;
+    for (const { main, sub, previous, bytes, isLive } of found) {
+      if (readBytes >= HISTORY_SLICE_BYTES_MAX) return { main, sub };
+      const old = previous.main === 0 ? undefined : this.#state.record(previous.main, previous.sub, verifyOutline);
+      const oldBytes = old === undefined || isTombstone(old) ? 0 : old.length;
+      readBytes += oldBytes;
+      const growth = sizeOfClass(sizeClassOf(isLive ? bytes : 0)) - sizeOfClass(sizeClassOf(oldBytes));
+      visit(main, growth, bytes - growth);
+    }
+    return next;
+  }
+
   /** The row that {@link HistoryRecord.previous} refers to; undefined when it was a deletion or has been compacted. */
   row({ main, sub }: Revision): Row | undefined {
     const record = main === 0 ? undefined : this.#state.record(main, sub);
@@ -130,6 +156,10 @@ class VisitedRecord implements HistoryRecord {
     this.isTombstone = isTombstone(record);
     this.isExpired = isExpired(record);
     this.#bytes = record;
+  }
+
+  get size(): number {
+    return this.#bytes.length;
   }
 
   get key(): Uint8Array {

@@ -60,6 +60,8 @@ export class ShardState {
   /** Total size of all records ever added, and of those that compaction has removed. */
   writtenBytes = 0;
   removedBytes = 0;
+  /** The most live bytes before any entry since the host last asked. Replicas differ in it. */
+  peakBytes = 0;
   /** Records that the store had at the start, less all that compaction has removed. */
   earlierRecords = 0;
   /** Number of records looked up so far, to measure the cost of reads. */

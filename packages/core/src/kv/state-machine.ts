@@ -14,7 +14,7 @@ import { Compactor } from './compactor.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
 import { type FlushBatch, FlushBatcher } from './flush-batch.js';
 import { gapEndAt } from './gaps.js';
-import { History, type HistoryOptions, type HistoryRecord } from './history.js';
+import { History, type HistoryOptions, type HistoryRecord, type SizeVisitor } from './history.js';
 import { type IndexPart, indexPart } from './index-items.js';
 import type { KeyBudget } from './key-writer.js';
 import {
@@ -215,6 +215,18 @@ export class StateMachine {
   get sizes(): { readonly liveBytes: number; readonly historyBytes: number } {
     const { index, writtenBytes, removedBytes } = this.#state;
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
+  }
+
+  /** The most live bytes before any entry since the last call; 0 without entries. */
+  takePeakBytes(): number {
+    const { peakBytes } = this.#state;
+    this.#state.peakBytes = 0;
+    return peakBytes;
+  }
+
+  /** See {@link History.sizes}. @throws CompactedError, CorruptError */
+  historySizes(from: Revision, until: Revision, visit: SizeVisitor): Revision {
+    return this.#history.sizes(from, until, visit);
   }
 
   /** Records that were written since this state was opened. */

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCompact, encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
-import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
-import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
+import { MemoryStore } from '@kvorum/core/kv/testing/memory-store.js';
+import fc from 'fast-check';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import type { HistoryLimits } from '../registry/settings.js';
+import { earlierMarks } from './earlier-marks.js';
 import { HistoryKeeper } from './history-keeper.js';
 
 const key = new TextEncoder().encode('key');
@@ -14,7 +15,9 @@ const key = new TextEncoder().encode('key');
 /** One key, written once a second while `isWriting`; proposals are applied at once. */
 class Rig {
   readonly clock = new ManualClock();
-  readonly machine = createStateMachine({ store: EMPTY_STORE });
+  readonly store = new MemoryStore();
+  machine = this.store.open();
+  isDamaged = false;
   limits: HistoryLimits | undefined = { keepMs: 60_000, keepBytes: 2 ** 40 };
   needed = Number.POSITIVE_INFINITY;
   /** Which of the two keepers, one per replica, is on the leader. */
@@ -39,6 +42,7 @@ class Rig {
       fields: { keyspace: 'a', shard: 2 },
       shard: {
         machine: () => this.machine,
+        foundCorrupt: () => void (this.isDamaged = true),
         propose: (command, _, onResult) => {
           this.proposals += 1;
           this.apply(command);
@@ -62,6 +66,12 @@ class Rig {
     const entry = buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, [command]);
     this.machine.apply(entry, this.machine.appliedIndex + 1, 1);
     while (this.machine.compactSlice());
+  }
+
+  /** Only the store is left, as after a crash or a snapshot. */
+  restart(): void {
+    this.store.commit(this.machine.takeFlushBatch());
+    this.machine = this.store.open();
   }
 
   async seconds(count: number, bytes = 10): Promise<void> {
@@ -120,6 +130,7 @@ for (const [name, valueBytes, rounds, restarts] of [
   ['empty values', 0, 1, false],
   ['keys that have much history', 1_000, 5, false],
   ['keys just before a restart', 10_000, 1, true],
+  ['keys that have much history, just before a restart', 1_000, 5, true],
 ] as const) {
   test(`a delete of ${name} keeps its history until that is too old`, async () => {
     const rig = new Rig();
@@ -131,13 +142,86 @@ for (const [name, valueBytes, rounds, restarts] of [
     }
     const before = rig.machine.currentRevision;
     for (const each of keys) rig.apply(encodeDelete(each));
-    if (restarts) rig.keeper((rig.leader = 2)).start();
+    if (restarts) rig.restart();
     await rig.seconds(50);
     assert.equal(rig.machine.get(Buffer.from('customers/0'), before)?.value.length, valueBytes);
     await rig.seconds(30, 500);
     assert.ok(rig.machine.sizes.historyBytes < 3_000, 'the usual limit holds again');
   });
 }
+
+test('restarts neither raise the size limit, nor cost the history that fits', async () => {
+  const rig = new Rig();
+  rig.limits = undefined;
+  await rig.seconds(300, 10_000);
+  rig.limits = { keepMs: 3_600_000, keepBytes: 400_000 };
+  for (let round = 0; round < 6; round += 1) {
+    rig.restart();
+    rig.leader = round % 2;
+    await rig.seconds(round * 4, 10_000);
+    await rig.seconds(2, 0);
+    const { historyBytes } = rig.machine.sizes;
+    assert.ok(historyBytes >= 250_000 && historyBytes <= 400_000, `${historyBytes} in round ${round}`);
+  }
+});
+
+test('a peak between two checks counts, as in a replica that catches up', async () => {
+  const rig = new Rig();
+  rig.limits = { keepMs: 60_000, keepBytes: 1_000 };
+  await rig.seconds(3);
+  rig.apply(encodePut(key, new Uint8Array(100_000)));
+  const before = rig.machine.currentRevision;
+  rig.apply(encodeDelete(key));
+  await rig.seconds(30, 0);
+  assert.equal(rig.machine.get(key, before)?.value.length, 100_000);
+});
+
+test('a history that cannot be read is reported, and not deleted for its size', async () => {
+  const rig = new Rig();
+  await rig.seconds(20, 1_000);
+  rig.restart();
+  [...rig.store.records.values()][5]?.fill(0);
+  rig.limits = { keepMs: 60_000, keepBytes: 1_000 };
+  await rig.seconds(5, 0);
+  assert.deepEqual([rig.isDamaged, rig.proposals], [true, 0]);
+});
+
+test('the sizes that are read from a store are those that the shard had, also beside a compaction', () => {
+  const write = fc.tuple(fc.nat(5), fc.constantFrom(-1, -1, 0, 77, 5_001, 400_001));
+  fc.assert(
+    fc.property(fc.array(write, { maxLength: 40, size: 'max' }), fc.nat(10), fc.nat(30), (writes, before, beside) => {
+      const rig = new Rig();
+      const mark = () => {
+        const { currentRevision: revision, supersededBytes, sizes } = rig.machine;
+        return { atMs: 0, revision, supersededBytes, liveBytes: sizes.liveBytes };
+      };
+      const seen = [{ ...mark(), revision: 0 }, mark()];
+      for (const [id, bytes] of writes) {
+        rig.apply(bytes < 0 ? encodeDelete(Uint8Array.of(id)) : encodePut(Uint8Array.of(id), new Uint8Array(bytes)));
+        seen[rig.machine.currentRevision] = mark();
+      }
+      const last = mark();
+      if (before > 0) rig.apply(encodeCompact(before));
+      rig.restart();
+      const first = mark();
+      const reading = earlierMarks(rig.machine, first);
+      let step = reading.next();
+      if (beside > 0) rig.apply(encodeCompact(beside));
+      while (step.done !== true) step = reading.next();
+      const marks = [...step.value, first];
+      assert.ok(Number(marks[0]?.revision) <= Math.max(1, rig.machine.compactRevision));
+      for (const [at, { revision, liveBytes, supersededBytes }] of marks.entries()) {
+        const covered = seen.slice(revision, marks[at + 1]?.revision);
+        assert.equal(liveBytes, Math.max(...covered.map((each) => each.liveBytes)));
+        assert.equal(
+          first.supersededBytes - supersededBytes,
+          last.supersededBytes - Number(covered[0]?.supersededBytes),
+        );
+      }
+    }),
+    { numRuns: 40 },
+  );
+});
 
 test('with clients of etcd, the last ten minutes are not removed for their size, but for their age or a full disk', async () => {
   const rig = new Rig();

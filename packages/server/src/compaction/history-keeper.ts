@@ -5,20 +5,22 @@
  * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
+import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { isCache } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { Clock, Log } from '../env/env.js';
+import type { Clock, Log, Timer } from '../env/env.js';
 import type { HistoryLimits } from '../registry/settings.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
+import { earlierMarks } from './earlier-marks.js';
 import { ETCD_HISTORY_MS } from './limits.js';
-import { RevisionMarks } from './revision-marks.js';
+import { type Mark, RevisionMarks } from './revision-marks.js';
 
 export interface HistoryKeeperDeps {
   readonly clock: Clock;
   readonly log: Log;
   /** For the log. */
   readonly fields: { readonly keyspace: string; readonly shard: number };
-  readonly shard: Pick<ShardAccess, 'machine' | 'propose'>;
+  readonly shard: Pick<ShardAccess, 'machine' | 'propose' | 'foundCorrupt'>;
   readonly isLeader: () => boolean;
   /** Undefined if everything is kept. */
   readonly limits: () => HistoryLimits | undefined;
@@ -57,6 +59,9 @@ export class HistoryKeeper {
   readonly #deps: HistoryKeeperDeps;
   #machine: StateMachine | undefined;
   #marks = new RevisionMarks();
+  /** The marks from before the state machine was opened. They are read only when the history exceeds its size. */
+  #unread: Generator<void, Mark[]> | undefined;
+  #nextSlice: Timer | undefined;
   #nextMs = 0;
   /** Doubles while a shortage lasts: the oldest history may free little. */
   #factor = 1;
@@ -78,6 +83,7 @@ export class HistoryKeeper {
   /** Idempotent. */
   close(): void {
     this.#stop?.();
+    this.#nextSlice?.cancel();
     this.#logLost();
   }
 
@@ -87,14 +93,17 @@ export class HistoryKeeper {
     const machine = shard.machine();
     if (typeof machine === 'string') return;
     const { currentRevision: revision, compactRevision, supersededBytes, sizes } = machine;
-    let { liveBytes } = sizes;
+    const mark = { atMs: clock.nowMs(), revision, supersededBytes, liveBytes: sizes.liveBytes };
     if (machine !== this.#machine) {
-      // A new state machine counts its bytes from zero. Its earlier sizes are unknown, so its history is allowed.
+      // Within an entry, the sizes are ahead of the revision.
+      if (machine.isApplying) return;
+      // A new state machine counts its bytes from zero.
       this.#machine = machine;
       this.#marks = new RevisionMarks();
-      liveBytes = Math.max(liveBytes, sizes.historyBytes / SHARE_LEFT / HISTORY_PER_PEAK_BYTE);
+      this.#unread = earlierMarks(machine, mark);
     }
-    this.#marks.note({ atMs: clock.nowMs(), revision, supersededBytes, liveBytes });
+    this.#marks.notePeak(machine.takePeakBytes());
+    this.#marks.note(mark);
     this.#marks.forgetBelow(compactRevision);
     const evicts = isCache(machine.quota);
     if (evicts) this.#deps.releaseBelow(compactRevision);
@@ -147,9 +156,33 @@ export class HistoryKeeper {
     const byPeak = isCache(quota) ? 0 : HISTORY_PER_PEAK_BYTE * this.#marks.liveBytesMax;
     const bytesLeft = Math.max(bytesMax * SHARE_LEFT, byPeak);
     const isTooLarge = historyBytes > Math.max(bytesMax, byPeak);
-    const bySize = isTooLarge ? this.#marks.firstWithin(bytesLeft, machine.supersededBytes) : 0;
+    const mayLackPeak = this.#unread !== undefined && !isCache(quota);
+    if (isTooLarge && mayLackPeak) this.#readLater();
+    const bySize = isTooLarge && !mayLackPeak ? this.#marks.firstWithin(bytesLeft, machine.supersededBytes) : 0;
     const most = this.#deps.hasEtcdClients() ? this.#marks.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
     return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
+  }
+
+  #readLater(): void {
+    this.#nextSlice ??= this.#deps.clock.setTimer(0, () => this.#readSlice());
+  }
+
+  #readSlice(): void {
+    const { shard } = this.#deps;
+    this.#nextSlice = undefined;
+    if (this.#unread === undefined || shard.machine() !== this.#machine) return;
+    try {
+      const step = this.#unread.next();
+      if (step.done !== true) return this.#readLater();
+      this.#marks.earlier = step.value;
+    } catch (error) {
+      if (!(error instanceof CorruptError)) throw error;
+      // The peak is still unknown, so the next check starts again.
+      this.#machine = undefined;
+      return shard.foundCorrupt(error);
+    }
+    this.#unread = undefined;
+    this.#look();
   }
 
   /** @param least how far to compact even if readers still need that history */

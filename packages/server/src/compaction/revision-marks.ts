@@ -20,9 +20,17 @@ const STEP_BYTES_MIN = 2 ** 20;
 
 /** At most {@link MARKS_MAX} marks, evenly spread over the time that they cover. */
 export class RevisionMarks {
+  /** From before the first call of `note`. They are spread by size, and do not count for the limit. */
+  earlier: readonly Mark[] = [];
   #marks: Mark[] = [];
   /** Distance of the marks in steps: a power of two. */
   #spread = 1;
+
+  /** The most live bytes since the last call of `note`. */
+  notePeak(liveBytes: number): void {
+    const last = this.#marks.pop();
+    if (last !== undefined) this.#marks.push(merged(last, { ...last, liveBytes }));
+  }
 
   /** Call it regularly, also if nothing has changed. */
   note(mark: Mark): void {
@@ -44,11 +52,12 @@ export class RevisionMarks {
 
   /** Of the history that the marks cover. */
   get liveBytesMax(): number {
-    return Math.max(0, ...this.#marks.map(({ liveBytes }) => liveBytes));
+    return Math.max(0, ...this.earlier.concat(this.#marks).map(({ liveBytes }) => liveBytes));
   }
 
   /** History was compacted to `revision`. */
   forgetBelow(revision: number): void {
+    if (this.earlier.length > 0) this.earlier = this.earlier.filter((mark) => mark.revision >= revision);
     if ((this.#marks[0]?.revision ?? revision) >= revision) return;
     this.#marks = this.#marks.filter((mark) => mark.revision >= revision);
     while (this.#spread > 1 && this.#marks.length < MARKS_MAX / 4) this.#spread /= 2;
@@ -64,10 +73,12 @@ export class RevisionMarks {
    * `supersededBytes` is the state machine's current counter.
    */
   firstWithin(bytesMax: number, supersededBytes: number): number {
-    return this.#marks.find((mark) => supersededBytes - mark.supersededBytes <= bytesMax)?.revision ?? 0;
+    const all = this.earlier.concat(this.#marks);
+    return all.find((mark) => supersededBytes - mark.supersededBytes <= bytesMax)?.revision ?? 0;
   }
 }
 
-function merged(mark: Mark, next = mark): Mark {
+/** A mark that also stands for the next one. */
+export function merged(mark: Mark, next = mark): Mark {
   return { ...mark, liveBytes: Math.max(mark.liveBytes, next.liveBytes) };
 }
