@@ -141,7 +141,7 @@ export async function failing(
   const delayMs = delayOf(own.backoff);
   if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error), stackOf(error));
   const note = delayMs === 0 || error === NO_REASON ? '' : `{${failureFields(parts, reasonOf(error))}}`;
-  const room = note === '' ? undefined : await takeRoom(parts, note);
+  const room = note === '' ? undefined : await takeRoom(parts, note, 'detail');
   const { sets, deletes } = freeing(hold, delayMs, room === undefined ? '' : note);
   // Without the record, the job has the same attempts, but this one counts as a crash.
   return { sets: [...sets, { ...hold.record('failed'), isOptional: true }], deletes: [...deletes, room] };
@@ -152,23 +152,34 @@ function freeing({ keys }: Hold, ttl: number, note = ''): Required<Pick<Change, 
   return { sets: [{ key: keys.mark, value: note, ttl }], deletes: [] };
 }
 
-/** Without room, the letter gets a short reason, and no stack. */
+/** Without room, the letter loses its stack first, then the end of its reason. */
 async function burying(parts: JobParts<unknown>, reason: string, stack: string | undefined): Promise<Change> {
+  if (stack !== undefined) {
+    const fields = failureFields(parts, reason, stack);
+    const room = await takeRoom(parts, fields, 'detail');
+    if (room !== undefined) return letterChange(parts, fields, room);
+  }
   const short = shortReason(reason);
-  const whole = failureFields(parts, reason, stack);
-  const room = short === reason && stack === undefined ? undefined : await takeRoom(parts, whole);
-  return letterChange(parts, room === undefined ? failureFields(parts, short) : whole, room);
+  const room = short === reason ? undefined : await takeRoom(parts, JSON.stringify(reason), 'reason');
+  return letterChange(parts, failureFields(parts, room === undefined ? short : reason), room);
 }
 
 /**
  * Errors must not use up the reserve that workers have where a disk, the memory or a quota is full. So an ordinary write
  * first takes the room for their text. Resolves with its key, which the ending must delete; undefined if it is refused.
+ * A reason is written by a transaction, which with a lease may exceed a quota by 1 %, and at least by 64 KiB.
  */
-function takeRoom({ deps, hold }: JobParts<unknown>, text: string): Promise<string | undefined> {
+function takeRoom(
+  { deps: { kv }, hold }: JobParts<unknown>,
+  text: string,
+  kind: 'reason' | 'detail',
+): Promise<string | undefined> {
   const { prefix, lease } = hold.claim.shared;
   const key = queueKey(prefix, 'look', hold.keys.name);
+  const write = async (): Promise<unknown> =>
+    kind === 'reason' ? kv.txn().set(key, text, { lease }).commit() : kv.set(key, text, { lease });
   // The ending meets any other error again, and handles it.
-  return deps.kv.set(key, text, { lease }).then(
+  return write().then(
     () => key,
     (error: unknown) => (error instanceof ClientError && error.code === 'NO_SPACE' ? undefined : key),
   );

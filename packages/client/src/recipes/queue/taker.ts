@@ -64,6 +64,11 @@ const CANCEL_GRACE_MS = 1_000;
 /** An overdue caller checks this often that the servers answer, and gives them this long. */
 const PROBE_EVERY_MS = 1_000;
 const PROBE_TIMEOUT_MS = 2_500;
+/**
+ * For this long after a claim has found no room, a worker chooses its jobs itself, one at a time. Such a take may go
+ * further beyond a quota, by as much as the whole reasons of dead letters can have used (`job.ts`).
+ */
+const NO_CLAIMS_MS = 1_000;
 /** The lease has ended, or another worker has used up the rate. The next round deals with both. */
 const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
@@ -82,6 +87,7 @@ export class Taker {
   readonly #working = new Map<SharedLease, Map<string, Claim>>();
   /** Whether the server chooses the jobs in this round. */
   #isClaiming = false;
+  #noClaimsUntilMs = Number.NEGATIVE_INFINITY;
   /** The first outcome of this round after which it is useless to take more. */
   #shortage: Outcome | undefined = undefined;
   #lastServing: Promise<void> | undefined = undefined;
@@ -227,7 +233,10 @@ export class Taker {
         await this.#round(history);
       } catch (error) {
         this.#caughtUpMs = Number.NEGATIVE_INFINITY;
+        const isClaimRefused = this.#isClaiming && error instanceof ClientError && error.code === 'NO_SPACE';
+        if (isClaimRefused) this.#noClaimsUntilMs = this.#deps.clock.nowMs() + NO_CLAIMS_MS;
         const isPassing =
+          isClaimRefused ||
           needsNewRead(error) ||
           needsNewKeys(error, this.#deps, history) ||
           (error instanceof ClientError && passingCodes.has(error.code));
@@ -239,13 +248,15 @@ export class Taker {
   }
 
   async #round(history: History): Promise<void> {
+    const isFull = this.#deps.clock.nowMs() < this.#noClaimsUntilMs;
     const prefix = await this.prefix();
     if (prefix !== this.#prefix) {
       this.#prefix = prefix;
       this.#free = this.#newFreeJobs();
     }
     // The server cannot pass over lost jobs.
-    const isClaiming = this.#rate === undefined && (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
+    const isClaiming =
+      !isFull && this.#rate === undefined && (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
     if (isClaiming !== this.#isClaiming) this.#free = this.#newFreeJobs();
     this.#isClaiming = isClaiming;
     const mayHaveJobs = await (isClaiming ? this.#mayHaveJobs() : this.#findJobs());
@@ -254,7 +265,8 @@ export class Taker {
     // After a wait, there are usually few jobs, so a second claim would be empty.
     const expectsFew = isClaiming && this.#shortage !== undefined;
     this.#shortage = mayHaveJobs ? undefined : { holds: [] };
-    if (mayHaveJobs) await (this.#rate === undefined ? this.#serve(expectsFew) : this.#serveWithin(this.#rate));
+    if (mayHaveJobs && isFull) await this.#send(await this.holder.lease(prefix), 1)?.done;
+    else if (mayHaveJobs) await (this.#rate === undefined ? this.#serve(expectsFew) : this.#serveWithin(this.#rate));
     if (this.#shortage !== undefined && history === this.#deps.history()) await this.#wait(this.#shortage);
   }
 

@@ -115,14 +115,16 @@ test('in a full keyspace, failed jobs wait for their backoff, and count each att
   assert.deepEqual([errors, await queue.counts()], [[], { waiting: 0, delayed: 0, active: 1, dead: 0 }]);
 });
 
-for (const [attempts, repeats] of [
-  [1, 8],
-  [1, 200],
-  [3, 8],
+for (const [attempts, repeats, maxBytes] of [
+  [1, 8, '256KiB'],
+  [1, 200, '256KiB'],
+  [3, 8, '256KiB'],
+  [1, 8, '64KiB'],
+  [3, 200, '64KiB'],
 ] as const) {
-  test(`in a full keyspace, all of its small jobs can fail ${attempts} times, with ${repeats} lines of errors`, async (t) => {
+  test(`in a full keyspace of ${maxBytes}, all of its small jobs can fail ${attempts} times, with ${repeats} lines of errors`, async (t) => {
     const { node } = await setUp(t);
-    await node.cluster.keyspaces.create('full', { shards: 1, maxBytes: '256KiB' });
+    await node.cluster.keyspaces.create('full', { shards: 1, maxBytes });
     const queue = node.keyspace('full').queue<number>('q', { attempts });
     let added = 0;
     while (await queue.addMany(Array(40).fill(0)).catch(() => false)) added += 40;
@@ -143,6 +145,28 @@ for (const [attempts, repeats] of [
     await assert.rejects(queue.add(0), { code: 'NO_SPACE' });
     assert.equal(await queue.deleteDeadLetters(), added);
     await queue.add(0);
+  });
+}
+
+for (const [bytes, isError, wholeLetters] of [
+  [1_000, false, 62],
+  [1_000, true, 62],
+  [30_000, false, 2],
+] as const) {
+  test(`at a quota, ${isError ? 'errors' : 'texts'} of ${bytes} bytes stay whole as reasons until they fill 64 KiB`, async (t) => {
+    const { node } = await setUp(t);
+    await node.cluster.keyspaces.create('full', { shards: 1, maxBytes: '128KiB' });
+    const queue = node.keyspace('full').queue<string>('q');
+    for (const count of [40, 1]) while (await queue.addMany(Array(count).fill('x'.repeat(200))).catch(() => false));
+    const reason = 'r'.repeat(bytes);
+    for (let job = 0; job < wholeLetters + 5; job += 1)
+      await (await queue.take())?.bury(isError ? new Error(reason) : reason);
+    const letters = (await queue.deadLetters()).map(({ error, stack }) => [error.length, stack]);
+    assert.deepEqual(
+      letters.slice(0, wholeLetters),
+      numbers(wholeLetters).map(() => [bytes, undefined]),
+    );
+    assert.deepEqual(letters.at(-1), [38, undefined]);
   });
 }
 
