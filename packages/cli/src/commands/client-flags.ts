@@ -1,4 +1,5 @@
 /** Flags and arguments that client commands share. */
+import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { isKeyspaceName, keyspaceNamesAllowed } from '@kvorum/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { integer, type OptionKind } from '@kvorum/server/options/option-kinds.js';
@@ -153,10 +154,10 @@ function wrongKey(message: string): CommandError {
   return new CommandError('usage', message, { code: 'INVALID_ARGUMENT', fields: { field: 'key' } });
 }
 
-/** The ttl of a key or a lease in milliseconds. Needs a unit, because `30` means seconds in etcd and Redis. */
+/** The ttl of a key or a lease in milliseconds. */
 export function readTtl(text: string): number {
-  const ttlMs = /[a-z]$/i.test(text) ? integer(1, TTL_MS_MAX, 'ms').read(text) : undefined;
-  if (ttlMs !== undefined) return ttlMs.value;
+  const ttlMs = readMsWithUnit(text);
+  if (ttlMs !== undefined && ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
   throw new InvalidArgumentError(
     'Allowed: a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d.',
   );
@@ -164,7 +165,7 @@ export function readTtl(text: string): number {
 
 /** A script may compute a delay of zero or less, which means now. */
 export function readDelay(text: string): number {
-  return /^(?:0|-\d+)(?:ms|[smhd])?$/.test(text) ? 0 : readTtl(text);
+  return readMsWithUnit(text) === 0 ? 0 : readTtl(text);
 }
 
 /** The id of a lease. */

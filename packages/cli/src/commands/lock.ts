@@ -9,7 +9,7 @@ import { exitCodes } from '../exit-codes.js';
 import { runLockedCommand } from '../lock/locked-command.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, readTtl, sameKeyspace } from './client-flags.js';
+import { addDataFlags, type ClientFlags, readDelay, readTtl, sameKeyspace } from './client-flags.js';
 import type { CommandDeps } from './command-deps.js';
 import { wordsAfterDashes } from './run-on-change.js';
 
@@ -189,7 +189,7 @@ function argumentsOf(
   );
 }
 
-/** Parses a duration like a ttl, but also accepts 0. */
+/** Like a delay, but 0 may have any unit. */
 function readWait(text: string): number {
-  return /^0[a-z]*$/i.test(text) ? 0 : readTtl(text);
+  return /^0[a-z]*$/i.test(text) ? 0 : readDelay(text);
 }

@@ -64,7 +64,7 @@ export function workCommand(terminal: Terminal): Command {
 }
 
 function readRate(text: string): WorkFlags['rate'] {
-  const [, limit, per] = /^([1-9]\d{0,8})\/(\d.*)$/.exec(text) ?? [];
+  const [, limit, per] = /^([1-9]\d{0,8})\/([\d.P].*)$/.exec(text) ?? [];
   if (per !== undefined) return { limit: Number(limit), per: readTtl(per) };
   throw new InvalidArgumentError('Allowed: a number, a slash and a time, such as 10/1s or 100/1m.');
 }

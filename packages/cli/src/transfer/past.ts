@@ -52,7 +52,7 @@ const positions = z.object({
 export function readPast(text: string, nowMs = Date.now()): Past {
   if (/^[1-9]\d{0,15}$/.test(text) && Number.isSafeInteger(Number(text))) return { revision: Number(text) };
   if (CURSOR.test(text)) return { cursor: text };
-  const ageMs = /^\d.*[a-z]$/.test(text) ? readQuantity(text, 'ms') : undefined;
+  const ageMs = /^(?:[\d.].*[a-z]|P.*)$/.test(text) ? readQuantity(text, 'ms') : undefined;
   const timeMs = ageMs === undefined ? readTime(text, nowMs) : nowMs - Math.ceil(ageMs);
   if (timeMs > nowMs)
     throw new InvalidArgumentError(`This is in the future: by this machine's clock it is ${shownTime(nowMs)}.`);

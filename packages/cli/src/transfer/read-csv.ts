@@ -1,5 +1,5 @@
 /** Reads CSV as spreadsheets save it. The header shows which delimiter it has, and where the table begins. */
-import { readQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { CUT_EXPORT } from '@kvorum/protocol/internal/export-marks.js';
 import { CsvError, Parser } from 'csv-parse';
 import { CommandError } from '../command-error.js';
@@ -180,11 +180,11 @@ function exportedEntry(cells: readonly string[], line: number): Entry {
 
 function expiryOf(text: string, { ttlUnit }: CsvFlags, line: number): number | undefined {
   if (text === '' || plain(text) === 'never') return undefined;
-  const isBare = /^\d+$/.test(text);
+  const isBare = /^\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text);
   if (isBare && ttlUnit === undefined)
     throw badInput(line, `the ttl ${text} has no unit`, 'Add --ttl-unit s or --ttl-unit ms.');
-  const ms = isBare || /[a-z]$/i.test(text) ? readQuantity(isBare ? text + ttlUnit : text, 'ms') : undefined;
-  if (ms !== undefined && ms >= 1) return Date.now() + Math.round(ms);
+  const ms = readMsWithUnit(isBare ? text + ttlUnit : text);
+  if (ms !== undefined && ms >= 1) return Date.now() + ms;
   throw badInput(
     line,
     `the ttl ${shown(text)} is invalid; allowed: a time such as 30s, 10m, 12h or 7d, or an empty cell`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readQuantity, showQuantity, type Unit } from './quantity.js';
+import { readMsWithUnit, readQuantity, showQuantity, type Unit } from './quantity.js';
 
 const MIB = 1024 ** 2;
 
@@ -49,4 +49,17 @@ test('sizes and times are formatted briefly, and can be parsed again', () => {
       assert.equal(readQuantity(showQuantity(value, unit), unit), value);
     }
   }
+});
+
+test('times are read as Go, Python, Java and bc print them, and one above 0 stays above 0', () => {
+  const cases: [number | undefined, string][] = [
+    [600_000, '599.999871s 9m59.999876543s PT9M59.999871S 9.999999999999998m 6.0E2s 6e+02s 600000000000ns +9m60s'],
+    [300, '0.30000000000000004s .30000000000000000000s PT0.3S 300.4ms'],
+    [93_600_000, '26h0m0s PT26H P1DT2H -PT-26H'],
+    [31_536_000_000, '31536000000000000ns P365D'],
+    [1, '1ns 1.5\u00b5s 1.5\u03bcs 12us 0.0003s 1e-06s 5.551115123125783e-17s 1.0E-4s PT0.000000001S 0h0m0.0000001s'],
+    [0, '0 0.0 -250 0s -0.0s -1ns -1m3.5s -2562047h47m16.854775808s -1e-06s PT0S PT-1M-3.5S -PT1M'],
+    [undefined, '30 0.3 1e3 P PT P1DT P1M P1Y PT1D PT1S1M 1m-3s --1s 1.s 1..5s 1e-s nans infs 1dt2h 0:10:00'],
+  ];
+  for (const [ms, texts] of cases) for (const text of texts.split(' ')) assert.equal(readMsWithUnit(text), ms, text);
 });

@@ -1,6 +1,6 @@
 /**
  * Parses and formats sizes and times such as `64MiB`, `64Mi`, `64MB`, `1.5GiB`, `500ms`, `30m`, `1h30m`. Case does not
- * matter.
+ * matter. A time may be as a program prints it: `-1m3.5s` or `12µs` (Go), `1e-06s` (Python), `PT1M3.5S` (Java).
  */
 
 export type Unit = 'bytes' | 'bytesPerSecond' | 'ms' | 'count';
@@ -34,6 +34,11 @@ const byteUnits: ReadonlyMap<string, number> = new Map([
 
 const timeUnits: ReadonlyMap<string, number> = new Map([
   ['', 1],
+  ['ns', 1e-6],
+  ['us', 1e-3],
+  // The micro sign, and the Greek letter that looks the same.
+  ['\u00b5s', 1e-3],
+  ['\u03bcs', 1e-3],
   ['ms', 1],
   ['s', 1000],
   ['m', 60_000],
@@ -56,10 +61,13 @@ export const unitWords: Readonly<Record<Unit, string>> = {
   count: '',
 };
 
-const NUMBER = '\\d{1,16}(?:\\.\\d{1,9})?(?:e\\d{1,2})?';
-const whole = new RegExp(`^([+-]?)(${NUMBER}) ?([a-z]*)$`, 'i');
-const compound = new RegExp(`^(?:${NUMBER}[a-z]+){2,5}$`, 'i');
-const part = new RegExp(`(${NUMBER})([a-z]+)`, 'gi');
+const NUMBER = '(?:\\d{1,19}(?:\\.\\d{1,32})?|\\.\\d{1,32})(?:e[+-]?\\d{1,2})?';
+const LETTER = '[a-z\\u00b5\\u03bc]';
+const whole = new RegExp(`^([+-]?)(${NUMBER}) ?(${LETTER}*)$`, 'i');
+const compound = new RegExp(`^[+-]?(?:${NUMBER}${LETTER}+){2,7}$`, 'i');
+/** ISO 8601 from days down, because months have no fixed length. Java gives each part its own sign. */
+const isoTime = new RegExp('^[+-]?P(?!$)(?:#D)?(?:T(?!$)(?:#H)?(?:#M)?(?:#S)?)?$'.replaceAll('#', `-?${NUMBER}`), 'i');
+const part = new RegExp(`(-?${NUMBER})(${LETTER}+)`, 'gi');
 
 /** A number without a unit, in any form that YAML allows: `0.5`, `.5`, `5e-1`, `0x10`. */
 export function readNumber(text: string): number | undefined {
@@ -78,14 +86,35 @@ export function readQuantity(given: string, unit: Unit): number | undefined {
     const value = times(digits, unitsOf[unit].get(name.toLowerCase()));
     return sign === '-' && value !== undefined ? -value : value;
   }
-  if (unit !== 'ms' || !compound.test(text)) return undefined;
+  if (unit !== 'ms') return undefined;
+  if (isoTime.test(text)) return sumOfTimes(text.replace(/t/i, ''));
+  return compound.test(text) ? sumOfTimes(text) : undefined;
+}
+
+/** A time in whole milliseconds. Undefined if the text is not valid. */
+export function readMs(text: string): number | undefined {
+  const ms = readQuantity(text, 'ms');
+  return ms === undefined ? undefined : wholeMs(ms);
+}
+
+/**
+ * The same for a ttl or a delay, which is 0 if it is in the past. Above 0 it needs a unit, because `30` means seconds
+ * in etcd and Redis.
+ */
+export function readMsWithUnit(text: string): number | undefined {
+  const ms = readMs(text);
+  if (ms !== undefined && ms <= 0) return 0;
+  return /[a-z]$/i.test(text) ? ms : undefined;
+}
+
+function sumOfTimes(text: string): number | undefined {
   let sum = 0;
-  for (const [, digits = '', name = ''] of text.matchAll(part)) {
+  for (const [, digits = '', name = ''] of text.replace(/^-/, '').matchAll(part)) {
     const value = times(digits, timeUnits.get(name.toLowerCase()));
     if (value === undefined) return undefined;
     sum += value;
   }
-  return sum;
+  return text.startsWith('-') ? -sum : sum;
 }
 
 /** Rounds a computed time to milliseconds. One above 0 stays above 0, which often has another meaning. */
@@ -93,9 +122,11 @@ export function wholeMs(ms: number): number {
   return ms > 0 ? Math.max(1, Math.round(ms)) : Math.round(ms);
 }
 
-/** Rounds away the error of binary fractions: 1.1 s is 1100 ms. */
+/** Rounds away the error of binary fractions: 1.1 s is 1100 ms. But 1 ns does not become 0. */
 function times(digits: string, factor: number | undefined): number | undefined {
-  return factor === undefined ? undefined : Number((Number(digits) * factor).toFixed(3));
+  if (factor === undefined) return undefined;
+  const value = Number(digits) * factor;
+  return Number(value.toFixed(3)) || value;
 }
 
 /** Formats a value so that {@link readQuantity} can read it. */

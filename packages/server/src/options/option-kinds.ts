@@ -2,7 +2,14 @@
  * The kinds of option values. A kind reads values from programs (numbers, booleans, maps) and from people (text with
  * units, on a command line, in the environment or in YAML), so that all sources follow the same rules.
  */
-import { readNumber, readQuantity, showQuantity, type Unit, unitWords } from '@kvorum/client/internal/base/quantity.js';
+import {
+  readMs,
+  readNumber,
+  readQuantity,
+  showQuantity,
+  type Unit,
+  unitWords,
+} from '@kvorum/client/internal/base/quantity.js';
 import type { Address } from '../env/network.js';
 import { formatAddress, parseAddress } from './address.js';
 
@@ -34,16 +41,17 @@ const placeholders: Record<Unit, string> = { bytes: 'size', bytesPerSecond: 'siz
 
 const nouns: Record<Unit, string> = { bytes: 'a size', bytesPerSecond: 'a size', ms: 'a time', count: 'an integer' };
 
-/** An integer from `min` to `max`. Text can have a unit: `64MiB`, `5s`. */
+/** An integer from `min` to `max`. Text can have a unit: `64MiB`, `5s`. A time in text is rounded. */
 export function integer(min: number, max: number, unit: Unit): OptionKind<number> {
   const show = (value: number): string => showQuantity(value, unit);
+  const readText = unit === 'ms' ? readMs : (text: string) => readQuantity(text, unit);
   return {
     name: 'integer',
     allowed: `${nouns[unit]} from ${show(min)} to ${show(max)}${unitWords[unit]}`,
     placeholder: placeholders[unit],
     range: { min, max },
     read(given) {
-      const value = typeof given === 'string' ? readQuantity(given, unit) : given;
+      const value = typeof given === 'string' ? readText(given) : given;
       return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
         ? { value }
         : undefined;

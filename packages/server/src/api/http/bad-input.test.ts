@@ -115,7 +115,7 @@ const rows: readonly Row[] = [
     [
       ['PUT', 'ttl=30', 'ttl', /with a unit, such as 500ms, 30s/],
       ['PUT', 'ttl=0s', 'ttl', /1 ms to 100 years/],
-      ['PUT', 'ttl=0.5ms', 'ttl', /1 ms to 100 years/],
+      ['PUT', 'ttl=-0.5ms', 'ttl', /1 ms to 100 years/],
       ['PUT', 'ttl=-1s', 'ttl', /1 ms to 100 years/],
       ['PUT', 'ttl=36526d', 'ttl', /1 ms to 100 years/],
       ['PUT', 'ttl=soon', 'ttl', /"soon"/],

@@ -21,7 +21,6 @@ import type { Exchange } from './exchange.js';
 import { invalid } from './invalid.js';
 import { decodePercent } from './percent.js';
 import {
-  integerIn,
   parseFlag,
   parseLease,
   parseQuery,
@@ -32,6 +31,7 @@ import {
   parseTtl,
   parseTtlOrKeep,
   type QueryOf,
+  timeIn,
 } from './query.js';
 import type { Route, Row, Served } from './route.js';
 
@@ -40,7 +40,7 @@ export const readParameters = {
   revision: parseRevision,
   serializable: parseFlag,
   timeout: parseTimeout,
-  maxStaleness: integerIn(1, MAX_STALENESS_MS_MAX),
+  maxStaleness: timeIn(1, MAX_STALENESS_MS_MAX),
 };
 
 const get = keyRoute(

@@ -1,6 +1,6 @@
 /** Strict parser for query strings: each route lists its parameters, and others are errors. */
 import { Buffer } from 'node:buffer';
-import { readQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { readMs, readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { KvorumError } from '@kvorum/protocol';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -56,8 +56,16 @@ export function integerIn(min: number, max: number): Parser<number> {
   };
 }
 
-/** In milliseconds. */
-export const parseTimeout = integerIn(TIMEOUT_MS_MIN, REQUEST_TIMEOUT_MS_MAX);
+/** Milliseconds, or a time with a unit. */
+export function timeIn(minMs: number, maxMs: number): Parser<number> {
+  return (text, field) => {
+    const ms = readMs(parseText(text, field));
+    if (ms !== undefined && ms >= minMs && ms <= maxMs) return ms;
+    throw invalidValue(field, text, `an integer from ${minMs} to ${maxMs}, in milliseconds or like 5s`);
+  };
+}
+
+export const parseTimeout = timeIn(TIMEOUT_MS_MIN, REQUEST_TIMEOUT_MS_MAX);
 export const parseRevision = integerIn(1, revisionMax);
 export const parseLimit = integerIn(1, LIST_LIMIT_MAX);
 
@@ -73,13 +81,10 @@ export function parseTtlOrKeep(text: string | undefined, field: string): number 
   return text === 'keep' ? text : parseTtl(parseText(text, field), field);
 }
 
-/**
- * A time to live in milliseconds, from text such as `30s` or `1h30m`. The unit is required, because `30` means seconds
- * in etcd and Redis.
- */
+/** A time to live in milliseconds, from text such as `30s` or `1h30m`. */
 export function parseTtl(text: string, field: string): number {
-  const ttlMs = /[a-z]$/i.test(text) ? readQuantity(text, 'ms') : undefined;
-  if (ttlMs !== undefined && Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
+  const ttlMs = readMsWithUnit(text);
+  if (ttlMs !== undefined && ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
   throw invalidValue(field, text, 'a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d');
 }
 

@@ -1,4 +1,5 @@
 /** `/queues`: adds and counts jobs, for programs without the JavaScript client. */
+import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
 import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
@@ -123,7 +124,7 @@ function parseExactText(encoded: string | undefined, field: string): string {
 /** A program may compute a delay of zero or less, which means now. */
 function parseDelay(encoded: string | undefined, field: string): number {
   const text = parseText(encoded, field);
-  return /^(?:0+(?:\.0+)?|-\d+(?:\.\d+)?)(?:ms|[smhd])?$/.test(text) ? 0 : parseTtl(text, field);
+  return readMsWithUnit(text) === 0 ? 0 : parseTtl(text, field);
 }
 
 function tooLarge(bytesMax: number): KvorumError {
