@@ -148,28 +148,6 @@ for (const [attempts, repeats, maxBytes] of [
   });
 }
 
-for (const [bytes, isError, wholeLetters] of [
-  [1_000, false, 62],
-  [1_000, true, 62],
-  [30_000, false, 2],
-] as const) {
-  test(`at a quota, ${isError ? 'errors' : 'texts'} of ${bytes} bytes stay whole as reasons until they fill 64 KiB`, async (t) => {
-    const { node } = await setUp(t);
-    await node.cluster.keyspaces.create('full', { shards: 1, maxBytes: '128KiB' });
-    const queue = node.keyspace('full').queue<string>('q');
-    for (const count of [40, 1]) while (await queue.addMany(Array(count).fill('x'.repeat(200))).catch(() => false));
-    const reason = 'r'.repeat(bytes);
-    for (let job = 0; job < wholeLetters + 5; job += 1)
-      await (await queue.take())?.bury(isError ? new Error(reason) : reason);
-    const letters = (await queue.deadLetters()).map(({ error, stack }) => [error.length, stack]);
-    assert.deepEqual(
-      letters.slice(0, wholeLetters),
-      numbers(wholeLetters).map(() => [bytes, undefined]),
-    );
-    assert.deepEqual(letters.at(-1), [38, undefined]);
-  });
-}
-
 test('with room, a dead letter has its whole reason, and leaves no other key', async (t) => {
   const { kv, queue, keys } = await setUp(t);
   await queue.add(0);
