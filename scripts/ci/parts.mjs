@@ -52,6 +52,7 @@ export const parts = {
   // Ten rounds have every kind of incident.
   crash: { scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`] },
   cluster: { needs: NETWORK, scenarios: ['partition', 'splits'] },
+  dull: { needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'], scenarios: ['dull'] },
   upgrade: { scenarios: ['upgrade-shards'] },
   readme: {
     needs: [...SHELLS, 'etcd-client', 'chromium'],

@@ -45,6 +45,8 @@ const debian = {
   serf: 'command -v serf',
   strace: 'command -v strace',
   systemd: 'test -x /usr/lib/systemd/systemd',
+  'vde-switch': 'command -v vde_switch',
+  'vde-wirefilter': 'command -v wirefilter',
   wine: 'command -v wine',
   wine64: 'dpkg -s wine64',
   zsh: 'command -v zsh',

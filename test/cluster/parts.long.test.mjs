@@ -35,6 +35,14 @@ test('names select scenarios, in their usual order; an unknown one is refused', 
     assert.throws(() => readOptions(wrong), OptionsError);
 });
 
+test('dull runs the named phases in their usual order, and needs the release that it is given', () => {
+  assert.deepEqual(readOptions(['--phase', 'short-cpu', '--phase', 'no-dns']).phases, ['no-dns', 'short-cpu']);
+  assert.ok(readOptions(['dull', '--release', '2e417b46']).scenarios[0].needs.includes('2e417b46'));
+  assert.throws(() => readOptions(['--phase', 'nothing']), /--phase must be one of lossy-dns, /);
+  assert.throws(() => readOptions(['dull', '--release', 'main']), /--release must be one of /);
+  assert.throws(() => readOptions(['join', '--release', '2e417b46']), /only with the scenario dull/);
+});
+
 test('--skip leaves scenarios out, but neither unknown ones nor all', () => {
   assert.deepEqual(
     names(['--skip', 'join', '--skip', 'dns']),

@@ -12,8 +12,8 @@ import { IDS, KEYSPACE } from './site.mjs';
 
 /** After this time, the system's resolver repeats a question. */
 const RESOLVER_MS = 5_000;
-/** Longer than nodes keep a silent connection. */
-const CUT_MS = 4_000;
+/** Time for `health` to name a broken link. */
+const NOTICE_MS = 30_000;
 const COPY_MS = 60_000;
 const POLL_MS = 500;
 const LARGE_KEYS = 400;
@@ -64,8 +64,11 @@ async function noDns(site) {
     Promise.all(IDS.flatMap((id) => [site.checkHealth(id), site.attempt(`a read at node ${id}`, () => read(id))]));
   const cut = async () => {
     await first.dropFrom([second]);
-    await sleep(CUT_MS);
-    await first.heal();
+    const isNamed = await until(
+      NOTICE_MS,
+      async () => (await site.hasProblem(3, 'LINK_BROKEN')) || sleep(POLL_MS),
+    ).finally(() => first.heal());
+    assert.ok(isNamed, 'health names the broken link');
     await site.untilHealthy();
   };
   const lost = await losingQuestions(site, async () => {
@@ -100,10 +103,7 @@ async function slowFollower(site) {
   const before = snapshots();
   assert.equal(await lab.node(id).stop(), 0, `exit code of node ${id}`);
   await kv.setMany(bulkEntries('{missed}/', LARGE_KEYS));
-  assert.ok(
-    (await site.problems(leader)).some(({ code }) => code === 'NODE_DOWN'),
-    'health misses the node',
-  );
+  assert.ok(await site.hasProblem(leader, 'NODE_DOWN'), 'health misses the node');
   return line.before([lab.place(id)], async () => {
     // Only towards the node: once it leads a shard again, it must send each write to both others.
     const carry = (name, work) =>

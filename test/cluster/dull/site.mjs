@@ -115,6 +115,10 @@ export class Site {
     return problems.filter(({ code }) => code !== 'SLOW_DISK');
   }
 
+  async hasProblem(id, wanted) {
+    return (await this.problems(id)).some(({ code }) => code === wanted);
+  }
+
   /** Reports each problem of `health` that is not one of the `trueCodes`, and any advice to recover. */
   async checkHealth(id, trueCodes = []) {
     const problems = (await this.attempt('health', () => this.problems(id))) ?? [];
