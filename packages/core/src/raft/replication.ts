@@ -47,9 +47,7 @@ export function maybeSendAppend(state: RaftState, to: NodeId, evenIfEmpty: boole
   const prevTerm = raftLog.term(prevIndex);
   if (prevTerm === undefined) return maybeSendSnapshot(state, to, progress);
 
-  // If the window is full, send only an empty MsgApp: the answer shows whether all messages of the window were lost.
-  const isWindowFull = progress.state === 'replicate' && progress.inflights.isFull;
-  const entries = isWindowFull ? NO_ENTRIES : raftLog.entriesFrom(progress.next, state.config.messageBytesMax);
+  const entries = progress.isWindowFull ? NO_ENTRIES : raftLog.entriesFrom(progress.next, state.config.messageBytesMax);
   if (entries === 'notYet') {
     progress.isAwaitingStorage = true;
     return false;

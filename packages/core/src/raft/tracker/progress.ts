@@ -8,6 +8,12 @@ import type { Inflights } from './inflights.js';
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
+/**
+ * After this much data, further probes are empty. Each answer to a heartbeat repeats the probe, and on a slow line many
+ * arrive before the probe does. With its entries in each copy, the line would carry little else for minutes.
+ */
+export const PROBE_BYTES_MAX = 16 * 1024;
+
 /** Invariant: match < next. */
 export class Progress {
   match: LogIndex;
@@ -27,6 +33,8 @@ export class Progress {
   isFlowPaused = false;
   /** Set when the storage returned `notYet`; `storageReady` clears it. */
   isAwaitingStorage = false;
+  /** The data of all probes since entries were last replicated. */
+  probedBytes = 0;
   isLearner: boolean;
   readonly inflights: Inflights;
 
@@ -48,12 +56,18 @@ export class Progress {
     copy.isRecentlyActive = this.isRecentlyActive;
     copy.isFlowPaused = this.isFlowPaused;
     copy.isAwaitingStorage = this.isAwaitingStorage;
+    copy.probedBytes = this.probedBytes;
     return copy;
   }
 
   /** Whether no MsgApp may be sent now. */
   get isPaused(): boolean {
     return this.state === 'snapshot' || this.isFlowPaused || this.isAwaitingStorage;
+  }
+
+  /** Whether a MsgApp must be empty. Its answer then shows whether the earlier ones were lost. */
+  get isWindowFull(): boolean {
+    return this.state === 'probe' ? this.probedBytes >= PROBE_BYTES_MAX : this.inflights.isFull;
   }
 
   /** Whether the replica can use the commit index `commit`: it can only commit entries that it has been sent. */
@@ -79,6 +93,7 @@ export class Progress {
 
   becomeReplicate(): void {
     this.#become('replicate');
+    this.probedBytes = 0;
     this.next = this.match + 1;
   }
 
@@ -92,7 +107,8 @@ export class Progress {
   /** Records that a MsgApp with `count` entries and `bytes` of data was sent. */
   noteSent(count: number, bytes: number): void {
     if (this.state === 'probe') {
-      if (count > 0) this.isFlowPaused = true;
+      this.probedBytes += bytes;
+      if (count > 0 || this.isWindowFull) this.isFlowPaused = true;
       return;
     }
     if (count > 0) {
