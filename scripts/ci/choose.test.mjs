@@ -28,7 +28,7 @@ test('all parts together run each scenario once, except soak and overwrite', () 
 
 test('the usual parts build one old release', () => {
   const needs = new Set(scenariosOf([]).flatMap((scenario) => scenario.needs));
-  assert.equal([...needs].filter((need) => !['network', 'linux'].includes(need)).length, 1);
+  assert.equal([...needs].filter((need) => !['network', 'linux', 'cgroups', 'slow line'].includes(need)).length, 1);
 });
 
 test('each npm script for tests has a part', () => {
