@@ -23,7 +23,8 @@ const NODE_IDS = [1, 2, 3];
 /** Creates three data directories. Resolves with the function that starts a node. */
 async function agedCluster(t: TestContext, bound: number, lines: string[]) {
   const empty = await startNode({ storage: 'memory', clientAddress: 'off' });
-  const { content, ofDefault } = await verifyParts((await empty.kv.backup()).chunks).finally(() => empty.close());
+  t.after(() => empty.close());
+  const { content, ofDefault } = await verifyParts((await empty.kv.backup()).chunks);
   assert.ok(ofDefault !== undefined);
   const first = bound - WRITES / 2;
   const ageMs = Math.min(bound, 2 ** 32) - 100;
