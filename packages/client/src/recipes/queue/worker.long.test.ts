@@ -8,6 +8,7 @@ import { Deferred } from '../../kv/key-list.js';
 import { failure } from '../../testing/client-error.js';
 import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import type { Job } from './job.js';
+import { testAllJobsFail } from '../../testing/failing-jobs.js';
 
 const afterAbort = (errorOf: (signal: AbortSignal) => unknown) => async (signal: AbortSignal) => {
   await once(signal, 'abort');
@@ -115,38 +116,8 @@ test('in a full keyspace, failed jobs wait for their backoff, and count each att
   assert.deepEqual([errors, await queue.counts()], [[], { waiting: 0, delayed: 0, active: 1, dead: 0 }]);
 });
 
-for (const [attempts, repeats, maxBytes] of [
-  [1, 8, '256KiB'],
-  [1, 200, '256KiB'],
-  [3, 8, '256KiB'],
-  [1, 8, '64KiB'],
-  [3, 200, '64KiB'],
-] as const) {
-  test(`in a full keyspace of ${maxBytes}, all of its small jobs can fail ${attempts} times, with ${repeats} lines of errors`, async (t) => {
-    const { node } = await setUp(t);
-    await node.cluster.keyspaces.create('full', { shards: 1, maxBytes });
-    const queue = node.keyspace('full').queue<number>('q', { attempts });
-    let added = 0;
-    while (await queue.addMany(Array(40).fill(0)).catch(() => false)) added += 40;
-    let runs = 0;
-    const run = (): never => {
-      runs += 1;
-      throw new Error('the service is down\n'.repeat(repeats));
-    };
-    void queue.work(run, { concurrency: 50, onError: () => undefined });
-    for (let waits = 0; waits < 60 && runs < attempts * added; waits += 1) await node.advance('1s');
-    await node.advance('1s');
-    assert.deepEqual(
-      [runs, await queue.counts()],
-      [attempts * added, { waiting: 0, delayed: 0, active: 0, dead: added }],
-    );
-    const { error, stack } = (await queue.deadLetters()).at(-1) ?? assert.fail();
-    assert.deepEqual([error, stack], ['the service is down\nthe service is d…', undefined]);
-    await assert.rejects(queue.add(0), { code: 'NO_SPACE' });
-    assert.equal(await queue.deleteDeadLetters(), added);
-    await queue.add(0);
-  });
-}
+testAllJobsFail('64KiB', 1, 8);
+testAllJobsFail('64KiB', 3, 200);
 
 test('with room, a dead letter has its whole reason, and leaves no other key', async (t) => {
   const { kv, queue, keys } = await setUp(t);

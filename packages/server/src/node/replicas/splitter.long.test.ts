@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import * as command from '@kvorum/core/kv/command.js';
 import { encodeRevisionKey } from '@kvorum/core/kv/revision.js';
 import { bytes } from '../../forwarding/testing/sharded-rig.js';
-import { Replica } from '../../shard/replica.js';
+import type { Replica } from '../../shard/replica.js';
 import { CHILDREN, KEYS, open, PARENT } from './testing/splitter-rig.js';
 
 test('a silent voter and a change of members cancel the copy, and compaction resumes', async (t) => {

@@ -1,6 +1,6 @@
 /** Steps for tests in which nodes are outvoted, and join anew. */
 import assert from 'node:assert/strict';
-import { DiskCluster } from './disk-cluster.js';
+import type { DiskCluster } from './disk-cluster.js';
 
 /** Each transfer begins a term, and adds an entry. */
 export async function handAround(cluster: DiskCluster, shard: number, leaders: readonly number[]): Promise<void> {
