@@ -60,7 +60,7 @@ export const parts = {
   },
   pack: { scripts: () => ['pack-test publint npx'] },
 
-  slow: { needs: ['curl', 'procps'], tests: [], after: inPackages('core/ protocol/ server/ client/ cli/') },
+  slow: { needs: ['curl', 'procps', 'zsh'], tests: [], after: inPackages('core/ protocol/ server/ client/ cli/') },
   seeds: {
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
