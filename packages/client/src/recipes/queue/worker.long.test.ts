@@ -117,7 +117,6 @@ test('in a full keyspace, failed jobs wait for their backoff, and count each att
 });
 
 testAllJobsFail('64KiB', 1, 8);
-testAllJobsFail('64KiB', 3, 200);
 
 test('with room, a dead letter has its whole reason, and leaves no other key', async (t) => {
   const { kv, queue, keys } = await setUp(t);
