@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
-import type { Failure } from '../servers/failure.js';
+import { type Failure, isOfServer } from '../servers/failure.js';
 import { decideRetry, mayHaveHappened, type RetryCase } from './retry.js';
 
 const read: RetryCase = { isWrite: false, isOnce: false, isMaybeDone: false };
@@ -41,6 +41,17 @@ test('reads, writes with a session, and writes that certainly did not happen are
     const found = [read, bare, inSession].map((call) => decideRetry(call, failure));
     assert.deepEqual(found, expected, `${failure.error.code} ${failure.isAnswer} ${failure.isNotDone}`);
   }
+});
+
+test('a damaged value is asked for again, unless it is damaged on all nodes', () => {
+  const decisions = [{ field: 'value' }, { field: 'value', allowed: 'a new value, or a delete' }].map((details) => {
+    const failure = { error: new KvorumError('CORRUPT', '', details), isAnswer: true, isNotDone: true };
+    return [decideRetry(read, failure), isOfServer(failure)];
+  });
+  assert.deepEqual(decisions, [
+    ['elsewhere', true],
+    ['fail', false],
+  ]);
 });
 
 test('a write whose first attempt may have happened never moves to another session', () => {

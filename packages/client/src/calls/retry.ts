@@ -1,6 +1,6 @@
 /** Decides whether a failed call is retried. */
 import { type ErrorRow, errorTable } from '@kvorum/protocol';
-import type { Failure } from '../servers/failure.js';
+import { type Failure, isValueLost } from '../servers/failure.js';
 
 /** What the decision depends on. */
 export interface RetryCase {
@@ -46,7 +46,7 @@ export function decideRetry(call: RetryCase, { error, isAnswer, isNotDone }: Fai
     // The result of any earlier attempt was lost with the session. This attempt did nothing.
     return call.isMaybeDone ? 'fail' : 'newSession';
   }
-  if (!isPassing(error.code, isAnswer)) return 'fail';
+  if (!isPassing(error.code, isAnswer) || isValueLost(error)) return 'fail';
   if (call.isWrite && !call.isOnce && !isNotDone) return 'fail';
   return isNotDone && error.code !== 'TOO_MANY_REQUESTS' ? 'elsewhere' : 'again';
 }

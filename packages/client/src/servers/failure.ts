@@ -75,7 +75,12 @@ export function isTooSlow({ error, isAnswer }: Failure): boolean {
 }
 
 export function isOfServer({ error }: Failure): boolean {
-  return serverCodes.has(error.code);
+  return serverCodes.has(error.code) && !isValueLost(error);
+}
+
+/** The server has asked all replicas for a value, and it is damaged in each. */
+export function isValueLost({ code, details }: KvorumError): boolean {
+  return code === 'CORRUPT' && details.field === 'value' && details.allowed !== undefined;
 }
 
 /** The server says that the keyspace of the request is gone, or has another history. */

@@ -31,7 +31,7 @@ import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
 import { defaultLimits, type RequestLimits } from '../service/request-limits.js';
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
-import type { GetRequest } from '../service/shard-kv-service.js';
+import type { AfterDamage, GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
 import { type WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
 import type { MemoryPlan } from '../shard/memory-plan.js';
@@ -145,21 +145,24 @@ export class Router {
       : this.#dispatch(keyspace, routed, request, request);
   }) as Start;
 
-  /** A get that has found its value damaged asks the other voters, also in `default`. Undefined if none answers in time. */
-  async getAfterDamage({ shard, raw }: Replica, request: GetRequest, untilMs: number): Promise<GetResult | undefined> {
+  /** A get that has found its value damaged asks the other members, voters first, also in `default`. */
+  async getAfterDamage({ shard, raw }: Replica, request: GetRequest, untilMs: number): Promise<AfterDamage> {
     const { clock, transport } = this.#deps;
     const call = { keyspace: '', timeoutMs: undefined };
     const routed = this.#prepare(operations.get as AnyOperation, { ...request, isAfterDamage: true }, call, undefined);
-    for (const nodeId of raw.confState().voters) {
-      if (clock.nowMs() >= untilMs || nodeId === raw.id || transport()?.isConnected(nodeId) !== true) continue;
+    const { voters, votersOutgoing, learners } = raw.confState();
+    const mayHaveIt = new Set([...voters, ...votersOutgoing, ...learners].filter((id) => id !== raw.id));
+    for (const nodeId of mayHaveIt) {
+      if (clock.nowMs() >= untilMs || transport()?.isConnected(nodeId) !== true) continue;
       const route = { leader: undefined, target: nodeId, pause: undefined };
       try {
         return (await this.#attempt({ ...routed, nodeId, untilMs }, shard, route, undefined)) as GetResult;
       } catch (error) {
-        if (!(failureOf(error) instanceof ReplicaFailure)) throw error;
+        if (error instanceof KvorumError && error.code === 'CORRUPT') mayHaveIt.delete(nodeId);
+        else if (!(failureOf(error) instanceof ReplicaFailure)) throw error;
       }
     }
-    return undefined;
+    return mayHaveIt.size === 0 ? 'lost' : undefined;
   }
 
   /** @param request the original, or a copy of it once the caller has returned */

@@ -340,3 +340,9 @@ export function damageError(error: CorruptError, isKept: boolean): KvorumError {
   const message = `${error.message}; write its key again or delete it, and see kvorum health`;
   return new KvorumError('CORRUPT', message, { field: 'value', mayHaveHappened: false }, error);
 }
+
+/** For a value that is damaged in every replica. `allowed` tells clients that a retry does not help. */
+export function lostValueError({ message, details, cause }: KvorumError): KvorumError {
+  const allowed = 'a new value, or a delete';
+  return new KvorumError('CORRUPT', `no node has an intact copy: ${message}`, { ...details, allowed }, cause);
+}

@@ -29,6 +29,9 @@ import { UnclaimedWaits } from './unclaimed-waits.js';
 import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
 import { WatchTotals } from './watch/watch-memory.js';
 
+/** `lost`: each other replica has said that its copy is damaged, too. Undefined: one has not answered in time. */
+export type AfterDamage = GetResult | 'lost' | undefined;
+
 export interface GetRequest {
   readonly key: Uint8Array;
   readonly options: GetOptions;
@@ -44,7 +47,7 @@ export interface ServiceOptions {
   /** How far a compaction to `revision` can go now, according to all nodes. Default: according to this one. */
   readonly compactable?: ((revision: number) => Promise<number>) | undefined;
   /** Asks the other replicas. Undefined if none has answered in time. */
-  readonly getAfterDamage?: ((request: GetRequest, untilMs: number) => Promise<GetResult | undefined>) | undefined;
+  readonly getAfterDamage?: ((request: GetRequest, untilMs: number) => Promise<AfterDamage>) | undefined;
   /** Nodes with full disks, for the error of a refused put. */
   readonly fullDisks?: (() => Promise<string | undefined>) | undefined;
   /** The error of a write that does not fit into the shard's quota. */
@@ -151,12 +154,8 @@ export class ShardKvService {
     }
   }
 
-  /** For a value that is damaged here. Undefined if no other replica has answered in time. */
-  async getAfterDamage(
-    request: GetRequest,
-    sinceMs: number,
-    timeoutMs: number | undefined,
-  ): Promise<GetResult | undefined> {
+  /** For a value that is damaged here. */
+  async getAfterDamage(request: GetRequest, sinceMs: number, timeoutMs: number | undefined): Promise<AfterDamage> {
     return this.#options.getAfterDamage?.(request, sinceMs + (timeoutMs ?? this.#options.requestTimeoutMs));
   }
 

@@ -80,6 +80,20 @@ test('one of two replicas goes on, and asks the other; a value that both have lo
   assert.equal(await read(1, other), '1000');
 });
 
+for (const keyspace of ['default', 'orders']) {
+  test(`${keyspace}: a value is called lost only when each replica has said that it is damaged`, async (t) => {
+    const { cluster, shard, kv, read, damage } = await setUp(t, keyspace, 2);
+    const details = { field: 'value', mayHaveHappened: false };
+    for (const id of cluster.running(shard)) damage(id);
+    await assert.rejects(read(1), {
+      message: /^no node has an intact copy: a value of revision 2 does not match its checksum; write its key again/,
+      details: { ...details, allowed: 'a new value, or a delete' },
+    });
+    await cluster.machine(2).stop();
+    await assert.rejects(cluster.drive(kv(1).get(key, { consistency: 'serializable' })), { code: 'CORRUPT', details });
+  });
+}
+
 for (const role of ['voter', 'learner']) {
   test(`a damaged value in default does not cost a ${role} the only copy of a keyspace, also at a start`, async (t) => {
     const { cluster, replica, read, damage } = await setUp(t, 'default', role === 'voter' ? 3 : 4);

@@ -10,7 +10,7 @@ import { type Receiver, roomFor } from '../answer-room.js';
 import type * as Kv from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
 import type { Owner } from '../owner.js';
-import { answerFull, outcomeError, tooOldNodes } from '../public-errors.js';
+import { answerFull, outcomeError, tooOldNodes, lostValueError } from '../public-errors.js';
 import {
   checkIncrement,
   checkKey,
@@ -172,6 +172,7 @@ function readKey(
         if (!isDamaged || request.isAfterDamage === true) throw error;
         const result = await service.getAfterDamage(request, sinceMs, timeoutMs);
         if (result === undefined) throw error;
+        if (result === 'lost') throw lostValueError(error);
         return result;
       },
     );
