@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { encodeCompact, encodeExpire, encodeIncrement, encodePut, encodeSetFeatureLevel } from './command.js';
 import { buildBatch } from './entry-codec.js';
 import { CorruptError, DamagedValueError } from './errors.js';
-import { hasChecksums, verifyContent, verifyOutline } from './record-checksums.js';
-import { isRecordHeader } from './record.js';
+import { addChecksums, hasChecksums, verifyContent, verifyOutline } from './record-checksums.js';
+import { isRecordHeader, SIDE_ROW_FORMAT } from './record.js';
 import type { StateMachine } from './state-machine.js';
 import { MemoryStore } from './testing/memory-store.js';
 import { encodeTransaction } from './transaction-codec.js';
@@ -37,6 +37,17 @@ test('records have checksums from level 5 on, and the same content hash', () => 
   const [before, after] = [stored(4), stored(5)];
   assert.deepEqual([hasChecksums(before.record), hasChecksums(after.record)], [false, true]);
   assert.deepEqual(after.machine.contentHash, before.machine.contentHash);
+});
+
+test('checksums that are added later equal those of a new record, and hide no damage', () => {
+  const { record } = stored(4);
+  for (const row of [damaged().record, record.slice(0, -1), record.with(0, SIDE_ROW_FORMAT)]) {
+    const copy = row.slice();
+    addChecksums(2, 0, copy);
+    assert.deepEqual(copy, row);
+  }
+  addChecksums(2, 0, record);
+  assert.deepEqual(record, stored(5).record);
 });
 
 test('each changed bit is found, and only those of the value leave the outline intact', () => {

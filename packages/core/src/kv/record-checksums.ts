@@ -1,5 +1,5 @@
 /**
- * The two checksums that new records have from feature level 5 on. Older records pass every check here.
+ * The two checksums that new records have from feature level 5 on, and restored ones. Others pass every check here.
  *
  * - The content checksum is what the record adds to the content hash, so it covers all that a read returns.
  * - The outline checksum covers everything but the value, also the links and the content checksum.
@@ -11,7 +11,13 @@ import { byteAt, readU32, writeU32 } from '../base/bytes.js';
 import { CorruptError, DamagedValueError } from './errors.js';
 import { KeyValueReader } from './key-value.js';
 import type { Hash64 } from './meta.js';
-import { CONTENT_CHECKSUM_AT, OUTLINE_CHECKSUM_AT, RECORD_FORMAT, RECORD_HEADER_BYTES } from './record.js';
+import {
+  CONTENT_CHECKSUM_AT,
+  isRecordHeader,
+  OUTLINE_CHECKSUM_AT,
+  RECORD_FORMAT,
+  RECORD_HEADER_BYTES,
+} from './record.js';
 import { type ContentHash, Mixer } from './state-hash.js';
 
 const mixer = new Mixer();
@@ -27,6 +33,14 @@ export function writeChecksums(sub: number, hash: Hash64, bytes: Uint8Array, sta
   const outline = outlineOf(sub, bytes, start, end);
   bytes[start + OUTLINE_CHECKSUM_AT] = outline;
   bytes[start + OUTLINE_CHECKSUM_AT + 1] = outline >>> 8;
+}
+
+/** Completes a record from a backup. Its hash stays the same. Rows of side tables and malformed ones stay as they are. */
+export function addChecksums(main: number, sub: number, row: Uint8Array): void {
+  if (!isRecordHeader(row) || hasChecksums(row)) return;
+  if (!fields.read(row, RECORD_HEADER_BYTES, row.length) || fields.modRevision !== main) return;
+  mixer.record(main, sub, row, 0, row.length);
+  writeChecksums(sub, { low: mixer.low, high: mixer.high }, row, 0, row.length);
 }
 
 /** False also for rows of side tables. */

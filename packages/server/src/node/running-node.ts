@@ -210,6 +210,7 @@ function createUpkeep(
     registry,
     requireLevel,
     requireQuota,
+    clusterLevel: () => forCluster.shards.featureLevel(SYSTEM_SHARD),
     requireSplits: () => requireSplitLevel(forCluster),
     dataDir,
   };

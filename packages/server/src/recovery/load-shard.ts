@@ -1,8 +1,10 @@
 /** Loads one shard of a backup into an empty store: `default` on a stopped node, the others on a running one. */
 import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { addChecksums } from '@kvorum/core/kv/record-checksums.js';
+import { revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
 import { DiskError } from '../env/disk.js';
 import type { Failpoints } from '../env/failpoints.js';
-import type { RevisionStore } from '../storage/revision-store.js';
+import type { RevisionStore, StoreBatch, StorePut } from '../storage/revision-store.js';
 import type { BackupPart } from '../storage/snapshots/backup-format.js';
 import { restoredMeta } from '../storage/snapshots/restored-state.js';
 import { installSnapshot, type SnapshotContent } from '../storage/snapshots/snapshot-decoder.js';
@@ -13,13 +15,15 @@ export interface LoadTarget {
   readonly dataDir: string;
   /** Asked before each chunk, with its size if that is large. What it throws ends the load. */
   readonly hasRoom: (bytes?: number) => boolean | Promise<boolean>;
+  /** Records get checksums, unless the cluster may have a node that would take them for damage. */
+  readonly omitsChecksums?: boolean;
   readonly failpoints?: Failpoints | undefined;
 }
 
 /** Rejects with a `SnapshotError`, or with a `DiskError` before it fills the disk. The caller then deletes the store. */
 export function loadShard(
   part: Pick<BackupPart, 'shard' | 'chunks'>,
-  { store, dataDir, hasRoom, failpoints }: LoadTarget,
+  { store, dataDir, hasRoom, omitsChecksums = false, failpoints }: LoadTarget,
 ): Promise<SnapshotContent> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for await (const chunk of part.chunks) {
@@ -27,7 +31,15 @@ export function loadShard(
       yield chunk;
     }
   }
-  return installSnapshot(chunks(), part.shard, store, failpoints);
+  const commit = (batch: StoreBatch) => store.commit({ ...batch, puts: Array.from(batch.puts, withChecksums) });
+  return installSnapshot(chunks(), part.shard, omitsChecksums ? store : { commit }, failpoints);
+}
+
+/** Copies the record, because it may be a part of the caller's bytes. */
+function withChecksums({ key, record: given }: StorePut): StorePut {
+  const record = new Uint8Array(given);
+  addChecksums(revisionKeyMain(key), revisionKeySub(key), record);
+  return { key, record };
 }
 
 /** Makes a loaded store the start of a new history, `bump` revisions after its last write. */

@@ -3,6 +3,7 @@
  * grow by ordinary moves; the leader of shard 0 opens the keyspace when they are done. Until then it is `restoring` and
  * has served nothing, so another attempt simply ends the shards and begins new ones.
  */
+import { CHECKSUMS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { INITIAL_META, type Quota } from '@kvorum/core/kv/meta.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import { counted } from '../cluster/health/words.js';
@@ -51,6 +52,8 @@ export interface RestoreDeps {
   readonly nodeId: number;
   readonly dataDir: string;
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
+  /** The feature level that all nodes have. */
+  readonly clusterLevel: () => number;
   /** Rejects unless all nodes know keyspaces. */
   readonly requireLevel: () => Promise<void>;
   /** The same for a quota, and for splits. */
@@ -211,7 +214,7 @@ function usable(name: string, part: Part | undefined, allowMissing: boolean): Pa
 }
 
 async function install(
-  { dataDir, isFull }: RestoreDeps,
+  { clusterLevel, dataDir, isFull }: RestoreDeps,
   part: BackupPart,
   slots: Slots,
   store: RevisionStore,
@@ -221,7 +224,7 @@ async function install(
     requireWanted();
     return !isFull();
   };
-  const content = await loadShard(part, { store, dataDir, hasRoom });
+  const content = await loadShard(part, { store, dataDir, hasRoom, omitsChecksums: clusterLevel() < CHECKSUMS_LEVEL });
   const isExact = part.isWider !== true && areSameSlots(part.slots, slots);
   return isExact ? content : { ...content, meta: await keepSlots(store, content.meta, slots) };
 }

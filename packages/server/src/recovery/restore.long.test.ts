@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { clusterIdOf } from '../membership/bootstrap/founder.js';
@@ -59,6 +59,22 @@ async function assertState(node: KvorumNode): Promise<void> {
 }
 
 const single = { clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20, ...fastTimings } as const;
+
+test('a restored value that is damaged later is not served, and the node starts with its other keys', async () => {
+  const dataDir = join(await temporaryDirectory(), 'restored');
+  await restoreBackup(reading((await sourceBackup()).backup), { ...single, dataDir });
+  const names = await readdir(dataDir, { recursive: true });
+  const file = join(dataDir, names.find((name) => /shard-1.*data\.mdb$/.test(name)) ?? assert.fail());
+  await writeFile(file, (await readFile(file, 'latin1')).replaceAll('value-183', 'value-999'), 'latin1');
+  const node = await startNode({ ...single, dataDir });
+  try {
+    await node.ready();
+    await assert.rejects(node.get('key-3'), { code: 'CORRUPT', message: /^no node has an intact copy/ });
+    assert.equal(await valueOf(node, 'key-4'), 'value-184');
+  } finally {
+    await node.close();
+  }
+});
 
 test('one restored node: keys, history and revision are there, writes work, and it survives a restart', async () => {
   const dataDir = join(await temporaryDirectory(), 'restored');

@@ -59,7 +59,7 @@ export interface SnapshotContent {
 export async function installSnapshot(
   chunks: AsyncIterable<Uint8Array>,
   shard: number,
-  target: RevisionStore,
+  target: Pick<RevisionStore, 'commit'>,
   failpoints?: Failpoints,
   onDamagedValue?: OnDamagedValue,
 ): Promise<SnapshotContent> {
