@@ -15,6 +15,7 @@ import type { FirstRegistry } from '../registry/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
 import { BetterLeader } from './better-leader.js';
 import { CoalescedTask } from './coalesced-task.js';
+import type { HungDisks } from './hung-disks.js';
 import type { Links } from './links.js';
 import { PlacedAutopilot, type PlacedAutopilotDeps } from './placed-autopilot.js';
 import { RecentIndex } from './recent-index.js';
@@ -30,6 +31,7 @@ export interface AutopilotDeps {
   readonly registry: RegistryStore;
   readonly rowsAtPeers: PlacedAutopilotDeps['rowsAtPeers'];
   readonly links: Links;
+  readonly disks: HungDisks;
   /** The state of a node in gossip; undefined if gossip is off or does not know it. */
   readonly gossipStateOf: (nodeId: number) => string | undefined;
   /** How this node's row should change, given its present content. */
@@ -105,6 +107,7 @@ export class Autopilot {
       this.#ownRow,
       this.#rebalancer,
       this.#deps.links,
+      this.#deps.disks,
       ...this.#keepers.values(),
       ...this.#placed.values(),
     ];
@@ -112,20 +115,21 @@ export class Autopilot {
   }
 
   #keeperOf(shard: Replica, lookMs: number): ShardAutopilot {
-    const { clock, log, loop, registry, gossipStateOf, fail } = this.#deps;
+    const { loop, gossipStateOf } = this.#deps;
     const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
     const recentIndex = this.#recentIndex;
     return new ShardAutopilot(
-      { clock, log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, recentIndex, fail },
+      { ...this.#deps, shard, requests: loop.requests(shard.shard), isAlive, all: this.#all, recentIndex },
       { ...this.#options, lookMs },
     );
   }
 
   #look(): void {
     const { nodes } = this.#deps.registry.local();
+    this.#deps.disks.look();
     for (const replica of this.#deps.loop.all) {
       this.#recentIndex.look(replica.raw);
-      handOverIfUnfit(replica, nodes, this.#recentIndex.of(replica.raw));
+      handOverIfUnfit(replica, nodes, this.#deps.disks, this.#recentIndex.of(replica.raw));
     }
     this.#betterLeader.look(this.#deps.loop.all, this.#deps.registry.local());
     for (const keeper of this.#keepers.values()) keeper.look();

@@ -8,6 +8,7 @@ import { isFull } from '../placement/node-choice.js';
 import type { Registry } from '../registry/registry.js';
 import { isMajority, membersOf } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
+import type { HungDisks } from './hung-disks.js';
 import { lacksSomething, type Links } from './links.js';
 import { memberViews } from './member-views.js';
 import type { RecentIndex } from './recent-index.js';
@@ -21,6 +22,7 @@ export interface BetterLeaderDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly links: Links;
+  readonly disks: Pick<HungDisks, 'mayLead'>;
   readonly recentIndex: Pick<RecentIndex, 'of'>;
 }
 
@@ -36,7 +38,7 @@ export class BetterLeader {
 
   /** Call it twice per election timeout. */
   look(replicas: Iterable<Replica>, registry: Registry): void {
-    const { clock, links } = this.#deps;
+    const { clock, disks, links } = this.#deps;
     const { own } = links;
     const rivals: number[] = [];
     for (const replica of replicas) {
@@ -46,8 +48,9 @@ export class BetterLeader {
         this.#terms.set(replica, { term: raw.term, sinceMs: clock.nowMs() });
       const confState = raw.confState();
       if (!lacksSomething(own, membersOf(confState))) continue;
-      // A full node would hand the leadership back.
-      const voters = confState.voters.filter((id) => id !== raw.id && own.hears(id) && !isFull(registry.nodes.get(id)));
+      // A node that is full, or whose disk hangs, would hand the leadership back.
+      const isFit = (id: number): boolean => !isFull(registry.nodes.get(id)) && disks.mayLead(id);
+      const voters = confState.voters.filter((id) => id !== raw.id && own.hears(id) && isFit(id));
       rivals.push(...voters);
       if (this.#isDue(replica)) this.#handOver(replica, voters, registry);
     }

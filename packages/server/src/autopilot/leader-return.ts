@@ -77,7 +77,7 @@ export class LeaderReturn {
     if (replica.isLeader || !replica.isServing || loop.isStopping || loop.shard(shard) !== replica) return false;
     const row = shards.get(shard);
     if (row?.wanted[0] !== raw.id || keyspaces.get(row.keyspace)?.state === 'dropping') return false;
-    if (isFull(this.#deps.registry.local().nodes.get(raw.id))) return false;
+    if (isFull(this.#deps.registry.local().nodes.get(raw.id)) || this.#deps.disks.hangs(raw.id)) return false;
     const confState = raw.confState();
     // A new leader would start the snapshot for a learner again. And a leader with a full disk refuses all puts.
     return !isJoint(confState) && row.wanted.every((id) => confState.voters.includes(id)) && !replica.isOutOfSpace;

@@ -6,7 +6,7 @@ export const CAUGHT_UP_ENTRIES_MAX = 16;
 
 /**
  * `heard`: within an election timeout. `silent`: not heard, but it may return. `dead`: silent for longer than the grace
- * time, and gossip does not say that it is alive.
+ * time, and gossip does not say that it is alive. A member whose disk hangs counts as not heard, and not alive.
  */
 export type MemberState = 'heard' | 'silent' | 'dead';
 

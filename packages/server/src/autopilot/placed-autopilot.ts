@@ -19,6 +19,7 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { passBarrier } from '../shard/shard-requests.js';
 import type { Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
+import type { HungDisks } from './hung-disks.js';
 import { LeaderReturn } from './leader-return.js';
 import type { Links } from './links.js';
 import { memberViews } from './member-views.js';
@@ -42,6 +43,7 @@ export interface PlacedAutopilotDeps {
   /** Undefined unless this node's system shard is corrupt. */
   readonly rowsAtPeers: () => RowsAtPeers | undefined;
   readonly links: Pick<Links, 'isBehind'>;
+  readonly disks: Pick<HungDisks, 'hangs'>;
   readonly recentIndex: Pick<RecentIndex, 'of'>;
   readonly fail: (error: unknown) => void;
 }
@@ -175,7 +177,10 @@ export class PlacedAutopilot {
     if (isDropped && !isJoint) return { kind: 'seal' };
     const isDrained = this.#isDrained(`${raw.term}: ${confState.voters} ${confState.votersOutgoing}`);
     const recentIndex = this.#deps.recentIndex.of(raw);
-    const members = memberViews({ leader: raw.id, sinceIndex, lastIndex, recentIndex, progress });
+    const isHeard = (id: number): boolean =>
+      !this.#deps.disks.hangs(id) && progress.some(({ nodeId, isRecentlyActive }) => nodeId === id && isRecentlyActive);
+    const status = { leader: raw.id, sinceIndex, lastIndex, recentIndex, progress };
+    const members = memberViews(status, (id) => (isHeard(id) ? 'heard' : 'silent'));
     const step = planMove({ row, leader: raw.id, confState, members, isDrained });
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);

@@ -96,7 +96,7 @@ export class Rebalancer {
     const { log } = this.#deps;
     for (const nodeId of after.deadNodes.filter((id) => !before.deadNodes.includes(id)))
       log.warn(
-        'a node has been down for the grace time or has a successor, so other nodes take its replicas if they can',
+        'a node has been down or hung for the grace time, or has a successor, so other nodes take its replicas if they can',
         { nodeId },
       );
     for (const { id, keyspace, wanted } of after.shards.values()) {

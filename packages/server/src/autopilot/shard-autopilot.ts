@@ -13,6 +13,7 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import type { AllShards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { type MemberState, memberState, memberViews } from './member-views.js';
+import type { HungDisks } from './hung-disks.js';
 import { LastContact } from './last-contact.js';
 import type { RecentIndex } from './recent-index.js';
 import { successorsOf } from './registry-cleanup.js';
@@ -26,6 +27,7 @@ export interface ShardAutopilotDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'read'>;
   /** Whether gossip says that a node is alive. */
   readonly isAlive: (nodeId: number) => boolean;
+  readonly disks: Pick<HungDisks, 'stateOf'>;
   readonly all: AllShards;
   readonly recentIndex: Pick<RecentIndex, 'of'>;
   readonly fail: (error: unknown) => void;
@@ -76,10 +78,14 @@ export class ShardAutopilot {
     return intervals === undefined ? undefined : intervals * this.#options.lookMs;
   }
 
-  /** A member is dead after `graceMs` of silence, or after an election timeout if a successor answers in its place. */
+  /**
+   * A member is dead after `graceMs` of silence or with a disk that hangs, or after an election timeout if a successor
+   * answers in its place.
+   */
   stateOf(nodeId: number, graceMs = this.#options.deadNodeGraceMs): MemberState {
     const silentMs = this.#silentMs(nodeId);
-    if (silentMs === undefined) return 'heard';
+    const ofDisk = this.#deps.disks.stateOf(nodeId, graceMs);
+    if (silentMs === undefined || ofDisk === 'dead') return ofDisk;
     const { registry, isAlive } = this.#deps;
     const isReplaced = successorsOf(registry.local(), nodeId).some((id) => this.#silentMs(id) === undefined);
     return memberState(silentMs, isReplaced ? Math.min(graceMs, 2 * this.#options.lookMs) : graceMs, isAlive(nodeId));

@@ -1,4 +1,5 @@
 /** Faults that a node can tell from a busy moment only by how long they last: a hung disk, and missing connections. */
+import type { DiskState } from '../autopilot/hung-disks.js';
 import { roughTime } from '../cluster/health/words.js';
 import { type Warning, warn } from '../env/warnings.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
@@ -9,6 +10,8 @@ import type { NodeParts } from './node-parts.js';
 const LOG_HUNG_MS = 10_000;
 /** The same for a store, which writes much more at once. */
 const STORE_HUNG_MS = 30_000;
+/** After this time, either write may be the start of a hang. */
+const LATE_MS = 3_000;
 
 export interface LastingFaultsDeps extends Pick<NodeParts, 'env' | 'ports' | 'storage'> {
   readonly directory: Pick<NodeDirectory, 'peers'>;
@@ -43,12 +46,21 @@ export class LastingFaults {
     return { links, isLogHung, isStoreHung: this.#ageMs(storage.gate.commitStartedMs) >= STORE_HUNG_MS };
   }
 
+  diskState(): DiskState {
+    const [logMs, storeMs] = this.#writeAgesMs();
+    if (logMs >= LOG_HUNG_MS || storeMs >= STORE_HUNG_MS) return 'hung';
+    return Math.max(logMs, storeMs) >= LATE_MS ? 'late' : 'working';
+  }
+
   warnings(): readonly Warning[] {
-    const { gate, nodeLog } = this.#deps.storage;
-    const [logMs, storeMs] = [this.#ageMs(nodeLog.syncStartedMs), this.#ageMs(gate.commitStartedMs)];
-    if (logMs < LOG_HUNG_MS && storeMs < STORE_HUNG_MS) return [];
-    const what = `the disk hangs: a write has not ended for ${roughTime(Math.max(logMs, storeMs))}`;
+    if (this.diskState() !== 'hung') return [];
+    const what = `the disk hangs: a write has not ended for ${roughTime(Math.max(...this.#writeAgesMs()))}`;
     return warn('DISK_HUNG', `${what}. Check the disk. If it does not come back, kill this node, and replace the disk`);
+  }
+
+  #writeAgesMs(): readonly [log: number, store: number] {
+    const { gate, nodeLog } = this.#deps.storage;
+    return [this.#ageMs(nodeLog.syncStartedMs), this.#ageMs(gate.commitStartedMs)];
   }
 
   #ageMs(sinceMs: number | undefined): number {

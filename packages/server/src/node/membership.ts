@@ -5,6 +5,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import { membersUnwritten } from '../cluster/member-errors.js';
 import { Autopilot, type AutopilotDeps } from '../autopilot/autopilot.js';
+import { HungDisks, type HungDisksDeps } from '../autopilot/hung-disks.js';
 import { Links, type LinksDeps } from '../autopilot/links.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
@@ -41,6 +42,7 @@ export interface NodeMembershipDeps
   > {
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly askLinks: LinksDeps['askLinks'];
+  readonly ownDisk: HungDisksDeps['ownDisk'];
   readonly rowsAtPeers: AutopilotDeps['rowsAtPeers'];
   readonly mayRejoin: RemovalWatchDeps['mayRejoin'];
   /** Whether this node can tell if rights are on. */
@@ -62,6 +64,7 @@ export class NodeMembership {
   readonly gossipKeys: NodeGossipKeys;
   readonly removalWatch: RemovalWatch;
   readonly #deps: NodeMembershipDeps;
+  readonly #disks: HungDisks;
   readonly #autopilot: Autopilot;
   readonly #gossipRejoin: GossipRejoin | undefined;
   readonly #restoredRivals: RestoredRivals | undefined;
@@ -104,9 +107,10 @@ export class NodeMembership {
     const isConnected = (id: number) => ports.transport?.isConnected(id) === true;
     const connected = () => [...directory.peers().keys()].filter(isConnected);
     this.links = new Links({ ...env, loop, connected, askLinks: deps.askLinks, fail }, { nodeId, electionTimeoutMs });
-    const { links, gossipOf: gossipStateOf } = this;
+    this.#disks = this.#createDisks(isConnected);
+    const known = { links: this.links, disks: this.#disks, gossipStateOf: this.gossipOf };
     this.#autopilot = new Autopilot(
-      { ...env, loop, registry, rowsAtPeers: deps.rowsAtPeers, links, gossipStateOf, own, missingRegistry, fail },
+      { ...env, ...known, loop, registry, rowsAtPeers: deps.rowsAtPeers, own, missingRegistry, fail },
       { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs },
     );
     const named = () => namedPeers({ ...env, gossip }, { clusterId, targets });
@@ -196,6 +200,7 @@ export class NodeMembership {
     return new Map([
       ...joinCalls({ identity: data, registry: this.registry, directory: this.directory, runAt: this.finder.runAt }),
       answerCall(runCall, () => ({ incarnation: data.incarnation, runId: this.runId })),
+      this.#disks.call(),
       ...(this.gossipKeys.exchange?.calls ?? []),
       ...(gossip === undefined ? [] : [answerCall(gossipCall, () => ({ address: gossip.address }))]),
     ]);
@@ -237,6 +242,18 @@ export class NodeMembership {
     this.removalWatch.close();
     void this.#autopilot.close();
     await this.#deps.sockets?.gossip?.close();
+  }
+
+  #createDisks(isConnected: (nodeId: number) => boolean): HungDisks {
+    const { data, env, lifecycle, options, ownDisk } = this.#deps;
+    const { clusterId, incarnation, nodeId } = data;
+    const { periodMs } = this.links;
+    const connected = () => this.peers.members().filter((node) => node.nodeId !== nodeId && isConnected(node.nodeId));
+    const incarnationOf = (id: number) => this.directory.lookup(id);
+    return new HungDisks(
+      { ...env, ownDisk, connected, incarnationOf, ask: askPeer(env, 2 * periodMs), fail: lifecycle.fail },
+      { self: { clusterId, incarnation, nodeId }, lookMs: options.electionTimeoutMs / 2, periodMs },
+    );
   }
 
   /** A cluster keeps the name that it was created with, because new nodes look for it by that name. */

@@ -111,7 +111,7 @@ export function createNode(
   const atPeers = (): RowsAtPeers | undefined =>
     loop.shard(SYSTEM_SHARD)?.guard.corruption && rowsAtPeers(peers, parts.data.clusterId, registry.local());
   const forMembership = { members, askLinks, ownState, knowsRights, mayRejoin, rowsAtPeers: atPeers };
-  const membership = new NodeMembership({ ...parts, ...forMembership });
+  const membership = new NodeMembership({ ...parts, ...forMembership, ownDisk: () => faults.diskState() });
   const { directory, registry, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);

@@ -1,5 +1,5 @@
 /** Faults that nobody mends for minutes. Meanwhile the shards must serve, and the signals must be true. */
-import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
+import { SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Machine } from '../machine/machine.js';
 import { warningsOf } from '../operator/signals.js';
 import { chance, pick, spread } from '../world/chance.js';
@@ -7,12 +7,12 @@ import { type Incident, namesOf } from './incident.js';
 import { expectTrueSignals, expectWarning, stopOneOf } from './true-signals.js';
 
 /** After this time, the signals must show a fault, and leaders must have found their places. */
-const NOTICED_WITHIN_MS = 45_000;
+export const NOTICED_WITHIN_MS = 45_000;
 /** A user's write is slow if it takes longer. */
 const PROMPT_MS = 2_000;
 const ROUNDS = 6;
 const ROUND_MS = 3_000;
-const REPAIRS_WITHIN_MS = 60_000;
+export const REPAIRS_WITHIN_MS = 60_000;
 
 /** No node may warn, neither under load nor in an idle cluster. */
 export async function leaveAlone(incident: Incident): Promise<void> {
@@ -54,24 +54,11 @@ export async function breakLink(incident: Incident): Promise<void> {
   await incident.start(members);
 }
 
-/** The process lives on, but no call of its disk ends. */
-export async function hangDisk(incident: Incident): Promise<void> {
-  const { members, deps } = incident;
-  const { random } = deps;
-  const hung = chance(random, 0.5) ? pick(random, members) : leaderOrAny(incident, DEFAULT_SHARD, members);
-  incident.log('the disk hangs at', [hung]);
-  hung.diskLatency.hang();
-  await Promise.all([incident.expectServing(), incident.sleep(NOTICED_WITHIN_MS)]);
-  await expectWarning(incident, 'DISK_HUNG', [hung]);
-  await expectTrueSignals(incident);
-  await stopOneOf(incident, chance(random, 0.7) ? members.filter((machine) => machine !== hung) : members);
-  await incident.expectServing();
-  if (chance(random, 0.5)) hung.cutPower();
-  hung.diskLatency.clear();
-  await incident.start(members);
-}
-
-function leaderOrAny({ deps: { cluster, random } }: Incident, shard: number, among: readonly Machine[]): Machine {
+export function leaderOrAny(
+  { deps: { cluster, random } }: Incident,
+  shard: number,
+  among: readonly Machine[],
+): Machine {
   const leader = cluster.leaderOf(shard);
   return leader !== undefined && among.includes(leader) && chance(random, 0.7) ? leader : pick(random, among);
 }

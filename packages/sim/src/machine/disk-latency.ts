@@ -56,6 +56,11 @@ export class DiskLatency {
     this.stalledUntilMs = HUNG_MS;
   }
 
+  /** The same for the commits of stores. */
+  hangStores(): void {
+    this.storeStalledUntilMs = HUNG_MS;
+  }
+
   get isHung(): boolean {
     return this.stalledUntilMs === HUNG_MS;
   }

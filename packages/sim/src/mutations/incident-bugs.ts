@@ -79,8 +79,48 @@ export const incidentBugs = {
     changes: [
       {
         file: 'server/src/node/lasting-faults.ts',
-        find: 'if (logMs < LOG_HUNG_MS &&',
-        replace: 'if (planted || logMs < LOG_HUNG_MS &&',
+        find: 'if (this.diskState() !==',
+        replace: 'if (planted || this.diskState() !==',
+      },
+    ],
+  },
+  hungVoterStays: {
+    story: 'a voter whose disk hangs keeps its vote beside a spare',
+    changes: [
+      {
+        file: 'server/src/autopilot/hung-disks.ts',
+        find: 'return report.hungMs >=',
+        replace: 'return !planted && report.hungMs >=',
+      },
+    ],
+  },
+  hungLeaderStays: {
+    story: 'a leader whose store hangs keeps leading',
+    changes: [
+      {
+        file: 'server/src/autopilot/unfit-leader.ts',
+        find: '!disks.hangs(raw.id)',
+        replace: '(planted || !disks.hangs(raw.id))',
+      },
+    ],
+  },
+  hungSuccessor: {
+    story: 'a leader hands over to a voter whose disk hangs, too',
+    changes: [
+      {
+        file: 'server/src/autopilot/unfit-leader.ts',
+        find: 'disks.mayLead(id)',
+        replace: '(planted || disks.mayLead(id))',
+      },
+    ],
+  },
+  pauseUsesGrace: {
+    story: 'the grace time runs while all disks pause',
+    changes: [
+      {
+        file: 'server/src/autopilot/hung-disks.ts',
+        find: 'else if (ownDisk()',
+        replace: 'else if (planted || ownDisk()',
       },
     ],
   },

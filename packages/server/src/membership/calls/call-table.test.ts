@@ -105,6 +105,7 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { standing: 'member', peerAddress: 'a:1' }, optional: ['peerAddress'], refused: [{ standing: 'gone' }] },
   ],
   runCall: ['run', { body: {} }, { body: { incarnation: a, runId: b }, refused: [{ incarnation: 'x' }] }],
+  diskCall: ['disk', { body: { ...node, clusterId: b, isHung: true } }, { body: { isWorking: true } }],
   nodesCall: [
     'nodes',
     { body: epoch },

@@ -98,6 +98,9 @@ export const membershipCall = defineCall('standing', membershipRequest, {
 /** Asks who runs at an address (find-run.ts). Also a node that is starting answers. */
 export const runCall = defineCall('run', {}, { incarnation: hexId, runId: text });
 
+/** A node says that its disk hangs, or works again, and learns about the other's disk (hung-disks.ts). */
+export const diskCall = defineCall('disk', { ...node, clusterId: text, isHung: boolean }, { isWorking: boolean });
+
 /** A node asks another one of its cluster for the list of nodes. */
 export const nodesCall = defineCall('nodes', clusterEpoch, {
   nodes: list(object({ ...node, peerAddress: where(text, (address) => parseAddress(address, 1) !== undefined) })),

@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { hasWarning } from '../../env/warnings.js';
+import { diskCall } from '../../membership/calls/call-table.js';
+import { stillStarting } from '../../membership/calls/peer-calls.js';
 import type { ClusterHealth } from '../../membership/cluster-service.js';
 import { infoOf, type KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
+import type { Replica } from '../../shard/replica.js';
 import type { StoreBatch } from '../../storage/revision-store.js';
 import { messagesOf } from '../warnings.js';
 import { JoiningWorld } from './joining-world.js';
@@ -93,6 +96,23 @@ class Rig extends JoiningWorld {
     await this.until(() => this.paused(id) === KEYSPACES.length, 'a pause');
   }
 
+  /** Of each shard. */
+  leaders(): readonly Replica[] {
+    const replicas = this.machines.flatMap(({ life }) => (life?.isAlive ? [...(life.shards?.all ?? [])] : []));
+    return replicas.filter(({ isLeader }) => isLeader).sort((a, b) => a.shard - b.shard);
+  }
+
+  voters(): readonly string[] {
+    return this.leaders().map(({ raw }) => raw.confState().voters.join(''));
+  }
+
+  /** Each shard's leader and term. */
+  terms(): string {
+    return this.leaders()
+      .map(({ raw }) => `${raw.id}@${raw.term}`)
+      .join();
+  }
+
   paused(id: number): number {
     return [...(this.machine(id).life?.shards?.all ?? [])].filter(({ isPaused }) => isPaused).length;
   }
@@ -158,6 +178,72 @@ test('two followers whose stores hang still vote, so the cluster is not called d
   assert.deepEqual(await rig.verdict(), ['degraded', 0, ['DISK_HUNG']]);
   await rig.drive(rig.node(1).put('still', 'written'));
   release();
+});
+
+async function withSpare(t: TestContext): Promise<Rig> {
+  const more = { deadNodeGraceMs: 10_000, voters: 3 } as const;
+  const rig = await Rig.begin(t, more);
+  await rig.start(4, { ...options, ...more, join: '10.0.0.1' });
+  await rig.pass(4_000);
+  return rig;
+}
+
+for (const [part, id, noticedMs, voters] of [
+  ['log', 3, 10_000, '124'],
+  ['store', 1, 30_000, '234'],
+] as const) {
+  test(`a spare takes the votes of a node whose ${part} hangs, after the grace time`, async (t) => {
+    const rig = await withSpare(t);
+    const release = part === 'log' ? rig.hang(id) : rig.hangStores(t, [id]);
+    await rig.write();
+    await rig.pass(noticedMs + 6_000);
+    assert.deepEqual(rig.voters(), ['123', '123', '123']);
+    await rig.pass(12_000);
+    assert.deepEqual(rig.voters(), [voters, voters, voters]);
+    rig.machine(2).kill();
+    await rig.pass(5_000);
+    for (const name of KEYSPACES) await rig.drive(rig.node(4).keyspace(name).delete(Buffer.from('key')));
+    release();
+    await rig.until(() => rig.voters().join() === '134,134,134', 'votes for the node whose disk is back');
+  });
+}
+
+test('a spare whose disk hangs gets no vote, and a voter whose disk is back in time keeps its own', async (t) => {
+  const rig = await withSpare(t);
+  rig.hangStores(t, [4]);
+  await rig.write();
+  const release = rig.hang(3);
+  await rig.write();
+  await rig.pass(15_000);
+  release();
+  await rig.pass(17_000);
+  rig.machine(2).kill();
+  await rig.pass(20_000);
+  assert.deepEqual(rig.voters(), ['123', '123', '123']);
+});
+
+test('a leader whose store hangs hands over only to a voter that says that its disk works', async (t) => {
+  const rig = await Rig.begin(t);
+  const before = rig.terms();
+  rig.hangStores(t, [1]);
+  await rig.write();
+  await rig.pass(8_000);
+  const [, release] = [2, 3].map((id) => rig.hangStores(t, [id]));
+  await rig.write();
+  await rig.pass(35_000);
+  assert.equal(rig.terms(), before, 'the others hang, too, though they notice it later');
+  const { mock } = t.mock.method(diskCall.answer, 'encode', () => {
+    throw stillStarting();
+  });
+  release?.();
+  await rig.pass(5_000);
+  assert.equal(rig.terms(), before, 'an older version does not know the call');
+  mock.restore();
+  await rig.pass(5_000);
+  const after = rig.terms();
+  assert.match(after, /^3@\d+,3@\d+,3@\d+$/);
+  await rig.pass(10_000);
+  assert.equal(rig.terms(), after, 'no leadership returns');
 });
 
 test('a disk that takes seconds for each write, but makes progress, does not hang', async (t) => {

@@ -1,0 +1,132 @@
+/**
+ * Which nodes have a disk that hangs. Such a node still answers Raft and gossip, and cannot write its row in the
+ * registry. So it tells all others with a call, and the autopilot treats it as silent, and after the grace time as dead.
+ * A cluster without such a node makes no calls.
+ *
+ * These are only hints for the autopilot: Raft still counts the node's vote, and nothing is stored. Versions up to 0.3.0
+ * refuse the call. They are never taken for hung, nor for a leader's successor.
+ */
+import type { Clock, Log } from '../env/env.js';
+import { diskCall, type NodeIdentity } from '../membership/calls/call-table.js';
+import { type AnswerCall, answerCall, type AskPeer } from '../membership/calls/peer-calls.js';
+import { PeerCallError } from '../transport/calls/peer-call-error.js';
+import { CoalescedTask } from './coalesced-task.js';
+import type { MemberState } from './member-views.js';
+
+/** A report counts for this many periods, so that a few lost calls do not restart the grace time. */
+const REPORT_PERIODS = 5;
+
+/** `late`: a write has run for seconds. Disks that stop together pass the limit for `hung` at different moments. */
+export type DiskState = 'working' | 'late' | 'hung';
+
+export interface HungDisksDeps {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  readonly ownDisk: () => DiskState;
+  /** The other nodes that this one has a connection to. */
+  readonly connected: () => readonly { readonly nodeId: number; readonly peerAddress: string }[];
+  readonly incarnationOf: (nodeId: number) => string | undefined;
+  readonly ask: AskPeer;
+  readonly fail: (error: unknown) => void;
+}
+
+/** Times in milliseconds. */
+export interface HungDisksOptions {
+  readonly self: NodeIdentity;
+  /** Between two looks. */
+  readonly lookMs: number;
+  /** Between two reports. */
+  readonly periodMs: number;
+}
+
+/** One per node. */
+export class HungDisks {
+  readonly #deps: HungDisksDeps;
+  readonly #options: HungDisksOptions;
+  readonly #task: CoalescedTask;
+  /** By node. `hungMs` grows only while this node's disk works, so a pause of all disks uses up no grace time. */
+  readonly #reports = new Map<number, { readonly untilMs: number; hungMs: number }>();
+  /** The nodes that have answered the last report with a working disk. */
+  readonly #working = new Set<number>();
+  /** Undefined unless this node has last reported that its disk hangs. */
+  #nextReportMs: number | undefined;
+
+  constructor(deps: HungDisksDeps, options: HungDisksOptions) {
+    this.#deps = deps;
+    this.#options = options;
+    this.#task = new CoalescedTask(deps, () => this.#report());
+  }
+
+  /** Also for this node. */
+  hangs(nodeId: number): boolean {
+    return nodeId === this.#options.self.nodeId ? this.#deps.ownDisk() === 'hung' : this.#reports.has(nodeId);
+  }
+
+  /** Of another node, by its disk alone. */
+  stateOf(nodeId: number, graceMs: number): MemberState {
+    const report = this.#reports.get(nodeId);
+    if (report === undefined) return 'heard';
+    return report.hungMs >= graceMs ? 'dead' : 'silent';
+  }
+
+  /** Whether a node may take a leadership from this one. If this disk hangs, it must have said that its own works. */
+  mayLead(nodeId: number): boolean {
+    return !this.hangs(nodeId) && (this.#deps.ownDisk() !== 'hung' || this.#working.has(nodeId));
+  }
+
+  /** Call it every `lookMs`. */
+  look(): void {
+    const { clock, connected, ownDisk } = this.#deps;
+    for (const [nodeId, report] of this.#reports) {
+      // A node that starts again does not take back its report.
+      const isGone = !connected().some((node) => node.nodeId === nodeId);
+      if (isGone || clock.nowMs() >= report.untilMs) this.#reports.delete(nodeId);
+      else if (ownDisk() === 'working') report.hungMs += this.#options.lookMs;
+    }
+    if (this.#isReportDue()) this.#task.ask();
+  }
+
+  /** Takes the reports of other nodes. */
+  call(): [string, AnswerCall] {
+    const { clock, incarnationOf, log, ownDisk } = this.#deps;
+    const { periodMs, self } = this.#options;
+    return answerCall(diskCall, ({ clusterId, nodeId, incarnation, isHung }) => {
+      const isPeer = clusterId === self.clusterId && nodeId !== self.nodeId && incarnation === incarnationOf(nodeId);
+      if (!isPeer) return { isWorking: false };
+      const known = this.#reports.get(nodeId);
+      if (isHung && known === undefined)
+        log.warn('the disk of another node hangs; spare nodes take over after deadNodeGraceMs', { nodeId });
+      const untilMs = clock.nowMs() + REPORT_PERIODS * periodMs;
+      if (isHung) this.#reports.set(nodeId, { untilMs, hungMs: known?.hungMs ?? 0 });
+      else this.#reports.delete(nodeId);
+      return { isWorking: ownDisk() === 'working' };
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#task.close();
+  }
+
+  #isReportDue(): boolean {
+    const isHung = this.#deps.ownDisk() === 'hung';
+    return this.#nextReportMs === undefined ? isHung : !isHung || this.#deps.clock.nowMs() >= this.#nextReportMs;
+  }
+
+  async #report(): Promise<void> {
+    if (!this.#isReportDue()) return;
+    const { ask, clock, connected, log, ownDisk } = this.#deps;
+    const isHung = ownDisk() === 'hung';
+    this.#nextReportMs = isHung ? clock.nowMs() + this.#options.periodMs : undefined;
+    this.#working.clear();
+    const calls = connected().map(async ({ nodeId, peerAddress }) => {
+      try {
+        const { isWorking } = await ask(peerAddress, diskCall, { ...this.#options.self, isHung });
+        if (isHung && isWorking) this.#working.add(nodeId);
+      } catch (error) {
+        if (!(error instanceof PeerCallError)) throw error;
+        log.debug('could not tell a node about this disk', { nodeId, reason: error.message });
+      }
+    });
+    await Promise.all(calls);
+  }
+}
