@@ -82,7 +82,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is slow: 1% of the log syncs take {{ $value | humanizeDuration }} or more."
+          summary: "1% of the log syncs of {{ $labels.instance }} take {{ $value | humanizeDuration }} or more: check its disk and CPU."
           runbook: docs/operations.md#6-slow
       - alert: KvorumBusyLoop
         expr: kvorum_process_event_loop_delay_seconds{quantile="0.99"} > 0.1

@@ -5,5 +5,5 @@
 export function hasOnlySlowDisks(output: string): boolean {
   if (/^Codes: /m.test(output)) return /^Codes: SLOW_DISK$/m.test(output);
   // Commands and nodes of 0.2.0 and earlier have no codes.
-  return output.match(/^- .*/gm)?.every((line) => line.startsWith('- slow disk on node ')) ?? false;
+  return output.match(/^- .*/gm)?.every((line) => /^- slow (disk|log syncs) on node /.test(line)) ?? false;
 }

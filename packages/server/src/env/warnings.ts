@@ -129,11 +129,19 @@ export const warningTable = {
     'A disk with such data has no room for replicas.',
     '[Save it to another disk, then delete it](#data-that-was-set-aside).',
   ],
+  OLD_DATA_TAKES_ROOM: [
+    'The old data of a node that has joined again leaves no room for replicas.',
+    '[Delete it if the warning allows that](#old-data-leaves-no-room).',
+  ],
   ONLY_COPY: [
     'The old data of a node has the only copy of a shard.',
     '[Save and load it](#9-a-damaged-or-corrupt-copy).',
   ],
-  SLOW_DISK: ['1 % of the syncs of a node take more than 100 ms.', '[Use a faster disk](#6-slow).', 'KvorumSlowDisk'],
+  SLOW_DISK: [
+    '1 % of the syncs of a node take more than 100 ms.',
+    '[Check its disk and CPU](#6-slow).',
+    'KvorumSlowDisk',
+  ],
   DISK_HUNG: ['A write to the disk of a node does not end.', '[Repair the disk, or stop that node](#14-a-disk-hangs).'],
   DISK_FULL: ['Free disk space is below `diskReserveBytes`.', '[Free some space](#5-the-disk-is-full).'],
   DISK_ALMOST_FULL: ['A disk that was full is still close to its reserve.', '[Free more space](#5-the-disk-is-full).'],

@@ -309,8 +309,9 @@ export class RunningNodeInfo implements NodeInfo {
       ...keptDataWarnings(
         this.#deps.data.directory.keptData,
         this.#shownDataDir(),
-        storage.nodeLog.isNoSpace || this.#deps.diskGuard.copies.lacksDiskSpace,
+        this.#deps.diskGuard.lacksDiskSpace,
       ),
+      ...this.#deps.diskGuard.oldData.warnings(this.#shownDataDir()),
       ...warn(
         'ONLY_COPY',
         oldCopiesWarning(

@@ -192,7 +192,7 @@ const cases: readonly Case[] = [
     tolerated: 1,
     warnings: [
       'node 3 (10.0.0.3:2380): its replica is corrupt; replace the node',
-      'slow disk on node 2 (10.0.0.2:2380): 1% of its log syncs take 180 ms or more. Use a faster disk for the data directory, or a disk that no other program uses',
+      'slow log syncs on node 2 (10.0.0.2:2380): 1% take 180 ms or more. That time includes waiting for CPU. If the node has CPU to spare, use a faster disk, or one that no other program uses',
       'node 2 (10.0.0.2:2380) answers, but gossip says that it is dead: check that its gossip port is open for UDP and TCP, and that gossipProtocol is the same on all nodes',
       'node 3 (10.0.0.3:2380) answers, but gossip suspects that it is dead: check that its gossip port is open for UDP and TCP, and that gossipProtocol is the same on all nodes',
     ],

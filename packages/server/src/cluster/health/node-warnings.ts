@@ -221,11 +221,11 @@ const rules: readonly Rule[] = [
     return nodes.flatMap((node) => {
       if (!node.isDiskSlow) return [];
       const { p99 = 0 } = node.health.syncMs ?? {};
-      const what = `slow disk on ${nameOf(node)}: 1% of its log syncs take ${Math.round(p99)} ms or more`;
+      const what = `slow log syncs on ${nameOf(node)}: 1% take ${Math.round(p99)} ms or more`;
       return warnOf(
         node,
         'SLOW_DISK',
-        `${what}. Use a faster disk for the data directory, or a disk that no other program uses`,
+        `${what}. That time includes waiting for CPU. If the node has CPU to spare, use a faster disk, or one that no other program uses`,
       );
     });
   },

@@ -23,6 +23,7 @@ import { isNodeFull } from '../budget.js';
 import type { NodeParts } from '../node-parts.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
+import { OldDataRoom } from './old-data-room.js';
 
 type DiskGuardDeps = IncomingCopiesDeps &
   Pick<NodeParts, 'lifecycle' | 'ports' | 'space'> & { readonly recentHealth: Pick<RecentHealth, 'get'> };
@@ -48,6 +49,7 @@ const intakeLines: Readonly<Record<IntakeLimit, string>> = {
 /** One per node. */
 export class DiskGuard {
   readonly copies: IncomingCopies;
+  readonly oldData: OldDataRoom;
   readonly #deps: DiskGuardDeps;
   readonly #space: FreeSpace;
   /** Replicas that were paused since the node became full. Each has the free disk space from when it was last spare. */
@@ -65,6 +67,12 @@ export class DiskGuard {
     this.#deps = deps;
     this.#space = deps.space;
     this.copies = new IncomingCopies(deps, this.#space);
+    this.oldData = new OldDataRoom(deps);
+  }
+
+  /** Whether the disk has no room for a replica. */
+  get lacksDiskSpace(): boolean {
+    return this.#deps.storage.nodeLog.isNoSpace || this.copies.lacksDiskSpace;
   }
 
   /** As of the last tick; it may be this one. */
@@ -79,6 +87,7 @@ export class DiskGuard {
     if (isNoSpace || this.#isShort || this.copies.isActive) this.#space.measure().catch(lifecycle.fail);
     const nowMs = env.clock.nowMs();
     this.copies.tick(nowMs);
+    this.oldData.tick(this.lacksDiskSpace);
     this.#watchMemory(nowMs);
     this.#knowsFullNode = [...registry.local().nodes.values()].some(isFull);
     const hasRoom = !isNodeFull(this.#deps);

@@ -117,6 +117,29 @@ export async function findKeptData(
   return found;
 }
 
+/** A folder with the stores of an earlier node. */
+export interface OldStores {
+  /** In the data directory. */
+  readonly folder: string;
+  /** Undefined if it is unknown, or no longer a member. */
+  readonly nodeId: number | undefined;
+}
+
+/** Those that need not be kept. Of a node that is still a member only `shards`, because its other files say who it was. */
+export async function findOldStores(
+  disk: Disk,
+  root: string,
+  oldData: readonly OldData[],
+): Promise<readonly OldStores[]> {
+  const removed = (await disk.list(root)).filter((name) => /^removed-[\d-]+$/.test(name));
+  const found: OldStores[] = removed.map((folder) => ({ folder, nodeId: undefined }));
+  for (const { path, node } of oldData) {
+    if ((await isEmpty(disk, `${path}/shards`)) || (await retiredName(disk, path)) === 'kept-node') continue;
+    found.push({ folder: `${path}/shards`.slice(root.length + 1), nodeId: node?.nodeId });
+  }
+  return found;
+}
+
 async function isEmpty(disk: Disk, path: string): Promise<boolean> {
   return !(await disk.exists(path)) || (await disk.list(path).catch(unlessDamaged))?.length === 0;
 }

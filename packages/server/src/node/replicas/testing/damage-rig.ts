@@ -9,6 +9,7 @@ import { installSnapshot } from '../../../storage/snapshots/snapshot-decoder.js'
 import { MemoryRevisionStore } from '../../../storage/stores/memory-revision-store.js';
 import { NodeFailedError } from '../../errors.js';
 import { executeOf, type KvorumNode } from '../../kvorum-node.js';
+import type { StartOptions } from '../../start.js';
 import { PlacedCluster } from './placed-cluster.js';
 
 export const key = Buffer.from('balance');
@@ -21,8 +22,9 @@ export async function setUp(
   nodes: number,
   replicas = nodes,
   storeCheckIntervalMs: number | 'off' = 1_000,
+  more: StartOptions = {},
 ) {
-  const cluster = await PlacedCluster.of(t, { nodes, node: { storeCheckIntervalMs } });
+  const cluster = await PlacedCluster.of(t, { nodes, node: { storeCheckIntervalMs, ...more } });
   const shard = keyspace === 'default' ? 1 : await cluster.create(keyspace, replicas);
   const replica = (id: number) => cluster.replica(id, shard) ?? assert.fail();
   const kv = (id: number) => cluster.node(id).keyspace(keyspace);
