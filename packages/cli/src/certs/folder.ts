@@ -2,7 +2,7 @@
  * A folder with certificates and keys. Existing files are replaced only on request, and only the owner can read keys.
  */
 import { X509Certificate, createPrivateKey } from 'node:crypto';
-import { access, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { access, constants, copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { isIPv6, SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { CommandError, wordsOf } from '../command-error.js';
@@ -63,6 +63,25 @@ export async function refuseExisting(folder: string, names: readonly string[]): 
     code: 'FILE_EXISTS',
     hint: 'Choose another name or folder, or replace the files with --force.',
   });
+}
+
+/** Copies the files of the CA, even a broken one, to the first free name `ca-old-N`. Resolves with the new paths. */
+export async function keepAuthority(folder: string): Promise<readonly string[]> {
+  const from = pathsOf(folder, AUTHORITY_NAME);
+  for (let number = 1; ; number += 1) {
+    const to = pathsOf(folder, `${AUTHORITY_NAME}-old-${number}`);
+    if ((await exists(to.certificate)) || (await exists(to.key))) continue;
+    const kept: string[] = [];
+    for (const part of ['certificate', 'key'] as const) {
+      if (!(await exists(from[part]))) continue;
+      await copyFile(from[part], to[part], constants.COPYFILE_EXCL).catch((cause: unknown) => {
+        const message = `cannot copy ${from[part]} to ${to[part]}: ${wordsOf(cause)}; the CA was not replaced`;
+        throw new CommandError('failed', message, { cause });
+      });
+      kept.push(to[part]);
+    }
+    return kept;
+  }
 }
 
 /** Writes both files, each atomically. Replaces existing ones, see {@link refuseExisting}. */

@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { CommandError } from '../command-error.js';
-import { pathsOf, readAuthority, readHosts, refuseExisting, writePair } from './folder.js';
+import { keepAuthority, pathsOf, readAuthority, readHosts, refuseExisting, writePair } from './folder.js';
 import type { CertifiedKey, Validity } from './issue.js';
 import { AUTHORITY_NAME, certificateHosts, clusterOf, type NodeNames, nodeNames } from './names.js';
 
@@ -39,13 +39,17 @@ export interface Made {
   /** For a node: its addresses. */
   readonly hosts: readonly string[];
   readonly until: Date;
+  /** For a CA that replaces another: where the files of that one are now. */
+  readonly kept?: readonly string[];
 }
 
 /** Creates a CA. Replaces an existing one only if forced, because all its certificates then have to be replaced. */
 export async function makeAuthority(order: Pick<Order, 'folder' | 'clusterName' | 'days' | 'isForced'>): Promise<Made> {
   const { folder, clusterName, days, isForced } = order;
   if (!isForced) await refuseExisting(folder, [AUTHORITY_NAME]);
-  return (await newAuthority(folder, clusterName, days)).made;
+  const kept = await keepAuthority(folder);
+  const { made } = await newAuthority(folder, clusterName, days);
+  return kept.length === 0 ? made : { ...made, kept };
 }
 
 /** Creates all certificates, and the CA if the folder has none. Returns them in order. */

@@ -14,9 +14,15 @@ export interface NextStepsOptions {
   readonly commandName: string;
 }
 
-/** The flags for nodes and clients with the new certificates. Empty if only a CA was created. */
+/** The flags for nodes and clients with the new certificates. */
 export function nextSteps(made: readonly Made[], options: NextStepsOptions): readonly string[] {
   const { folder, commandName } = options;
+  const kept = made[0]?.kept;
+  if (kept !== undefined) {
+    const advice =
+      'Nodes and clients must trust both CAs until all have new certificates: see docs/security.md#replace-the-authority';
+    return ['', `The old CA is kept as ${kept.join(' and ')}.`, advice];
+  }
   const ca = shellWord(pathsOf(folder, AUTHORITY_NAME).certificate);
   const nodes = made.filter(({ kind }) => kind === 'node');
   const [client] = made.filter(({ kind }) => kind === 'client');

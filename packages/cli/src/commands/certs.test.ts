@@ -93,6 +93,20 @@ test('certs replaces keys only with --force, and the CA only with certs ca --for
   assert.notEqual(await readKey(folder, 'ca'), authority);
 });
 
+test('certs ca --force keeps every earlier CA, also one without its certificate', async () => {
+  const folder = await newFolder();
+  const replace = async () => (await run(['certs', 'ca', '--force', '--out', folder])).out;
+  assert.doesNotMatch(await replace(), /old CA/);
+  const [first, { raw }] = [await readKey(folder, 'ca'), await readCertificate(folder, 'ca')];
+  assert.match(await replace(), /^The old CA is kept as .*ca-old-1\.crt and .*ca-old-1\.key\.$/m);
+  const second = await readKey(folder, 'ca');
+  await rm(join(folder, 'ca.crt'));
+  await replace();
+  assert.deepEqual([await readKey(folder, 'ca-old-1'), await readKey(folder, 'ca-old-2')], [first, second]);
+  assert.deepEqual((await readCertificate(folder, 'ca-old-1')).raw, raw);
+  assert.equal((await stat(join(folder, 'ca-old-1.key'))).mode, (await stat(join(folder, 'ca.key'))).mode);
+});
+
 for (const [args, names] of [
   ['node a', 'node.orders.kvorum 10.0.0.1 *.example.org fe80::1'],
   ['create --node a', 'node.orders.kvorum 10.0.0.1 *.example.org fe80::1'],

@@ -82,7 +82,7 @@ function createCommand(terminal: Terminal): Command {
 
 function authorityCommand(terminal: Terminal): Command {
   const command = new Command('ca').description(
-    'Creates only a CA. With --force, replaces an existing CA; then all nodes and clients need new certificates.',
+    'Creates only a CA. With --force, replaces an existing CA, and keeps its files as ca-old-N; then all nodes and clients need new certificates.',
   );
   return addMakeFlags(command, AUTHORITY_DAYS_DEFAULT)
     .addHelpText('after', '\nExamples:\n  kvorum certs ca --out certs\n  kvorum certs ca --days 1825')
