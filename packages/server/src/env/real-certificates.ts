@@ -2,6 +2,7 @@
  * Checks certificates and keys before they are used. Messages say what is wrong, but never contain any part of a key.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { createSecureContext, TLSSocket } from 'node:tls';
 import { readPem } from '@kvorum/grpc/internal/node/read-pem.js';
 import { CertificateError, type CertificateFacts, type PeerRules, type TlsMaterial } from './tls.js';
@@ -20,18 +21,30 @@ export function inspectCertificates(material: TlsMaterial, rules: PeerRules | un
   }
   const authorities = material.ca === undefined ? [] : certificatesIn(material.ca);
   checkContext(material);
-  const ends = authorities.map(({ validTo }) => Date.parse(validTo));
-  const authoritiesExpireMs = ends.length === 0 ? undefined : Math.max(...ends);
+  const facts = { authoritiesExpireMs: lastEndMs(authorities), isFor: (host: string) => isFor(certificate, host) };
   if (rules === undefined) {
     checkServer(certificate);
-    return { ...validityOf([certificate]), authoritiesExpireMs };
+    // Above the issuer, clients may know another path, as with a cross-signed root that has expired.
+    const isIssuer = (other: X509Certificate) => other.issuer !== other.subject && hasSigned(other, certificate);
+    const issuerExpiresMs = lastEndMs(between.filter(isIssuer)) ?? lastEndMs(authorities.filter(isIssuer));
+    return { ...validityOf([certificate]), ...facts, issuerExpiresMs };
   }
   const signers = signersOf(certificate, between, authorities);
   const objection =
     objectionTo(certificate, rules) ?? (signers === undefined ? 'is not signed by a CA in peerTlsCa' : undefined);
   if (objection !== undefined)
     throw new CertificateError('cert', `the certificate ${objection}, so other nodes would refuse it`);
-  return { ...validityOf([certificate, ...(signers ?? [])]), authoritiesExpireMs };
+  return { ...validityOf([certificate, ...(signers ?? [])]), ...facts };
+}
+
+function lastEndMs(certificates: readonly X509Certificate[]): number | undefined {
+  return certificates.length === 0 ? undefined : Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
+}
+
+function isFor(certificate: X509Certificate, host: string): boolean {
+  // Certificates have neither the zone of an IPv6 address, nor the final dot of a name.
+  const bare = host.replace(/%.*|\.$/, '');
+  return (isIP(bare) === 0 ? certificate.checkHost(bare) : certificate.checkIP(bare)) !== undefined;
 }
 
 function certificatesIn(pem: string): readonly X509Certificate[] {

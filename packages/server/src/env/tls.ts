@@ -14,12 +14,16 @@ export interface TlsMaterial {
   readonly ca: string | undefined;
 }
 
-/** When the certificate and its whole chain are valid, in wall-clock milliseconds since 1970. */
+/** When the certificate is valid, on the peer port with its whole chain, in wall-clock milliseconds since 1970. */
 export interface CertificateFacts {
   readonly beginsMs: number;
   readonly expiresMs: number;
   /** When the last authority for the other end's certificates expires; undefined if none is required. */
   readonly authoritiesExpireMs: number | undefined;
+  /** Only on the client port: when the intermediate authority that signed it expires, if the files have that. */
+  readonly issuerExpiresMs?: number | undefined;
+  /** Whether clients accept it at this DNS name or IP address. */
+  readonly isFor: (host: string) => boolean;
 }
 
 /** Which certificates identify a peer. */

@@ -14,7 +14,7 @@ before(async () => {
 });
 
 /** Files in memory, and the log about them. */
-function world(files: Record<string, string>, port: 'peer' | 'client' = 'peer') {
+function world(files: Record<string, string>, port: 'peer' | 'client' = 'peer', host?: string) {
   const lines: string[] = [];
   const logLine = (message: string, fields?: object) => void lines.push(`${message} ${JSON.stringify(fields)}`);
   const clock = { now: Date.now(), wallMs: () => clock.now };
@@ -32,6 +32,7 @@ function world(files: Record<string, string>, port: 'peer' | 'client' = 'peer') 
   };
   const options: CertificateFilesOptions = {
     port,
+    host,
     files: {
       cert: { option: 'peerTlsCert', path: 'n.crt' },
       key: { option: 'peerTlsKey', path: 'n.key' },
@@ -223,5 +224,61 @@ test('a warning appears if a certificate has expired, or expires within 14 days'
         .join(),
       warning,
     );
+  }
+});
+
+const said = (files: CertificateFiles): string =>
+  files
+    .warnings()
+    .map(({ code, message }) => `${code}: ${message}`)
+    .join('\n');
+
+test('the client port warns of its issuer and its last authority, as does its metric, and refuses neither', async () => {
+  const inDays = (days: number) => ({ notAfter: new Date(Date.now() + days * 86_400_000) });
+  const ended = await authority.createBelow('ended', inDays(-0.5));
+  const soon = await authority.createBelow('soon', inDays(13.99));
+  const later = await authority.createBelow('later', inDays(14.01));
+  const chainOf = async (issuer: TestAuthority, rest = issuer.cert) => {
+    const { cert, key } = await issuer.issue();
+    return filesOf({ cert: cert + rest, key });
+  };
+  const rows: [Record<string, string>, RegExp][] = [
+    [await chainOf(later), /^$/],
+    [await chainOf(later, later.cert + ended.cert), /^$/],
+    [await chainOf(soon), /^CERTIFICATE_EXPIRES: the intermediate CA .* expires on .* n\.crt .*$/],
+    [
+      { ...(await chainOf(soon, '')), 'ca.crt': soon.cert + authority.cert },
+      /^CERTIFICATE_EXPIRES: the intermediate .*$/,
+    ],
+    [await chainOf(ended), /^CERTIFICATE_EXPIRES: the intermediate CA .* expired on .*$/],
+    [{ 'ca.crt': soon.cert + later.cert }, /^$/],
+    [{ 'ca.crt': soon.cert + ended.cert }, /^CERTIFICATE_EXPIRES: the last CA certificate in ca\.crt .*$/],
+  ];
+  for (const [changed, expected] of rows) {
+    const { files, open } = world(filesOf(first), 'client');
+    const certificates = await open();
+    Object.assign(files, changed);
+    await certificates.reload();
+    assert.match(said(certificates), expected);
+    assert.equal(certificates.material.cert, files['n.crt']);
+    assert.equal(certificates.expiresMs < inDays(14).notAfter.getTime(), said(certificates) !== '');
+  }
+});
+
+test('losing the advertised host is a warning until it is back, and never having it is a suggestion', async () => {
+  const whole = await authority.issue({ names: ['*.kv.example.org'], addresses: ['10.0.0.1', 'fe80::1'] });
+  for (const host of ['a.kv.example.org', 'A.kv.example.org.', '10.0.0.1', 'fe80::1%eth0']) {
+    const { files, lines, open } = world(filesOf(first), 'client', host);
+    const certificates = await open();
+    const states: string[] = [];
+    for (const pair of [first, second, whole, first, second, whole]) {
+      Object.assign(files, filesOf(pair));
+      await certificates.reload();
+      states.push([said(certificates), ...certificates.suggestions()].join('').replace(/, which.*/, ''));
+    }
+    const lacks = `the certificate of the client port lacks ${host}`;
+    const warning = `CERTIFICATE_INVALID: ${lacks}`;
+    assert.deepEqual(states, [lacks, lacks, '', warning, warning, '']);
+    assert.equal(lines.filter((line) => line.startsWith(lacks)).length, 2);
   }
 });

@@ -26,6 +26,8 @@ export interface CertificateFilesOptions {
   readonly files: Readonly<Record<'cert' | 'key', CertificateFile>> & { readonly ca: CertificateFile | undefined };
   /** Of the peer port. */
   readonly rules: PeerRules | undefined;
+  /** Of the client port: where the node tells clients to connect. */
+  readonly host?: string | undefined;
 }
 
 export interface CertificateFilesDeps {
@@ -59,6 +61,8 @@ export class CertificateFiles {
   #facts: CertificateFacts;
   /** Why the present content of the files is not in use. */
   #problem: string | undefined;
+  /** An earlier certificate had the advertised host, so clients may rely on it. */
+  #hadHost = false;
   #onChange: ((material: TlsMaterial) => void) | undefined;
 
   private constructor(
@@ -85,9 +89,10 @@ export class CertificateFiles {
     return this.#material;
   }
 
-  /** Wall-clock milliseconds since 1970. */
+  /** The first end that causes `CERTIFICATE_EXPIRES`, for its alert. Wall-clock milliseconds since 1970. */
   get expiresMs(): number {
-    return this.#facts.expiresMs;
+    const { expiresMs, issuerExpiresMs = expiresMs, authoritiesExpireMs = expiresMs } = this.#facts;
+    return Math.min(expiresMs, issuerExpiresMs, authoritiesExpireMs);
   }
 
   /** `take` is called with each new set of certificates. One listener only. */
@@ -108,10 +113,13 @@ export class CertificateFiles {
       const facts = inspect(this.#deps, this.#options, material);
       this.#refuseWorse(facts);
       this.#apply(material);
+      this.#hadHost ||= this.#missingHost() === undefined;
       this.#material = material;
       this.#facts = facts;
       this.#problem = undefined;
       log.info('new certificates loaded', { port, expires: dateOf(facts.expiresMs) });
+      const missing = this.#missingHost();
+      if (this.#hadHost && missing !== undefined) log.warn(missing);
     } catch (error) {
       if (!(error instanceof CertificateFileError)) throw error;
       if (error.message === this.#problem) return;
@@ -162,17 +170,9 @@ export class CertificateFiles {
       );
     }
     const nowMs = this.#deps.clock.wallMs();
-    const { beginsMs, expiresMs, authoritiesExpireMs = Number.POSITIVE_INFINITY } = this.#facts;
-    const { ca } = this.#options.files;
-    if (port === 'client' && ca !== undefined && authoritiesExpireMs <= nowMs) {
-      const when = dateOf(authoritiesExpireMs);
-      warnings.push(
-        ...warn(
-          'CERTIFICATE_INVALID',
-          `the client port refuses all clients, because every CA certificate in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`,
-        ),
-      );
-    }
+    const { beginsMs, expiresMs } = this.#facts;
+    if (this.#hadHost) warnings.push(...warn('CERTIFICATE_INVALID', this.#missingHost()));
+    if (port === 'client') warnings.push(...this.#authoritiesWarning(nowMs), ...this.#issuerWarning(nowMs));
     const refusers = port === 'peer' ? 'other nodes refuse it' : 'clients refuse it';
     if (nowMs < beginsMs) {
       const when = new Date(beginsMs).toISOString();
@@ -195,6 +195,39 @@ export class CertificateFiles {
       );
     }
     return warnings;
+  }
+
+  /** A host that is missing from the start is no warning: all clients may come through a proxy, under its name. */
+  suggestions(): readonly string[] {
+    const missing = this.#missingHost();
+    return this.#hadHost || missing === undefined ? [] : [missing];
+  }
+
+  #missingHost(): string | undefined {
+    const { host, files } = this.#options;
+    if (host === undefined || this.#facts.isFor(host)) return undefined;
+    return `the certificate of the client port lacks ${host}, which this node advertises, so clients that check this name refuse it: put a certificate with that host into ${files.cert.path} (${files.cert.option})`;
+  }
+
+  #authoritiesWarning(nowMs: number): readonly Warning[] {
+    const { authoritiesExpireMs: endMs } = this.#facts;
+    const { ca } = this.#options.files;
+    if (ca === undefined || endMs === undefined || endMs - nowMs >= EXPIRY_WARNING_MS) return [];
+    const [file, when] = [`${ca.path} (${ca.option})`, dateOf(endMs)];
+    if (nowMs < endMs) {
+      const message = `the last CA certificate in ${file} expires on ${when}, and the client port then refuses all clients: add a new CA certificate to the file, and give the clients certificates from it`;
+      return warn('CERTIFICATE_EXPIRES', message);
+    }
+    const message = `the client port refuses all clients, because every CA certificate in ${file} has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`;
+    return warn('CERTIFICATE_INVALID', message);
+  }
+
+  #issuerWarning(nowMs: number): readonly Warning[] {
+    const { expiresMs, issuerExpiresMs: endMs = expiresMs } = this.#facts;
+    if (endMs >= expiresMs || endMs - nowMs >= EXPIRY_WARNING_MS) return [];
+    const { option, path } = this.#options.files.cert;
+    const message = `the intermediate CA that signed the certificate of the client port ${nowMs < endMs ? 'expires' : 'expired'} on ${dateOf(endMs)}: put a new chain into ${path} (${option})`;
+    return warn('CERTIFICATE_EXPIRES', message);
   }
 }
 

@@ -12,6 +12,7 @@ import {
 import type { Env, Timer } from '../env/env.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import type { Tls } from '../env/tls.js';
+import { isWildcard } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { OptionError, type OptionProblem, optionProblem } from '../options/option-error.js';
 
@@ -65,6 +66,10 @@ export class NodeSecurity {
     return this.#all.flatMap((files) => files.warnings());
   }
 
+  suggestions(): readonly string[] {
+    return this.client?.suggestions() ?? [];
+  }
+
   /** When the certificate of each port expires, in wall-clock milliseconds since 1970. */
   expiries(): ReadonlyMap<string, number> {
     return new Map(this.#all.map(({ port, expiresMs }) => [port, expiresMs]));
@@ -101,11 +106,13 @@ async function openOrReport(
   }
 }
 
-function clientFiles({ tlsCert, tlsKey, tlsClientCa }: ResolvedNodeOptions): CertificateFilesOptions | undefined {
+function clientFiles(options: ResolvedNodeOptions): CertificateFilesOptions | undefined {
+  const { tlsCert, tlsKey, tlsClientCa, advertiseClientAddress: address = options.clientAddress } = options;
   if (tlsCert === undefined || tlsKey === undefined) return undefined;
   const ca = tlsClientCa === undefined ? undefined : { option: 'tlsClientCa', path: tlsClientCa };
   const files = { cert: { option: 'tlsCert', path: tlsCert }, key: { option: 'tlsKey', path: tlsKey }, ca };
-  return { port: 'client', files, rules: undefined };
+  const host = address === undefined || isWildcard(address.host) ? undefined : address.host;
+  return { port: 'client', files, rules: undefined, host };
 }
 
 function peerFiles(options: ResolvedNodeOptions): CertificateFilesOptions | undefined {

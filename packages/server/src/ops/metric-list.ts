@@ -69,7 +69,7 @@ export const metricList: readonly MetricRow[] = [
   {
     type: 'gauge',
     name: 'kvorum_certificate_expiry_timestamp_seconds',
-    help: 'When the certificate of a port expires, in seconds since 1970; only with TLS.',
+    help: 'When the certificate of a port, or an authority that it needs, expires, in seconds since 1970; only with TLS.',
     labels: ['port'],
     read: ({ counts }) => [...counts.certificates.expiriesMs].map(([port, ms]) => [{ port }, ms / 1000]),
   },
