@@ -88,3 +88,6 @@ export class NetworkError extends Error {
     this.code = code;
   }
 }
+
+/** A peer has answered, but TLS with it has failed. The message is the reason. */
+export class HandshakeError extends NetworkError {}

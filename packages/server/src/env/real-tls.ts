@@ -8,7 +8,14 @@ import { connect, createSecureContext, type SecureContext, type TLSSocket } from
 import { describeTlsFailure, TlsGate } from '@kvorum/grpc';
 import { clearTimeout, performance, setTimeout } from '@kvorum/grpc/internal/node/real-time.js';
 import { errorCode } from './disk-failure.js';
-import { type Address, type ChooseHosts, type Connection, type Listener, NetworkError } from './network.js';
+import {
+  type Address,
+  type ChooseHosts,
+  type Connection,
+  HandshakeError,
+  type Listener,
+  NetworkError,
+} from './network.js';
 import { inspectCertificates, objectionTo } from './real-certificates.js';
 import { RealConnection, WRITE_MARK_BYTES } from './real-connection.js';
 import { bindDatagrams } from './real-datagrams.js';
@@ -117,12 +124,14 @@ class RealPeerNetwork implements PeerNetwork {
       }, timeoutMs);
       const refuse = (error: Error) => {
         clearTimeout(timer);
+        const reason = describeTlsFailure(errorCode(error));
         this.#onRejected(
-          describeTlsFailure(errorCode(error)) ??
+          reason ??
             'the other node closed the connection during the TLS handshake: check that it uses TLS (peerTlsCert)',
           address.host,
         );
-        reject(toNetworkError('cannot set up TLS with', address, error));
+        if (reason === undefined) reject(toNetworkError('cannot set up TLS with', address, error));
+        else reject(new HandshakeError(reason, errorCode(error), error));
       };
       socket.on('error', refuse);
       socket.once('secureConnect', () => {
@@ -137,7 +146,7 @@ class RealPeerNetwork implements PeerNetwork {
         }
         connection.destroy();
         reject(
-          new NetworkError(
+          new HandshakeError(
             `the certificate of ${address.host}:${address.port} is not that of a node of this cluster; the log has the reason`,
             'ENOTPEER',
           ),

@@ -41,6 +41,7 @@ export class LastingFaults {
     const links = [...directory.peers().keys()].map((nodeId) => ({
       nodeId,
       brokenMs: ports.transport?.isConnected(nodeId) ? undefined : this.#ageMs(this.#unconnectedSinceMs.get(nodeId)),
+      obstacle: ports.transport?.obstacleTo(nodeId),
     }));
     const isLogHung = this.#ageMs(storage.nodeLog.syncStartedMs) >= LOG_HUNG_MS;
     return { links, isLogHung, isStoreHung: this.#ageMs(storage.gate.commitStartedMs) >= STORE_HUNG_MS };

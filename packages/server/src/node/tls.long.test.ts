@@ -41,12 +41,12 @@ function recorder(): { readonly log: Log; readonly lines: string[] } {
   return { log, lines };
 }
 
-/** A machine on which intervals of 10 s run all the time. */
-function hasty(log: Log): Env {
+/** A machine on which intervals of 10 s run at another pace, by default all the time. */
+function hasty(log: Log, everyMs = 20): Env {
   const env = createRealEnv({ log });
   const { clock } = env;
   const setInterval: typeof clock.setInterval = (ms, run, slackMs) =>
-    ms === 10_000 ? clock.setInterval(20, run) : clock.setInterval(ms, run, slackMs);
+    ms === 10_000 ? clock.setInterval(everyMs, run) : clock.setInterval(ms, run, slackMs);
   return { ...env, clock: { ...clock, setInterval } };
 }
 
@@ -136,6 +136,27 @@ test('three nodes with TLS change authority and certificates under load without 
   assert.ok(!output.includes('PRIVATE KEY') && !output.includes('BEGIN CERT'));
   for (const line of [...pair.key.split('\n'), ...renewed.key.split('\n')].filter((part) => part.length > 20)) {
     assert.ok(!output.includes(line), 'a line of a key');
+  }
+});
+
+test('health names an unknown authority from both sides, and advises no start or recovery', async (t) => {
+  const [ours, other] = [await TestAuthority.create(), await TestAuthority.create()];
+  const path = await temporaryDirectory();
+  const options = await secured(path, ours, await ours.issueForNode());
+  const cluster = await startCluster(3, { ...options, heartbeatMs: 50, electionTimeoutMs: 1000 }, () => {
+    // These nodes never read their files again.
+    return { env: hasty(recorder().log, 3_600_000) };
+  });
+  t.after(() => cluster.close());
+  await Promise.all([...cluster.nodes.values()].map((node) => node.ready(30_000)));
+  await cluster.stop(3);
+  await secured(path, other, await other.issueForNode());
+  await cluster.start(3);
+  for (const asked of [1, 3]) {
+    const { warnings } = (await cluster.nodes.get(asked)?.cluster.health(30_000)) ?? assert.fail();
+    const text = warnings.join('\n');
+    assert.match(text, new RegExp(`^TLS with node ${4 - asked} .* fails .* unknown authority.*peerTlsCa`, 'm'));
+    assert.doesNotMatch(text, /network|recover|\bstart\b/i);
   }
 });
 

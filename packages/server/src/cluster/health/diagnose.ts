@@ -121,7 +121,8 @@ function situationOf(
       isDiskSlow: isDiskSlow(answer),
       absence,
       isOnlyConnected: answer !== undefined && 'error' in answer && answer.isConnected === true,
-      mayRun: absence === 'unresolved' || (absence !== 'stopped' && linked.has(member.nodeId)),
+      mayRun:
+        absence === 'unresolved' || absence === 'untrusted' || (absence !== 'stopped' && linked.has(member.nodeId)),
     };
   });
   const voters = nodes.filter(({ membership }) => membership === 'voter');

@@ -1,7 +1,7 @@
 /** Asks a member for its stats, and checks that the right node answers. */
 import type { LinkReport } from '../../autopilot/links.js';
 import type { Timer } from '../../env/env.js';
-import { NetworkError } from '../../env/network.js';
+import { HandshakeError, NetworkError } from '../../env/network.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { healthCall, historyCall, type NodeIdentity } from '../../membership/calls/call-table.js';
 import { type AnswerCall, answerCall, stillStarting } from '../../membership/calls/peer-calls.js';
@@ -131,6 +131,7 @@ function noAnswerOf({ code, message, retryable, cause }: PeerCallError): NodeAns
   if (cause instanceof NetworkError && cause.code === 'ECONNREFUSED') {
     return { error: 'connection refused', absence: 'stopped' };
   }
+  if (cause instanceof HandshakeError) return { error: cause.message, absence: 'untrusted' };
   // Not ENOTFOUND: the name of a pod or container ends with it.
   if (cause instanceof NetworkError && cause.code === 'EAI_AGAIN') {
     return { error: 'the DNS lookup of its name fails', absence: 'unresolved' };

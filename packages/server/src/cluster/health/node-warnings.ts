@@ -21,8 +21,9 @@ const LAGGING_ENTRIES = 10_000;
 /**
  * `starting`: it will answer. `gone`: another node runs at its address, so it never will. `stopped`: its machine
  * refuses the connection. `unheard`: no answer at all, as in a network partition. `unresolved`: DNS does not answer.
+ * `untrusted`: the TLS handshake fails.
  */
-export type Absence = 'starting' | 'gone' | 'stopped' | 'unheard' | 'unresolved';
+export type Absence = 'starting' | 'gone' | 'stopped' | 'unheard' | 'unresolved' | 'untrusted';
 
 /** A member with its own report. */
 export interface Seen extends ClusterMember {
@@ -32,7 +33,7 @@ export interface Seen extends ClusterMember {
   readonly absence: Absence | undefined;
   /** It does not answer, but Raft's connection to it works. */
   readonly isOnlyConnected: boolean;
-  /** Its silence is no sign that it is down: a node is connected to it, or DNS has kept the question from it. */
+  /** Its silence is no sign that it is down: a node is connected to it, or DNS or TLS has kept the question from it. */
   readonly mayRun: boolean;
   readonly dataDir?: string | undefined;
   readonly links?: NodeStats['links'];
@@ -111,6 +112,11 @@ const rules: readonly Rule[] = [
         const advice = hasQuorum ? wayOut(node, nodes) : 'Without a quorum, it cannot be replaced or removed';
         return warnOf(node, 'NODE_GONE', `${nameOf(node)} is gone: ${node.health.error}. ${advice}`);
       }
+      if (node.absence === 'untrusted') {
+        const advice =
+          'compare its peerTlsCert and peerTlsCa with those of the node that you asked (kvorum certs show FILE)';
+        return warnOf(node, 'NODE_UNREACHABLE', `TLS with ${nameOf(node)} fails (${node.health.error}): ${advice}`);
+      }
       if (!hasQuorum && node.membership === 'voter') return [];
       const what = `${nameOf(node)} does not answer (${node.health.error})`;
       if (node.absence === 'unresolved')
@@ -155,6 +161,7 @@ const rules: readonly Rule[] = [
     // Both must have waited, because one of them may just have started. Older versions do not tell.
     const hasWaited = ({ links }: Seen, other: Seen) =>
       links?.some(({ nodeId, brokenMs = 0 }) => nodeId === other.nodeId && brokenMs >= CONNECT_MS);
+    const obstacleOf = ({ links }: Seen, other: Seen) => links?.find(({ nodeId }) => nodeId === other.nodeId)?.obstacle;
     const isBroken = (a: Seen, b: Seen): boolean => {
       const reports = [hasWaited(a, b), hasWaited(b, a)];
       return reports.includes(true) && !reports.includes(false);
@@ -163,7 +170,12 @@ const rules: readonly Rule[] = [
       const others = up.filter((other) => node.nodeId < other.nodeId && isBroken(node, other));
       if (others.length === 0) return [];
       const what = `${nameOf(node)} has no connection to ${listed(others.map(nameOf), 'and')}, although they run`;
-      return warn('LINK_BROKEN', `${what}: check the firewall and the network between their peer ports`);
+      const [obstacle] = others.flatMap((other) => obstacleOf(node, other) ?? obstacleOf(other, node) ?? []);
+      const seen = obstacle === undefined ? '' : ` (last attempt: ${obstacle})`;
+      return warn(
+        'LINK_BROKEN',
+        `${what}${seen}: check the firewall, the network and the TLS options of their peer ports`,
+      );
     });
   },
   function lostAndLeaving({ nodes, spares }) {

@@ -21,8 +21,11 @@ export function warnOf({ nodeId }: ClusterMember, code: WarningCode, message: st
 }
 
 /** In place of the advice to recover, which would lose writes if these nodes still commit. */
-export function mayStillRun(nodes: readonly ClusterMember[]): string {
-  return `But ${listed(nodes.map(nameOf), 'and')} may still run: ask another node (--endpoint), and check the name servers and the network`;
+export function mayStillRun(nodes: readonly (ClusterMember & { readonly absence?: string | undefined })[]): string {
+  const suspects = nodes.every(({ absence }) => absence === 'untrusted')
+    ? 'the certificates'
+    : 'the name servers and the network';
+  return `But ${listed(nodes.map(nameOf), 'and')} may still run: ask another node (--endpoint), and check ${suspects}`;
 }
 
 /** `keyspace a`, `keyspaces a and b`, or `keyspaces a, b, c and 7 more`. */

@@ -279,7 +279,7 @@ const stats = {
   /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
   awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
   /** Its peers, with the time for which it has had no connection, if so; undefined if the node has an older version. */
-  links: optional(list(object({ nodeId: count(1), brokenMs: optional(number) }))),
+  links: optional(list(object({ nodeId: count(1), brokenMs: optional(number), obstacle: optional(text) }))),
   /** No majority has confirmed its copy of the system shard for a long time. */
   isCutOff: optional(boolean),
   /** A write to its log does not end, so it can neither vote nor acknowledge entries. */

@@ -264,6 +264,7 @@ test('with a broken link, the node that reaches both others cannot stop', async 
   rig.sever(2, 3);
   await rig.pass(30_000);
   assert.deepEqual(await rig.verdict(), ['degraded', 0, ['LINK_BROKEN']]);
+  assert.match((await rig.health()).warnings.join(), /although they run \(last attempt: .+\): check/);
   assert.deepEqual(await rig.stoppable(), [2, 3]);
   const { obstacles } = await rig.drive(rig.node(1).cluster.canStop({ nodes: [1] }));
   assert.match(obstacles[0]?.message ?? '', /nodes 2 and 3/);
