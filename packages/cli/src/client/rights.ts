@@ -15,7 +15,7 @@ const names = z.array(z.string());
 const grant = z.object({ access: z.string(), keyspace: z.string() }).catchall(z.string());
 export const seenUser = z.object({ name: z.string(), roles: names, hasPassword: z.boolean() });
 export const seenRole = z.object({ name: z.string(), abilities: names, grants: z.array(grant) });
-export const seenSwitch = z.object({ enabled: z.boolean() });
+export const seenSwitch = z.object({ enabled: z.boolean(), suggestions: z.array(z.string()).default([]) });
 
 type Flags = ConnectionFlags & { readonly json?: boolean };
 

@@ -54,8 +54,9 @@ export function authCommands(terminal: Terminal): readonly Command[] {
     )
     .addCommand(
       rightsCommand('status', 'show whether rights are on', 'auth status').action((flags: ClientFlags) =>
-        showRights(terminal, flags, { method: 'GET', path: ['status'] }, seenSwitch, ({ enabled }) => [
+        showRights(terminal, flags, { method: 'GET', path: ['status'] }, seenSwitch, ({ enabled, suggestions }) => [
           enabled ? 'rights are on' : OFF,
+          ...suggestions.map((suggestion) => `suggestion: ${suggestion}`),
         ]),
       ),
     );
@@ -73,18 +74,20 @@ function enableCommand(terminal: Terminal): Command {
       'Turns rights on, and ends when every node checks them. Creates the user root if it is missing, and asks for its password.',
     )
     .addOption(newPasswordOption())
-    .option('--trust-network', 'turn rights on although other machines can reach a port without TLS')
-    .action(async (flags: NewPasswordFlags & { trustNetwork?: true }) => {
+    .option('--trust-network', 'accept ports without TLS, also in kvorum health; works while rights are on, too')
+    .option('--no-trust-network', 'take that choice back')
+    .action(async (flags: NewPasswordFlags & { trustNetwork?: boolean }) => {
       const question = { user: 'root', flag: NEW_PASSWORD_FLAG, file: flags.newPasswordFile, isNew: true };
       const isAsked = flags.newPasswordFile !== undefined || (await needsRootPassword(terminal, flags));
       const password = isAsked ? await readPassword(terminal, question) : undefined;
       const body = { password, trustNetwork: flags.trustNetwork };
-      const answer = z.object({ wasEnabled: z.boolean() });
-      await showRights(terminal, flags, { method: 'POST', path: ['enable'], body }, answer, ({ wasEnabled }) => [
-        wasEnabled
-          ? 'rights were on already; nothing was changed'
-          : `rights are on. To sign in: ${terminal.commandName} login root`,
-      ]);
+      const answer = z.object({ wasEnabled: z.boolean(), trustNetwork: z.boolean().optional() });
+      await showRights(terminal, flags, { method: 'POST', path: ['enable'], body }, answer, (shown) => {
+        if (!shown.wasEnabled) return [`rights are on. To sign in: ${terminal.commandName} login root`];
+        // Also from older nodes, which do not store the choice.
+        if (shown.trustNetwork === undefined) return ['rights were on already; nothing was changed'];
+        return [`rights were on already; the network is ${shown.trustNetwork ? 'trusted' : 'not trusted'}`];
+      });
     });
 }
 

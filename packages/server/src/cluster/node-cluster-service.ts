@@ -23,6 +23,7 @@ import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { answerStop, askedNodes } from './health/can-stop.js';
 import { diagnose, withoutTolerance } from './health/diagnose.js';
+import { nodeSuggestions } from './health/node-suggestions.js';
 import { suggestHosts } from './health/shared-hosts.js';
 import { lacksShards, reportsOf } from './keyspaces/keyspace-view.js';
 import { NodeKeyspaceService } from './keyspaces/node-keyspace-service.js';
@@ -103,16 +104,13 @@ export class NodeClusterService implements ClusterService {
     const placed = { keyspaces: this.keyspaces.describeAll(registry, reports), isRebalancePaused: isPaused };
     const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
     const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
-    const ofNodes = [...answers].flatMap(([nodeId, answer]) =>
-      'stats' in answer ? (answer.stats.suggestions ?? []).map((text) => `node ${nodeId}: ${text}`) : [],
-    );
     const votes = this.keyspaces.votes(registry, reports).serving;
     const suggestions = [
       ...suggestSettings(registry.cluster),
       ...suggestVoters(registry),
       ...suggestHosts(votes, view.members),
       ...(isWarned ? [] : resume),
-      ...ofNodes,
+      ...nodeSuggestions(answers),
     ];
     const shards = { votes, areRightsOn: this.#parts.self.areRightsOn() };
     const diagnosis = diagnose(view, answers, placed, shards);

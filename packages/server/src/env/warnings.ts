@@ -191,10 +191,10 @@ export const warningTable = {
   ],
   NO_TLS: [
     'Rights are on, but a port has no TLS.',
-    '[Set up certificates](security.md#set-up-certificates), or let only trusted machines connect.',
+    '[Set up certificates](security.md#set-up-certificates), or [trust the network](security.md#close-a-running-cluster).',
   ],
   CERTIFICATE_EXPIRES: [
-    'A certificate ends within 14 days, or has ended.',
+    'A certificate or authority ends within 14 days, or has ended.',
     '[Renew it](#10-certificates-have-ended).',
     'KvorumCertificateEnds',
   ],

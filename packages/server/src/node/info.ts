@@ -54,7 +54,7 @@ import { memoryWarning } from './space/memory-room.js';
 
 /** Every part has something to report. */
 export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit'> {
-  readonly rights: Pick<RightsStore, 'local' | 'warning'>;
+  readonly rights: Pick<RightsStore, 'local' | 'warning' | 'suggestions'>;
   readonly membership: NodeMembership;
   readonly served: ServedShards;
   readonly router: Pick<Router, 'watchTotals'>;
@@ -137,7 +137,7 @@ export class RunningNodeInfo implements NodeInfo {
 
   /** This node's part of the cluster's health. */
   stats(withReplicas = false): NodeStats {
-    const { budget, data, defaultShard, lifecycle, options, sockets } = this.#deps;
+    const { backupSchedule, budget, data, defaultShard, lifecycle, options, rights, security, sockets } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
     const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultShard.replica, defaultShard.name);
     const members = this.#members();
@@ -159,7 +159,7 @@ export class RunningNodeInfo implements NodeInfo {
       shortage: this.#deps.storage.nodeLog.isNoSpace || options.storage === 'memory' ? undefined : budget.shortage,
       dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
       ...warningFields(this.#warnings('health', members)),
-      suggestions: this.#deps.backupSchedule?.suggestions(),
+      suggestions: [rights, security, backupSchedule].flatMap((part) => part?.suggestions() ?? []),
       ...(withReplicas ? this.#replicaReports() : {}),
     };
   }

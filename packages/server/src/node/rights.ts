@@ -8,6 +8,7 @@ import { waitUntil } from '../env/wait-until.js';
 import { isLoopback } from '../options/address.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Authenticator } from '../rights/authenticator.js';
+import type { ExposedPorts } from '../rights/exposure.js';
 import type { Passwords } from '../rights/passwords.js';
 import { lacksFirstRights } from '../rights/first-rights.js';
 import { RightsStore } from '../rights/rights-store.js';
@@ -39,7 +40,7 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
     shard: loop.requests(SYSTEM_SHARD),
     timeoutMs: options.requestTimeoutMs,
     clockDriftBound: options.clockDriftBound,
-    plainPorts: plainPortsOf(deps),
+    ...exposedPorts(deps),
     call: (...request) => cluster.peers.call(...request),
     first,
     fail: deps.lifecycle.fail,
@@ -87,10 +88,12 @@ export function signInParts({ env, options, ports, rights: store, guard, passwor
   return { auth, identify: auth.identify, admin: new RightsAdmin({ store, guard, passwords, random: env.random }) };
 }
 
-function plainPortsOf({ options, sockets }: NodeRightsDeps): readonly string[] {
-  const { clientAddress, peerAddress, peerTlsCert, tlsCert } = options;
-  return [
+function exposedPorts({ options, sockets }: NodeRightsDeps): ExposedPorts {
+  const { clientAddress, peerAddress, peerTlsCert, tlsCert, tlsClientCa } = options;
+  const isReachable = clientAddress !== undefined && !isLoopback(clientAddress.host);
+  const plainPorts = [
     ...(sockets !== undefined && peerTlsCert === undefined && !isLoopback(peerAddress.host) ? ['peer'] : []),
-    ...(clientAddress !== undefined && tlsCert === undefined && !isLoopback(clientAddress.host) ? ['client'] : []),
+    ...(isReachable && tlsCert === undefined ? ['client'] : []),
   ];
+  return { plainPorts, clients: !isReachable ? 'nobody' : tlsClientCa === undefined ? 'anybody' : 'withCertificate' };
 }

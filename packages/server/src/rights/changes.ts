@@ -33,7 +33,17 @@ import {
   USERS_MAX,
   type User,
 } from './rights.js';
-import { compareGrants, grantKey, grantPut, memberKey, type RowPut, rolePut, tokenPut, userPut } from './rows.js';
+import {
+  compareGrants,
+  grantKey,
+  grantPut,
+  memberKey,
+  type RowPut,
+  rolePut,
+  TRUST_KEY,
+  tokenPut,
+  userPut,
+} from './rows.js';
 import { hasExpired } from './token-expiry.js';
 
 interface KeysOfRole extends KeyRange {
@@ -63,7 +73,8 @@ export type RightsChange = Readonly<
 
 /** These go with further steps, so only the store makes them. A password is that of `root`, who is created if needed. */
 export type OwnChange = Readonly<
-  | { kind: 'enable'; passwordHash?: string | undefined }
+  | { kind: 'enable'; passwordHash?: string | undefined; isNetworkTrusted?: boolean }
+  | { kind: 'trustNetwork' | 'distrustNetwork' }
   // Like `enable`, but does nothing if there is a root.
   | { kind: 'firstRoot'; passwordHash: string }
   | { kind: 'resetRoot'; passwordHash: string }
@@ -140,11 +151,12 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
     case 'deleteToken':
       return changeToken(rights, change, context);
     case 'disable':
-      return rights.isEnabled ? { isEnabled: false } : undefined;
+      return rights.isEnabled ? { ...setTrust(rights, false), isEnabled: false } : undefined;
     case 'enable':
-      if (rights.isEnabled) return undefined;
-      if (change.passwordHash === undefined) requireRoot(rights);
-      return { puts: change.passwordHash ? rootPuts(rights, change.passwordHash, context) : [], isEnabled: true };
+      return rights.isEnabled ? undefined : enable(rights, change, context);
+    case 'trustNetwork':
+    case 'distrustNetwork':
+      return setTrust(rights, change.kind === 'trustNetwork');
     case 'firstRoot':
       if (rootsOf(rights).length > 0) return undefined;
       return { puts: rootPuts(rights, change.passwordHash, context), isEnabled: true };
@@ -171,7 +183,19 @@ export function roleNamed({ roles }: Rights, name: string): Role {
   throw new RightsError('roleNotFound', `there is no role ${name}; to see all: kvorum role list`, { field: 'role' });
 }
 
-type Change<Kind> = RightsChange & { readonly kind: Kind };
+type Change<Kind> = (RightsChange | OwnChange) & { readonly kind: Kind };
+
+function enable(rights: Rights, { passwordHash, isNetworkTrusted }: Change<'enable'>, context: ChangeContext): Writes {
+  if (passwordHash === undefined) requireRoot(rights);
+  const ofRoot = passwordHash ? rootPuts(rights, passwordHash, context) : [];
+  const trust = setTrust(rights, isNetworkTrusted === true);
+  return { ...trust, puts: [...ofRoot, ...(trust?.puts ?? [])], isEnabled: true };
+}
+
+function setTrust({ isNetworkTrusted }: Rights, isWanted: boolean): Writes | undefined {
+  if (isNetworkTrusted === isWanted) return undefined;
+  return isWanted ? { puts: [[TRUST_KEY, {}]] } : { deletes: [TRUST_KEY] };
+}
 
 function addUser(rights: Rights, { user: name, passwordHash, roles = [] }: Change<'addUser'>, context: ChangeContext) {
   checkName('user', name);

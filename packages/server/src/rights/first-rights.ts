@@ -15,7 +15,7 @@ import type { OwnChange } from './changes.js';
 import { hashPassword, PASSWORD_BYTES_MAX, type PasswordDeps } from './passwords.js';
 import { type Rights, rootsOf } from './rights.js';
 import type { RightsWriter } from './rights-writer.js';
-import { HEAD_KEY, headPut, rowKey, SIGNING_KEY_BYTES } from './rows.js';
+import { HEAD_KEY, headPut, restoredRows, rowKey, SIGNING_KEY_BYTES } from './rows.js';
 
 export interface FirstRights {
   readonly restored: StoredRights | undefined;
@@ -39,7 +39,8 @@ export interface FirstRightsDeps extends PasswordDeps {
 export async function writeFirstRights(deps: FirstRightsDeps, first: FirstRights): Promise<boolean> {
   const { restored, rootPassword, resetRoot } = first;
   try {
-    if (restored !== undefined && deps.applied().revision === 0) await deps.load(restored.rows, restored.isEnabled);
+    if (restored !== undefined && deps.applied().revision === 0)
+      await deps.load(restoredRows(restored), restored.isEnabled);
     if (rootPassword === undefined || !(resetRoot || lacksFirstRights(first, deps.applied()))) return true;
     const passwordHash = await hashPassword(deps, rootPassword);
     const isCreated = await deps.commit({ kind: 'firstRoot', passwordHash });
@@ -54,7 +55,7 @@ export async function writeFirstRights(deps: FirstRightsDeps, first: FirstRights
 /** For the recovery of a restored node: commands that write the rights of its backup, unless the system shard has any. */
 export function restoredRightsCommands(machine: StateMachine, restored: StoredRights, random: Random): Uint8Array[] {
   if (machine.get(rowKey(HEAD_KEY)) !== undefined) return [];
-  const rows = [...restored.rows, headPut(restored.isEnabled, random.bytes(SIGNING_KEY_BYTES))];
+  const rows = [...restoredRows(restored), headPut(restored.isEnabled, random.bytes(SIGNING_KEY_BYTES))];
   return rows.map(([key, row]) => encodePut(rowKey(key), encodeRow(row)));
 }
 

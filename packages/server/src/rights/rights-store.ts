@@ -3,7 +3,6 @@ import { NAMES_LEVEL, TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.j
 import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
-import { CLOSE_PEER_PORT } from '../options/option-warnings.js';
 import { randomId } from '../env/random-ids.js';
 import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import { firstIdOf } from '../registry/placement.js';
@@ -12,12 +11,13 @@ import { logEvents } from '../shard/log-events.js';
 import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { type OwnChange, type RightsChange, writesOf } from './changes.js';
 import { type ConfirmationDeps, Confirmations } from './confirmations.js';
+import { type ExposedPorts, plainPortsText, plainPortsWarning, suggestClosing } from './exposure.js';
 import { type FirstRights, type FirstRightsDeps, writeFirstRights } from './first-rights.js';
 import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
 import { isName, isPlainName } from './names.js';
 import type { PasswordDeps } from './passwords.js';
 import { Renewals } from './renewals.js';
-import { DEFAULT_KEYSPACE_ID, type Grant, type Rights, type Role } from './rights.js';
+import { ANONYMOUS, DEFAULT_KEYSPACE_ID, type Grant, isAllKeys, type Rights, type Role } from './rights.js';
 import { RightsError, rightsUnknown } from './rights-error.js';
 import { RightsWriter, type RightsWriterDeps } from './rights-writer.js';
 import { storedRights } from './rows.js';
@@ -32,7 +32,12 @@ const FIRST_PAUSE_MS = 50;
 const STILL_OPEN =
   'rights are off, although rootPasswordFile is set: it turns them on only if no user has the role root. To turn them on: kvorum auth enable';
 
-export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, ConfirmationDeps, PasswordDeps {
+export interface RightsStoreDeps
+  extends LocalRightsDeps,
+    RightsWriterDeps,
+    ConfirmationDeps,
+    PasswordDeps,
+    ExposedPorts {
   readonly first: FirstRights;
   readonly registry: Pick<RegistryStore, 'local' | 'onChange'>;
   /** Whether the shards have the feature level that keeps out nodes which would not check rights. */
@@ -47,8 +52,8 @@ export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, Conf
 export interface EnableOptions {
   /** Of the user `root`, who is created if needed, and gets the role `root`. Not used if rights are on already. */
   readonly passwordHash?: string | undefined;
-  /** Accepts ports that other machines can reach without TLS. */
-  readonly trustNetwork?: boolean | undefined;
+  /** Accepts ports that other machines can reach without TLS. A boolean is stored, also if rights are on already. */
+  readonly trustNetwork?: boolean | 'once' | undefined;
 }
 
 /** Who makes a change. */
@@ -174,19 +179,21 @@ export class RightsStore {
   async enable({ passwordHash, trustNetwork }: EnableOptions, by?: Author): Promise<{ readonly wasEnabled: boolean }> {
     await this.#deps.requireLevel();
     const before = await this.read();
-    const change = { kind: 'enable', passwordHash } as const;
+    const change = { kind: 'enable', passwordHash, isNetworkTrusted: trustNetwork === true } as const;
     if (writesOf(before, change, this.#context()) !== undefined) {
       const { missing, plainPorts } = await this.#askAll(before.revision, false);
       if (missing.length > 0) {
         const message = `rights stay off, because no answer came from ${listed(missing, 'and')}, which would stay open. Start every node, or remove those that are gone for good (kvorum remove), then try again`;
         throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
       }
-      if (plainPorts.length > 0 && trustNetwork !== true) {
+      if (plainPorts.length > 0 && !trustNetwork) {
         const message = `rights stay off, because ${plainPortsText(plainPorts)}. Set up TLS, or add --trust-network if only trusted machines can connect`;
         throw new RightsError('plainNetwork', message, { field: 'trustNetwork' });
       }
     }
     const wasEnabled = !(await this.#commit(change, by));
+    if (wasEnabled && typeof trustNetwork === 'boolean')
+      await this.#commit({ kind: trustNetwork ? 'trustNetwork' : 'distrustNetwork' }, by);
     const problem = await this.#confirmClosed();
     if (problem === undefined) return { wasEnabled };
     throw new KvorumError('UNAVAILABLE', problem, { mayHaveHappened: true });
@@ -208,10 +215,21 @@ export class RightsStore {
 
   /** For the health report. */
   warning(): string | undefined {
-    const { plainPorts } = this.#deps;
-    if (plainPorts.length === 0 || !this.#local.applied.isEnabled) return undefined;
-    const steps = plainPorts.includes('peer') ? `. ${CLOSE_PEER_PORT}` : '';
-    return `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect${steps}`;
+    return plainPortsWarning(this.#local.applied, this.#deps);
+  }
+
+  /** For the health report. */
+  suggestions(): readonly string[] {
+    return suggestClosing(this.local(), this.#deps, this.openKeyspaces());
+  }
+
+  /** Those in which callers without credentials can write every key, although rights are on. */
+  openKeyspaces(): readonly string[] {
+    const { isEnabled, roles } = this.local();
+    const role = roles.get(ANONYMOUS);
+    if (!isEnabled || role === undefined) return [];
+    const grants = this.grantsOf(role).filter((grant) => grant.permission !== 'read' && isAllKeys(grant));
+    return [...new Set(grants.map(({ keyspace }) => keyspace))];
   }
 
   /** False if there was nothing to do. */
@@ -347,15 +365,8 @@ const logMessages: Readonly<Record<Kind, string>> = {
   deleteToken: 'a token was revoked',
   enable: 'rights were turned on',
   disable: 'rights were turned off: every caller may do everything',
+  trustNetwork: 'the network is now trusted, so ports without TLS cause no warning',
+  distrustNetwork: 'the network is no longer trusted',
   firstRoot: 'the user root was created from rootPasswordFile, and rights were turned on',
   resetRoot: 'the password of root was reset from rootPasswordFile; remove the option resetRoot before the next start',
 };
-
-/** @param ports `peer` or `client` */
-function plainPortsText(ports: readonly string[]): string {
-  const dangers = [
-    ...(ports.includes('peer') ? ['whoever reaches a peer port without TLS (peerTlsCert) can copy all data'] : []),
-    ...(ports.includes('client') ? ['passwords and tokens travel in plain text without TLS (tlsCert)'] : []),
-  ];
-  return dangers.join(', and ');
-}

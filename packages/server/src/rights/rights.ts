@@ -71,6 +71,8 @@ export interface NamedToken {
 /** Never changes. The next version shares the users, roles and maps that are the same. Maps are in no order. */
 export interface Rights {
   readonly isEnabled: boolean;
+  /** Root has accepted ports without TLS. It changes only what `health` says. */
+  readonly isNetworkTrusted: boolean;
   /** False only in {@link UNKNOWN_RIGHTS}. */
   readonly isKnown: boolean;
   /** Of the system shard at the last change; 0 before the first. */
@@ -88,6 +90,7 @@ export interface Rights {
 /** Those of a cluster in which nobody has changed them. */
 export const NO_RIGHTS: Rights = {
   isEnabled: false,
+  isNetworkTrusted: false,
   isKnown: true,
   revision: 0,
   signingKey: undefined,
@@ -99,6 +102,11 @@ export const NO_RIGHTS: Rights = {
 
 /** What a node has until it can tell whether rights are on. They allow nothing. */
 export const UNKNOWN_RIGHTS: Rights = { ...NO_RIGHTS, isEnabled: true, isKnown: false };
+
+/** No key is empty, so one zero byte is the first key, as in etcd's grant of all keys. */
+export function isAllKeys({ start, end }: KeyRange): boolean {
+  return end === undefined && start.length <= 1 && (start[0] ?? 0) === 0;
+}
 
 export function isRoot(user: User): boolean {
   return user.roles.includes(ROOT);

@@ -5,6 +5,7 @@
  * | key | row |
  * |---|---|
  * | `head` | the switch and the signing key. Every change writes it; without it, other rows do not count |
+ * | `trusted-network` | empty: `--trust-network`. Not in `head`, where a change through 0.3.0 would drop it |
  * | `users/USER`, `roles/ROLE` | id and password; abilities |
  * | `members/ROLE/USER` | empty: the user has the role |
  * | `grants/ROLE/DIGEST` | a grant; the digest is of its keyspace and range |
@@ -32,6 +33,7 @@ import {
 } from './rights.js';
 
 export const HEAD_KEY = 'head';
+export const TRUST_KEY = 'trusted-network';
 export const SIGNING_KEY_BYTES = 32;
 
 /** A row without `rights/` in its key; without a value, it was deleted. */
@@ -109,7 +111,13 @@ export function storedRights(rights: Rights, grantsOf: (role: Role) => readonly 
       keyspaceIds.set(grant.keyspace, grant.keyspaceId);
     }
   }
-  return isEnabled || rows.length > 0 ? { isEnabled, rows, keyspaceIds: [...keyspaceIds] } : undefined;
+  const trust = rights.isNetworkTrusted && { isNetworkTrusted: true };
+  return isEnabled || rows.length > 0 ? { isEnabled, rows, keyspaceIds: [...keyspaceIds], ...trust } : undefined;
+}
+
+/** What a restore writes before the head. */
+export function restoredRows({ rows, isNetworkTrusted }: StoredRights): readonly RowPut[] {
+  return isNetworkTrusted === true ? [...rows, [TRUST_KEY, {}]] : rows;
 }
 
 /**
@@ -147,7 +155,8 @@ export function withRows(
     if (user !== undefined) usersById.set(user.id, user);
     users.set(name, user);
   };
-  let { isEnabled, signingKey } = before;
+  let { isEnabled, isNetworkTrusted, signingKey } = before;
+  for (const [, , row] of table(TRUST_KEY, object({}))) isNetworkTrusted = row !== undefined;
   for (const [, , head] of table(HEAD_KEY, headRow)) {
     isEnabled = head?.isEnabled ?? true;
     const key = head && bytesOf(head.signingKey);
@@ -180,7 +189,7 @@ export function withRows(
   for (const [userId, hash, row] of table('tokens/', tokenRow))
     tokens.set(hash, row && { ...row, userId: Number(userId), hash });
   const maps = { users: users.map, usersById: usersById.map, roles: roles.map, tokens: tokens.map };
-  return { isEnabled, isKnown: true, revision, signingKey, ...maps };
+  return { isEnabled, isNetworkTrusted, isKnown: true, revision, signingKey, ...maps };
 }
 
 /** The digest in the key of each grant's row, because computing them again would make a change slow. */

@@ -7,10 +7,11 @@ import type { Random } from '../env/env.js';
 import { shellWord } from '../options/shell-word.js';
 import { type Caller, isEarly, userOf } from '../rights/caller.js';
 import { type RightsChange, roleNamed, userNamed } from '../rights/changes.js';
+import { suggestRevoking } from '../rights/exposure.js';
 import type { Passwords } from '../rights/passwords.js';
 import { ANONYMOUS, type NamedToken, type Rights, ROOT, type Role, type User } from '../rights/rights.js';
 import { RightsError } from '../rights/rights-error.js';
-import type { Author, RightsStore } from '../rights/rights-store.js';
+import type { Author, EnableOptions, RightsStore } from '../rights/rights-store.js';
 import { hashOfToken, namedToken } from '../rights/tokens.js';
 import type { Guard } from './guard.js';
 
@@ -42,6 +43,11 @@ export class RightsAdmin {
   async status(): Promise<Pick<Rights, 'isEnabled' | 'revision'>> {
     const { store } = this.#deps;
     return store.local().isKnown ? store.local() : store.read();
+  }
+
+  /** Open to everybody, like the grants of `anonymous`. */
+  suggestions(): readonly string[] {
+    return suggestRevoking(this.#deps.store.openKeyspaces());
   }
 
   /** The caller's user and roles, as this node knows them. */
@@ -135,7 +141,7 @@ export class RightsAdmin {
   async enable(
     caller: Caller,
     password?: NewPassword,
-    trustNetwork?: boolean,
+    trustNetwork?: EnableOptions['trustNetwork'],
   ): Promise<{ readonly wasEnabled: boolean }> {
     const author = await this.#author(caller);
     return this.#deps.store.enable({ passwordHash: await this.#hash(password), trustNetwork }, author);

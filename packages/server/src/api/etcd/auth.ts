@@ -113,7 +113,7 @@ async function enable({ admin, caller }: MethodCall): Promise<void> {
   const root = (await admin.users(caller)).find(({ name }) => name === ROOT);
   if (root !== undefined && !isRoot(root) && !(await admin.status()).isEnabled) throw etcdError('rootRoleMissing');
   // etcd's clients cannot say that they trust the network. `kvorum health` warns about ports without TLS.
-  await admin.enable(caller, undefined, true);
+  await admin.enable(caller, undefined, 'once');
 }
 
 /** Without unused built-in roles, which etcd does not have, and tools would try to delete. */

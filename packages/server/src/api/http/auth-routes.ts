@@ -33,7 +33,11 @@ interface Asked extends Pick<Exchange, 'caller'> {
 type Answer = (asked: Asked) => Promise<object | undefined>;
 
 export const authRoutes: readonly Route[] = [
-  get('status', 'open', async ({ admin }) => ({ enabled: (await admin.status()).isEnabled })),
+  get('status', 'open', async ({ admin }) => {
+    const { isEnabled } = await admin.status();
+    const suggestions = admin.suggestions();
+    return { enabled: isEnabled, ...(suggestions.length > 0 && { suggestions }) };
+  }),
   { ...get('me', 'open', me), identifies: true, hint: '/auth/me' },
   post('sign-in', 'open', signIn),
   post('sign-out', 'open', () => async ({ auth, exchange, headers }) => {
@@ -45,7 +49,7 @@ export const authRoutes: readonly Route[] = [
     const [password, trustNetwork] = [secretIn(body, 'password'), body.flag('trustNetwork')];
     return async ({ admin, caller, exchange }) => {
       const { wasEnabled } = await admin.enable(caller, sent(exchange, password), trustNetwork);
-      return { enabled: true, wasEnabled };
+      return { enabled: true, wasEnabled, trustNetwork };
     };
   }),
   post('disable', 'root', () => async ({ admin, caller }) => ({

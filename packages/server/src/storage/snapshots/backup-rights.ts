@@ -16,14 +16,16 @@ const ROW_KEY = /^(users|roles|members|grants|tokens)\/[!-~]{1,2400}$/;
 /** Without the key that signs sign-in tokens, so that those of the old cluster do not work in a restored one. */
 export interface StoredRights {
   readonly isEnabled: boolean;
+  /** Not among the rows: 0.3.0 skips an unknown field, but refuses an unknown row. */
+  readonly isNetworkTrusted?: boolean;
   /** See `rights/rows.ts`. */
   readonly rows: readonly (readonly [key: string, row: object])[];
   /** The id by which the grants name each keyspace. */
   readonly keyspaceIds: readonly (readonly [name: string, id: number])[];
 }
 
-export function encodeStoredRights({ isEnabled, rows, keyspaceIds }: StoredRights): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify({ isEnabled, rows, keyspaceIds }));
+export function encodeStoredRights({ isEnabled, rows, keyspaceIds, isNetworkTrusted }: StoredRights): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify({ isEnabled, rows, keyspaceIds, isNetworkTrusted }));
 }
 
 /** @throws SnapshotError */
