@@ -97,6 +97,10 @@ const LEASE = '[0-9a-f]{16}';
 const beforeFolder = new RegExp(`^(|.*?[/:._-])${anyOf(Object.values(recipeFolders))}`, 's');
 const indexedCandidate = new RegExp(`/${INDEXED}(${LEASE})-\\d+$`);
 const inQueue = new RegExp(`^(.+)/${anyOf(queueParts)}/[^/]+$`, 's');
+const beforePart = new RegExp(
+  `^(?:|.*?[^a-z\\d])${recipeFolders.queue}${NAME}/(?=${anyOf([...queueParts, 'look'])}/[^/]*$)`,
+  's',
+);
 const claimOrJob = new RegExp(
   `(?<![a-z\\d])${anyOf([
     `${recipeFolders.queue}${NAME}/${anyOf([...jobParts, 'repeat'])}/.`,
@@ -120,6 +124,11 @@ export function leaseOfCandidate(key: string): bigint | undefined {
 /** @param rest what follows `queues/` in a key */
 export function queueNameIn(rest: string): string | undefined {
   return inQueue.exec(rest)?.[1];
+}
+
+/** The prefix of all keys of a queue, from one of them, or from the prefix of one part. Undefined for other keys. */
+export function queuePrefixIn(key: string): string | undefined {
+  return beforePart.exec(key)?.[0];
 }
 
 /** The name that a program gave to a recipe in a sharded keyspace, where the client stores `ann` as `{ann}`. */

@@ -244,3 +244,39 @@ test('wrong usage is refused before any request, and repeats no secret', async (
   await writeFile(join(home, '.config/kvorum/logins.json'), '[secret');
   assert.match((await kvorum('logout')).err, /logins\.json \(it is not a list of logins\)\n {2}Delete the file/);
 });
+
+test('the grants that refusals name lead to success, and take no other right away', async (t) => {
+  const { ok, kvorum } = await closed(t);
+  await ok('login root', 'secret');
+  await ok('role add app');
+  await ok('user add app --role app --no-password');
+  const asApp = { KVORUM_AUTH_TOKEN: await ok('token create web --for app') };
+  const rounds = {
+    'incr count': 1,
+    'put a 1': 1,
+    'get a': 1,
+    'put a 2': 0,
+    'queue add mail 1': 2,
+    'queue add mail 2': 0,
+  };
+  for (const [line, count] of Object.entries(rounds)) {
+    for (let round = 0; round < count; round += 1) {
+      const { err } = await kvorum(line, '', asApp);
+      await ok(/to allow it: kvorum (.*)/.exec(err)?.[1] ?? assert.fail(`${line}: ${err}`));
+    }
+    await ok(line, '', asApp);
+  }
+});
+
+test('auth status names the command that closes anonymous, and auth enable says what it has stored', async (t) => {
+  const { ok } = await closed(t);
+  await ok('login root', 'secret');
+  await ok('role grant anonymous write --all');
+  await ok(
+    /^suggestion: callers without credentials .*: kvorum (.*)/m.exec(await ok('auth status'))?.[1] ?? assert.fail(),
+  );
+  assert.equal(await ok('auth status'), 'rights are on\n');
+  assert.equal(await ok('auth enable --trust-network'), 'rights were on already; the network is trusted\n');
+  assert.equal(await ok('auth enable'), 'rights were on already; nothing was changed\n');
+  assert.equal(await ok('auth enable --no-trust-network'), 'rights were on already; the network is not trusted\n');
+});

@@ -2,9 +2,10 @@
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter, KvorumError, prefixEnd } from '@kvorum/protocol';
+import { queuePrefixIn } from '@kvorum/protocol/internal/recipe-keys.js';
 import { shellWord } from '../options/shell-word.js';
 import { nameWord } from './names.js';
-import type { Ability, User } from './rights.js';
+import { type Ability, isAllKeys, type User } from './rights.js';
 
 /** Longer keys are cut, and get no command. */
 const KEY_SHOWN_BYTES_MAX = 200;
@@ -43,10 +44,28 @@ export function leaseDenied(user: User | undefined, keyspace: string): KvorumErr
   return denied(user, problem, grantOfPrefix(user, keyspace));
 }
 
-export function keysDenied(user: User | undefined, keyspace: string, access: string, range: KeyRange): KvorumError {
-  const [what, flags] = described(range);
-  const command = flags && `${grantTo(user)} ${access}${keyspaceFlag(keyspace)} ${flags}`;
+/** @param needsBoth the caller has or needs the other access, which a grant of only this one would replace or lack */
+export function keysDenied(
+  user: User | undefined,
+  keyspace: string,
+  access: string,
+  range: KeyRange,
+  needsBoth = false,
+): KvorumError {
+  const queue = queueAround(range);
+  const [[what], [, flags]] = [described(range), described(queue ?? range)];
+  const permission = needsBoth || (queue !== undefined && access === 'write') ? 'readwrite' : access;
+  const command = flags && `${grantTo(user)} ${permission}${keyspaceFlag(keyspace)} ${flags}`;
   return denied(user, `may not ${access} ${what}${inKeyspace(keyspace)}`, command ?? 'see kvorum role --help');
+}
+
+/** Each job has new keys, so only a grant on the whole queue helps. */
+function queueAround(range: KeyRange): KeyRange | undefined {
+  const prefix = queuePrefixIn(decoded(range.start));
+  if (prefix === undefined || range.end === undefined) return undefined;
+  const start = new TextEncoder().encode(prefix);
+  const end = prefixEnd(start) ?? start;
+  return compareBytes(range.end, end) <= 0 ? { start, end } : undefined;
 }
 
 function denied(user: User | undefined, problem: string, command: string): KvorumError {
@@ -81,7 +100,7 @@ function keyspaceFlag(keyspace: string): string {
 /** The keys in words, and as arguments; these are undefined if a command line cannot have the keys. */
 function described({ start, end }: KeyRange): readonly [string, string | undefined] {
   const first = textOf(start);
-  if (end === undefined && (start.length === 0 || isSame(start, Uint8Array.of(0)))) return ['all keys', '--all'];
+  if (isAllKeys({ start, end })) return ['all keys', '--all'];
   if (end === undefined) return [`the keys from ${shownKey(start)} on`, first && flag('--from', first)];
   if (isSame(end, keyAfter(start))) return [`the key ${shownKey(start)}`, first && argument(first)];
   if (isSame(end, prefixEnd(start) ?? start))

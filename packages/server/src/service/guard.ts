@@ -2,6 +2,7 @@
  * The one place that decides whether a caller may do something. Rights are looked up in this node's copy, where the
  * request arrives. What no row allows is refused.
  */
+import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { type CommandCaller, NO_OWNER } from '@kvorum/core/kv/owners.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -52,7 +53,7 @@ export type Start = <Request, Result>(
 
 /** What `execute` and the ports ask of a guard. */
 export interface Checks
-  extends Pick<Guard, 'isOn' | 'isKnown' | 'admit' | 'refusal' | 'ownerOf' | 'ownerName' | 'run'> {
+  extends Pick<Guard, 'isOn' | 'isKnown' | 'admit' | 'refusal' | 'requireWriter' | 'ownerOf' | 'ownerName' | 'run'> {
   readonly streams: Pick<GuardedStreams, 'onChange'>;
 }
 
@@ -62,6 +63,7 @@ export const noChecks: Checks = {
   isKnown: true,
   admit: () => undefined,
   refusal: () => undefined,
+  requireWriter: () => Promise.resolve(),
   ownerOf: () => undefined,
   ownerName: () => undefined,
   run: (operation, request, call, start) => start(operation, request, call, undefined),
@@ -138,6 +140,14 @@ export class Guard {
     const granted = permissions?.keyspaces.get(rights.keyspaceId(keyspace) ?? -1)?.write;
     if (permissions?.isRoot === true || granted?.covers(range) === true) return 'all';
     return granted?.ranges.some((own) => overlap(own, range)) === true ? 'some' : 'none';
+  }
+
+  /** Rejects if the caller may write no key of the range. It saves work before `execute`, which checks the exact keys. */
+  async requireWriter(caller: Caller, keyspace: string, range: KeyRange): Promise<void> {
+    const isRefused = (): boolean => this.writableKeys(caller, keyspace, range) === 'none';
+    if (!isRefused()) return;
+    await this.admit(caller, 'write', true);
+    if (isRefused()) throw keysDenied(userOf(this.#deps.rights.local(), caller), keyspace, 'write', range);
   }
 
   /** For whom the caller's connections and streams count. Undefined while rights are off. */
@@ -256,8 +266,14 @@ export class Guard {
     const key = operation.onlyKey?.(request);
     if (key !== undefined && ranges?.[operation.access === 'read' ? 'read' : 'write'].rangeWith(key) !== undefined)
       return new Holder(id, false, ranges, keyspaceId);
-    for (const range of operation.ranges(request))
-      if (ranges?.[range.access].covers(range) !== true) throw keysDenied(user, keyspace, range.access, range);
+    for (const range of operation.ranges(request)) {
+      if (ranges?.[range.access].covers(range) === true) continue;
+      const other = range.access === 'read' ? 'write' : 'read';
+      const needsBoth =
+        ranges?.[other].covers(range) === true ||
+        [...operation.ranges(request)].some((each) => each.access === other && isSameRange(each, range));
+      throw keysDenied(user, keyspace, range.access, range, needsBoth);
+    }
     if (needs === 'writer' && (ranges?.write.ranges.length ?? 0) === 0) throw leaseDenied(user, keyspace);
     // Clients with an ability ask for the servers of a keyspace before they use it.
     if (
@@ -333,6 +349,10 @@ class Holder implements Owner {
   granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined {
     return this.ranges?.[access].rangeWith(key);
   }
+}
+
+function isSameRange(a: KeyRange, b: KeyRange): boolean {
+  return compareBytes(a.start, b.start) === 0 && compareBytes(a.end ?? EMPTY_BYTES, b.end ?? EMPTY_BYTES) === 0;
 }
 
 /** A request with bytes of its own, whose size is added to `size`. `budget` and `connection` are shared on purpose. */

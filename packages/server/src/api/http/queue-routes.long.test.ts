@@ -131,6 +131,8 @@ test('a user reaches only the queues that they have rights for', async (t) => {
     await user('reader', 'read', 'q'),
     await user('other', 'readwrite', 'q2'),
   ];
+  const producer = await user('producer', 'readwrite', 'q/order');
+  await post('roles/producer/grant', { access: 'write', prefix: 'queues/q/jobs/' });
   await post('enable', { password: 'secret-root' });
   for (const base of ['', '/ks/sharded']) {
     const statuses = async (caller: typeof call) => [
@@ -154,6 +156,16 @@ test('a user reaches only the queues that they have rights for', async (t) => {
     const { waiting, delayed } = await owner(`GET ${base}/queues/q`);
     assert.deepEqual([waiting, delayed], [3, 1]);
   }
+  for (const [path, flags] of [
+    ['/queues/q/jobs', '--prefix queues/q/'],
+    ['/queues/q/jobs?prefix=app/', '--prefix app/queues/q/'],
+    ['/ks/sharded/queues/q/jobs', "--keyspace sharded --prefix 'queues/{q}/'"],
+    ['/ks/plain/queues/q/jobs', '--keyspace plain --prefix queues/q/'],
+  ]) {
+    const answer = JSON.stringify(await reader(`POST ${path}`, 'no JSON'));
+    assert.equal(/to allow it: ([^"]*)/.exec(answer)?.[1], `kvorum role grant reader readwrite ${flags}`, answer);
+  }
+  assert.equal((await producer('POST /queues/q/jobs', '1')).status, 200, 'narrower grants are enough');
   assert.equal((await owner('POST /ks/plain/queues/q/jobs', '1')).status, 403);
   assert.equal((await owner('POST /queues/q/jobs?prefix=app/', '1')).status, 403);
 });

@@ -9,8 +9,10 @@ import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/jo
 import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-job.js';
 import { type ProducerDeps, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
-import { KvorumError, requestBytesMax } from '@kvorum/protocol';
+import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
+import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../../env/client-clock.js';
+import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
@@ -54,8 +56,23 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   let added = true;
   const settings = settingsOf({ ...query, onDuplicate: () => (added = false) });
   const givenId = query.id === undefined ? undefined : checkId(query.id);
-  const json = jsonOf(await readBody(exchange, requestBytesMax, tooLarge));
-  const { name, deps, deadline } = await openQueue(exchange, query, routeDeps);
+  const body = await readBody(exchange, requestBytesMax, tooLarge);
+  const requireRight = (prefix: string): Promise<void> => {
+    const start = KeyPrefix.none.nested(query.prefix ?? '').prefix(queueKey(prefix, 'jobs'));
+    return routeDeps.guard.requireWriter(exchange.caller, exchange.keyspace || DEFAULT_KEYSPACE, {
+      start,
+      end: prefixEnd(start),
+    });
+  };
+  const { name, deps, deadline } = await openQueue(exchange, query, routeDeps).catch(async (error: unknown) => {
+    // A caller without any grant in the keyspace may not learn whether it is sharded, so this name has no tag.
+    if (error instanceof KvorumError && error.code === 'PERMISSION_DENIED')
+      await requireRight(recipePrefix('queue', parseExactText(exchange.pathPart, 'name')));
+    throw error;
+  });
+  // First, because parsing a large job blocks the node.
+  await requireRight(await queuePrefix(deps, name));
+  const json = jsonOf(body);
   const [id] = await new Adder(deps, name).add([{ json, id: givenId }], settings, deadline);
   return { id, added };
 }
