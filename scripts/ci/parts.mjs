@@ -146,7 +146,7 @@ export const parts = {
     after: ['test/dashboard/', ...inPackages('dashboard/ cli/src/demo/'), ...inServer('api/http/ cluster/')],
   },
   docs: {
-    needs: [...SHELLS, 'actionlint'],
+    needs: [...SHELLS, 'actionlint', 'prometheus'],
     // Also the files of a new folder.
     tests: [''],
     scripts: () => ['pack-test --versions'],

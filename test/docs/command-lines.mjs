@@ -16,17 +16,34 @@ export const FOR_AGE = /^security: (.*age-keygen|kvorum backup) /;
 /** The names of the lines that the scenario `off-site` runs. */
 export const FOR_OFF_SITE = /^operations: (age-keygen |export KVORUM_BACKUP_|.* s3:\/\/)/;
 
+/** Sections that another test runs than the rest of their page. Their lines have this name instead of the page's. */
+const OWN_NAMES = {
+  'Turn on TLS in a running cluster': 'tls',
+  'Replace the authority': 'authority',
+  'Shut out a lost laptop': 'laptop',
+  'Large machines': 'large',
+};
+/** The pages and sections that production.long.test.mjs runs. */
+export const FOR_PRODUCTION = ['production', 'tls', 'authority', 'laptop'];
+
 /** Each line as `{ name, command, shown }`: `name` is `page: command`, and `shown` is its output on the page. */
 export function commandLines() {
   const pages = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)];
   return pages
     .filter((page) => page.endsWith('.md'))
-    .flatMap((page) =>
-      [...readFileSync(join(root, page), 'utf8').matchAll(/^ *```(\w*)\n(.*?)^ *```/gms)]
+    .flatMap(sectionsOf)
+    .flatMap(({ name, text }) =>
+      [...text.matchAll(/^ *```(\w*)\n(.*?)^ *```/gms)]
         .filter(([, language, block]) => SHELL.includes(language) && !DIAGRAM.test(block))
         .flatMap(([, , block]) => linesOf(block))
-        .map((line) => ({ ...line, name: `${basename(page, '.md')}: ${line.command}` })),
+        .map((line) => ({ ...line, name: `${name}: ${line.command}` })),
     );
+}
+
+function sectionsOf(page) {
+  return readFileSync(join(root, page), 'utf8')
+    .split(/^## /m)
+    .map((text) => ({ text, name: OWN_NAMES[text.split('\n', 1)[0]] ?? basename(page, '.md') }));
 }
 
 /** A block has only commands, or commands after `$` with their output. */

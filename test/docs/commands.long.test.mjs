@@ -1,5 +1,6 @@
 /** The command lines of the docs, except those of pages with a test file of their own. */
+import { FOR_PRODUCTION } from './command-lines.mjs';
 import { testPages } from './play.mjs';
 import { scenes } from './scenes.mjs';
 
-testPages('the docs', scenes, (page) => !['README', 'keyspaces', 'production'].includes(page));
+testPages('the docs', scenes, (page) => !['README', 'keyspaces', 'large', ...FOR_PRODUCTION].includes(page));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { Network } from '../cluster/lib/network.mjs';
 import { commandLines } from './command-lines.mjs';
 import { Machine } from './machine.mjs';
-import { productionScenes } from './production-scene.mjs';
+import { largeScenes, productionScenes } from './production-scene.mjs';
 import { keyspaceScenes, readmeScenes, scenes } from './scenes.mjs';
 
 assert.equal(process.pid, 1, 'only play.mjs can start this');
@@ -26,7 +26,7 @@ function find(beginning) {
 process.umask(0o022);
 execFileSync('mount', ['-t', 'tmpfs', 'machines', folder]);
 const network = await Network.open();
-await (scenes[scene] ?? keyspaceScenes[scene] ?? readmeScenes[scene] ?? productionScenes[scene])({
+await { ...scenes, ...keyspaceScenes, ...readmeScenes, ...productionScenes, ...largeScenes }[scene]({
   machine: async (host = '10.0.0.1') => Machine.start(await network.addPlace({ host }), join(folder, host)),
   shown: (beginning) => find(beginning).shown,
   line(beginning) {

@@ -52,8 +52,9 @@ const missing = PROGRAMS.map((name) => `/bin/${name}`).filter((path) => !existsS
 const skip = (await containerProblem()) ?? (missing.length > 0 && `needs ${missing.join(', ')}`);
 
 /** Plays the scenes, and requires that they run the lines of all pages whose names `isOwn` accepts. */
-export function testPages(title, scenes, isOwn) {
-  void test(`every command line of ${title} runs, or has a reason not to`, { skip, concurrency: 2 }, async (t) => {
+export function testPages(title, scenes, isOwn, ownSkip = false) {
+  const options = { skip: skip || ownSkip, concurrency: 2 };
+  void test(`every command line of ${title} runs, or has a reason not to`, options, async (t) => {
     const ran = [];
     await Promise.all(Object.keys(scenes).map((scene) => t.test(scene, async () => ran.push(...(await play(scene))))));
     const left = linesForScenes().filter((name) => isOwn(name.split(':')[0]) && !ran.includes(name));

@@ -1,66 +1,229 @@
-/** Follows the checklist of docs/production.md on three machines, from a fourth. Another test covers systemd. */
+/**
+ * Follows the checklist of docs/production.md on three machines, from a fourth, and then the steps of docs/security.md
+ * for a new authority and a lost laptop. These machines have no systemd, which another test covers.
+ */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
+import { untilAlerts } from './alerts.mjs';
 import { snippetsOf } from './snippets.mjs';
 
-export const productionScenes = { 'going to production': goToProduction };
+const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const DENIED = 9;
+const [, CONFIG] = /```yaml\n(.*?)```/s.exec(readFileSync(join(root, 'docs/production.md'), 'utf8'));
+/** True here, where a machine has one disk. */
+const SAME_DISK = /^all nodes: .*backup.* disk/;
 
-async function goToProduction({ machine, line }) {
-  const own = await machine('10.0.0.9');
-  const typed = (beginning) => `${line('production: export')}; ${line(`production: ${beginning}`)}`;
-  await own.run(line('production: kvorum certs'));
-  await own.run(line('production: (umask 077; kvorum gossip-keys'));
-  const machines = [];
-  for (const number of [1, 2, 3]) machines.push(install(await machine(`10.0.0.${number}`), number, own));
-  const nodes = await Promise.all(machines.map(serve));
+export const productionScenes = {
+  async 'from three open nodes to production, a new authority and a lost laptop'(docs) {
+    const site = await openSite(docs);
+    for (const step of [startOpen, close, addApplication, backUp, tryFailure, replaceAuthority, loseLaptop]) {
+      await step(site);
+      await hasHealth(site, [], step === startOpen ? /^all nodes: rights are off, so anybody/ : SAME_DISK);
+      if (step === startOpen || step === loseLaptop) await untilAlerts(site.own, HOSTS, []);
+    }
+    assert.equal(await site.own.run('kvorum get early'), 'data');
+    await Promise.all(site.nodes.map((node) => node.stop()));
+  },
+};
+
+export const largeScenes = {
+  async 'a new cluster with two nodes on each machine'(docs) {
+    const site = await openSite(docs);
+    const { own, nodes, line } = site;
+    await install(site, `${CONFIG}memoryBytes: 6GiB\n`);
+    await Promise.all(nodes.map((node) => node.start()));
+    await signIn(site);
+    const others = [];
+    for (const { machine } of nodes) {
+      const second = line('large: kvorum serve').replace('/etc/', '').replaceAll('10.0.0.1', machine.host);
+      others.push(await machine.open(second, /is ready/));
+    }
+    await site.type('large: kvorum keyspace create');
+    // A busy host can cause warnings, and with them exit code 1.
+    const health = await own.until('kvorum health || true', /^6 +ready.*survives the failure of any one zone/ms);
+    assert.doesNotMatch(health, /has the majority/);
+    await Promise.all([...nodes, ...others].map((node) => node.stop()));
+  },
+};
+
+async function startOpen({ own, nodes }) {
+  for (const node of nodes) node.configure(CONFIG.replace(/^(tls|peerTls|gossipKeys|rootPassword|backup).*\n/gm, ''));
+  await Promise.all(nodes.map((node) => node.start()));
+  own.env.KVORUM_ENDPOINTS = HOSTS.join();
+  await own.until('curl -fsS -X PUT 10.0.0.1:2379/kv/early -d data');
+}
+
+async function close(site) {
+  const { nodes, line } = site;
+  await install(site, CONFIG);
+  await Promise.all(nodes.map(({ machine }) => machine.run(line('tls: kvorum config').replace('/etc/', ''))));
+  for (const verb of ['stop', 'start'])
+    await Promise.all(nodes.map((node) => node.systemctl(line(`tls: systemctl ${verb}`))));
+  await signIn(site);
+}
+
+async function install({ nodes, type, copy }, config) {
+  await type('production: kvorum certs');
+  await type('production: (umask 077; kvorum gossip-keys');
+  for (const name of ['ca.crt', 'gossip.keys', 'root.password', 'node-N.crt', 'node-N.key'])
+    copy(`certs/${name}`, name);
+  for (const node of nodes) node.configure(config);
+}
+
+async function signIn({ own, line, type }) {
   await own.until(line('production: curl'));
-  await own.until(typed('kvorum login'));
-  // A busy host can cause warnings, and with them exit code 1.
-  await own.until(`${typed('kvorum health')} || true`, /survives the failure of any one zone/);
-  assert.match(await own.run('curl -sS --cacert certs/ca.crt https://10.0.0.2:2379/kv/hello'), /UNAUTHENTICATED/);
+  await type('production: export');
+  await own.until(line('production: kvorum login'));
+  await own.until(`${line('production: kvorum health')} || true`, /survives the failure of any one zone/);
+  assert.match(await own.run('curl -sS --cacert certs/ca.crt https://10.0.0.2:2379/kv/early'), /UNAUTHENTICATED/);
+}
 
+async function addApplication({ own, type }) {
   for (const step of ['keyspace create shop', 'role add', 'role grant', 'user add'])
-    await own.run(typed(`kvorum ${step}`));
-  await own.run(typed('(umask 077; kvorum token'));
+    await type(`production: kvorum ${step}`);
+  await type('production: (umask 077; kvorum token');
   own.write('app.mjs', snippetsOf('production')[0].code);
   await own.run('mkdir node_modules && ln -s /app node_modules/kvorum && node app.mjs');
+}
 
-  for (const { host } of machines)
+async function backUp({ own, type }) {
+  for (const host of HOSTS)
     await own.until(`curl -fsS ${host}:2381/metrics | grep ^kvorum_backup_last_success`, / [1-9]/);
-  await own.run(typed('kvorum backup first'));
-  assert.match(await own.run(typed('kvorum backup verify')), /shop/);
+  await type('production: kvorum backup first');
+  assert.match(await type('production: kvorum backup verify'), /shop/);
+}
 
-  await own.until(typed('kvorum can-stop'));
-  process.kill(-nodes[0].pid, 'SIGKILL');
-  await nodes[0].ended;
+async function tryFailure(site) {
+  const { own, nodes, line } = site;
+  await own.until(line('production: kvorum can-stop'));
+  process.kill(-nodes[0].process.pid, 'SIGKILL');
+  await nodes[0].process.ended;
   await own.run('node app.mjs');
-  nodes[0] = await serve(machines[0]);
+  await hasHealth(site, ['NODE_DOWN', 'REPLICA_MISSING'], /^nodes \d and \d: .*backup.* disk/);
+  await untilAlerts(own, HOSTS.slice(1), ['KvorumNodeMissing', 'KvorumReplicasMissing']);
+  await nodes[0].start();
   await own.until(line('production: curl'));
+}
 
-  for (const each of machines) {
-    const second = line('production: kvorum serve').replace('/etc/', '').replaceAll('10.0.0.1', each.host);
-    nodes.push(await each.open(second, /is ready/));
+async function replaceAuthority(site) {
+  const { own, nodes, line, type, copy } = site;
+  const loaded = async (port, times) => {
+    const pattern = new RegExp(`(?:^(?=.*new certificates loaded).*${port}[^]*?){${times}}`, 'm');
+    await Promise.all(nodes.map((node) => node.process.prints(pattern)));
+  };
+  for (const step of ['cp', 'kvorum certs ca', 'cat', 'export KVORUM_CA=both']) await type(`authority: ${step}`);
+  copy('both.crt', 'ca.crt');
+  await loaded('peer', 1);
+  await hasHealth(site, [], SAME_DISK);
+
+  await type('authority: kvorum certs create');
+  for (const name of ['node-N.crt', 'node-N.key']) copy(`certs/${name}`, name);
+  await Promise.all([loaded('peer', 2), loaded('client', 1)]);
+  await hasHealth(site, [], SAME_DISK);
+  await own.run('node app.mjs');
+  await own.run('curl -sS --cacert certs/ca-old-1.crt https://10.0.0.1:2379/livez', { code: 60 });
+
+  copy('certs/ca.crt', 'ca.crt');
+  await type('authority: export KVORUM_CA=certs');
+  // From this restart on, clients need a certificate, so that the laptop has one to lose.
+  await own.run('kvorum certs create --client admin --client ada');
+  Object.assign(own.env, { KVORUM_CERT: 'certs/admin.crt', KVORUM_KEY: 'certs/admin.key' });
+  for (const node of nodes) {
+    node.configure(`${CONFIG}tlsClientCa: /etc/kvorum/ca.crt\n`);
+    await node.systemctl(line('authority: systemctl'));
+    await own.until(`${line('authority: kvorum health')} || true`, /survives the failure of any one zone/);
   }
-  await own.run(typed('kvorum keyspace create events'));
-  const health = await own.until(
-    `${typed('kvorum health')} || true`,
-    /^6 +ready.*survives the failure of any one zone/ms,
-  );
-  assert.doesNotMatch(health, /has the majority/);
-  await Promise.all(nodes.map((node) => node.stop()));
 }
 
-/** Gives a machine the files that the page names, and its configuration. */
-function install(machine, number, own) {
-  for (const name of ['ca.crt', 'gossip.keys', 'root.password', `node-${number}.crt`, `node-${number}.key`])
-    machine.write(`etc/kvorum/${name}`, readFileSync(join(own.data, 'certs', name)), 0o600);
-  const [, yaml] = /```yaml\n(.*?)```/s.exec(readFileSync(join(root, 'docs/production.md'), 'utf8'));
-  machine.write('kvorum.yaml', `${yaml.replace(/(?<=-)1|1(?=:)/g, number)}memoryBytes: 6GiB\n`);
-  return machine;
+async function loseLaptop({ own, type }) {
+  await own.run('kvorum role add readers && kvorum role grant readers read --all');
+  await own.run('echo hers > ada.password; kvorum user add ada --role readers < ada.password');
+  await own.run('kvorum token create laptop --for ada > ada.token');
+  const as = (user, home) => `HOME=/data/${home} KVORUM_CERT=certs/${user}.crt KVORUM_KEY=certs/${user}.key kvorum`;
+  await own.run(`${as('ada', 'signed-in')} login ada < ada.password`);
+  const ways = (command) => [
+    `${as('ada', 'laptop')} ${command} -e ${HOSTS[0]}`,
+    `${as('ada', 'signed-in')} ${command} -e ${HOSTS[1]}`,
+    `${as('ada', 'laptop')} ${command} -e ${HOSTS[2]} --token-file ada.token`,
+    `${as('ada', 'laptop')} ${command} --user ada --password-file ada.password`,
+  ];
+  const watches = await Promise.all(ways('watch early').map((command) => own.open(command, /watching/)));
+
+  assert.match(await type('laptop: kvorum user show'), /readers/);
+  await type('laptop: kvorum user delete');
+  await Promise.all(watches.map((watch) => watch.endsWith(DENIED)));
+  await type('laptop: kvorum user add', 'echo another | ');
+  await type('laptop: kvorum certs');
+  assert.match(await type('laptop: kvorum role show'), /abilities: -\ngrants: -/);
+  await Promise.all(ways('get early').map((command) => own.run(command, { code: DENIED })));
+  assert.equal(await own.run(`${as('ada-2', 'new-laptop')} get early`), 'data');
 }
 
-function serve(machine) {
-  return machine.open('kvorum serve --config kvorum.yaml', /has started|is ready/);
+/** Waits until `health` has exactly these codes. It must then have this one suggestion, and the right exit code. */
+async function hasHealth({ own }, codes, suggestion) {
+  for (;;) {
+    const exitCode = await own.start('kvorum health --json > health.json').ended;
+    const json = readFileSync(join(own.data, 'health.json'), 'utf8');
+    if (json === '') continue;
+    const { problems, suggestions, toleratedFailures } = JSON.parse(json);
+    console.error(problems, suggestions);
+    // A busy host can cause this one at any time.
+    const found = problems.map(({ code }) => code).filter((code) => code !== 'SLOW_DISK');
+    if (found.join() !== codes.join() || toleratedFailures !== (codes.length === 0 ? 1 : 0)) continue;
+    assert.deepEqual([exitCode, suggestions.length], [problems.length === 0 ? 0 : 1, 1]);
+    return assert.match(suggestions[0], suggestion);
+  }
+}
+
+/** The operator's own machine, and three for nodes. */
+async function openSite({ machine, line }) {
+  const own = await machine('10.0.0.9');
+  const nodes = [];
+  for (const [at, host] of HOSTS.entries()) nodes.push(new Service(await machine(host), at + 1));
+  /** Runs a line of the docs on the own machine. What it exports stays. */
+  const type = (beginning, before = '') => {
+    const command = line(beginning);
+    if (command.startsWith('export '))
+      for (const [, name, value] of command.matchAll(/(\w+)=(\S+)/g)) own.env[name] = value;
+    return own.run(before + command);
+  };
+  /** Copies a file to /etc/kvorum on each node. `N` stands for the node's number. */
+  const copy = (path, name) => {
+    for (const node of nodes) {
+      const [from, to] = [path, name].map((text) => text.replace('N', node.number));
+      node.machine.write(`etc/kvorum/${to}`, readFileSync(join(own.data, from)), 0o600);
+    }
+  };
+  return { own, nodes, line, type, copy };
+}
+
+/** A node, as systemd would run it. */
+class Service {
+  process;
+
+  constructor(machine, number) {
+    this.machine = machine;
+    this.number = number;
+  }
+
+  /** @param yaml as for the first node */
+  configure(yaml) {
+    this.machine.write('kvorum.yaml', yaml.replace(/(?<=-)1|1(?=:)/g, this.number));
+  }
+
+  async systemctl(line) {
+    const [, verb] = /^systemctl (stop|start|restart) kvorum$/.exec(line) ?? assert.fail(line);
+    if (verb !== 'start') await this.stop();
+    if (verb !== 'stop') await this.start();
+  }
+
+  async start() {
+    this.process = await this.machine.open('kvorum serve --config kvorum.yaml', /has started|is ready/);
+  }
+
+  stop() {
+    return this.process.stop();
+  }
 }
