@@ -195,7 +195,8 @@ test('a change leaves the registry as it is, and outlasts the copy of a node tha
     await world.drive(one.enable(TRUSTED));
     assert.equal(rows.look(), before);
     await world.drive(four.whenFresh(1_000));
-    isolate(world, 4);
+    // Not earlier: the removal would wait for its health report until its copy is old anyway.
+    shards.requests(0).onChange(() => isolate(world, 4));
     await world.drive(node.cluster.remove(4));
     await world.until(() => node.status().members.length === 3, 'the removal');
     assert.ok(four.isFresh());
