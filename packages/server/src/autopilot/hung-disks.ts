@@ -7,8 +7,6 @@
  * refuse the call. They are never taken for hung, nor for a leader's successor.
  */
 import type { Clock, Log } from '../env/env.js';
-import { diskCall, type NodeIdentity } from '../membership/calls/call-table.js';
-import { type AnswerCall, answerCall, type AskPeer } from '../membership/calls/peer-calls.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { CoalescedTask } from './coalesced-task.js';
 import type { MemberState } from './member-views.js';
@@ -19,6 +17,18 @@ const REPORT_PERIODS = 5;
 /** `late`: a write has run for seconds. Disks that stop together pass the limit for `hung` at different moments. */
 export type DiskState = 'working' | 'late' | 'hung';
 
+interface DiskReport {
+  readonly clusterId: string;
+  readonly nodeId: number;
+  readonly incarnation: string;
+  readonly isHung: boolean;
+}
+
+/** About the disk of the node that got a report. */
+interface DiskAnswer {
+  readonly isWorking: boolean;
+}
+
 export interface HungDisksDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
@@ -26,13 +36,14 @@ export interface HungDisksDeps {
   /** The other nodes that this one has a connection to. */
   readonly connected: () => readonly { readonly nodeId: number; readonly peerAddress: string }[];
   readonly incarnationOf: (nodeId: number) => string | undefined;
-  readonly ask: AskPeer;
+  /** Rejects with a {@link PeerCallError}. */
+  readonly tell: (peerAddress: string, report: DiskReport) => Promise<DiskAnswer>;
   readonly fail: (error: unknown) => void;
 }
 
 /** Times in milliseconds. */
 export interface HungDisksOptions {
-  readonly self: NodeIdentity;
+  readonly self: Omit<DiskReport, 'isHung'>;
   /** Between two looks. */
   readonly lookMs: number;
   /** Between two reports. */
@@ -86,21 +97,19 @@ export class HungDisks {
     if (this.#isReportDue()) this.#task.ask();
   }
 
-  /** Takes the reports of other nodes. */
-  call(): [string, AnswerCall] {
+  /** Takes the report of another node. */
+  answer({ clusterId, nodeId, incarnation, isHung }: DiskReport): DiskAnswer {
     const { clock, incarnationOf, log, ownDisk } = this.#deps;
     const { periodMs, self } = this.#options;
-    return answerCall(diskCall, ({ clusterId, nodeId, incarnation, isHung }) => {
-      const isPeer = clusterId === self.clusterId && nodeId !== self.nodeId && incarnation === incarnationOf(nodeId);
-      if (!isPeer) return { isWorking: false };
-      const known = this.#reports.get(nodeId);
-      if (isHung && known === undefined)
-        log.warn('the disk of another node hangs; spare nodes take over after deadNodeGraceMs', { nodeId });
-      const untilMs = clock.nowMs() + REPORT_PERIODS * periodMs;
-      if (isHung) this.#reports.set(nodeId, { untilMs, hungMs: known?.hungMs ?? 0 });
-      else this.#reports.delete(nodeId);
-      return { isWorking: ownDisk() === 'working' };
-    });
+    const isPeer = clusterId === self.clusterId && nodeId !== self.nodeId && incarnation === incarnationOf(nodeId);
+    if (!isPeer) return { isWorking: false };
+    const known = this.#reports.get(nodeId);
+    if (isHung && known === undefined)
+      log.warn('the disk of another node hangs; spare nodes take over after deadNodeGraceMs', { nodeId });
+    const untilMs = clock.nowMs() + REPORT_PERIODS * periodMs;
+    if (isHung) this.#reports.set(nodeId, { untilMs, hungMs: known?.hungMs ?? 0 });
+    else this.#reports.delete(nodeId);
+    return { isWorking: ownDisk() === 'working' };
   }
 
   close(): Promise<void> {
@@ -114,13 +123,13 @@ export class HungDisks {
 
   async #report(): Promise<void> {
     if (!this.#isReportDue()) return;
-    const { ask, clock, connected, log, ownDisk } = this.#deps;
+    const { clock, connected, log, ownDisk, tell } = this.#deps;
     const isHung = ownDisk() === 'hung';
     this.#nextReportMs = isHung ? clock.nowMs() + this.#options.periodMs : undefined;
     this.#working.clear();
     const calls = connected().map(async ({ nodeId, peerAddress }) => {
       try {
-        const { isWorking } = await ask(peerAddress, diskCall, { ...this.#options.self, isHung });
+        const { isWorking } = await tell(peerAddress, { ...this.#options.self, isHung });
         if (isHung && isWorking) this.#working.add(nodeId);
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;

@@ -9,7 +9,7 @@ import { HungDisks, type HungDisksDeps } from '../autopilot/hung-disks.js';
 import { Links, type LinksDeps } from '../autopilot/links.js';
 import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
-import { gossipCall, runCall } from '../membership/calls/call-table.js';
+import { diskCall, gossipCall, runCall } from '../membership/calls/call-table.js';
 import { findRun } from '../membership/calls/find-run.js';
 import { type AnswerCall, answerCall, askPeer } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
@@ -200,7 +200,7 @@ export class NodeMembership {
     return new Map([
       ...joinCalls({ identity: data, registry: this.registry, directory: this.directory, runAt: this.finder.runAt }),
       answerCall(runCall, () => ({ incarnation: data.incarnation, runId: this.runId })),
-      this.#disks.call(),
+      answerCall(diskCall, (report) => this.#disks.answer(report)),
       ...(this.gossipKeys.exchange?.calls ?? []),
       ...(gossip === undefined ? [] : [answerCall(gossipCall, () => ({ address: gossip.address }))]),
     ]);
@@ -250,8 +250,9 @@ export class NodeMembership {
     const { periodMs } = this.links;
     const connected = () => this.peers.members().filter((node) => node.nodeId !== nodeId && isConnected(node.nodeId));
     const incarnationOf = (id: number) => this.directory.lookup(id);
+    const tell: HungDisksDeps['tell'] = (to, report) => askPeer(env, 2 * periodMs)(to, diskCall, report);
     return new HungDisks(
-      { ...env, ownDisk, connected, incarnationOf, ask: askPeer(env, 2 * periodMs), fail: lifecycle.fail },
+      { ...env, ownDisk, connected, incarnationOf, tell, fail: lifecycle.fail },
       { self: { clusterId, incarnation, nodeId }, lookMs: options.electionTimeoutMs / 2, periodMs },
     );
   }
