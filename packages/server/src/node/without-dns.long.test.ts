@@ -58,7 +58,7 @@ for (const [fault, hasTls] of [
     }
     await cluster.stop(3);
     const restarted = await cluster.start(3);
-    await restarted.ready(30_000);
+    await restarted.ready(15_000);
     await restarted.put(KEY, KEY);
     assert.ok(lookups.running() <= 2);
   });

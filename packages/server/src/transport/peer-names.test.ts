@@ -30,7 +30,7 @@ function rig(...runsAt: string[]) {
     }
     return timed;
   };
-  return { peer, runsAt, warnings, choose };
+  return { clock, peer, runsAt, warnings, choose };
 }
 
 const rows: readonly [what: string, runsAt: string[], ms: number, answer: string | undefined, chosen: string][] = [
@@ -50,6 +50,12 @@ for (const [what, runsAt, ms, answer, chosen] of rows) {
     assert.equal(await choose(ms, answer), chosen);
   });
 }
+
+test('a peer that comes back is found while the lookup still hangs', async () => {
+  const { choose, clock, runsAt } = rig();
+  clock.setTimer(1_000, () => runsAt.push('link'));
+  assert.equal(await choose(10_000), 'link after 1550');
+});
 
 test('a late answer serves the next connection, and an outage is logged once', async () => {
   const { choose, warnings } = rig('link', 'new');

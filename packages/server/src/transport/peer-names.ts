@@ -12,10 +12,11 @@ import { formatAddress } from '../options/address.js';
 
 /** Well below the second after which a node counts as silent, in milliseconds. */
 const SLOW_LOOKUP_MS = 250;
+const CHECK_AGAIN_MS = 500;
 /** Further addresses of a name are not remembered. */
 const ADDRESSES_MAX = 4;
 
-export interface NamedPeer {
+interface NamedPeer {
   readonly id: number;
   readonly address: Address | undefined;
   readonly connection: object | undefined;
@@ -24,10 +25,13 @@ export interface NamedPeer {
 }
 
 export interface PeerNamesDeps extends Pick<Env, 'clock' | 'log'> {
+  /** None once the node stops. */
   peers(): Iterable<NamedPeer>;
   /** Whether this very node answers at the address, within a short time. */
   answersAt(nodeId: number, address: string): Promise<boolean>;
 }
+
+type LookupState = 'running' | 'answered' | 'failed';
 
 interface Known {
   readonly name: string;
@@ -49,24 +53,26 @@ export class PeerNames {
   /** The IP addresses to connect to. Fails as `lookup` does, unless the peer is found without it. */
   async choose(address: Address, lookup: Promise<readonly string[]>): Promise<readonly string[]> {
     const name = formatAddress(address);
-    // A lost node and its replacement can have the same name. The replacement has the higher id.
-    const [peer] = [...this.#deps.peers()]
-      .filter((each) => each.address?.host === address.host && each.address.port === address.port)
-      .sort((a, b) => b.id - a.id);
+    const peer = this.#peerAt(address);
     if (peer === undefined) return lookup;
     const before = this.#known.get(peer);
     const known: Known = before?.name === name ? before : { name, answer: [] };
     this.#known.set(peer, known);
     const fresh = lookup.then(
       (answer) => remember(known, answer),
-      () => undefined,
+      (): LookupState => 'failed',
     );
-    if (await this.#isQuick(fresh)) {
-      known.isLogged = false;
-      return lookup;
+    let state = await this.#within(SLOW_LOOKUP_MS, fresh);
+    if (state === 'answered') known.isLogged = false;
+    let host: string | undefined;
+    while (state !== 'answered' && this.#peerAt(address) === peer) {
+      const check = this.#check(peer, known, address.port);
+      host = await Promise.race([fresh.then((end) => (end === 'failed' ? check : undefined)), check]);
+      if (host !== undefined) break;
+      // The peer may come back long before a lookup that hangs ends.
+      state = await this.#within(CHECK_AGAIN_MS, fresh);
+      if (state === 'failed') break;
     }
-    const check = this.#check(peer, known, address.port);
-    const host = await Promise.race([fresh.then((answer) => (answer === undefined ? check : undefined)), check]);
     if (host === undefined) return lookup;
     if (!known.isLogged) {
       const message =
@@ -77,12 +83,18 @@ export class PeerNames {
     return [host];
   }
 
-  #isQuick(fresh: Promise<readonly string[] | undefined>): Promise<boolean> {
+  /** A lost node and its replacement can have the same name. The replacement has the higher id. */
+  #peerAt({ host, port }: Address): NamedPeer | undefined {
+    const named = [...this.#deps.peers()].filter(({ address }) => address?.host === host && address.port === port);
+    return named.sort((a, b) => b.id - a.id)[0];
+  }
+
+  #within(ms: number, fresh: Promise<LookupState>): Promise<LookupState> {
     return new Promise((resolve) => {
-      const timer = this.#deps.clock.setTimer(SLOW_LOOKUP_MS, () => resolve(false));
-      void fresh.then((answer) => {
+      const timer = this.#deps.clock.setTimer(ms, () => resolve('running'));
+      void fresh.then((state) => {
         timer.cancel();
-        resolve(answer !== undefined);
+        resolve(state);
       });
     });
   }
@@ -105,9 +117,9 @@ export class PeerNames {
   }
 }
 
-function remember(known: Known, answer: readonly string[]): readonly string[] {
+function remember(known: Known, answer: readonly string[]): LookupState {
   const kept = answer.slice(0, ADDRESSES_MAX);
   if (kept.join() !== known.answer.join()) known.check = undefined;
   known.answer = kept;
-  return answer;
+  return 'answered';
 }

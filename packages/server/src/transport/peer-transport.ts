@@ -138,7 +138,7 @@ export class PeerTransport implements Transport {
     const { clock, log, random, network } = this.#deps.env;
     const answersAt = async (id: number, address: string): Promise<boolean> =>
       (await this.#deps.finder.runAt(address, this.#deps.identities.lookup(id) ?? '')) !== undefined;
-    const names = new PeerNames({ clock, log, answersAt, peers: () => this.#peers.values() });
+    const names = new PeerNames({ clock, log, answersAt, peers: () => (this.#closing ? [] : this.#peers.values()) });
     network.onLookup?.((address, lookup) => names.choose(address, lookup));
     this.#peerDeps = {
       clock,
