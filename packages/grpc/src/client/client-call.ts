@@ -71,6 +71,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
   #timer: WheelTimer | undefined = undefined;
   #late: LateCall | undefined = undefined;
   readonly #onAbort = (): void => this.abort();
+  #receivedBytes = 0;
   #isAllSent = false;
   #isOver = false;
 
@@ -149,6 +150,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
       this.onConsumed(bytes.length);
       return;
     }
+    this.#receivedBytes += bytes.length;
     const payload = this.#input === undefined ? wholeMessage(bytes) : undefined;
     if (payload !== undefined && payload.length <= this.#deps.options.messageBytesMax) {
       this.onMessage(payload, bytes.length, false);
@@ -187,7 +189,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
       timeoutMs,
       untilMs: (this.#deadlineMs ?? 0) + extraMs,
       requestBytes: this.#spec.payload?.length ?? 0,
-      isInTransfer: () => this.#head !== undefined || (this.#stream?.queuedBytes ?? 0) > 0,
+      progress: () => this.#receivedBytes - (this.#stream?.queuedBytes ?? 0),
       onTimeout: () => this.#timeOut(),
     });
     this.#late.check();

@@ -388,3 +388,15 @@ test('extraMs does not keep a call waiting for a server that hangs behind a prox
   for (let turns = 0; turns < 10; turns += 1) await pass(2);
   assert.deepEqual(codes, [Status.DEADLINE_EXCEEDED, Status.DEADLINE_EXCEEDED]);
 });
+
+test('extraMs ends a call whose request has stopped halfway, although the connection is busy', async () => {
+  const { client, servers, pass } = clientWithServer();
+  let code: unknown;
+  const call = client.unary(say, new Uint8Array(500_000), { timeoutMs: 3_000, extraMs: 60_000 });
+  call.catch((error: CallError) => (code = error.code));
+  for (let turns = 0; turns < 65; turns += 1) {
+    void servers[0]?.ping();
+    await pass(100);
+  }
+  assert.equal(code, Status.DEADLINE_EXCEEDED);
+});
