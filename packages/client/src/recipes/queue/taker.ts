@@ -14,7 +14,7 @@ import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../../base/errors.js';
 import { CLAIM_KEYS_MAX } from '../../kv/claims.js';
 import type { History } from '../../servers/history.js';
-import { needsNewKeys, needsNewRead, type RecipeDeps } from '../recipe.js';
+import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
 import { watchUntil } from '../watch-until.js';
 import { RUN_JOBS_MIN } from './endings.js';
 import { FreeJobs } from './free-jobs.js';
@@ -96,6 +96,8 @@ export class Taker {
   #sleep: AbortController | undefined = undefined;
   /** Ends the loop's wait for more callers. */
   #wake: (() => void) | undefined = undefined;
+  /** Ends the loop's wait for the running jobs. */
+  #onIdle: (() => void) | undefined = undefined;
   /** Catch-ups are numbered: the last that has begun, and the one that the latest waiter needs. */
   #catchUp = 0;
   #catchUpNeeded = 0;
@@ -155,6 +157,7 @@ export class Taker {
     // A job that is tried again without a delay comes before the jobs that are known to be free.
     if (hold.isFreed) this.#catchUpNeeded = this.#catchUp + 1;
     if (hold.isLost) this.#sleep?.abort();
+    if (this.#working.size === 0) this.#onIdle?.();
   }
 
   prefix(): Promise<string> {
@@ -249,6 +252,9 @@ export class Taker {
 
   async #round(history: History): Promise<void> {
     const isFull = this.#deps.clock.nowMs() < this.#noClaimsUntilMs;
+    // The running jobs need the rest of the room to end.
+    if (isFull && this.#working.size > 0)
+      return pause(this.#deps, NO_CLAIMS_MS, new Promise<void>((resolve) => (this.#onIdle = resolve)));
     const prefix = await this.prefix();
     if (prefix !== this.#prefix) {
       this.#prefix = prefix;
