@@ -49,7 +49,9 @@ for (const [name, megabits, count, bytes, timeoutMs] of [
   });
 }
 
-for (const [name, workMs, attempts] of [
+for (const [name, workMs, attempts, probeMs = 0] of [
+  ['count', 4_000, 2, 2_000],
+  ['list', 4_000, 2, 2_000],
   ['count', 9_000, 1],
   ['list', 9_000, 1],
   ['set', 5_000, 2],
@@ -60,7 +62,8 @@ for (const [name, workMs, attempts] of [
     let begun = 0;
     line.workMsOf = (method, request) => {
       const isProbe = method === 'count' && kvMethods.count.request.decode(request).end.length > 0;
-      if (isProbe || !name.startsWith(method)) return 0;
+      if (isProbe) return probeMs;
+      if (!name.startsWith(method)) return 0;
       begun += 1;
       return workMs;
     };

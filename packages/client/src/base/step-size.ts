@@ -11,7 +11,7 @@ const BYTES_MIN = 32 * 1024;
 const BYTES_MAX = 8 * 1024 * 1024;
 const STEP_MS = 500;
 /** A line may let a short burst through at a higher speed. */
-const GROWTH_MAX = 4;
+export const GROWTH_MAX = 4;
 
 export class StepSize {
   bytes = FIRST_BYTES;

@@ -2,11 +2,14 @@
  * Lists keys as one stream of rows at one revision. If a server is lost, the list continues on another, after the last
  * row and at the same revision. So there are no gaps and no repeats. A count is retried in the same way. The
  * server merges a list of several slots, which has a cursor in place of the revision.
+ *
+ * Longer than 400 lines because lists, counts and their probes share the request, its progress and its retries.
  */
 import { cursorHeader, keyAfter } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AbortListeners } from '../base/abort-listeners.js';
+import { doubledLimit } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import { type Bytes, copyOf } from '../base/bytes.js';
 import { checkCursor } from '../base/call-options-check.js';
@@ -85,6 +88,8 @@ interface Listing {
   /** Empty until a server has sent one, unless the caller gave one. */
   cursor: string;
   failures: number;
+  /** Attempts that were ended because nothing came. */
+  stalls: number;
   /** How many servers had data that was too old. */
   staleAnswers: number;
   /** The deadline for the next row. */
@@ -185,6 +190,7 @@ function listingOf(
     revision: undefined,
     cursor: options.cursor ?? '',
     failures: 0,
+    stalls: 0,
     staleAnswers: 0,
     untilMs: list.deps.clock.nowMs() + timeoutMs,
   };
@@ -225,6 +231,7 @@ async function* pagesFrom(
       if (listing.reverse) listing.end = copyOf(last.key);
       else listing.start = keyAfter(last.key);
       listing.failures = 0;
+      listing.stalls = 0;
       yield page.rows.map((row) => listedRow(list.prefix.strip(row.key), row, page.revision));
       timer.start(listing.untilMs);
     }
@@ -316,8 +323,16 @@ function stallTimer(list: ListDeps, listing: Listing, endpoint: Endpoint, onStal
       return failure.isAnswer && !isOfServer(failure);
     }
   };
-  const times = { clock: list.deps.clock, limitMs: list.attemptTimeoutMs };
-  return new StallTimer({ ...times, probe: mayProbe(list, listing, endpoint) ? probe : undefined, onStall });
+  return new StallTimer({
+    clock: list.deps.clock,
+    // A server can be too slow even for the probe.
+    limitMs: doubledLimit(list.attemptTimeoutMs, list.extendsAttempts === true ? listing.stalls : 0),
+    probe: mayProbe(list, listing, endpoint) ? probe : undefined,
+    onStall: () => {
+      listing.stalls += 1;
+      onStall();
+    },
+  });
 }
 
 /** Yields decoded pages if the channel supports them, otherwise encoded messages. */

@@ -4,7 +4,7 @@ import { type Bytes, toBytes } from '../base/bytes.js';
 import { ClientError, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
-import { StepSize } from '../base/step-size.js';
+import { GROWTH_MAX, StepSize } from '../base/step-size.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './key-calls.js';
 import type { KeyList, ListPosition } from './key-list.js';
@@ -73,7 +73,8 @@ export async function getMany(
       bytes += READ_BYTES + (row === undefined ? 0 : row.key.length + row.value.length);
     }
     size.took(bytes, slots.clock.nowMs() - beganMs);
-    count = Math.min(READS_MAX, Math.ceil((count * size.bytes) / bytes));
+    // Later keys may have larger values, or these were missing.
+    count = Math.min(READS_MAX, GROWTH_MAX * count, Math.ceil((count * size.bytes) / bytes));
   }
   return rows;
 }
