@@ -189,7 +189,8 @@ function argumentsOf(
   );
 }
 
-/** Like a delay, but 0 may have any unit. */
+/** Like a delay, but 0 may have any unit. Other numbers need one, because -1 often means for ever. */
 function readWait(text: string): number {
-  return /^0[a-z]*$/i.test(text) ? 0 : readDelay(text);
+  if (/^0[a-z]*$/i.test(text)) return 0;
+  return /\d$/.test(text) ? readTtl(text) : readDelay(text);
 }

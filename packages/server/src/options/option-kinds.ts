@@ -41,10 +41,11 @@ const placeholders: Record<Unit, string> = { bytes: 'size', bytesPerSecond: 'siz
 
 const nouns: Record<Unit, string> = { bytes: 'a size', bytesPerSecond: 'a size', ms: 'a time', count: 'an integer' };
 
-/** An integer from `min` to `max`. Text can have a unit: `64MiB`, `5s`. A time in text is rounded. */
+/** An integer from `min` to `max`. Text can have a unit: `64MiB`, `5s`. A time with a unit is rounded. */
 export function integer(min: number, max: number, unit: Unit): OptionKind<number> {
   const show = (value: number): string => showQuantity(value, unit);
-  const readText = unit === 'ms' ? readMs : (text: string) => readQuantity(text, unit);
+  const readText = (text: string) =>
+    unit === 'ms' && /[a-z]\s*$/i.test(text) ? readMs(text) : readQuantity(text, unit);
   return {
     name: 'integer',
     allowed: `${nouns[unit]} from ${show(min)} to ${show(max)}${unitWords[unit]}`,
