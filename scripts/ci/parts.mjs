@@ -53,7 +53,7 @@ export const parts = {
   crash: { scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`] },
   cluster: { needs: NETWORK, scenarios: ['partition', 'splits'] },
   dull: { needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'], scenarios: ['dull'] },
-  upgrade: { scenarios: ['upgrade-shards'] },
+  upgrade: { scenarios: ['upgrade-shards', 'last-stream-id'] },
   readme: {
     needs: [...SHELLS, 'etcd-client', 'chromium'],
     tests: ['scripts/start.', 'test/docs/readme.', 'test/docs/snippets.', 'test/dashboard/two-people.'],
