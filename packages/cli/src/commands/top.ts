@@ -27,7 +27,10 @@ export function topCommand(terminal: Terminal): Command {
     .description(
       'Prints the health, load, keyspaces and latest events of all nodes each second until you press q or Ctrl-C. If the output is not a terminal, prints them once.',
     );
-  return addClientFlags(command, 'how long to wait for the answers of the nodes (default: 2s, or 6s for a connected node)')
+  return addClientFlags(
+    command,
+    'how long to wait for the answers of the nodes (default: 2s, or 6s for a connected node)',
+  )
     .addHelpText('after', '\nExamples:\n  kvorum top\n  kvorum top > report.txt')
     .action((flags: ClientFlags) => top(terminal, flags));
 }
