@@ -1,3 +1,4 @@
+/** A client against a scripted server. Longer than 400 lines because all tests share that server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';

@@ -79,15 +79,14 @@ export function connectSocket<T>(
     });
     const lookup: LookupFunction = (host, options, callback) => {
       beginStep(true);
-      chooseHosts(address, lookUpAll(host, options)).then(
-        (hosts) => {
-          beginStep(false);
-          const [first = ''] = hosts;
-          const all = hosts.map((each) => ({ address: each, family: isIP(each) }));
-          callback(null, options.all ? all : first, isIP(first));
-        },
-        (error: Error) => callback(error, ''),
-      );
+      const onHosts = (hosts: readonly string[]): void => {
+        beginStep(false);
+        const [first = ''] = hosts;
+        const all = hosts.map((each) => ({ address: each, family: isIP(each) }));
+        callback(null, options.all ? all : first, isIP(first));
+      };
+      const onError = (error: Error): void => callback(error, '');
+      chooseHosts(address, lookUpAll(host, options)).then(onHosts, onError);
     };
     socket.connect({ host: address.host, port: address.port, lookup });
   });
