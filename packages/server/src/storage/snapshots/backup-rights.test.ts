@@ -68,3 +68,13 @@ test('a backup names feature level 5 only if a token has more than older version
     assert.deepEqual(content.rights, decodeStoredRights(rights));
   }
 });
+
+test('a trusted network is a field beside those of 0.3.0, and is absent in its backups', () => {
+  const released = '{"isEnabled":true,"rows":[],"keyspaceIds":[]}';
+  const trusted = '{"isEnabled":true,"rows":[],"keyspaceIds":[],"isNetworkTrusted":true}';
+  for (const text of [released, trusted]) {
+    const rights = decodeStoredRights(Buffer.from(text));
+    assert.equal(rights.isNetworkTrusted === true, text === trusted);
+    assert.equal(Buffer.from(encodeStoredRights(rights)).toString(), text);
+  }
+});
