@@ -6,14 +6,7 @@ import { build } from 'esbuild';
 import { root } from './root.mjs';
 
 /** What the commands for keys load with `import()`. */
-const KEY_MODULES = [
-  './get.js',
-  './writes.js',
-  './undo-line.js',
-  './ls.js',
-  './client/credentials.js',
-  './usage/explain-usage.js',
-];
+const KEY_MODULES = ['./get.js', './writes.js', './ls.js', './client/credentials.js', './usage/explain-usage.js'];
 
 /** Node.js 21 to 22.2 lack this function. */
 const POLYFILL = "process.getBuiltinModule ??= (await import('node:module')).createRequire(import.meta.url);";

@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { entriesFrom, indexOf, merged } from '../../packages/dashboard/dist/entry-list.js';
+import { AuditLines } from '../../packages/server/dist/service/audit/testing/audit-lines.js';
 import { node, open, openKeys, port, press, skip, useNode } from './browser.mjs';
 
-useNode();
+const audit = new AuditLines();
+useNode({ log: audit.log });
 
 const rows = (page) => page.locator('.rows button').allTextContents();
 
@@ -121,11 +123,14 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
     .trim()
     .split('\n');
   assert.deepEqual([exported.length, 'expiresAt' in JSON.parse(exported[0])], [301, true]);
+  await audit.take();
   await press(page, 'Delete folder');
   await dialog.getByText('This deletes 301 keys').waitFor();
   await dialog.getByRole('button', { name: 'Delete' }).click();
   await page.getByText('0 keys', { exact: true }).waitFor();
   assert.equal(await node.count({ prefix: 'form' }), 2);
+  const [{ prefix, count, before }, ...more] = await audit.take(1);
+  assert.deepEqual([prefix, count, await node.count({ prefix, revision: before }), more], ['form/', 301, 301, []]);
   await press(page, 'Import');
   const importLines = async (...lines) => {
     const buffer = Buffer.from([...exported, ...lines].join('\r\n'));

@@ -7,12 +7,16 @@ import { fileURLToPath } from 'node:url';
 import { loadScript } from './code-cache.js';
 import { inOrder } from './usage/in-order.js';
 
+const deletes = ['del', 'delete', 'rm'];
 /** Names and aliases of the commands in that file. */
-export const keyCommands = ['get', 'put', 'set', 'incr', 'incrby', 'expire', 'del', 'delete', 'rm', 'ls', 'list'];
+export const keyCommands = ['get', 'put', 'set', 'incr', 'incrby', 'expire', ...deletes, 'ls', 'list'];
 
 export async function launch(args: readonly string[]): Promise<void> {
   const path = fileURLToPath(new URL('key-commands.cjs', import.meta.url));
-  if (!keyCommands.includes(inOrder(args)[0] ?? '') || !existsSync(path)) {
+  const [name = ''] = inOrder(args);
+  // The undo line needs the code for HTTP, which would slow the start of the others.
+  const printsUndo = deletes.includes(name) && args.includes('--prefix') && process.stderr.isTTY;
+  if (!keyCommands.includes(name) || printsUndo || !existsSync(path)) {
     await import('./main.js');
     return;
   }

@@ -28,17 +28,18 @@ async function apply(keyspace: string, operations: readonly object[], steps: Ste
   }
 }
 
+/** @param place a whole folder, without `within` */
 export async function deleteKeys(place: KeyPlace, steps: Steps): Promise<void> {
-  const { start: first, end } = boundsOf(place);
-  let start = first;
+  const { start, end } = boundsOf(place);
+  // The node logs a large delete by its first list.
+  let range = `prefix=${percent(start)}&forDelete`;
   for (;;) {
-    const range = `limit=${KEYS_PER_STEP}&end=${percent(end)}&start=${percent(start)}`;
-    const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?keys&${range}`);
+    const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?keys&limit=${KEYS_PER_STEP}&${range}`);
     const last = rows.at(-1);
     if (last === undefined || steps.signal.aborted) return;
     const deletes = rows.map((row) => ({ deleteBase64: btoa(binaryOf(row)) }));
     await apply(place.keyspace, deletes, steps);
-    start = `${binaryOf(last)}\0`;
+    range = `end=${percent(end)}&start=${percent(`${binaryOf(last)}\0`)}`;
   }
 }
 

@@ -1,12 +1,27 @@
 /** The command line that brings back what `del --prefix` has deleted. */
 import { resolve } from 'node:path';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
+import { z } from 'zod';
+import { askKeys } from '../client/ask-keys.js';
 import { type CredentialFlags, credentialVariables as names } from '../client/credentials.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { givenTls } from '../client/tls-files.js';
+import { wordsOf } from '../command-error.js';
 import { readVariable } from '../config/variables.js';
 import type { Terminal } from '../terminal.js';
 import type { ClientFlags } from './client-flags.js';
+
+/** A person needs about this long to notice a mistake. */
+const SHORT_HISTORY_MS = 10 * 60_000;
+const ASK_MS = 3_000;
+/** Nodes up to 0.3.0 do not say. */
+const outlook = z.object({
+  history: z.object({ keepMs: z.number().optional(), risk: z.string().optional() }).optional(),
+});
+const risks: Readonly<Record<string, string>> = {
+  cache: 'a cache keeps little history',
+  full: 'a node is short of disk space or memory, which can delete the history',
+};
 
 type Flag = readonly [name: string, value: string | undefined];
 
@@ -58,6 +73,21 @@ export function undoLine(
   // An import that reads a pipe cannot ask.
   const file = `undo-${Date.now()}.jsonl`;
   return `${exported(` --output ${file}`)} && ${imported(file)}`;
+}
+
+/** No line if the undo line will last. Ask early, because the delete can end a shortage. Never rejects. */
+export async function undoWarning(terminal: Terminal, flags: ClientFlags, prefix: string): Promise<readonly string[]> {
+  try {
+    const request = { method: 'GET', target: `/position?prefix=${encodeURIComponent(prefix)}` } as const;
+    const { shown } = await askKeys(terminal, { ...flags, timeout: ASK_MS }, request, outlook);
+    const { keepMs = Number.POSITIVE_INFINITY, risk } = shown.history ?? {};
+    if (risk !== undefined) return [`warning: this line may stop working within seconds: ${risks[risk] ?? risk}`];
+    return keepMs < SHORT_HISTORY_MS
+      ? [`warning: this line works for only ${keepMs / 1000} s, by the setting history`]
+      : [];
+  } catch (error) {
+    return [`warning: cannot tell how long this line works: ${wordsOf(error)}`];
+  }
 }
 
 function isPipe(path: string): boolean {

@@ -211,19 +211,21 @@ function delCommand(terminal: Terminal): Command {
 
 /** No error if there are no keys. */
 async function deleteAll(terminal: Terminal, flags: DelFlags, prefix: string): Promise<void> {
-  // Loaded here, so that the other writes start sooner.
-  const { undoLine } = await import('./undo-line.js');
-  let position: number | string | undefined;
-  const printUndo = (): void => {
-    if (position !== undefined)
-      printLines(terminal.stderr, ['To undo it:', undoLine(terminal, flags, prefix, position)]);
-  };
-  const { deleted, revision } = await withClient(terminal, flags, (client) =>
-    terminal.isErrorTty
-      ? deleteUntilSignal(terminal, client, prefix, (listed) => (position = listed))
-      : client.deletePrefix(prefix),
-  ).catch((error: unknown) => {
-    if (!(error instanceof CommandError) || ['outcomeUnknown', 'interrupted'].includes(error.exit)) printUndo();
+  // Not in the file of the commands for keys: see launch.ts.
+  const undo = terminal.isErrorTty ? await import('./undo-line.js') : undefined;
+  let printUndo: (() => Promise<void>) | undefined;
+  const { deleted, revision } = await withClient(terminal, flags, (client) => {
+    if (undo === undefined) return client.deletePrefix(prefix);
+    return deleteUntilSignal(terminal, client, prefix, (position) => {
+      if (position === undefined) return;
+      const warning = undo.undoWarning(terminal, flags, prefix);
+      printUndo = async () => {
+        printLines(terminal.stderr, ['To undo it:', undo.undoLine(terminal, flags, prefix, position)]);
+        for (const line of await warning) printLine(terminal.stderr, line);
+      };
+    });
+  }).catch(async (error: unknown) => {
+    if (!(error instanceof CommandError) || ['outcomeUnknown', 'interrupted'].includes(error.exit)) await printUndo?.();
     throw error;
   });
   // Keys of several slots have no common revision.
@@ -231,7 +233,7 @@ async function deleteAll(terminal: Terminal, flags: DelFlags, prefix: string): P
   if (flags.json === true) printJson(terminal.stdout, isMerged ? { prefix, deleted } : { prefix, deleted, revision });
   else if (deleted === 0) printLine(terminal.stdout, 'no keys to delete');
   else printLine(terminal.stdout, isMerged ? `deleted ${deleted}` : `deleted ${deleted}, revision ${revision}`);
-  if (deleted > 0) printUndo();
+  if (deleted > 0) await printUndo?.();
 }
 
 /** Whoever notices a mistake presses Ctrl-C, and needs the undo line then. A second signal ends the process at once. */

@@ -1,9 +1,11 @@
 /** `export --at`, and the line that `del --prefix` prints, as it runs in real shells. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { script } from '../testing/demo-process.js';
 import { run } from '../testing/run.js';
 import { inTerminal, lineIn, setUp, testUndoIn, type } from '../testing/undo-rig.js';
 
@@ -70,4 +72,36 @@ test('export reads a time, and says what to do with a position that it cannot re
     for (const at of [time, String(cursor)])
       assert.match((await exported(at)).err, /COMPACTED.*import FILE.backup.* --only a /);
   }
+});
+
+test('del --prefix says if its undo line will not last', async (t) => {
+  const { node, endpoint, kvorum } = await setUp(t, { peerAddress: '127.0.0.1:0' });
+  const warning = async (keyspace: string) => {
+    await node.keyspace(keyspace).set('a', '');
+    const { err } = await run(['del', 'a', '--prefix', '--keyspace', keyspace, ...endpoint], inTerminal);
+    return err.split(lineIn(err))[1]?.trim();
+  };
+  await node.cluster.keyspaces.create('c', { replicas: 1, maxBytes: 2 ** 26, whenFull: 'evict-oldest' });
+  for (const [history, expected] of [
+    ['10m', ''],
+    ['599s', 'warning: this line works for only 599 s, by the setting history'],
+    ['everything', ''],
+  ]) {
+    assert.equal((await kvorum(`settings history ${history}`)).code, 0);
+    assert.equal(await warning('default'), expected);
+    assert.equal(
+      await warning('c'),
+      'warning: this line may stop working within seconds: a cache keeps little history',
+    );
+  }
+});
+
+const skip = spawnSync('script', ['-qec', 'true', '/dev/null']).status !== 0 && 'needs script of util-linux';
+test('the packaged command prints the undo line in a real terminal, and deletes without one', { skip }, async (t) => {
+  const { node, endpoint } = await setUp(t);
+  await node.setMany({ a: '', b: '' });
+  const bin = `"${process.execPath}" "${join(script, '../bin.js')}"`;
+  const flags = `--prefix ${endpoint.join(' ')}`;
+  assert.match(await type(`script -qec '${bin} rm a ${flags}' /dev/null`), /^deleted 1.*\r\nTo undo it:\r\n.*\r\n$/);
+  assert.match(await type(`${bin} del b ${flags} 2>&1`), /^deleted 1.*\n$/);
 });

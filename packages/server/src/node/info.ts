@@ -10,6 +10,7 @@ import { passBarrier } from '../shard/shard-requests.js';
 import { voterSpaceWarnings } from '../cluster/health/voter-space.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import { RecentSyncs } from '../cluster/health/recent-syncs.js';
+import { historyOutlook } from './history-outlook.js';
 import type { Timer } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Router } from '../forwarding/router.js';
@@ -19,8 +20,7 @@ import { expiryWarning } from '../rights/token-expiry.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
-import type { MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
-import { withoutAdvice } from '../service/public-errors.js';
+import type { HistoryOutlook, MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
@@ -38,7 +38,6 @@ import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
 import type { RepairWait } from './repair-wait.js';
 import type { ReplicaSet } from './replicas/replica-set.js';
 import {
-  awayWarning,
   corruptionWarning,
   damagedValuesWarning,
   formingWarning,
@@ -47,6 +46,7 @@ import {
   shardStatus,
   statusWarnings,
   undecidedWarning,
+  withAway,
 } from './status.js';
 import { version } from './version.js';
 import type { DiskGuard } from './space/disk-guard.js';
@@ -227,6 +227,12 @@ export class RunningNodeInfo implements NodeInfo {
     this.#deps.defaultShard.compactions.noteEtcdCall();
   }
 
+  historyOutlook(keyspace: string): HistoryOutlook {
+    const { budget, data, membership } = this.#deps;
+    const isShort = isNodeFull(this.#deps) || budget.shortage !== undefined;
+    return historyOutlook(membership.registry.local(), keyspace, { nodeId: data.nodeId, isShort });
+  }
+
   isLive(): boolean {
     return this.#deps.lifecycle.failure === undefined;
   }
@@ -381,14 +387,6 @@ export class RunningNodeInfo implements NodeInfo {
   #keyspaceOf({ shard }: Replica): string {
     return shard === SYSTEM_SHARD ? SYSTEM_KEYSPACE : (this.#deps.served.ofShard(shard)?.name ?? String(shard));
   }
-}
-
-/** Without a leader or quorum, missing nodes are the likely cause, so the error names them. */
-function withAway(error: unknown, members: readonly MemberStatus[]): unknown {
-  const away = awayWarning(members);
-  const isOfQuorum = error instanceof KvorumError && (error.code === 'UNAVAILABLE' || error.code === 'TIMEOUT');
-  if (!isOfQuorum || away === undefined) return error;
-  return new KvorumError(error.code, `${withoutAdvice(error)}; ${away}`, error.details, error);
 }
 
 function stoppedError(cause: NodeFailedError | undefined): KvorumError {

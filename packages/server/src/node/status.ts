@@ -2,6 +2,8 @@
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { isCache } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
+import { KvorumError } from '@kvorum/protocol';
+import { withoutAdvice } from '../service/public-errors.js';
 import { type Warning, warn } from '../env/warnings.js';
 import { waitingToStart } from '../cluster/health/node-warnings.js';
 import { inKeyspaces, START_WORKERS } from '../cluster/health/words.js';
@@ -164,4 +166,12 @@ function describeCorruption({ cause, index, detail }: Corruption): string {
     case 'record':
       return `its copy is corrupt (near log index ${index}, ${detail})`;
   }
+}
+
+/** Without a leader or quorum, missing nodes are the likely cause, so the error names them. */
+export function withAway(error: unknown, members: readonly MemberStatus[]): unknown {
+  const away = awayWarning(members);
+  const isOfQuorum = error instanceof KvorumError && (error.code === 'UNAVAILABLE' || error.code === 'TIMEOUT');
+  if (!isOfQuorum || away === undefined) return error;
+  return new KvorumError(error.code, `${withoutAdvice(error)}; ${away}`, error.details, error);
 }

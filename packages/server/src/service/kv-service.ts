@@ -523,6 +523,14 @@ export interface NodePosition
   extends Pick<NodeStatus, 'clusterId' | 'nodeId'>,
     Pick<ShardStatus, 'leader' | 'term' | 'revision'> {}
 
+/** How long old versions of keys stay. */
+export interface HistoryOutlook {
+  /** By the cluster's settings. Undefined: for ever. */
+  readonly keepMs: number | undefined;
+  /** Why they may go within seconds. */
+  readonly risk: 'cache' | 'full' | undefined;
+}
+
 /** What the ops routes need from a node. */
 export interface NodeInfo {
   status(): NodeStatus;
@@ -536,6 +544,8 @@ export interface NodeInfo {
   position(): NodePosition;
   /** A client has called etcd's API, which changes how much history is kept. */
   noteEtcdCall?(): void;
+  /** As far as this node knows. */
+  historyOutlook?(keyspace: string): HistoryOutlook;
   /** False once the node has failed; needs no quorum. */
   isLive(): boolean;
   /** Prometheus text. */

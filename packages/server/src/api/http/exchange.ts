@@ -155,11 +155,12 @@ export class Exchange implements Receiver, Origin {
     operation: Operation<Request, Result>,
     request: Request,
     timeoutMs?: number,
+    isForDelete?: boolean,
   ): Promise<Result> {
     const { keyspace = '' } = this;
     const historyId =
       keyspace === '' ? undefined : (this.historyId ?? this.request.headers[historyIdHeader]?.toString());
-    const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this, origin: this };
+    const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this, origin: this, isForDelete };
     this.#timeoutMs = timeoutMs;
     return this.#context.execute(operation, request, call);
   }

@@ -33,6 +33,7 @@ const parameters = {
   lifetimes: parseFlag,
   preview: parseFlag,
   shallow: parseFlag,
+  forDelete: parseFlag,
 };
 type Query = QueryOf<typeof parameters>;
 const allKeys = new Uint8Array(0);
@@ -51,6 +52,7 @@ export const listRoute = route(
     const prefix = query.prefix ?? allKeys;
     if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');
     if (query.prefix !== undefined) refuseBeside(query, 'prefix', ['start', 'end']);
+    if (query.forDelete === true) refuseBeside(query, 'forDelete', ['start', 'end', 'count', 'cursor', 'revision']);
     if (query.start !== undefined) checkBound(query.start, 'start');
     if (query.end !== undefined) checkBound(query.end, 'end');
     if (query.shallow === true && (query.count !== true || query.prefix === undefined))
@@ -74,7 +76,8 @@ async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): P
   const { start: from, end, limit, keys: keysOnly, reverse, lifetimes } = query;
   const options = { prefix, from, end, limit, keysOnly, reverse, lifetimes };
   const request = { ...readOptions(query), ...options, ...afterCursor(query, prefix) };
-  const open = (rest: ListOptions) => exchange.execute(operations.list, rest, query.timeout);
+  const open = (rest: ListOptions) =>
+    exchange.execute(operations.list, rest, query.timeout, query.forDelete && rest === request);
   await sendListing(exchange, await pacedList(exchange, request, open, LIST_CHUNK_CHARS), query);
 }
 

@@ -12,6 +12,10 @@ export const positionRoute = route(
   async (exchange, { prefix, age: ageMs, timeout }, { clock, info }) => {
     const positions = await exchange.execute(operations.position, { prefix, ageMs }, timeout);
     const now = new Date(clock.wallMs()).toISOString();
-    exchange.sendJson(200, { ...positions, now, uptimeMs: info.status().uptimeMs }, ['Cache-Control', 'no-store']);
+    const history = info.historyOutlook?.(exchange.keyspace ?? '');
+    exchange.sendJson(200, { ...positions, history, now, uptimeMs: info.status().uptimeMs }, [
+      'Cache-Control',
+      'no-store',
+    ]);
   },
 );

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { infoOf } from '../kvorum-node.js';
 import { LARGE, Rig, SMALL, value } from './testing/memory-rig.js';
 
 test('nodes warn, then refuse only what adds data, and take it again after deletes', async (t) => {
@@ -60,4 +61,12 @@ test('a node refuses a new replica that does not fit into its memory', async (t)
   await rig.start(2, { memoryBytes: SMALL, join: '10.0.0.1' });
   await rig.drive(keyspaces.alter('shop', { replicas: 2 }));
   await rig.untilWarning(2, 'NO_ROOM_FOR_COPY', /shop.*memoryBytes/);
+});
+
+test('the history is at risk while a node is full, also as seen from another', async (t) => {
+  const rig = await Rig.of(t, SMALL, SMALL, LARGE);
+  const risks = () => [1, 3].map((id) => infoOf(rig.node(id)).historyOutlook?.('default').risk).join();
+  assert.equal(risks(), ',');
+  await assert.rejects(rig.fill(200), { code: 'NO_SPACE' });
+  await rig.until(() => risks() === 'full,full', 'the risk');
 });

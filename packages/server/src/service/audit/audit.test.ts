@@ -41,12 +41,18 @@ test('while it is off, deletes of 100 keys or more are logged, with a position t
   await kv.cluster.keyspaces.create('s', { replicas: 1, shards: 4 });
   const sharded = kv.keyspace('s');
   const etcdRange = { key: base64('a/'), range_end: base64('a0') };
+  const overHttp = async (keys: Kv, path: string) => {
+    await (await fetch(`http://${kv.clientAddress}${path}/kv/?keys&limit=10&prefix=a/&forDelete`)).text();
+    await Promise.all(Array.from({ length: 100 }, (_, at) => keys.delete(`a/${at}`)));
+  };
   const ways: [Kv, string, () => Promise<unknown>][] = [
     [kv, 'a/', () => kv.deletePrefix('a/')],
     [kv, 'a/', () => kv.prefix('a/').deletePrefix('')],
     [kv, 'a/', () => kv.txn().deletePrefix('a/').commit()],
     [kv, 'a/', () => post(kv, 'kv/deleterange', etcdRange)],
     [kv, 'a/', () => post(kv, '/txn', '{"then":[{"deletePrefix":"a/"}]}')],
+    [kv, 'a/', () => overHttp(kv, '')],
+    [sharded, 'a/', () => overHttp(sharded, '/ks/s')],
     [sharded, 'a/', () => sharded.deletePrefix('a/')],
     [sharded, '{a}/', () => sharded.deletePrefix('{a}/')],
     [sharded, '{a}/', () => sharded.txn().deletePrefix('{a}/').commit()],
