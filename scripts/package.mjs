@@ -66,8 +66,32 @@ async function code() {
   if (unused.length > 0)
     throw new Error(`nothing imports these dependencies of the root's package.json: ${unused.join(', ')}`);
   // key-commands.cjs has a copy of commander.
-  const licenses = licensesOf([...BUNDLED, 'commander']);
-  return [...outputFiles.map(({ path, text }) => [path, text]), [join(lib, 'licenses.txt'), licenses]];
+  const thread = await credentialsThread();
+  const licenses = `${licensesOf([...BUNDLED, 'commander'])}\n${thread.licenses}`;
+  return [thread.file, ...outputFiles.map(({ path, text }) => [path, text]), [join(lib, 'licenses.txt'), licenses]];
+}
+
+/** One file with Amazon's libraries, which only that thread loads: see docs/adr/aws-credentials.md. */
+async function credentialsThread() {
+  const name = 's3-credentials-worker.js';
+  const { outputFiles, metafile } = await build({
+    entryPoints: [`packages/server/dist/env/${name}`],
+    ...{ bundle: true, format: 'esm', platform: 'node', target: 'node20.19', absWorkingDir: root, write: false },
+    ...{ mainFields: ['module', 'main'], conditions: ['module'], metafile: true },
+    ...{ minifyWhitespace: true, lineLimit: 200 },
+  });
+  const names = Object.keys(metafile.inputs).flatMap(
+    (path) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [],
+  );
+  const packages = [...new Set(names)].sort();
+  // Some have no file with the text of Apache's licence, so one copy stands for all.
+  const apache = packages.filter(
+    (each) =>
+      JSON.parse(readFileSync(join(root, 'node_modules', each, 'package.json'), 'utf8')).license === 'Apache-2.0',
+  );
+  const texts = licensesOf(['@aws-sdk/credential-provider-env', ...packages.filter((each) => !apache.includes(each))]);
+  const licenses = `${apache.join('\n')}\nhave the licence of ${texts}`;
+  return { file: [join(lib, name), outputFiles[0].text], licenses };
 }
 
 function licensesOf(names) {

@@ -23,3 +23,11 @@ test('the cron library is bundled, with its licence', () => {
   assert.equal(code.includes('from "croner"'), false);
   assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^croner\n\n.*MIT/);
 });
+
+test("Amazon's libraries are only in the file of their thread, and come with their licence", () => {
+  const files = readdirSync(lib, { recursive: true }).filter((name) => /\.c?js$/.test(name));
+  const withThem = files.filter((name) => /@aws-sdk|@smithy/.test(readFileSync(join(lib, name), 'utf8')));
+  assert.deepEqual(withThem, ['s3-credentials-worker.js']);
+  assert.deepEqual(code.match(/(from|import\()\s*"@(aws|smithy)/g), null);
+  assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^@smithy\/core$[^]*Apache License/m);
+});

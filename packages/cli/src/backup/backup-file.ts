@@ -31,6 +31,7 @@ import {
 import { explainBackupFailure } from './backup-failures.js';
 import { decrypted } from './encryption.js';
 
+export const BACKUP_END = /\.backup(\.age)?$/;
 /** How much to read at a time. */
 const READ_BYTES = 256 * 1024;
 /** The temporary folder may be on the disk of a node, whose reserve is half of this by default. */
@@ -75,13 +76,20 @@ export function checkTarget({ isTty }: Terminal, file: string, isForced: boolean
   if (file === '-' && isTty)
     throw usageError('refusing to write a backup to a terminal', 'Name a file, or use a pipe: kvorum backup - | …');
   if (isBucketAddress(file) && !existsSync(dirname(file)))
-    throw usageError('this command writes to no bucket', 'Name a file. Nodes can write to a bucket: see --backup-dir.');
+    throw usageError(
+      'this command writes to no bucket',
+      'Name a file. To make a new backup there: kvorum backup s3://…',
+    );
   if (file === '-' || !existsSync(file)) return;
   const code = 'FILE_EXISTS';
   if (statSync(file).isDirectory())
     throw new CommandError('failed', `${file} is a folder`, { code, hint: 'Name a file in it.' });
+  if (!isForced) throw fileExists(file);
+}
+
+export function fileExists(file: string): CommandError {
   const hint = 'Choose another name, or replace it with --force.';
-  if (!isForced) throw new CommandError('failed', `${file} already exists`, { code, hint });
+  return new CommandError('failed', `${file} already exists`, { code: 'FILE_EXISTS', hint });
 }
 
 /** Not true of the backups that etcdctl saves from kvorum. */
@@ -147,7 +155,10 @@ export type CopiedBackup = BackupContent & { readonly bytes: number; readonly re
  * Receives a backup into the temporary folder, because a pipe cannot take back the start of one that breaks off. The copy
  * is compressed, and encrypted with a key that is only in memory: the blocks of a deleted file stay on the disk.
  */
-export async function spoolBackup(chunks: AsyncIterable<Uint8Array>, note: (line: string) => void): Promise<Spool> {
+export async function spoolBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  note: (line: string) => void,
+): Promise<Spool & { readonly bytes: number }> {
   const { createRealDisk } = await import('@kvorum/server/internal/env/real-disk.js');
   const { createRealRandom } = await import('@kvorum/server/internal/env/real-random.js');
   const { Spooler } = await import('@kvorum/server/internal/recovery/spooler.js');
@@ -156,10 +167,14 @@ export async function spoolBackup(chunks: AsyncIterable<Uint8Array>, note: (line
   const env = { disk: createRealDisk(), random: createRealRandom() };
   const [key, iv] = [randomBytes(32), randomBytes(16)];
   const [cipher, decipher] = [createCipheriv(SPOOL_CIPHER, key, iv), createDecipheriv(SPOOL_CIPHER, key, iv)];
-  const packed = mapChunks(chunks, (chunk) => cipher.update(brotliCompressSync(chunk, fastCompression)));
+  let bytes = 0;
+  const packed = mapChunks(chunks, (chunk) => {
+    bytes += chunk.length;
+    return cipher.update(brotliCompressSync(chunk, fastCompression));
+  });
   const roomIn = async (folder: string) => (await env.disk.space(folder)).freeBytes - SPOOL_LEFT_BYTES;
   const spool = await new Spooler({ ...env, folder: tmpdir(), roomIn, onNoRoom }).read(packed);
-  return { ...spool, chunks: mapChunks(spool.chunks, (chunk) => brotliDecompressSync(decipher.update(chunk))) };
+  return { ...spool, bytes, chunks: mapChunks(spool.chunks, (chunk) => brotliDecompressSync(decipher.update(chunk))) };
 }
 
 async function* mapChunks(
@@ -215,10 +230,16 @@ export async function writeBackupFile(terminal: Terminal, file: string, copy: Ba
   }
 }
 
-/** Writes chunks before the whole is verified. */
-async function copyBackup(
+function copyBackup(copy: BackupCopy, write: (chunk: Uint8Array) => Promise<void>): Promise<CopiedBackup> {
+  return sendBackup(copy, async (chunks) => {
+    for await (const chunk of chunks) await write(chunk);
+  });
+}
+
+/** `send` gets chunks before the whole is verified. They end without an error only if it is correct. */
+export async function sendBackup(
   { chunks, recipients = [], progress }: BackupCopy,
-  write: (chunk: Uint8Array) => Promise<void>,
+  send: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<CopiedBackup> {
   const { encrypt } = await import('@kvorum/server/internal/env/real-age.js');
   const { encryptBackup, whileVerifying } = await import('@kvorum/server/internal/recovery/backup-encryption.js');
@@ -229,11 +250,13 @@ async function copyBackup(
   const copy = isPlain
     ? whileVerifying(chunks, onVerified)
     : encryptBackup({ encrypt }, recipients, chunks, onVerified);
-  for await (const chunk of copy) {
-    await write(chunk);
-    bytes += chunk.length;
-    progress.update(bytes);
-  }
+  await send(
+    mapChunks(copy, (chunk) => {
+      bytes += chunk.length;
+      progress.update(bytes);
+      return chunk;
+    }),
+  );
   assert(content !== undefined, 'a copy ends only after it is verified');
   return { ...content, bytes, ...(!isPlain && { recipients }) };
 }

@@ -3,6 +3,7 @@ import type { BackedUpKeyspace, BackupContent } from '@kvorum/server';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { slotsText } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { formatAddress, isWildcard, parseAddress } from '@kvorum/server/options/address.js';
+import { isBucketAddress } from '@kvorum/server/options/bucket-address.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 import { formatTable, printJson, printLines } from '../output.js';
 import { showBytes } from '../progress.js';
@@ -19,7 +20,9 @@ export function printSaved(terminal: Terminal, file: string, content: CopiedBack
   if (isJson) return printJson(output, { file, ...content });
   printLines(output, reportBackup(`ok, ${isPrinted ? 'standard output' : file}: `, content, content.bytes));
   if (content.recipients === undefined) return;
-  const check = `${terminal.commandName} backup verify ${isPrinted ? 'FILE' : shellWord(file)} --identity KEY-FILE`;
+  const check = isBucketAddress(file)
+    ? `${terminal.commandName} backup fetch ${shellWord(file)} FILE --identity KEY-FILE`
+    : `${terminal.commandName} backup verify ${isPrinted ? 'FILE' : shellWord(file)} --identity KEY-FILE`;
   printLines(output, [
     `It is encrypted for ${counted(content.recipients.length, 'recipient')}. To try a key: ${check}`,
   ]);

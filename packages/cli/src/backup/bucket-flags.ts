@@ -1,4 +1,4 @@
-/** The flags of commands that read a bucket. They have the names and variables of the node's options. */
+/** The flags of commands that use a bucket. They have the names and variables of the node's options. */
 import {
   BUCKET_ADDRESS_ALLOWED,
   type BucketAddress,
@@ -9,7 +9,7 @@ import {
   regionKind,
 } from '@kvorum/server/options/bucket-address.js';
 import { fileOrNone } from '@kvorum/server/options/file-content.js';
-import type { OptionKind } from '@kvorum/server/options/option-kinds.js';
+import { boolean, type OptionKind } from '@kvorum/server/options/option-kinds.js';
 import { type Bucket, BucketError, type BucketErrorCode } from '@kvorum/server/internal/env/bucket.js';
 import type { Command } from 'commander';
 import { CommandError, usageError } from '../command-error.js';
@@ -20,6 +20,7 @@ export interface BucketFlags {
   readonly backupEndpoint?: string;
   readonly backupRegion?: string;
   readonly backupCredentialsFile?: string;
+  readonly backupInstanceRole?: boolean;
   readonly backupCa?: string;
 }
 
@@ -29,10 +30,13 @@ export function addBucketFlags(command: Command): Command {
     .option('--backup-region <name>', `region of the bucket (KVORUM_BACKUP_REGION; default: ${REGION_DEFAULT})`)
     .option(
       '--backup-credentials-file <file>',
-      'file with aws_access_key_id=… and aws_secret_access_key=… (KVORUM_BACKUP_CREDENTIALS_FILE)',
+      'file with aws_access_key_id=… and aws_secret_access_key=… (KVORUM_BACKUP_CREDENTIALS_FILE; default: the variables, profile or role of the aws command)',
     )
-    .option('--backup-ca <file>', "PEM file with the CA of the storage's certificate (KVORUM_BACKUP_CA)")
-    .hook('preAction', refuseFlagsOfParent);
+    .option(
+      '--backup-instance-role',
+      'without other credentials, use the role of this EC2 instance (KVORUM_BACKUP_INSTANCE_ROLE)',
+    )
+    .option('--backup-ca <file>', "PEM file with the CA of the storage's certificate (KVORUM_BACKUP_CA)");
 }
 
 /** Flags for a node, and their like for a bucket. */
@@ -53,7 +57,7 @@ export function flagsOfParent({ parent, options }: Command): readonly string[] {
 }
 
 /** With `--endpoint` ignored, the request would go to Amazon. */
-function refuseFlagsOfParent(command: Command): void {
+export function refuseFlagsOfParent(command: Command): void {
   const [flag] = flagsOfParent(command);
   if (flag === undefined) return;
   const [name, like] = [command.name(), bucketFlagFor[flag]];
@@ -81,16 +85,18 @@ export async function openBucket(
   const region = read('backupRegion', regionKind()) ?? REGION_DEFAULT;
   const url = bucketUrl(address.bucket, read('backupEndpoint', endpointKind()), region);
   const credentialsFile = read('backupCredentialsFile', fileOrNone());
-  if (credentialsFile === undefined) {
-    const hint = 'Add --backup-credentials-file FILE, with the lines aws_access_key_id=… and aws_secret_access_key=…';
-    throw usageError('a bucket needs credentials', hint);
-  }
+  const usesInstanceRole = read('backupInstanceRole', boolean());
+  const caFile = read('backupCa', fileOrNone());
   const { RealBucket } = await import('@kvorum/server/internal/env/real-bucket.js');
-  return { bucket: new RealBucket({ url, region, credentialsFile, caFile: read('backupCa', fileOrNone()) }), address };
+  return {
+    bucket: new RealBucket({ url, region, credentialsFile, usesInstanceRole, caFile, variables: env }),
+    address,
+  };
 }
 
 const exits: Partial<Record<BucketErrorCode, ExitName>> = {
   BUCKET_BAD_FILE: 'usage',
+  BUCKET_NO_CREDENTIALS: 'usage',
   BUCKET_WRONG_CREDENTIALS: 'denied',
   BUCKET_ACCESS_DENIED: 'denied',
   BUCKET_UNAVAILABLE: 'unavailable',

@@ -43,8 +43,7 @@ test('fetch takes one named backup from a bucket, and replaces no file unasked',
   assert.deepEqual(await readFile(path('c.part')), backup);
   for (const line of ['restore s3://saved/x --data-dir @data', 'import s3://saved/x --only a/'])
     assert.match(await kvorum(line), /^2 .*reads no bucket\n.*backup fetch/, line);
-  for (const line of ['backup s3://saved/x', 'backup fetch @b s3://saved/x'])
-    assert.match(await kvorum(line), /^2 .*writes to no bucket/, line);
+  assert.match(await kvorum('backup fetch @b s3://saved/x'), /^2 .*writes to no bucket/);
 });
 
 test('identity files are read as people save them, and no message has a secret key', async (t) => {

@@ -6,7 +6,13 @@ import { Command } from 'commander';
 import { explainBackupFailure } from '../backup/backup-failures.js';
 import { backupBytes, checkTarget, printBackup, readBackupFile, writeBackupFile } from '../backup/backup-file.js';
 import { printSaved } from '../backup/backup-report.js';
-import { addBucketFlags, type BucketFlags, explainBucketFailure, openBucket } from '../backup/bucket-flags.js';
+import {
+  addBucketFlags,
+  type BucketFlags,
+  explainBucketFailure,
+  openBucket,
+  refuseFlagsOfParent,
+} from '../backup/bucket-flags.js';
 import { decrypted, identityOption, readIdentities } from '../backup/encryption.js';
 import { usageError } from '../command-error.js';
 import { printLines } from '../output.js';
@@ -34,6 +40,7 @@ export function fetchCommand(terminal: Terminal): Command {
     .argument('<file>', 'the plain file to write, or "-" for standard output')
     .addOption(identityOption());
   return addBucketFlags(command)
+    .hook('preAction', refuseFlagsOfParent)
     .option('--force', 'replace an existing file')
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)

@@ -19,9 +19,9 @@ test('backup list shows the finished backups of a bucket or a folder, oldest fir
   }
   const env = { KVORUM_BACKUP_ENDPOINT: s3.endpoint, KVORUM_BACKUP_CREDENTIALS_FILE: s3.credentialsFile };
   assert.deepEqual((await run(['backup', 'list', 's3://saved/prod'], { env })).out.split('\n'), [
-    'TIME                  SIZE     BACKUP',
-    `2027-01-01T02:00:00Z  2.0 KiB  s3://saved/prod/${OLDER}`,
-    `2027-01-31T02:00:00Z  2.0 KiB  s3://saved/prod/${NEWER}`,
+    `TIME                  SIZE     BACKUP${' '.repeat(OLDER.length + 12)}DATA-DIR-ID`,
+    `2027-01-01T02:00:00Z  2.0 KiB  s3://saved/prod/${OLDER}  5f3a`,
+    `2027-01-31T02:00:00Z  2.0 KiB  s3://saved/prod/${NEWER.padEnd(OLDER.length)}  07b2`,
     '',
   ]);
   const empty = await run(['backup', 'list', 's3://saved'], { env });
@@ -34,8 +34,17 @@ test('backup list shows the finished backups of a bucket or a folder, oldest fir
       encrypted: true,
       cluster: 'prod',
       nodeId: 2,
+      dataDirId: '5f3a',
     },
-    { source: join(folder, NEWER), time: '2027-01-31T02:00:00Z', bytes: 3, encrypted: false, cluster: 'a', nodeId: 1 },
+    {
+      source: join(folder, NEWER),
+      time: '2027-01-31T02:00:00Z',
+      bytes: 3,
+      encrypted: false,
+      cluster: 'a',
+      nodeId: 1,
+      dataDirId: '07b2',
+    },
   ]);
 });
 
@@ -47,7 +56,6 @@ test('backup list says why it fails, with the names of its flags', async (t) => 
     return `${code} ${err}`;
   };
   const keys = ['--backup-credentials-file', s3.credentialsFile];
-  assert.match(await list('s3://saved'), /^2 .*needs credentials\n.*--backup-credentials-file FILE/);
   assert.match(await list('s3://a:secret@saved', ...keys), /^2 (?!.*secret).*allowed: s3:\/\/BUCKET/);
   assert.match(await list('s3://saved', ...keys, '--backup-region', 'a/b'), /^2 kvorum: --backup-region is invalid/);
   assert.match(
@@ -63,5 +71,5 @@ test('backup list says why it fails, with the names of its flags', async (t) => 
   ] as const)
     assert.match(await list('s3://saved', ...keys, flag, 'x'), new RegExp(`^2 .*does not take ${flag}\n.*${advice}`));
   s3.faults.list = () => s3Error(403, 'SignatureDoesNotMatch');
-  assert.match(await list('s3://saved', ...keys), /^9 .*secret key is wrong.*\n.* in --backup-credentials-file\.\n$/);
+  assert.match(await list('s3://saved', ...keys), /^9 .*secret key is wrong.*\n.*Check aws_secret_access_key\.\n$/);
 });

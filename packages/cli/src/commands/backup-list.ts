@@ -4,7 +4,14 @@ import { join } from 'node:path';
 import { isBucketAddress, prefixOf } from '@kvorum/server/options/bucket-address.js';
 import { parseBackupName } from '@kvorum/server/internal/recovery/backup-names.js';
 import { Command } from 'commander';
-import { addBucketFlags, type BucketFlags, explainBucketFailure, openBucket } from '../backup/bucket-flags.js';
+import { BACKUP_END } from '../backup/backup-file.js';
+import {
+  addBucketFlags,
+  type BucketFlags,
+  explainBucketFailure,
+  openBucket,
+  refuseFlagsOfParent,
+} from '../backup/bucket-flags.js';
 import { showOnOneLine } from '../bytes-text.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { formatTable, printJson, printLines } from '../output.js';
@@ -15,8 +22,6 @@ const EXAMPLES = `
 Examples:
   kvorum backup list /mnt/backups
   kvorum backup list s3://backups/prod --backup-credentials-file s3.credentials`;
-
-const BACKUP_END = /\.backup(\.age)?$/;
 
 interface Found {
   /** Its path or address. */
@@ -29,24 +34,27 @@ export function listCommand(terminal: Terminal): Command {
   const command = new Command('list')
     .summary('list the backups in a bucket or folder; needs no node')
     .description(
-      'Lists the files that end in .backup or .backup.age, oldest first. The newest need not be the right one: a cluster that has lost its data makes backups, too.',
+      'Lists the files that end in .backup or .backup.age, oldest first. The newest need not be the right one: a cluster that has lost its data makes backups, too. A restored or replaced node has another DATA-DIR-ID.',
     )
     .argument('<place>', 's3://BUCKET/PREFIX, or a folder');
   return addBucketFlags(command)
+    .hook('preAction', refuseFlagsOfParent)
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
-    .action(async (place: string, flags: BucketFlags, self: Command) => {
+    .action(async (place: string, _own: object, self: Command) => {
+      // commander assigns these flags to the parent command.
+      const flags = self.optsWithGlobals<BucketFlags & { json?: boolean }>();
       const found = await (isBucketAddress(place) ? inBucket(place, flags, terminal) : inFolder(place));
       const backups = found.map(describe).sort((a, b) => a.time.localeCompare(b.time));
-      // commander may have assigned --json to the parent command.
-      if (self.optsWithGlobals<{ json?: boolean }>().json === true) return printJson(terminal.stdout, { backups });
+      if (flags.json === true) return printJson(terminal.stdout, { backups });
       if (backups.length === 0) return printLines(terminal.stderr, [`no backups directly in ${place}`]);
-      const rows = backups.map(({ time, bytes, source }) => [
+      const rows = backups.map(({ time, bytes, source, dataDirId = '-' }) => [
         time,
         showBytes(bytes),
         showOnOneLine(Buffer.from(source)),
+        dataDirId,
       ]);
-      printLines(terminal.stdout, formatTable(['TIME', 'SIZE', 'BACKUP'], rows));
+      printLines(terminal.stdout, formatTable(['TIME', 'SIZE', 'BACKUP', 'DATA-DIR-ID'], rows));
     });
 }
 
@@ -54,7 +62,15 @@ export function listCommand(terminal: Terminal): Command {
 function describe({ source, bytes, wallMs }: Found) {
   const named = parseBackupName(source.replace(/^.*[/\\]/s, ''));
   const time = new Date(named?.wallMs ?? wallMs).toISOString().replace(/\.\d+/, '');
-  return { source, time, bytes, encrypted: source.endsWith('.age'), cluster: named?.cluster, nodeId: named?.nodeId };
+  return {
+    source,
+    time,
+    bytes,
+    encrypted: source.endsWith('.age'),
+    cluster: named?.cluster,
+    nodeId: named?.nodeId,
+    dataDirId: named?.incarnation,
+  };
 }
 
 async function inBucket(place: string, flags: BucketFlags, { env }: Terminal): Promise<readonly Found[]> {

@@ -1,4 +1,8 @@
 /** `kvorum backup`: backs up a running cluster, and verifies backups. */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { backupOptions } from '@kvorum/server/options/backup-options.js';
+import { isBucketAddress } from '@kvorum/server/options/bucket-address.js';
 import { Command } from 'commander';
 import { explainBackupFailure } from '../backup/backup-failures.js';
 import {
@@ -12,18 +16,20 @@ import {
   writeBackupFile,
 } from '../backup/backup-file.js';
 import { printSaved, reportBackup } from '../backup/backup-report.js';
-import { flagsOfParent } from '../backup/bucket-flags.js';
+import { prepareUpload, type Upload } from '../backup/backup-upload.js';
+import { addBucketFlags, type BucketFlags, explainBucketFailure, flagsOfParent } from '../backup/bucket-flags.js';
 import { identityOption, readIdentities, readRecipients, recipientOption } from '../backup/encryption.js';
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { type BackupAnswer, receiveBackup } from '../client/fetch-backup.js';
+import { usageError } from '../command-error.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { fetchCommand } from './backup-fetch.js';
 import { listCommand } from './backup-list.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
-interface BackupFlags extends ClientFlags {
+interface BackupFlags extends ClientFlags, BucketFlags {
   readonly serializable?: boolean;
   readonly keyspace?: string;
   readonly skipUnavailable?: boolean;
@@ -37,6 +43,7 @@ Examples:
   kvorum backup nightly.backup --force --endpoint 10.0.0.2:2379
   kvorum backup sessions.backup --keyspace sessions
   kvorum backup kvorum.backup.age --recipient age1…
+  kvorum backup s3://backups/prod --backup-region eu-central-1
   kvorum backup - | ssh storage 'cat > kvorum.backup'
   kvorum backup verify kvorum.backup
   kvorum restore kvorum.backup --data-dir /var/lib/kvorum
@@ -57,7 +64,7 @@ export function backupCommand(terminal: Terminal): Command {
     .description(
       'Writes all keyspaces with their history, each shard at one revision, to a file. Verifies the backup, and creates the file only when it is complete.',
     )
-    .argument('<file>', 'the file to write, or "-" for standard output')
+    .argument('<file>', 'the file to write, s3://BUCKET/PREFIX, or "-" for standard output')
     .option(
       '--serializable',
       'back up the local data of the connected node: needs no quorum, but the data can be out of date',
@@ -69,7 +76,7 @@ export function backupCommand(terminal: Terminal): Command {
     )
     .addOption(recipientOption())
     .option('--force', 'replace an existing file');
-  addClientFlags(command, "time limit for the backup to start (default: the node's requestTimeoutMs)")
+  addClientFlags(addBucketFlags(command), "time limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: BackupFlags) => backUp(terminal, file, flags));
   return command
@@ -103,21 +110,43 @@ function verifyCommand(terminal: Terminal): Command {
     });
 }
 
-async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Promise<void> {
+async function backUp(terminal: Terminal, place: string, flags: BackupFlags): Promise<void> {
   const isJson = flags.json === true;
-  const recipients = readRecipients(flags.recipient);
-  checkTarget(terminal, file, flags.force === true);
-  if (recipients.length === 0 && file.endsWith('.age') && !isJson)
-    printLines(terminal.stderr, ['warning: without --recipient, the backup is not encrypted, whatever its name']);
-  const content = await save(terminal, file, flags, recipients).catch((error: unknown) => {
-    throw explainBackupFailure(error, 'the received backup', 'Run kvorum backup again.');
-  });
-  printSaved(terminal, file, content, isJson);
+  const warn = (text: string): void => {
+    if (!isJson) printLines(terminal.stderr, [`warning: ${text}`]);
+  };
+  const hasBucketFlag = Object.keys(flags).some((name) => name in backupOptions);
+  // Up to 0.3.0, such an address named a file if its local folder existed.
+  const isBucket = isBucketAddress(place) && (hasBucketFlag || !existsSync(dirname(place)));
+  const recipients = readRecipients(flags.recipient ?? (isBucket ? recipientsOfNode(terminal) : undefined));
+  if (!isBucket) {
+    if (hasBucketFlag) throw usageError('the --backup-… flags are for a bucket', 'Name one as s3://BUCKET/PREFIX.');
+    if (isBucketAddress(place)) warn('this writes into the local folder "s3:"; for the bucket, add --backup-region');
+    checkTarget(terminal, place, flags.force === true);
+  }
+  try {
+    const isPlain = recipients.length === 0;
+    const upload = isBucket ? await prepareUpload(terminal, place, flags, !isPlain) : undefined;
+    if (isPlain && place.endsWith('.age')) warn('without --recipient, the backup is not encrypted, whatever its name');
+    else if (isPlain && upload?.isBesideEncrypted)
+      warn('without --recipient, the backup is not encrypted, unlike others there');
+    printSaved(terminal, upload?.file ?? place, await save(terminal, upload ?? place, flags, recipients), isJson);
+  } catch (error) {
+    throw explainBackupFailure(explainBucketFailure(error, place), 'the received backup', 'Run kvorum backup again.');
+  }
+}
+
+/** In a node's pod, the command gets the bucket from variables, and must not put a plain backup there. */
+function recipientsOfNode({ env }: Terminal): readonly string[] {
+  const { kind } = backupOptions.backupRecipients;
+  const read = kind.read(env['KVORUM_BACKUP_RECIPIENTS'] ?? 'none');
+  if (read === undefined) throw usageError(`KVORUM_BACKUP_RECIPIENTS is invalid; allowed: ${kind.allowed}`);
+  return read.value;
 }
 
 async function save(
   terminal: Terminal,
-  file: string,
+  target: string | Upload,
   flags: BackupFlags,
   recipients: readonly string[],
 ): Promise<CopiedBackup> {
@@ -134,18 +163,20 @@ async function save(
   };
   const onRepeat = () =>
     note('the backup ended early; it starts again when a node answers. For the cause, see kvorum health');
-  const copyOf = ({ chunks, bytesEstimate: total }: BackupAnswer) => {
+  const copyOf = ({ chunks, bytesEstimate: total }: BackupAnswer, label = 'receiving') => {
     return {
       chunks,
       recipients,
-      progress: showProgress(terminal, { label: 'receiving', total, show: showBytes, isJson }),
+      progress: showProgress(terminal, { label, total, show: showBytes, isJson }),
     };
   };
-  if (file !== '-')
-    return receiveBackup(request, (answer) => writeBackupFile(terminal, file, copyOf(answer)), onRepeat);
+  if (typeof target === 'string' && target !== '-')
+    return receiveBackup(request, (answer) => writeBackupFile(terminal, target, copyOf(answer)), onRepeat);
   // If the reader of a backup ends early, that is an error here.
-  terminal.control.outliveReaders();
+  if (target === '-') terminal.control.outliveReaders();
   const receive = async (answer: BackupAnswer) => ({ ...answer, ...(await spoolBackup(answer.chunks, note)) });
   const spooled = await receiveBackup(request, receive, onRepeat);
-  return printBackup(terminal.stdout, copyOf(spooled)).finally(spooled.close);
+  if (typeof target === 'string') return printBackup(terminal.stdout, copyOf(spooled)).finally(spooled.close);
+  const bytes = Math.max(spooled.bytes, spooled.bytesEstimate ?? 0);
+  return target.send(copyOf({ ...spooled, bytesEstimate: bytes }, 'uploading'), bytes).finally(spooled.close);
 }

@@ -5,8 +5,12 @@ export interface BucketPlace {
   /** The address of the bucket itself, without a slash at its end. */
   readonly url: string;
   readonly region: string;
-  /** Read for each request, so that it can be replaced. */
-  readonly credentialsFile: string;
+  /** Read for each request, so that it can be replaced. Undefined: Amazon's libraries find the credentials. */
+  readonly credentialsFile: string | undefined;
+  /** Whether they may ask the instance's metadata service. */
+  readonly usesInstanceRole?: boolean | undefined;
+  /** What they see. Default: the variables of this process. */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
   /** Undefined: the authorities that Node.js trusts. */
   readonly caFile: string | undefined;
 }
@@ -28,6 +32,8 @@ export interface Download {
 export interface UploadOptions {
   /** About the size of the file, or more. Asked once, after the first chunk. */
   readonly bytesExpected: () => number;
+  /** The key has a file already, which a failed upload must leave as it is. */
+  readonly replaces?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -44,6 +50,8 @@ export interface Bucket {
 
 export type BucketErrorCode =
   | 'BUCKET_BAD_FILE'
+  | 'BUCKET_NO_CREDENTIALS'
+  | 'BUCKET_CREDENTIALS_FAILED'
   | 'BUCKET_WRONG_CREDENTIALS'
   | 'BUCKET_ACCESS_DENIED'
   | 'BUCKET_NOT_FOUND'
@@ -72,6 +80,6 @@ export class BucketError extends Error {
       detail
         ?.replaceAll(/[\p{Cc}\s]+/gu, ' ')
         .trim()
-        .slice(0, 300) || undefined;
+        .slice(0, 600) || undefined;
   }
 }

@@ -85,7 +85,7 @@ test('an upload that fails is aborted, and leaves no file', async (t) => {
     return answer;
   };
   for (const [faults, message] of [
-    [{ part: () => s3Error(403, 'AccessDenied') }, /denies the right to write/],
+    [{ part: () => s3Error(403, 'AccessDenied') }, /refuses to write/],
     [{ part: () => s3Error(404, 'NoSuchUpload') }, /no longer knows the upload/],
     [{ complete: () => s3Error(200, 'InternalError') }, /has failed \(HTTP 200, InternalError\)/],
     [{ complete: () => ({ body: '  ' }) }, /incomplete/],
@@ -179,7 +179,11 @@ test('each refusal names its cause and what to do, and a failed list is never an
     [s3Error(403, 'InvalidAccessKeyId'), /^BUCKET_WRONG_CREDENTIALS.*check aws_access_key_id/],
     [s3Error(403, 'SignatureDoesNotMatch'), /^BUCKET_WRONG_CREDENTIALS.*check aws_secret_access_key/],
     [s3Error(400, 'ExpiredToken'), /^BUCKET_WRONG_CREDENTIALS.*has expired/],
-    [s3Error(403, 'AccessDenied'), /^BUCKET_ACCESS_DENIED.*allow it to list/],
+    [s3Error(403, 'AccessDenied'), /^BUCKET_ACCESS_DENIED.*refuses to list files [^;]*; see the storage's own reason/],
+    [s3Error(403, 'InvalidObjectState'), /InvalidObjectState\); see the storage's own reason/],
+    [s3Error(400, 'KMS.DisabledException'), /^BUCKET_REFUSED.*DisabledException\); see the storage's own reason/],
+    [s3Error(400, 'InvalidToken'), /not accept the session token [^;]*; see the storage's own reason/],
+    [s3Error(400, 'IllegalLocationConstraintException'), /^BUCKET_WRONG_REGION.*check backupRegion/],
     [s3Error(404, 'NoSuchBucket'), /^BUCKET_NOT_FOUND.*create it/],
     [s3Error(403, 'RequestTimeTooSkewed'), /^BUCKET_WRONG_CLOCK.*NTP/],
     [s3Error(400, 'AuthorizationHeaderMalformed', '<Region>fra</Region>'), /set backupRegion to fra$/],
@@ -228,6 +232,8 @@ test('a file with credentials can be that of the aws command, or have variables'
   const keys = (id: string) => `aws_access_key_id = ${id}\r\naws_secret_access_key = b/+=\r\n`;
   for (const text of [
     `\uFEFF[default]\r\n${keys('a')}[other]\n${keys('x')}aws_session_token = x`,
+    ...[' # comment', '; see [default]', '#'].map((end) => `[default]${end}\n${keys('a')}[other]${end}\n${keys('x')}`),
+    `[other]\n${keys('x')}[default] # comment\n${keys('a # comment')}`,
     `[only]\n# aws_access_key_id = x\n${keys('a')}`,
     `export AWS_ACCESS_KEY_ID="a"\nexport AWS_SECRET_ACCESS_KEY='b/+='`,
   ])

@@ -78,7 +78,7 @@ export class RealBucket implements Bucket {
         bytes += body.bytes.length;
         if (number === 1 && this.#left !== undefined) await this.#abort(this.#left);
       }
-      await this.#complete(upload, parts, bytes, signal);
+      await this.#complete(upload, parts, bytes, options);
     } catch (error) {
       await this.#abort(upload);
       throw error;
@@ -120,7 +120,12 @@ export class RealBucket implements Bucket {
   }
 
   /** The list decides: after a lost answer, some servers refuse the repeated request although the file is there. */
-  async #complete(upload: Upload, parts: readonly string[], bytes: number, signal?: AbortSignal): Promise<void> {
+  async #complete(
+    upload: Upload,
+    parts: readonly string[],
+    bytes: number,
+    { replaces, signal }: UploadOptions,
+  ): Promise<void> {
     const body = bodyOf(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`);
     const headers = { 'Content-Type': 'application/xml' };
     const request = { action: 'write', method: 'POST', ...upload, headers, body, joinedBytes: bytes, signal } as const;
@@ -128,6 +133,8 @@ export class RealBucket implements Bucket {
       () => undefined,
       (error: Error) => error,
     );
+    // The list cannot tell the old file from the new one.
+    if (failure !== undefined && replaces === true) throw failure;
     await this.#requests.repeat(signal, async () => {
       const stored = (await this.list(upload.key, signal)).find(({ key }) => key === upload.key);
       if (stored?.bytes === bytes) return;

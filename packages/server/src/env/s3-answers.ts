@@ -28,10 +28,12 @@ type Explanation = readonly [code: BucketErrorCode, message: string, advice: str
 
 const CHECK_ENDPOINT = 'set backupEndpoint to the address of the S3 API, with the right one of http:// and https://';
 const CHECK_STORAGE = 'check that the storage runs, and that backupEndpoint is its address';
-const oldToken: Explanation = [
+/** One code has many causes: AccessDenied can be about the bucket, a key of KMS, or a rule of the organization. */
+const SEE_REASON = "see the storage's own reason, which a command prints and a node logs as the detail";
+const invalidToken: Explanation = [
   'BUCKET_WRONG_CREDENTIALS',
-  'the session token has expired or is invalid',
-  'put new credentials into backupCredentialsFile',
+  'the storage does not accept the session token',
+  SEE_REASON,
 ];
 
 /** By the code of the storage. */
@@ -41,7 +43,7 @@ const refusals = new Map<string, Explanation>([
     [
       'BUCKET_WRONG_CREDENTIALS',
       'the storage does not know the access key',
-      'check aws_access_key_id in backupCredentialsFile, and that backupEndpoint is the storage that issued it',
+      'check aws_access_key_id, and that it is valid for backupEndpoint and backupRegion',
     ],
   ],
   [
@@ -49,12 +51,12 @@ const refusals = new Map<string, Explanation>([
     [
       'BUCKET_WRONG_CREDENTIALS',
       'the secret key is wrong, or a proxy has changed the request',
-      'check aws_secret_access_key in backupCredentialsFile',
+      'check aws_secret_access_key',
     ],
   ],
-  ['ExpiredToken', oldToken],
-  ['InvalidToken', oldToken],
-  ['InvalidTokenId', oldToken],
+  ['ExpiredToken', ['BUCKET_WRONG_CREDENTIALS', 'the session token has expired', 'renew the credentials']],
+  ['InvalidToken', invalidToken],
+  ['InvalidTokenId', invalidToken],
   [
     'NoSuchBucket',
     ['BUCKET_NOT_FOUND', 'the bucket does not exist', 'create it, or check its name and backupEndpoint'],
@@ -88,6 +90,12 @@ const passingCodes: ReadonlySet<string> = new Set([
   'BadDigest',
 ]);
 
+const regionCodes: ReadonlySet<string> = new Set([
+  'AuthorizationHeaderMalformed',
+  'InvalidRegion',
+  'IllegalLocationConstraintException',
+]);
+
 /** What a request does, for messages. */
 export type Action = 'list' | 'read' | 'write' | 'delete';
 
@@ -101,24 +109,21 @@ export function refusalOf(answer: IncomingMessage, xml: string, action: Action, 
   const known = refusals.get(code ?? '');
   if (known !== undefined) return failure(...known);
   const right = /^[\w-]{1,64}$/.exec(String(headers['x-amz-bucket-region'] ?? textOf(xml, 'Region') ?? ''))?.[0];
-  const isRedirect = status >= 300 && status < 400;
-  if (right !== undefined && right !== region && (isRedirect || code === 'AuthorizationHeaderMalformed'))
+  const isElsewhere = (status >= 300 && status < 400) || regionCodes.has(code ?? '');
+  if (right !== undefined && right !== region && isElsewhere)
     return failure('BUCKET_WRONG_REGION', `the bucket is in the region ${right}`, `set backupRegion to ${right}`);
-  if (isRedirect || code === 'AuthorizationHeaderMalformed' || code === 'InvalidRegion')
+  if (isElsewhere)
     return failure('BUCKET_WRONG_REGION', 'the bucket is at another place', 'check backupRegion and backupEndpoint');
   if (status === 507 || /Quota|StorageFull/.test(code ?? ''))
     return failure('BUCKET_REFUSED', 'the storage is full', 'make room there, or lower backupKeep');
   if ((status >= 500 && status !== 501) || status === 429 || status === 408 || passingCodes.has(code ?? ''))
     return failure('BUCKET_UNAVAILABLE', 'the storage has failed', 'if this lasts, see the log of the storage');
   if (code === undefined) return notS3(words);
-  if (status === 401 || status === 403) {
-    const advice = `check the key in backupCredentialsFile, and allow it to ${action} files there`;
-    return failure('BUCKET_ACCESS_DENIED', `the storage denies the right to ${action} files`, advice);
-  }
+  const isDenied = status === 401 || status === 403;
   return failure(
-    'BUCKET_REFUSED',
+    isDenied ? 'BUCKET_ACCESS_DENIED' : 'BUCKET_REFUSED',
     `the storage refuses to ${action} files`,
-    `if the bucket is right, ${CHECK_ENDPOINT}`,
+    SEE_REASON,
   );
 }
 

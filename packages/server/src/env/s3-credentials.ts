@@ -17,8 +17,8 @@ export function parseCredentials(text: string): Credentials {
   const profiles = new Map<string, Map<string, string>>();
   let profile = 'default';
   for (const line of text.split('\n').map((one) => one.trim())) {
-    profile = /^\[(.*)\]$/.exec(line)?.[1]?.trim() ?? profile;
-    const [, name, , value = ''] = /^(?:export +)?(aws_\w+)\s*=\s*(["']?)([!-~]+)\2$/i.exec(line) ?? [];
+    profile = /^\[([^\]]*)\]/.exec(line)?.[1]?.trim() ?? profile;
+    const [, name, , value = ''] = /^(?:export +)?(aws_\w+)\s*=\s*(["']?)([!-~]+)\2(?:\s+[#;].*)?$/i.exec(line) ?? [];
     if (name === undefined) continue;
     profiles.set(profile, (profiles.get(profile) ?? new Map<string, string>()).set(name.toLowerCase(), value));
   }

@@ -1,4 +1,4 @@
-/** Signs and sends requests to S3-compatible storage. It follows no redirect, and asks nobody else for credentials. */
+/** Signs and sends requests to S3-compatible storage. It follows no redirect. */
 import { createHash } from 'node:crypto';
 import { request as plainRequest, type IncomingMessage } from 'node:http';
 import { request as secureRequest } from 'node:https';
@@ -7,6 +7,7 @@ import aws4 from 'aws4';
 import { BucketError, type BucketPlace } from './bucket.js';
 import { type Action, failureOf, notS3, refusalOf, unavailable } from './s3-answers.js';
 import { parseCredentials, readOptionFile } from './s3-credentials.js';
+import { FoundCredentials } from './s3-found-credentials.js';
 
 /** A page of a list has 1,000 names of up to 1 KiB. */
 const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
@@ -63,10 +64,12 @@ export function bodyOf(text: string): Body {
 export class S3Requests {
   readonly #place: BucketPlace;
   readonly #patience: Patience;
+  readonly #found: FoundCredentials;
 
   constructor(place: BucketPlace, patience: Patience) {
     this.#place = place;
     this.#patience = patience;
+    this.#found = new FoundCredentials(place, patience.silenceMs);
   }
 
   /** Sends a request, again if the storage is unavailable, and reads its whole answer. */
@@ -143,7 +146,10 @@ export class S3Requests {
   async #send(request: S3Request): Promise<IncomingMessage> {
     const { method, key, query = {}, headers, body = bodyOf(''), signal } = request;
     const { url, region, credentialsFile, caFile } = this.#place;
-    const credentials = parseCredentials(await readOptionFile('backupCredentialsFile', credentialsFile));
+    const credentials =
+      credentialsFile === undefined
+        ? await this.#found.get(signal)
+        : parseCredentials(await readOptionFile('backupCredentialsFile', credentialsFile));
     const ca = caFile === undefined ? undefined : await readOptionFile('backupCa', caFile);
     const { host, pathname, protocol } = new URL(url);
     const path = key === undefined ? pathname : `${pathname.replace(/\/$/, '')}/${encode(key).replaceAll('%2F', '/')}`;

@@ -183,7 +183,7 @@ export const warningTable = {
   ],
   BACKUP_NOT_IN_BUCKET: [
     '`backupDir` begins with `s3://`, but is used as a local folder.',
-    '[Give the node credentials](#back-up-off-site).',
+    '[Set `backupRegion`](#back-up-off-site).',
   ],
   BACKUP_NOT_DELETED: [
     'Old backups cannot be deleted.',

@@ -215,7 +215,16 @@ function createUpkeep(
     dataDir,
   };
   const backups = createBackupService({ ...forBackups, peers: forCluster.peers }, options);
-  const forSchedule = { ...env, nodeId, incarnation, options, space, isReady, open: () => backups.open({}, 'local') };
+  const forSchedule = {
+    ...env,
+    nodeId,
+    incarnation,
+    options,
+    space,
+    registry,
+    isReady,
+    open: () => backups.open({}, 'local'),
+  };
   const forStores = { ...env, loop, fail: lifecycle.fail, gate, space, metrics: metrics.store };
   return {
     backups,

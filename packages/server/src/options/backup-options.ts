@@ -11,7 +11,7 @@ import {
 import { fileOrNone } from './file-content.js';
 import { readList } from './list-kinds.js';
 import type { BrokenRule } from './membership-rules.js';
-import { integer, type OptionKind, pathOrNone } from './option-kinds.js';
+import { boolean, integer, type OptionKind, pathOrNone } from './option-kinds.js';
 import { option } from './option-row.js';
 
 /** Leaves room for the name of a backup in the 1024 bytes of a key. */
@@ -40,6 +40,7 @@ export const backupOptions = {
     group: 'Storage',
     kind: countOrAll(10_000),
     default: 7,
+    defaultWords: '7, and one for each of the last seven days',
     description: 'how many of its backups this node keeps in backupDir',
   }),
   /** Empty: not encrypted. */
@@ -67,7 +68,13 @@ export const backupOptions = {
     kind: fileOrNone(),
     default: undefined,
     description:
-      'file with aws_access_key_id=… and aws_secret_access_key=… for the bucket of backupDir; read again for each request',
+      'file with aws_access_key_id=… and aws_secret_access_key=… for the bucket of backupDir; read again for each request. Without it: the variables, profile or role that the aws command would use',
+  }),
+  backupInstanceRole: option({
+    group: 'Storage',
+    kind: boolean(),
+    default: false,
+    description: 'ask the metadata service of this EC2 instance for credentials, if the bucket has no others',
   }),
   backupCa: option({
     group: 'Storage',
@@ -116,33 +123,27 @@ export interface BucketOptions {
   readonly backupDir: string | undefined;
   readonly backupEndpoint: string | undefined;
   readonly backupRegion: string;
+  readonly isBackupRegionSet?: true;
+  readonly backupInstanceRole: boolean;
   readonly backupCredentialsFile: string | undefined;
   readonly backupCa: string | undefined;
 }
 
 /** Up to 0.2.0, `s3://…` named a local folder. Without the options for a bucket, it still does. */
 export function usesBucket(options: BucketOptions): boolean {
-  const { backupEndpoint, backupRegion, backupCredentialsFile, backupCa } = options;
-  return (backupEndpoint ?? backupCredentialsFile ?? backupCa) !== undefined || backupRegion !== REGION_DEFAULT;
+  const { backupEndpoint, isBackupRegionSet, backupCredentialsFile, backupCa, backupInstanceRole } = options;
+  return (backupEndpoint ?? backupCredentialsFile ?? backupCa ?? isBackupRegionSet) !== undefined || backupInstanceRole;
 }
 
 export const NOT_IN_BUCKET =
-  'the backups do not go to the bucket, but into a local folder named "s3:"; set backupCredentialsFile, and backupEndpoint unless the bucket is at Amazon';
+  'the backups do not go to the bucket, but into a local folder named "s3:"; set backupRegion, and backupEndpoint unless the bucket is at Amazon';
 
 export function brokenBackupRules(options: BucketOptions): readonly BrokenRule[] {
-  const { backupDir, backupCredentialsFile } = options;
+  const { backupDir } = options;
   if (backupDir === undefined || !isBucketAddress(backupDir) || !usesBucket(options)) return [];
-  const broken: BrokenRule[] = [];
   const key = parseBucketAddress(backupDir)?.key;
-  if (key === undefined || Buffer.byteLength(key) > PREFIX_BYTES_MAX) {
-    const allowed = key === undefined ? BUCKET_ADDRESS_ALLOWED : `a prefix of at most ${PREFIX_BYTES_MAX} bytes`;
-    const message = `option backupDir: the address of the bucket is invalid; allowed: ${allowed}`;
-    broken.push({ option: 'backupDir', allowed, message });
-  }
-  if (backupCredentialsFile === undefined) {
-    const allowed = 'a file with the lines aws_access_key_id=… and aws_secret_access_key=…';
-    const message = `option backupCredentialsFile is missing: a bucket needs ${allowed}`;
-    broken.push({ option: 'backupCredentialsFile', allowed, message });
-  }
-  return broken;
+  if (key !== undefined && Buffer.byteLength(key) <= PREFIX_BYTES_MAX) return [];
+  const allowed = key === undefined ? BUCKET_ADDRESS_ALLOWED : `a prefix of at most ${PREFIX_BYTES_MAX} bytes`;
+  const message = `option backupDir: the address of the bucket is invalid; allowed: ${allowed}`;
+  return [{ option: 'backupDir', allowed, message }];
 }

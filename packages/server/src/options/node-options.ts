@@ -230,7 +230,7 @@ export interface NodeOptions {
   readonly backupDir?: string | undefined;
   /** Time between those backups, such as `'6h'`, or in milliseconds; at least 1 s. Default 1 day. */
   readonly backupEvery?: number | string | undefined;
-  /** How many of its backups the node keeps, 1 to 10,000; or `all`. Default 7. */
+  /** How many of its backups the node keeps, 1 to 10,000; or `all`. Default: 7, and one for each of the last seven days. */
   readonly backupKeep?: number | 'all' | undefined;
   /** Public keys of age (`age1…`), for which those backups are encrypted. Default: none. */
   readonly backupRecipients?: string | readonly string[] | undefined;
@@ -238,8 +238,10 @@ export interface NodeOptions {
   readonly backupEndpoint?: string | undefined;
   /** Region of that bucket. Default `us-east-1`. */
   readonly backupRegion?: string | undefined;
-  /** File with the lines `aws_access_key_id=…` and `aws_secret_access_key=…`. A bucket needs it. */
+  /** File with the lines `aws_access_key_id=…` and `aws_secret_access_key=…`. Default: Amazon's variables, profile or role. */
   readonly backupCredentialsFile?: string | undefined;
+  /** Ask the metadata service of this EC2 instance for credentials, if the bucket has no others. Default false. */
+  readonly backupInstanceRole?: boolean | undefined;
   /** PEM file with the CA of the certificate of `backupEndpoint`. Default: the CAs that Node.js trusts. */
   readonly backupCa?: string | undefined;
 
@@ -272,7 +274,12 @@ export interface NodeOptions {
 }
 
 /** Every option with its value, parsed and checked. */
-export interface ResolvedNodeOptions extends OptionValues<typeof optionTable> {}
+export interface ResolvedNodeOptions extends OptionValues<typeof optionTable> {
+  /** `backupKeep` was given, so no daily backups are kept beside that number. */
+  readonly isBackupKeepSet?: true;
+  /** `backupRegion` was given, so `s3://…` names a bucket. */
+  readonly isBackupRegionSet?: true;
+}
 
 /** The name of an option: its property in {@link NodeOptions} and its key in a YAML file. */
 export type OptionName = keyof NodeOptions;

@@ -69,7 +69,8 @@ export function toNodeOptions(options: ResolvedNodeOptions): NodeOptions {
     ...all,
     nodeId: nodeId === 0 ? undefined : nodeId,
     join: join.map(formatJoinTarget),
-    backupKeep: Number.isFinite(backupKeep) ? backupKeep : 'all',
+    backupKeep: options.isBackupKeepSet && (Number.isFinite(backupKeep) ? backupKeep : 'all'),
+    backupRegion: options.isBackupRegionSet && options.backupRegion,
     peers: peers.size === 0 ? undefined : Object.fromEntries(listed),
   };
 }
@@ -145,7 +146,13 @@ function settle(
   }
   const gossipAddress = input['gossipAddress'] === undefined ? defaultGossipAddress(given) : given.gossipAddress;
   const peerTlsNames = given.peerTlsNames.length === 0 ? [defaultPeerName(given.clusterName)] : given.peerTlsNames;
-  const whole = { ...given, gossipAddress, peerTlsNames };
+  const whole: ResolvedNodeOptions = {
+    ...given,
+    gossipAddress,
+    peerTlsNames,
+    ...(input['backupKeep'] !== undefined && { isBackupKeepSet: true }),
+    ...(input['backupRegion'] !== undefined && { isBackupRegionSet: true }),
+  };
   const broken = [
     ...brokenMembershipRules(whole, (name) => isGiven(input[name])),
     ...brokenSecurityRules(whole),

@@ -19,6 +19,7 @@ import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { checkOptions, resolveOptions, toNodeOptions } from '../options/resolve-options.js';
+import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { BackupSchedule } from './backup-schedule.js';
@@ -68,7 +69,8 @@ class Rig extends ManualClock {
     const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
     const space = new FreeSpace(this.disk, options, options.dataDir);
     await this.disk.makeDir('data');
-    const deps = { ...env, options, space, open, nodeId: 1, incarnation: 'aa', isReady: () => this.isReady };
+    const registry = { local: () => EMPTY_REGISTRY, onChange: () => () => undefined };
+    const deps = { ...env, registry, options, space, open, nodeId: 1, incarnation: 'aa', isReady: () => this.isReady };
     this.schedule = new BackupSchedule(deps, options.backupDir ?? '');
     await this.#step(() => this.schedule.start());
   }
@@ -139,7 +141,7 @@ test('storage that fails is reported before and after a backup is due, without i
   await rig.start({ backupKeep: 1 });
   rig.s3.faults.list = () => s3Error(403, 'InvalidAccessKeyId', '<Message>saved</Message>');
   await rig.pass(HOUR);
-  assert.match(rig.warned, /^BACKUP_BUCKET_FAILS: .*does not know the access key.*backupCredentialsFile[^\n]*$/);
+  assert.match(rig.warned, /^BACKUP_BUCKET_FAILS: .*does not know the access key.*aws_access_key_id[^\n]*$/);
   await rig.pass(HOUR);
   assert.match(rig.warned, /^BACKUP_OVERDUE: .*from 2023.*does not know the access key[^\n]*$/);
   assert.doesNotMatch(rig.warned, /saved|127\.0/);
@@ -207,7 +209,7 @@ test('credentials that may not delete give a warning, unless all backups are kep
   rig.s3.faults.remove = () => s3Error(403, 'AccessDenied');
   await rig.start({ backupKeep: 1 });
   await rig.pass(HOUR, HOUR);
-  assert.match(rig.warned, /^BACKUP_NOT_DELETED: .*denies the right to delete/);
+  assert.match(rig.warned, /^BACKUP_NOT_DELETED: .*refuses to delete/);
   await rig.start({ backupKeep: 'all' });
   await rig.pass(HOUR, HOUR);
   assert.deepEqual([rig.saved, rig.warned], ['1 2 3', '']);
@@ -287,7 +289,7 @@ test('s3:// without any option for a bucket is still a local folder, with a warn
   const old = { backupDir: 's3://a:b', backupEndpoint: undefined, backupCredentialsFile: undefined };
   await rig.start(old);
   assert.deepEqual([rig.saved, rig.s3.steps, rig.schedule.suggestions()], ['1', [], []]);
-  assert.match(rig.warned, /^BACKUP_NOT_IN_BUCKET: .*set backupCredentialsFile/);
+  assert.match(rig.warned, /^BACKUP_NOT_IN_BUCKET: .*set backupRegion/);
   assert.match(optionWarnings(resolveOptions(old)).join(), /local folder/);
 });
 
@@ -300,7 +302,6 @@ test('wrong options for backups are refused, and no secret is repeated', async (
     [{ backupRecipients: [''] }, /backupRecipients/],
     [{ backupRecipients: null }, /backupRecipients/],
     [{ backupRecipients: Array(33).fill(recipient) }, /up to 32/],
-    [{ backupCredentialsFile: undefined }, /backupCredentialsFile is missing/],
     [{ backupDir: `s3://a:${identity}@saved` }, /address of the bucket is invalid/],
     [{ backupDir: `s3://saved/${'a'.repeat(801)}` }, /at most 800 bytes/],
     [{ backupEndpoint: `http://a:${identity}@127.0.0.1` }, /must have no credentials/],
@@ -318,4 +319,29 @@ test('wrong options for backups are refused, and no secret is repeated', async (
   );
   assert.match(optionWarnings({ ...options, backupDir: 'saved' }).join(), /begin backupDir with s3:/);
   assert.match(optionWarnings(resolveOptions({ backupRecipients: recipient })).join(), /set the option backupDir/);
+});
+
+test('any option for a bucket selects it, also with its default value, and also through the command', () => {
+  for (const [given, isBucket] of [
+    [{}, false],
+    [{ backupKeep: 7, backupInstanceRole: false }, false],
+    [{ backupRegion: 'us-east-1' }, true],
+    [{ backupRegion: 'auto' }, true],
+    [{ backupInstanceRole: true }, true],
+    [{ backupEndpoint: 'http://127.0.0.1:1' }, true],
+  ] as const) {
+    const options = resolveOptions({ backupDir: 's3://saved', ...given });
+    assert.deepEqual(resolveOptions(toNodeOptions(options)), options);
+    assert.deepEqual([optionWarnings(options).length === 0, options.backupKeep], [isBucket, 7], JSON.stringify(given));
+  }
+});
+
+test('a bucket keeps the daily backups, however full the disk is', async (t) => {
+  const rig = await Rig.create(t);
+  rig.disk.space = async () => ({ freeBytes: 0, totalBytes: 2 ** 31 });
+  for (let day = 1; day <= 7; day += 1)
+    rig.s3.files.set(`prod/kvorum-2023110${day}T000000Z-node1-aa-${day}.backup`, whole);
+  await rig.start({ backupKeep: undefined, backupEvery: '1s' });
+  await rig.pass(...Array<number>(8).fill(1000));
+  assert.equal(rig.saved, '2 3 4 5 6 7 8 10 11 12 13 14 15 16');
 });

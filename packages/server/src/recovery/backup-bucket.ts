@@ -67,9 +67,15 @@ export class BackupBucket implements BackupPlace {
   async #open(): Promise<Bucket> {
     const { openBucket, options } = this.#deps;
     const { backupEndpoint, backupRegion: region, backupCredentialsFile: credentialsFile, backupCa: caFile } = options;
-    if (openBucket === undefined || credentialsFile === undefined) throw new Error('this node cannot use a bucket');
+    if (openBucket === undefined) throw new Error('this node cannot use a bucket');
     const url = bucketUrl(this.#address.bucket, backupEndpoint, region);
-    this.#bucket ??= await openBucket({ url, region, credentialsFile, caFile });
+    this.#bucket ??= await openBucket({
+      url,
+      region,
+      credentialsFile,
+      caFile,
+      usesInstanceRole: options.backupInstanceRole,
+    });
     return this.#bucket;
   }
 

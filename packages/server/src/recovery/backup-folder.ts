@@ -60,15 +60,26 @@ export class BackupFolder implements BackupPlace {
   }
 
   async doubt(): Promise<string | undefined> {
-    const { disk, options } = this.#deps;
     // That is a warning of the schedule.
     if (isBucketAddress(this.#path)) return undefined;
     if (URL_START.test(this.#path))
       return 'backupDir looks like a URL, but is used as the name of a local folder; give s3://BUCKET/PREFIX, or the path of another disk or a mounted share';
-    if (options.storage === 'memory' || disk.deviceOf === undefined) return undefined;
-    return (await disk.deviceOf(this.#path)) === (await disk.deviceOf(options.dataDir))
+    return (await this.#isOnDataDisk())
       ? 'the backups are on the same disk as the data, and would be lost with it; mount another disk or a share at backupDir, or copy them elsewhere'
       : undefined;
+  }
+
+  /** What the data's disk keeps free is no room. */
+  async hasRoomFor(count: number, { path }: SavedBackup): Promise<boolean> {
+    const { disk, space } = this.#deps;
+    const file = await disk.open(path, 'read');
+    try {
+      const bytes = count * (await file.size());
+      if (await this.#isOnDataDisk()) return (await space.roomAbove('backup', this.#path)) >= bytes;
+      return (await disk.space(this.#path)).freeBytes >= bytes;
+    } finally {
+      await file.close();
+    }
   }
 
   async add(next: NextBackup, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<SavedBackup> {
@@ -91,6 +102,12 @@ export class BackupFolder implements BackupPlace {
 
   remove(path: string): Promise<void> {
     return this.#deps.disk.remove(path);
+  }
+
+  async #isOnDataDisk(): Promise<boolean> {
+    const { disk, options } = this.#deps;
+    if (options.storage === 'memory' || disk.deviceOf === undefined) return false;
+    return (await disk.deviceOf(this.#path)) === (await disk.deviceOf(options.dataDir));
   }
 
   /** The node cannot decrypt, so the file is compared with what was verified on its way there. */

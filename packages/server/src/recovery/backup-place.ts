@@ -29,6 +29,8 @@ export interface BackupPlace {
   scan(signal: AbortSignal): Promise<readonly SavedBackup[]>;
   /** Why the backups here would not help as much as they seem to. Call it after {@link BackupPlace.scan}. */
   doubt?(): Promise<string | undefined>;
+  /** Whether so many more files of this one's size would fit. A bucket always has room. */
+  hasRoomFor?(count: number, like: SavedBackup): Promise<boolean>;
   /** The file gets its name only when it is verified and durable. */
   add(next: NextBackup, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<SavedBackup>;
   remove(path: string, signal: AbortSignal): Promise<void>;

@@ -10,6 +10,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { resolveOptions } from '../options/resolve-options.js';
+import { EMPTY_REGISTRY, type Registry } from '../registry/registry.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { BackupSchedule } from './backup-schedule.js';
 
@@ -25,6 +26,14 @@ class Rig extends ManualClock {
   /** What a running copy has yet to write. */
   promisedBytes = 0;
   rest = (): Uint8Array => whole.subarray(100);
+  registry = EMPTY_REGISTRY;
+  readonly listeners = new Set<(changed: Registry) => void>();
+
+  setKeyspace(state: 'active' | 'restoring' | 'dropping'): void {
+    const keyspaces = new Map([['a', { name: 'a', id: 1, replicas: 1, state, shards: [] }]]);
+    this.registry = { ...EMPTY_REGISTRY, placement: { ...EMPTY_REGISTRY.placement, keyspaces } };
+    for (const listener of this.listeners) listener(this.registry);
+  }
 
   override wallMs(): number {
     return super.wallMs() + this.jumpMs;
@@ -39,7 +48,14 @@ class Rig extends ManualClock {
       () => this.promisedBytes,
       () => new Promise(() => undefined),
     );
-    const deps = { ...env, options, space, open, nodeId: 1, incarnation, isReady: () => this.isReady };
+    const registry = {
+      local: () => this.registry,
+      onChange: (listener: (changed: Registry) => void) => {
+        this.listeners.add(listener);
+        return () => void this.listeners.delete(listener);
+      },
+    };
+    const deps = { ...env, registry, options, space, open, nodeId: 1, incarnation, isReady: () => this.isReady };
     const schedule = new BackupSchedule(deps, options.backupDir ?? 'saved');
     schedule.start();
     await new Promise(setImmediate);
@@ -236,5 +252,72 @@ test('a folder on the disk of the data, or one that looks like a URL, gives a su
     assert.match(schedule.suggestions().join(), expected, folder);
     assert.deepEqual(schedule.warnings(), []);
     await schedule.close();
+  }
+});
+
+/** Has a backup of each of the first seven days of a month, and makes nine more, a minute apart. */
+async function afterAWeek(backupKeep?: number) {
+  const rig = new Rig();
+  await rig.disk.makeDir('saved');
+  for (let day = 1; day <= 7; day += 1)
+    await rig.disk.placeFile(`saved/kvorum-2023110${day}T000000Z-node1-aa-1${day}.backup`, whole);
+  const schedule = await rig.start({ backupKeep, backupEvery: '1m' });
+  return { rig, schedule, saved: await rig.after(8) };
+}
+
+test('frequent backups leave one for each of seven days, unless backupKeep is set', async () => {
+  assert.equal((await afterAWeek(7)).saved, '20 21 22 23 24 25 26');
+  const { rig, saved } = await afterAWeek();
+  assert.equal(saved, '12 13 14 15 16 17 18 20 21 22 23 24 25 26');
+  rig.jumpMs = 400 * 24 * 60 * MINUTE;
+  assert.equal(await rig.after(1), '13 14 15 16 17 18 21 22 23 24 25 26 27');
+  for (let day = 0; day < 7; day += 1) {
+    rig.jumpMs += 24 * 60 * MINUTE;
+    await rig.after(1);
+  }
+  assert.equal(await rig.after(0), '28 29 30 31 32 33 34');
+});
+
+test('daily backups go, the oldest first, until their disk has room for twenty more', async () => {
+  for (const isDataDisk of [false, true])
+    for (const [missingBytes, daily] of [
+      [0, '12 13 14 15 16 17 18 '],
+      [1, '13 14 15 16 17 18 '],
+      [3 * whole.length, '15 16 17 18 '],
+      [19 * whole.length, ''],
+    ] as const) {
+      const { rig, schedule } = await afterAWeek();
+      const { disk } = rig;
+      const room = () => (isDataDisk ? 512 * MIB : 0) + (34 - disk.files().length) * whole.length - missingBytes;
+      disk.space = async (path) => ({
+        freeBytes: path === 'saved' || isDataDisk ? room() : 2 ** 30,
+        totalBytes: 2 ** 31,
+      });
+      Object.assign(disk, { deviceOf: async (path: string) => (path === 'saved' && !isDataDisk ? 2n : 1n) });
+      assert.deepEqual([await rig.after(1), schedule.warnings()], [`${daily}21 22 23 24 25 26 27`, []]);
+    }
+});
+
+test('room that cannot be measured costs no backup, and is reported', async () => {
+  const { rig, schedule } = await afterAWeek();
+  rig.disk.space = async (path) =>
+    path === 'saved' ? assert.fail('no answer') : { freeBytes: 2 ** 30, totalBytes: 2 ** 31 };
+  assert.equal(await rig.after(1), '12 13 14 15 16 17 18 21 22 23 24 25 26 27');
+  assert.equal(schedule.warnings()[0]?.code, 'BACKUP_NOT_DELETED');
+});
+
+test('a keyspace that is restored or dropped ends the pause after a failure, and other changes do not', async () => {
+  for (const state of ['active', 'dropping', 'restoring'] as const) {
+    const rig = new Rig();
+    const { rest } = rig;
+    rig.setKeyspace('restoring');
+    rig.rest = () => assert.fail('it waits for its data');
+    const schedule = await rig.start({ backupEvery: '1d' });
+    await rig.after(25);
+    rig.rest = rest;
+    rig.setKeyspace(state);
+    assert.deepEqual([schedule.warnings().length, await rig.after(1)], state === 'restoring' ? [1, ''] : [0, '1']);
+    await schedule.close();
+    assert.deepEqual([rig.timerCount, rig.listeners.size], [0, 0]);
   }
 });

@@ -10,6 +10,8 @@ import type { BackupMetrics } from '../env/node-metrics.js';
 import { NOT_IN_BUCKET, usesBucket } from '../options/backup-options.js';
 import { isBucketAddress, parseBucketAddress } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import type { Registry } from '../registry/registry.js';
+import type { RegistryStore } from '../registry/registry-store.js';
 import type { Backup } from '../service/kv-service.js';
 import { BackupBucket, type BackupBucketDeps } from './backup-bucket.js';
 import { BackupFolder } from './backup-folder.js';
@@ -24,9 +26,15 @@ const LATE_MS_MIN = 60_000;
 const LATE_MS_MAX = 60 * 60_000;
 /** A bucket that deletes nothing has ever more files, and each takes a request and a line of the log. */
 const REFUSED_DELETES_MAX = 10;
+const DAYS_KEPT = 7;
+const DAY_MS = 86_400_000;
+/** Nobody has planned disk space for the daily files, so they stay only while so many more would fit. */
+const SPARE_FILES = 20;
 
 export interface BackupScheduleDeps extends BackupBucketDeps {
-  readonly options: BackupBucketDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
+  readonly options: BackupBucketDeps['options'] &
+    Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep' | 'isBackupKeepSet'>;
+  readonly registry: Pick<RegistryStore, 'local' | 'onChange'>;
   readonly isReady: () => boolean;
   readonly open: () => Promise<Backup>;
 }
@@ -48,7 +56,9 @@ export class BackupSchedule {
   #deleteProblem: string | undefined;
   #doubt: string | undefined;
   #retryMs = RETRY_MS_MIN;
+  /** Undefined during a step. */
   #timer: Timer | undefined;
+  #stopListening: (() => void) | undefined;
   #backup: Backup | undefined;
   #running = Promise.resolve();
 
@@ -60,13 +70,21 @@ export class BackupSchedule {
   }
 
   start(): void {
-    this.#dueMs = this.#deps.clock.nowMs();
+    const { clock, registry } = this.#deps;
+    let restoring = restoringIn(registry.local());
+    this.#stopListening = registry.onChange((changed) => {
+      const before = restoring;
+      restoring = restoringIn(changed);
+      if ([...before].some((name) => !restoring.has(name))) this.#retryNow();
+    });
+    this.#dueMs = clock.nowMs();
     this.#running = this.#run();
   }
 
   /** Resolves when an unfinished backup is deleted. */
   close(): Promise<void> {
     this.#closing.abort();
+    this.#stopListening?.();
     this.#timer?.cancel();
     this.#backup?.close();
     return this.#running;
@@ -112,10 +130,23 @@ export class BackupSchedule {
 
   async #run(): Promise<void> {
     const pauseMs = await this.#step().catch((error: unknown) => this.#failed(error));
-    if (this.#closing.signal.aborted) return;
+    if (!this.#closing.signal.aborted) this.#runAfter(pauseMs);
+  }
+
+  #runAfter(pauseMs: number): void {
+    this.#timer?.cancel();
     this.#timer = this.#deps.clock.setTimer(pauseMs, () => {
+      this.#timer = undefined;
       this.#running = this.#run();
     });
+  }
+
+  /** A keyspace no longer waits for its restore, so the last failure may ask for what is done. */
+  #retryNow(): void {
+    if (this.#problem === undefined) return;
+    this.#problem = undefined;
+    this.#retryMs = RETRY_MS_MIN;
+    if (this.#timer !== undefined) this.#runAfter(0);
   }
 
   /** Resolves with the time until the next step. */
@@ -153,7 +184,7 @@ export class BackupSchedule {
   async #save(number: number, saved: readonly SavedBackup[]): Promise<void> {
     const { clock, log, open, options } = this.#deps;
     // After `backupKeep` was lowered, the new file may need their space.
-    await this.#delete(saved.slice(options.backupKeep));
+    const left = await this.#prune(saved);
     const beganMs = clock.nowMs();
     const next = { number, wallMs: clock.wallMs() };
     const backup = await open();
@@ -161,21 +192,54 @@ export class BackupSchedule {
     this.#newest = await this.#place.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
     this.#dueMs = beganMs + options.backupEvery;
     log.info('backup written and verified', { file: this.#newest.path, ms: Math.round(clock.nowMs() - beganMs) });
-    await this.#delete(saved.slice(options.backupKeep - 1));
+    await this.#prune([this.#newest, ...left]);
+  }
+
+  /** Deletes what is not kept, and resolves with the files that are still there. Both lists begin with the newest. */
+  async #prune(saved: readonly SavedBackup[]): Promise<readonly SavedBackup[]> {
+    const { log, options } = this.#deps;
+    const left = new Set(saved);
+    const older = saved.slice(options.backupKeep);
+    const daily = options.isBackupKeepSet ? [] : firstOfLastDays(saved).filter((file) => older.includes(file));
+    this.#deleteProblem = undefined;
+    await this.#delete(
+      older.filter((file) => !daily.includes(file)),
+      left,
+    );
+    for (const file of daily.toReversed()) {
+      if (!(await this.#lacksRoom(saved[0] ?? file))) break;
+      log.warn(
+        `deleting a daily backup early, because backupDir has no room for ${SPARE_FILES} more; add room, or set backupKeep`,
+        { file: file.path },
+      );
+      await this.#delete([file], left);
+    }
+    return [...left];
+  }
+
+  /** False if that is unknown, which must cost neither an old backup nor the next. */
+  async #lacksRoom(newest: SavedBackup): Promise<boolean> {
+    try {
+      return (await this.#place.hasRoomFor?.(SPARE_FILES, newest)) === false;
+    } catch (error) {
+      this.#deleteProblem = problemOf(error);
+      return false;
+    }
   }
 
   /** The oldest first, because a bucket may protect files up to some age. */
-  async #delete(files: readonly SavedBackup[]): Promise<void> {
+  async #delete(files: readonly SavedBackup[], left: Set<SavedBackup>): Promise<void> {
     const { signal } = this.#closing;
-    this.#deleteProblem = undefined;
     let refused = 0;
-    for (const { path } of files.toReversed()) {
+    for (const file of files.toReversed()) {
       try {
-        await this.#place.remove(path, signal);
+        await this.#place.remove(file.path, signal);
+        left.delete(file);
       } catch (error) {
         if (signal.aborted) return;
         this.#deleteProblem = problemOf(error);
-        this.#deps.log.warn('cannot delete an old backup', { file: path, cause: this.#deleteProblem });
+        const detail = error instanceof BucketError ? error.detail : undefined;
+        this.#deps.log.warn('cannot delete an old backup', { file: file.path, cause: this.#deleteProblem, detail });
         if (!(error instanceof BucketError)) continue;
         refused += 1;
         // While the storage is unavailable, each further file would wait as long.
@@ -194,6 +258,18 @@ export class BackupSchedule {
     log.warn('the scheduled backup failed, and will be tried again', { cause: this.#problem, detail, retryMs });
     return retryMs;
   }
+}
+
+/** By UTC. Only days with a backup count, so that neither an outage nor a jump of the clock deletes the week. */
+function firstOfLastDays(newestFirst: readonly SavedBackup[]): readonly SavedBackup[] {
+  const byDay = new Map(newestFirst.map((file) => [Math.floor(file.wallMs / DAY_MS), file]));
+  return [...byDay.values()].slice(0, DAYS_KEPT);
+}
+
+function restoringIn({ placement }: Registry): ReadonlySet<string> {
+  return new Set(
+    [...placement.keyspaces.values()].filter(({ state }) => state === 'restoring').map(({ name }) => name),
+  );
 }
 
 function problemOf(error: unknown): string {
