@@ -29,7 +29,17 @@ const refused = [
     says: /dashboard\.actions needs .*requireCertificates=true/,
   },
   { name: 'ignored', values: { settings: { clusterName: 'a' } }, says: /settings\.clusterName cannot be used/ },
-  { name: 'no-keys', values: { backup: { enabled: true, s3: { url: 's3://saved' } } }, says: /needs both/ },
+  { name: 'no-url', values: { backup: { enabled: true, s3: { secretName: 'a' } } }, says: /needs backup.s3.url/ },
+  {
+    name: 'no-ca',
+    values: { backup: { enabled: true, s3: { url: 's3://saved', privateCa: true } } },
+    says: /privateCa needs/,
+  },
+  {
+    name: 'not-ours',
+    values: { serviceAccount: { name: 'a', annotations: { a: 'b' } } },
+    says: /annotate it yourself/,
+  },
   {
     name: 'two-places',
     values: { backup: { enabled: true, claimName: 'a', s3: { url: 's3://saved', secretName: 'a' } } },
@@ -186,12 +196,31 @@ test('backups go to the given claim or bucket, or beside the data', { skip }, ()
     return [...variables.map(({ value }) => value), persistentVolumeClaim?.claimName ?? keys?.secretName];
   };
   assert.deepEqual(backups('kvorum'), [undefined]);
-  assert.deepEqual(backups('saved'), ['/data/backups', '1d', '7', undefined]);
+  assert.deepEqual(backups('saved'), ['/data/backups', '1d', undefined]);
+  assert.deepEqual(backups('role'), ['s3://saved', 'us-east-1', '1d', undefined]);
   assert.deepEqual(backups('saved-away'), ['/backups', '6h', '28', 'nfs']);
   assert.match(
     backups('off-site').join(' '),
     /^s3:\/\/saved\/prod \/s3\/credentials https:\/\/127.0.0.1:9000 fra \/s3\/ca.crt 1d all age1\w+ keys$/,
   );
+});
+
+test('the chart creates an account unless it is given one, and passes its annotations and more variables', {
+  skip,
+}, () => {
+  const created = (name) =>
+    readObjects(rendered[name])
+      .filter(({ kind }) => kind === 'ServiceAccount')
+      .map(({ metadata }) => [metadata.name, metadata.annotations]);
+  assert.deepEqual(['kvorum', 'own-account', 'new-account', 'managed', 'role'].flatMap(created), [
+    ['new', undefined],
+    ['managed-kvorum', undefined],
+    ['role-kvorum', { 'eks.amazonaws.com/role-arn': 'made-up' }],
+  ]);
+  assert.deepEqual(setIn(rendered.role).spec.template.spec.containers[0].env.at(-1), {
+    name: 'AWS_REGION',
+    value: 'eu-west-1',
+  });
 });
 
 test('the manifests select no pod of another release, because that would join two clusters', { skip }, () => {
@@ -206,7 +235,7 @@ test('the manifests select no pod of another release, because that would join tw
     assert.ok(Object.entries(selector).some(([label, value]) => labels[label] !== value));
 });
 
-test('only with dashboard.actions have pods an own account, which can change only them and their number', {
+test('only with dashboard.actions can pods change anything, and only themselves and their number', {
   skip,
 }, () => {
   const account = (name) => {
@@ -218,7 +247,10 @@ test('only with dashboard.actions have pods an own account, which can change onl
   };
   // Kubernetes would keep the account of an earlier revision if none was named, and the chart deletes that.
   const other = { serviceAccountName: 'default', automountServiceAccountToken: false, rules: [] };
-  for (const { name } of releases) if (name !== 'managed') assert.deepEqual(account(name), other, name);
+  const named = { role: 'role-kvorum', 'own-account': 'mine', 'new-account': 'new' };
+  for (const { name } of releases)
+    if (name !== 'managed')
+      assert.deepEqual(account(name), { ...other, serviceAccountName: named[name] ?? 'default' }, name);
   const name = 'managed-kvorum';
   const pods = [0, 1, 2, 3, 4].map((pod) => `${name}-${pod}`);
   assert.deepEqual(account('managed'), {

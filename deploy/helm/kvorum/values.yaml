@@ -38,8 +38,8 @@ storage:
 backup:
   enabled: false
   every: 1d
-  # A number, or all.
-  keep: 7
+  # A number, or all. Empty: 7, and one for each of the last seven days.
+  keep: ""
   # Public keys of age (age1…). With one or more, the backups are encrypted.
   recipients: []
   # A PersistentVolumeClaim of yours that all pods can write (ReadWriteMany), mounted at /backups. Without it or a
@@ -54,9 +54,20 @@ backup:
     # Default: us-east-1.
     region: ""
     # A Secret of yours with the key `credentials`, which has the lines aws_access_key_id=… and aws_secret_access_key=…
+    # Empty: the role of serviceAccount, or Amazon's variables in extraEnv.
     secretName: ""
     # Whether that Secret also has `ca.crt`, the authority of the endpoint's certificate.
     privateCa: false
+
+# The account of the nodes' pods, for example for a role that may write to the bucket.
+serviceAccount:
+  # Without a name, annotations and dashboard.actions create it, too.
+  create: false
+  # Without create: an account of yours. Default: the name of the StatefulSet if it is created, otherwise `default`.
+  name: ""
+  annotations: {}
+# More variables for the nodes, as in `env` of a container. For options, use settings.
+extraEnv: []
 
 resources:
   requests: { cpu: 250m, memory: 512Mi }

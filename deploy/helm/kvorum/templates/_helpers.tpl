@@ -226,3 +226,13 @@ volumes:
   {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* Not empty if the chart creates the account of the nodes' pods. */}}
+{{- define "kvorum.createsAccount" -}}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- if or $account.create (and (not $account.name) (or $account.annotations (.Values.dashboard).actions)) }}true{{ end }}
+{{- end }}
+
+{{- define "kvorum.account" -}}
+{{- (.Values.serviceAccount).name | default (ternary "default" (include "kvorum.name" .) (empty (include "kvorum.createsAccount" .))) }}
+{{- end }}

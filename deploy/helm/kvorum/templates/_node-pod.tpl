@@ -12,8 +12,12 @@
 {{- $backupClaim := and $backup.enabled $backup.claimName }}
 {{- $s3 := $backup.s3 | default dict }}
 {{- $bucket := and $backup.enabled (or $s3.url $s3.secretName $s3.endpoint) }}
-{{- if and $bucket (not (and $s3.url $s3.secretName)) }}
-{{- fail "a bucket needs both backup.s3.url and backup.s3.secretName" }}
+{{- if and $bucket (not $s3.url) }}
+{{- fail "a bucket needs backup.s3.url" }}
+{{- end }}
+{{- $bucketSecret := and $bucket $s3.secretName }}
+{{- if and $bucket $s3.privateCa (not $bucketSecret) }}
+{{- fail "backup.s3.privateCa needs backup.s3.secretName" }}
 {{- end }}
 {{- if and $bucket $backupClaim }}
 {{- fail "backup.s3.url and backup.claimName cannot be combined: backups go to one place" }}
@@ -24,8 +28,12 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
     {{- include "kvorum.nodeSelector" . | nindent 4 }}
-  {{- if or .Values.settings .Values.podAnnotations }}
+  {{- if or .Values.settings .Values.podAnnotations (.Values.serviceAccount).annotations }}
   annotations:
+    {{- /* A pod gets the role of its account only when it is created. */}}
+    {{- with (.Values.serviceAccount).annotations }}
+    kvorum/account: {{ toYaml . | sha256sum }}
+    {{- end }}
     {{- with .Values.settings }}
     kvorum/settings: {{ toYaml . | sha256sum }}
     {{- end }}
@@ -35,7 +43,7 @@ metadata:
   {{- end }}
 spec:
   # Always named: Kubernetes keeps the old account if the field is removed.
-  serviceAccountName: {{ ternary $name "default" $actions }}
+  serviceAccountName: {{ include "kvorum.account" . | quote }}
   automountServiceAccountToken: {{ $actions }}
   # Otherwise Kubernetes sets variables such as KVORUM_PORT, which look like settings.
   enableServiceLinks: false
@@ -102,12 +110,15 @@ spec:
         {{- if $backup.enabled }}
         {{- if $bucket }}
         - { name: KVORUM_BACKUP_DIR, value: {{ quote $s3.url }} }
+        {{- if $bucketSecret }}
         - { name: KVORUM_BACKUP_CREDENTIALS_FILE, value: /s3/credentials }
+        {{- end }}
         {{- with $s3.endpoint }}
         - { name: KVORUM_BACKUP_ENDPOINT, value: {{ quote . }} }
         {{- end }}
-        {{- with $s3.region }}
-        - { name: KVORUM_BACKUP_REGION, value: {{ quote . }} }
+        {{- /* Without any option for a bucket, the address would name a folder. */}}
+        {{- if or $s3.region (not $bucketSecret) }}
+        - { name: KVORUM_BACKUP_REGION, value: {{ $s3.region | default "us-east-1" | quote }} }
         {{- end }}
         {{- if $s3.privateCa }}
         - { name: KVORUM_BACKUP_CA, value: /s3/ca.crt }
@@ -116,7 +127,9 @@ spec:
         - { name: KVORUM_BACKUP_DIR, value: {{ ternary "/data/backups" "/backups" (empty $backupClaim) }} }
         {{- end }}
         - { name: KVORUM_BACKUP_EVERY, value: {{ $backup.every | default "1d" | quote }} }
-        - { name: KVORUM_BACKUP_KEEP, value: {{ $backup.keep | default 7 | quote }} }
+        {{- with $backup.keep }}
+        - { name: KVORUM_BACKUP_KEEP, value: {{ quote . }} }
+        {{- end }}
         {{- with $backup.recipients }}
         - { name: KVORUM_BACKUP_RECIPIENTS, value: {{ join "," . | quote }} }
         {{- end }}
@@ -159,6 +172,9 @@ spec:
         {{- if $secrets.gossip }}
         - { name: KVORUM_GOSSIP_KEYS_FILE, value: /gossip/keys }
         {{- end }}
+        {{- with .Values.extraEnv }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       ports:
         - { name: client, containerPort: 2379 }
         - { name: peer, containerPort: 2380 }
@@ -194,7 +210,7 @@ spec:
         {{- if $backupClaim }}
         - { name: backups, mountPath: /backups }
         {{- end }}
-        {{- if $bucket }}
+        {{- if $bucketSecret }}
         - { name: s3, mountPath: /s3, readOnly: true }
         {{- end }}
         {{- if .Values.settings }}
@@ -212,13 +228,13 @@ spec:
         {{- if $auth }}
         - { name: auth, mountPath: /auth, readOnly: true }
         {{- end }}
-  {{- if or $backupClaim $bucket .Values.settings $auth $tls.client.secretName $secrets.tls $secrets.gossip }}
+  {{- if or $backupClaim $bucketSecret .Values.settings $auth $tls.client.secretName $secrets.tls $secrets.gossip }}
   volumes:
     {{- with $backupClaim }}
     - name: backups
       persistentVolumeClaim: { claimName: {{ quote . }} }
     {{- end }}
-    {{- if $bucket }}
+    {{- if $bucketSecret }}
     # Optional, because a missing Secret must not keep a node from starting. Its health reports it.
     - name: s3
       secret: { secretName: {{ quote $s3.secretName }}, optional: true, defaultMode: 0440 }

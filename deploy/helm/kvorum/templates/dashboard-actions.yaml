@@ -4,14 +4,6 @@
 {{- if not (and .Values.tls.client.secretName .Values.tls.client.requireCertificates) }}
 {{- fail "dashboard.actions needs tls.client.secretName and tls.client.requireCertificates=true, because otherwise anyone who reaches the client port could delete pods" }}
 {{- end }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-automountServiceAccountToken: false
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -39,5 +31,5 @@ metadata:
     {{- include "kvorum.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ include "kvorum.account" . | quote }}, namespace: {{ .Release.Namespace }} }
 {{- end }}
