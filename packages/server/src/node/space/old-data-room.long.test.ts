@@ -48,5 +48,13 @@ for (const keyspace of ['default', 'orders']) {
     await leaveFree(3 * MIB);
     await cluster.drive(kv(1).put(Buffer.from('more'), new Uint8Array(MIB / 4)));
     await says(/takes room in \/\S*data\/removed-[\d-]+\. The other nodes have all/);
+
+    const removed = `data/${(await machine.disk.list('data')).find((name) => name.startsWith('removed-'))}`;
+    await machine.disk.makeDir(`${removed}/shards/shard-99`);
+    await says(/Do not delete it now: removed-[\d-]+ may be from before a recovery/);
+    await machine.disk.remove(`${removed}/shards`);
+    await says(/you can delete/);
+    await machine.disk.remove(`${removed}/IDENTITY`);
+    await says(/may be from before a recovery/);
   });
 }

@@ -72,6 +72,14 @@ export class OldDataRoom {
       return 'it is not known yet whether the other nodes have all its shards';
     const names = keyspacesAtRisk(survey, this.#deps.data.nodeId, this.#found);
     if (names.length > 0) return `the other nodes lack a copy or a majority for shards of ${some(names)}`;
+    const { clusterId, epoch } = this.#deps.data;
+    const isGone = (shard: number): boolean => shard > DEFAULT_SHARD && !survey.placement.shards.has(shard);
+    const [older] = this.#found.filter(
+      ({ removed }) =>
+        removed && (removed.clusterId !== clusterId || removed.epoch !== epoch || removed.shards.some(isGone)),
+    );
+    if (older !== undefined)
+      return `${older.folder} may be from before a recovery, drop or split, and have the only copy of some keys, so move it to another disk`;
     const isDamaged = hasWarning(survey.health, 'VALUES_DAMAGED') || hasWarning(survey.health, 'REPLICAS_DIFFER');
     return isDamaged ? 'other copies are damaged, too' : undefined;
   }

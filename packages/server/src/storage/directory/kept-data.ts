@@ -23,7 +23,7 @@ import { type Disk, DiskError } from '../../env/disk.js';
 import type { Clock } from '../../env/env.js';
 import { replaceFile } from '../../env/replace-file.js';
 import { resourceErrorOf } from '../../env/resource-error.js';
-import { ChecksummedFileError } from '../checksummed-file.js';
+import { ChecksummedFileError, readChecksummed } from '../checksummed-file.js';
 import { isOutvoted, readCorruption } from '../stores/corruption-mark.js';
 import { datedName, move, type MovesDeps } from './directory-moves.js';
 import type { OldData } from './old-data.js';
@@ -123,6 +123,8 @@ export interface OldStores {
   readonly folder: string;
   /** Undefined if it is unknown, or no longer a member. */
   readonly nodeId: number | undefined;
+  /** Only for a node that is no longer a member, whose data may be from before a recovery. */
+  readonly removed?: { readonly clusterId: unknown; readonly epoch: unknown; readonly shards: readonly number[] };
 }
 
 /** Those that need not be kept. Of a node that is still a member only `shards`, because its other files say who it was. */
@@ -132,7 +134,15 @@ export async function findOldStores(
   oldData: readonly OldData[],
 ): Promise<readonly OldStores[]> {
   const removed = (await disk.list(root)).filter((name) => /^removed-[\d-]+$/.test(name));
-  const found: OldStores[] = removed.map((folder) => ({ folder, nodeId: undefined }));
+  const found: OldStores[] = [];
+  for (const folder of removed) {
+    const identity = await readChecksummed(disk, `${root}/${folder}/IDENTITY`).catch((error: unknown) =>
+      error instanceof ChecksummedFileError ? undefined : unlessDamaged(error),
+    );
+    const { clusterId, epoch } = identity ?? {};
+    const shards = await shardsIn(disk, `${root}/${folder}`);
+    found.push({ folder, nodeId: undefined, removed: { clusterId, epoch, shards } });
+  }
   for (const { path, node } of oldData) {
     if ((await isEmpty(disk, `${path}/shards`)) || (await retiredName(disk, path)) === 'kept-node') continue;
     found.push({ folder: `${path}/shards`.slice(root.length + 1), nodeId: node?.nodeId });
