@@ -56,7 +56,7 @@ export class HungDisks {
   readonly #options: HungDisksOptions;
   readonly #task: CoalescedTask;
   /** By node. `hungMs` grows only while this node's disk works, so a pause of all disks uses up no grace time. */
-  readonly #reports = new Map<number, { readonly untilMs: number; hungMs: number }>();
+  readonly #reports = new Map<number, { readonly untilMs: number; hungMs: number; isInDoubt?: true }>();
   /** The nodes that have answered the last report with a working disk. */
   readonly #working = new Set<number>();
   /** Undefined unless this node has last reported that its disk hangs. */
@@ -70,13 +70,13 @@ export class HungDisks {
 
   /** Also for this node. */
   hangs(nodeId: number): boolean {
-    return nodeId === this.#options.self.nodeId ? this.#deps.ownDisk() === 'hung' : this.#reports.has(nodeId);
+    return nodeId === this.#options.self.nodeId ? this.#deps.ownDisk() === 'hung' : this.stateOf(nodeId, 0) !== 'heard';
   }
 
   /** Of another node, by its disk alone. */
   stateOf(nodeId: number, graceMs: number): MemberState {
     const report = this.#reports.get(nodeId);
-    if (report === undefined) return 'heard';
+    if (report === undefined || report.isInDoubt) return 'heard';
     return report.hungMs >= graceMs ? 'dead' : 'silent';
   }
 
@@ -89,9 +89,9 @@ export class HungDisks {
   look(): void {
     const { clock, connected, ownDisk } = this.#deps;
     for (const [nodeId, report] of this.#reports) {
-      // A node that starts again does not take back its report.
-      const isGone = !connected().some((node) => node.nodeId === nodeId);
-      if (isGone || clock.nowMs() >= report.untilMs) this.#reports.delete(nodeId);
+      // A node that starts again does not take back its report. If it repeats it, only the connection was lost.
+      if (!connected().some((node) => node.nodeId === nodeId)) report.isInDoubt = true;
+      if (clock.nowMs() >= report.untilMs) this.#reports.delete(nodeId);
       else if (ownDisk() === 'working') report.hungMs += this.#options.lookMs;
     }
     if (this.#isReportDue()) this.#task.ask();
