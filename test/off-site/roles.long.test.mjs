@@ -59,7 +59,9 @@ async function setUp(t) {
   t.after(() => rig.server.close().closeAllConnections());
   const url = `http://127.0.0.1:${rig.server.address().port}`;
   s3.faults.list = (work, _response, { headers }) => {
-    rig.signed.push(`${/Credential=(\w+)/.exec(headers.authorization)[1]} ${headers['x-amz-security-token'] ?? '-'}`);
+    rig.signed.push(
+      `${/Credential=(\w+)/.exec(headers.authorization)[1]} ${String(headers['x-amz-security-token'] ?? '-')}`,
+    );
     return work();
   };
   const profiles = [

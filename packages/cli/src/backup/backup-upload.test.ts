@@ -23,10 +23,13 @@ test("a backup into a prefix gets a name, is encrypted like the node's, and can 
   assert.ok((await kvorum('backup list s3://saved/prod')).endsWith(`${file}  -\n`));
   assert.match(await kvorum(`backup fetch ${file} @b --identity @key`), /^0 ok, b: revision 2,/);
   assert.match(await kvorum('backup @local'), /^0 (?!.*encrypted)/s);
+  assert.match(await kvorum('backup s3://saved/x.backup'), /^2 .*Name it s3:\/\/saved\/x.backup.age/s);
   env['KVORUM_BACKUP_RECIPIENTS'] = '';
   assert.match(await kvorum('backup s3://saved/prod'), /^2 .*KVORUM_BACKUP_RECIPIENTS is invalid/);
   delete env['KVORUM_BACKUP_RECIPIENTS'];
-  assert.match(await kvorum('backup s3://saved/prod/ --backup-region fra'), /^0 .*not encrypted, unlike others/s);
+  assert.match(await kvorum('backup s3://saved/prod/ --backup-region fra'), /^2 .*other backups there are encrypted/s);
+  env['KVORUM_BACKUP_RECIPIENTS'] = 'none';
+  assert.match(await kvorum('backup s3://saved/prod/ --keyspace default'), /^0 ok, \S+\/manual-partial-\S+\.backup:/);
   assert.match(await kvorum('backup @c --backup-region fra'), /^2 .*flags are for a bucket/);
 });
 

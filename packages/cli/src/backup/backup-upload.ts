@@ -1,15 +1,20 @@
 /** The bucket of `kvorum backup s3://…`. No node takes such a file for its own, so none deletes it. */
 import { randomBytes } from 'node:crypto';
 import { prefixOf } from '@kvorum/server/options/bucket-address.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { BACKUP_END, type BackupCopy, type CopiedBackup, fileExists, sendBackup } from './backup-file.js';
 import { type BucketFlags, openBucket } from './bucket-flags.js';
 
+type UploadFlags = BucketFlags & {
+  readonly force?: boolean;
+  readonly keyspace?: string;
+  readonly skipUnavailable?: boolean;
+};
+
 export interface Upload {
   /** The address of the new file. */
   readonly file: string;
-  readonly isBesideEncrypted: boolean;
   send(copy: BackupCopy, bytes: number): Promise<CopiedBackup>;
 }
 
@@ -17,16 +22,23 @@ export interface Upload {
 export async function prepareUpload(
   { env, control }: Terminal,
   place: string,
-  flags: BucketFlags & { readonly force?: boolean },
+  flags: UploadFlags,
   isEncrypted: boolean,
 ): Promise<Upload> {
   const { bucket, address } = await openBucket(place, flags, env);
   const isNamed = BACKUP_END.test(address.key) && !place.endsWith('/');
-  const key = isNamed ? address.key : prefixOf(address) + newName(isEncrypted);
+  const key = isNamed ? address.key : prefixOf(address) + newName(flags, isEncrypted);
   const file = `s3://${address.bucket}/${key}`;
   const others = await bucket.list(key.slice(0, key.lastIndexOf('/') + 1));
   const replaces = others.some((other) => other.key === key);
   if (replaces && flags.force !== true) throw fileExists(file);
+  if (isEncrypted && !key.endsWith('.age'))
+    throw usageError('this backup is encrypted, but its name does not say so', `Name it ${file}.age.`);
+  const isBesideEncrypted = others.some((other) => other.key.endsWith('.backup.age'));
+  if (!isEncrypted && isBesideEncrypted && env['KVORUM_BACKUP_RECIPIENTS'] === undefined) {
+    const hint = 'Add --recipient. For a plain backup, set KVORUM_BACKUP_RECIPIENTS=none.';
+    throw usageError('other backups there are encrypted, and this one would not be', hint);
+  }
   const send = async (copy: BackupCopy, bytes: number): Promise<CopiedBackup> => {
     // The parts of an upload cost money until it is aborted. A second signal ends the process at once.
     const stopped = new AbortController();
@@ -46,11 +58,12 @@ export async function prepareUpload(
       stopListening();
     }
   };
-  return { file, isBesideEncrypted: others.some((other) => other.key.endsWith('.backup.age')), send };
+  return { file, send };
 }
 
 /** Two commands can begin in the same second. */
-function newName(isEncrypted: boolean): string {
+function newName({ keyspace, skipUnavailable }: UploadFlags, isEncrypted: boolean): string {
   const time = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
-  return `manual-${time}-${randomBytes(3).toString('hex')}.backup${isEncrypted ? '.age' : ''}`;
+  const kind = keyspace === undefined && skipUnavailable !== true ? 'manual' : 'manual-partial';
+  return `${kind}-${time}-${randomBytes(3).toString('hex')}.backup${isEncrypted ? '.age' : ''}`;
 }

@@ -128,8 +128,6 @@ async function backUp(terminal: Terminal, place: string, flags: BackupFlags): Pr
     const isPlain = recipients.length === 0;
     const upload = isBucket ? await prepareUpload(terminal, place, flags, !isPlain) : undefined;
     if (isPlain && place.endsWith('.age')) warn('without --recipient, the backup is not encrypted, whatever its name');
-    else if (isPlain && upload?.isBesideEncrypted)
-      warn('without --recipient, the backup is not encrypted, unlike others there');
     printSaved(terminal, upload?.file ?? place, await save(terminal, upload ?? place, flags, recipients), isJson);
   } catch (error) {
     throw explainBackupFailure(explainBucketFailure(error, place), 'the received backup', 'Run kvorum backup again.');

@@ -241,3 +241,12 @@ test('a file with credentials can be that of the aws command, or have variables'
   for (const text of ['', 'a:secret', 'aws_access_key_id=a', `[one]\n${keys('a')}[two]\n${keys('a')}`])
     assert.throws(() => parseCredentials(text), { code: 'BUCKET_BAD_FILE' });
 });
+
+test('a file that was replaced is not deleted because the list shows another size', async (t) => {
+  const { s3, bucket } = await setUp(t);
+  s3.files.set('a', Buffer.from('old'));
+  s3.faults.complete = () => ({ body: '</CompleteMultipartUploadResult>' });
+  const options = { bytesExpected: () => 0, replaces: true };
+  await assert.rejects(bucket.upload('a', Readable.from([small]), options), /lists the file with 3 of 1000 bytes/);
+  assert.ok(s3.files.has('a'));
+});

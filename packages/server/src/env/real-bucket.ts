@@ -139,6 +139,8 @@ export class RealBucket implements Bucket {
       const stored = (await this.list(upload.key, signal)).find(({ key }) => key === upload.key);
       if (stored?.bytes === bytes) return;
       if (stored === undefined) throw failure ?? unavailable('the storage does not list the uploaded file');
+      // The list may still show the old file, and to delete the new one would leave neither.
+      if (replaces === true) throw unavailable(`the storage lists the file with ${stored.bytes} of ${bytes} bytes`);
       // It would count as a backup.
       await this.remove(upload.key, signal);
       const message = `the storage has kept ${stored.bytes} of ${bytes} bytes`;
