@@ -60,7 +60,8 @@ export async function measure(site, name, carriedBytes, work) {
   const [before, startedMs] = [await carriedBytes(), performance.now()];
   await site.attempt(name, work);
   const ratio = ((await carriedBytes()) - before) / BULK_BYTES;
-  if (ratio >= TRAFFIC_RATIO_MAX) site.report(`${name} sent ${ratio.toFixed(1)} times its size`);
+  // Much less than the size shows that the data has taken another way than the one that is measured.
+  if (ratio >= TRAFFIC_RATIO_MAX || ratio < 0.1) site.report(`${name} sent ${ratio.toFixed(1)} times its size`);
   return `${name} ${seconds(performance.now() - startedMs)} and ${ratio.toFixed(1)} ×`;
 }
 
