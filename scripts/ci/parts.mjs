@@ -30,7 +30,8 @@ const MEMBERSHIP = [
   ...inPackages(
     'core/src/raft/ core/src/swim/ client/src/servers/ client/src/calls/ cli/src/recovery/ cli/src/backup/',
   ),
-  ...inServer('autopilot/ cluster/ forwarding/ membership/ node/ placement/ recovery/ registry/ shard/ transport/'),
+  ...inServer('autopilot/ cluster/ forwarding/ membership/ node/ placement/ registry/ shard/ transport/'),
+  ...inServer('backups/ recovery/'),
 ];
 const DEPLOY = [
   'deploy/',
@@ -82,7 +83,8 @@ export const parts = {
       ...within('docs', 'operations.md security.md'),
       ...within('test', 'off-site/ cluster/'),
       ...inPackages('cli/src/backup/ cli/src/commands/backup'),
-      ...inServer('recovery/ env/s3- env/real-bucket. env/real-age. env/age-worker. options/age-keys. options/b'),
+      ...inServer('backups/ recovery/'),
+      ...inServer('env/s3- env/real-bucket. env/real-age. env/age-worker. options/age-keys. options/b'),
     ],
   },
   releases: {
@@ -101,7 +103,9 @@ export const parts = {
     after: [
       ...CLUSTER_RIGS,
       ...inPackages('core/ protocol/ grpc/ client/'),
-      ...inServer('api/ forwarding/ membership/ recovery/ registry/ rights/ service/ shard/ storage/ transport/'),
+      ...inServer(
+        'api/ backups/ forwarding/ membership/ recovery/ registry/ rights/ service/ shard/ storage/ transport/',
+      ),
     ],
   },
   memory: {

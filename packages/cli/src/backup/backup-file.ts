@@ -11,7 +11,7 @@ import { dirname } from 'node:path';
 import type { Writable } from 'node:stream';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import type { BackupContent } from '@kvorum/server';
-import type { Spool } from '@kvorum/server/internal/recovery/spooler.js';
+import type { Spool } from '@kvorum/server/internal/backups/spooler.js';
 import { isBucketAddress } from '@kvorum/server/options/bucket-address.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
@@ -161,7 +161,7 @@ export async function spoolBackup(
 ): Promise<Spool & { readonly bytes: number }> {
   const { createRealDisk } = await import('@kvorum/server/internal/env/real-disk.js');
   const { createRealRandom } = await import('@kvorum/server/internal/env/real-random.js');
-  const { Spooler } = await import('@kvorum/server/internal/recovery/spooler.js');
+  const { Spooler } = await import('@kvorum/server/internal/backups/spooler.js');
   const onNoRoom = (reason: string) =>
     note(`no room for a temporary copy (${reason}), so the backup fails if its node stops; to avoid that, set TMPDIR`);
   const env = { disk: createRealDisk(), random: createRealRandom() };
@@ -242,7 +242,7 @@ export async function sendBackup(
   send: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<CopiedBackup> {
   const { encrypt } = await import('@kvorum/server/internal/env/real-age.js');
-  const { encryptBackup, whileVerifying } = await import('@kvorum/server/internal/recovery/backup-encryption.js');
+  const { encryptBackup, whileVerifying } = await import('@kvorum/server/internal/backups/backup-encryption.js');
   let content: BackupContent | undefined;
   let bytes = 0;
   const onVerified = (verified: BackupContent): void => void (content = verified);

@@ -2,7 +2,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isBucketAddress, prefixOf } from '@kvorum/server/options/bucket-address.js';
-import { parseBackupName } from '@kvorum/server/internal/recovery/backup-names.js';
+import { parseBackupName } from '@kvorum/server/internal/backups/backup-names.js';
 import { Command } from 'commander';
 import { BACKUP_END } from '../backup/backup-file.js';
 import {

@@ -5,7 +5,7 @@
  */
 import type { FileHandle } from 'node:fs/promises';
 import { slotCount } from '@kvorum/protocol';
-import { versionsIn } from '@kvorum/server/internal/recovery/backup-keys.js';
+import { versionsIn } from '@kvorum/server/internal/backups/backup-keys.js';
 import {
   type BackupPart,
   type MissingPart,

@@ -1,6 +1,6 @@
 /** Before a scrape, copies the numbers that parts keep themselves into the node's metrics. */
 import type { TransportMetrics } from '../env/node-metrics.js';
-import type { BackupSchedule } from '../recovery/backup-schedule.js';
+import type { BackupSchedule } from '../backups/backup-schedule.js';
 import type { Audit } from '../service/audit/audit.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import type { NodeMembership } from './membership.js';

@@ -14,7 +14,7 @@ import { historyOutlook } from './history-outlook.js';
 import type { Timer } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Router } from '../forwarding/router.js';
-import type { BackupSchedule } from '../recovery/backup-schedule.js';
+import type { BackupSchedule } from '../backups/backup-schedule.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { expiryWarning } from '../rights/token-expiry.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';

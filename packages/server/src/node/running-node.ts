@@ -12,7 +12,7 @@ import type { CallTracer } from '../api/tracing/call-tracer.js';
 import type { LinkReport } from '../autopilot/links.js';
 import { fetchLinks } from '../cluster/health/fetch-stats.js';
 import { LogLimiter } from '../env/log-limiter.js';
-import { BackupSchedule } from '../recovery/backup-schedule.js';
+import { BackupSchedule } from '../backups/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
 import {
   requireKeyspaceLevel,

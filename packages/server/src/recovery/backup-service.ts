@@ -4,11 +4,11 @@ import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { Call } from '../service/execute.js';
 import type { Backup, BackupOptions } from '../service/kv-service.js';
 import type { FreeSpace } from '../storage/free-space.js';
-import { type BackupDeps, openBackup } from './open-backup.js';
+import { type BackupDeps, openBackup } from '../backups/open-backup.js';
 import { type RecoverDeps, type RecoverOptions, recoverKeyspace, surveyKeyspace } from './recover-keyspace.js';
 import type { KeyspaceRecovery } from './recovery-plan.js';
 import { type LoadedKeyspace, type RestoreDeps, type RestoreOptions, restoreKeyspace } from './restore-keyspace.js';
-import { Spooler } from './spooler.js';
+import { Spooler } from '../backups/spooler.js';
 
 export interface BackupService {
   open(options: BackupOptions, caller: Call['caller']): Promise<Backup>;

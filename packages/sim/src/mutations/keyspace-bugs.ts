@@ -169,7 +169,7 @@ export const keyspaceBugs = {
     story: 'a backup leaves out an unavailable shard unasked',
     changes: [
       {
-        file: 'server/src/recovery/open-backup.ts',
+        file: 'server/src/backups/open-backup.ts',
         find: 'else if (skipUnavailable === true)',
         replace: 'else if (planted || skipUnavailable === true)',
       },

@@ -5,7 +5,7 @@ import { type IncomingHttpHeaders, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 import type { BackupService } from '../../../recovery/backup-service.js';
-import { openBackup } from '../../../recovery/open-backup.js';
+import { openBackup } from '../../../backups/open-backup.js';
 import { EMPTY_REGISTRY } from '../../../registry/registry.js';
 import { createRealEnv } from '../../../env/real-env.js';
 import { createRealRandom } from '../../../env/real-random.js';
