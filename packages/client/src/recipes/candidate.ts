@@ -1,6 +1,6 @@
 /** One call that waits for a lock or a leadership. */
 import { Deferred } from '../kv/key-list.js';
-import type { Place } from './claim-keys.js';
+import type { Place } from './ownership-keys.js';
 
 /** How the wait of a candidate ends. */
 export type Outcome =

@@ -10,12 +10,12 @@ import { LinkedSet } from '../base/linked-set.js';
 import type { CallOptions } from '../kv/call-options.js';
 import { Deferred } from '../kv/key-list.js';
 import type { Candidate, Outcome } from './candidate.js';
-import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, withGrants } from './claim-keys.js';
+import { type Ownable, OwnershipKeys, candidatesPrefix, type Entry, type Look, withGrants } from './ownership-keys.js';
 import type { RecipeDeps } from './recipe.js';
 import { type StoredName, storedName } from './stored-name.js';
 import { watchUntil } from './watch-until.js';
 
-export interface CandidatesOptions extends Claimed {
+export interface CandidatesOptions extends Ownable {
   readonly ttlMs: number;
   /** Called once, when no more candidates may be added. */
   readonly onClosed: () => void;
@@ -45,8 +45,8 @@ export class Candidates {
   readonly #left = new LinkedSet<Candidate>();
   /** Those whose keys are being written. */
   #joining: ReadonlySet<Candidate> = new Set();
-  #claimed: (Claimed & StoredName) | undefined;
-  #keys: ClaimKeys | undefined = undefined;
+  #ownable: (Ownable & StoredName) | undefined;
+  #keys: OwnershipKeys | undefined = undefined;
   /** It stands for the first in line, or for one that has left. */
   #entry: Entry | undefined = undefined;
   #owner: Candidate | undefined = undefined;
@@ -126,7 +126,7 @@ export class Candidates {
       }
     } catch (error) {
       this.#fail(
-        withGrants(error, this.#claimed, this.#deps),
+        withGrants(error, this.#ownable, this.#deps),
         waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting),
       );
     }
@@ -160,24 +160,24 @@ export class Candidates {
       : this.#watch === undefined || this.#entry?.isNew === true;
   }
 
-  async #grant(): Promise<ClaimKeys> {
+  async #grant(): Promise<OwnershipKeys> {
     const { kv, aborts } = this.#deps;
     const { kind, name, ttlMs } = this.#options;
-    const claimed = { kind, ...(await storedName(this.#deps, name, this.#call())) };
-    this.#claimed = claimed;
-    const lease = await kv.lease({ ttl: ttlMs, key: claimsPrefix(claimed), ...this.#call() });
-    this.#keys = new ClaimKeys(kv, claimed, lease);
+    const ownable = { kind, ...(await storedName(this.#deps, name, this.#call())) };
+    this.#ownable = ownable;
+    const lease = await kv.lease({ ttl: ttlMs, key: candidatesPrefix(ownable), ...this.#call() });
+    this.#keys = new OwnershipKeys(kv, ownable, lease);
     if (this.#closed.signal.aborted) this.#revoke(this.#patiently());
     aborts.listen(lease.signal, () => this.#lose(lease.signal.reason));
     // The lease may be from a keyspace that was created again, in which other programs use other keys.
-    if ((await storedName(this.#deps, name, this.#call())).name !== claimed.name) {
+    if ((await storedName(this.#deps, name, this.#call())).name !== ownable.name) {
       throw this.#deps.historyEnded(`the ${kind} was not taken; try again`);
     }
     return this.#keys;
   }
 
   /** Writes the first key together with the lease's entry, and looks: a free lock takes this one round trip. */
-  async #joinFirst(keys: ClaimKeys): Promise<void> {
+  async #joinFirst(keys: OwnershipKeys): Promise<void> {
     const { first } = this.#arrived;
     if (first === undefined) return;
     const entry = keys.newEntry(keys.nextId());
@@ -196,7 +196,7 @@ export class Candidates {
   }
 
   /** Later keys need no entry: the lease has one, for an earlier candidate. */
-  async #join(keys: ClaimKeys): Promise<void> {
+  async #join(keys: OwnershipKeys): Promise<void> {
     const joining = this.#arrived.toArray(STEP_KEYS_MAX);
     const options = { lease: keys.lease, ...this.#call() };
     this.#joining = new Set(joining);
@@ -224,7 +224,7 @@ export class Candidates {
   }
 
   /** The key that the entry stands for is left to `#advance`, which deletes both at once. */
-  async #deleteKeys(keys: ClaimKeys): Promise<void> {
+  async #deleteKeys(keys: OwnershipKeys): Promise<void> {
     const call = this.#call();
     const remove = async (candidate: Candidate): Promise<void> => {
       const { place } = candidate;
@@ -237,7 +237,7 @@ export class Candidates {
   }
 
   /** Moves the entry to the first in line, and finds out whether that is the owner. */
-  async #advance(keys: ClaimKeys): Promise<void> {
+  async #advance(keys: OwnershipKeys): Promise<void> {
     const old = this.#entry;
     const { first } = this.#line;
     const place = first?.place;
@@ -256,7 +256,7 @@ export class Candidates {
   }
 
   /** Acts on what the first in line has seen. */
-  #follow(keys: ClaimKeys, first: Candidate, { own, before, revision }: Look): void {
+  #follow(keys: OwnershipKeys, first: Candidate, { own, before, revision }: Look): void {
     this.#stopWatching();
     if (own === undefined) {
       this.#dismiss(first, { kind: 'lost' });

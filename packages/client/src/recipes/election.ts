@@ -5,8 +5,8 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { durationMs } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
-import { Claim, claim, type ClaimOptions, type Held, outageCodes, type Wanted } from './claim.js';
-import { claimsPrefix, inLine } from './claim-keys.js';
+import { Ownership, acquire, type OwnershipOptions, type Held, outageCodes, type Wanted } from './ownership.js';
+import { candidatesPrefix, inLine } from './ownership-keys.js';
 import { liveKeys } from './live-keys.js';
 import { checkName, pause, type RecipeDeps } from './recipe.js';
 import { storedName } from './stored-name.js';
@@ -15,10 +15,10 @@ import { storedName } from './stored-name.js';
  * Options of `elect`.
  * @interface
  */
-export type ElectOptions = ClaimOptions;
+export type ElectOptions = OwnershipOptions;
 
 /** Options of `withLeadership`. */
-export interface WithLeadershipOptions extends Pick<ClaimOptions, 'ttl'> {
+export interface WithLeadershipOptions extends Pick<OwnershipOptions, 'ttl'> {
   /** Ends the campaign, and aborts the signal that `run` got. The call then resolves, as soon as `run` has ended. */
   readonly signal?: AbortSignal | undefined;
   /** What others see through `leaders`, such as the name of the host. Default: empty. */
@@ -26,7 +26,7 @@ export interface WithLeadershipOptions extends Pick<ClaimOptions, 'ttl'> {
 }
 
 /** Held by the program that is the leader. */
-export class Leadership extends Claim {
+export class Leadership extends Ownership {
   /** Steps down, so that the next candidate becomes the leader. Succeeds even if the leadership was already lost. */
   resign(): Promise<void> {
     return this.end();
@@ -57,7 +57,7 @@ export async function elect(deps: RecipeDeps, name: string, value: string, optio
   // Without a value, no key would be written.
   valueBytes(value);
   const wanted = { kind: 'election', name, value } as const;
-  return new Leadership(wanted, await claim(deps, wanted, options));
+  return new Leadership(wanted, await acquire(deps, wanted, options));
 }
 
 /** Runs `run` in each term of this program, until the signal aborts or `run` ends while its term lasts. */
@@ -71,9 +71,9 @@ export async function withLeadership(
   if (typeof run !== 'function') throw invalidArgument('run', `run is of type ${typeof run}; allowed: a function`);
   const { value = '', ttl, signal } = options;
   const wanted = { kind: 'election', name, value, isPatient: true } as const;
-  const claiming = { ttl: ttl === undefined ? undefined : durationMs('ttl', ttl), signal };
+  const acquiring = { ttl: ttl === undefined ? undefined : durationMs('ttl', ttl), signal };
   for (;;) {
-    const held = await claim(deps, wanted, claiming).catch((error: unknown) => {
+    const held = await acquire(deps, wanted, acquiring).catch((error: unknown) => {
       if (signal?.aborted === true && error instanceof ClientError && error.code === 'CANCELLED') return undefined;
       throw error;
     });
@@ -143,7 +143,7 @@ export async function* leaders(
   checkOptions(options, observeNames);
   checkName(name);
   const prefixOf = async (): Promise<string> =>
-    claimsPrefix({ kind: 'election', ...(await storedName(deps, name, options)) });
+    candidatesPrefix({ kind: 'election', ...(await storedName(deps, name, options)) });
   let last: KeyValue | undefined;
   let hasReported = false;
   /** The candidates when they were last sorted, the leader at the end. Those who came since then are behind them all. */

@@ -1,15 +1,15 @@
 /** Distributed locks. */
-import { Claim, claim, type ClaimOptions } from './claim.js';
+import { Ownership, acquire, type OwnershipOptions } from './ownership.js';
 import type { RecipeDeps } from './recipe.js';
 
 /**
  * Options of `lock` and `withLock`.
  * @interface
  */
-export type LockOptions = ClaimOptions;
+export type LockOptions = OwnershipOptions;
 
 /** A lock that this program holds. */
-export class Lock extends Claim {
+export class Lock extends Ownership {
   /** Releases the lock. Succeeds even if the lock was already lost. */
   release(): Promise<void> {
     return this.end();
@@ -18,7 +18,7 @@ export class Lock extends Claim {
 
 export async function lock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Lock> {
   const wanted = { kind: 'lock', name, value: '' } as const;
-  return new Lock(wanted, await claim(deps, wanted, options));
+  return new Lock(wanted, await acquire(deps, wanted, options));
 }
 
 export async function withLock<T>(

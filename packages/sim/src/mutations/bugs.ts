@@ -355,7 +355,7 @@ export const bugs = {
     story: 'client: each holder of a lock has the same token',
     changes: [
       {
-        file: 'client/src/recipes/claim.ts',
+        file: 'client/src/recipes/ownership.ts',
         find: 'this.token = held.token;',
         replace: 'this.token = planted ? 1 : held.token;',
       },

@@ -1,6 +1,6 @@
 /**
  * Exclusive ownership of a name, for locks and elections: one caller's wait, and what it gets. Candidates become the
- * owner in order of arrival. `claim-keys.ts` describes their keys, and `candidates.ts` makes the calls.
+ * owner in order of arrival. `ownership-keys.ts` describes their keys, and `candidates.ts` makes the calls.
  */
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
@@ -9,10 +9,10 @@ import { type Duration, durationMs } from '../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, type Outcome } from './candidate.js';
 import { Candidates } from './candidates.js';
-import { type Claimed, claimsPrefix } from './claim-keys.js';
+import { type Ownable, candidatesPrefix } from './ownership-keys.js';
 import { pause, type RecipeDeps } from './recipe.js';
 
-export interface ClaimOptions {
+export interface OwnershipOptions {
   /**
    * How long others have to wait if this program dies or loses contact with the cluster. At least 100 ms; default 10 s.
    */
@@ -45,7 +45,7 @@ export const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE
 const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<number, Candidates>>>();
 
 /** The lock or election to claim, and the value that others can read about the owner. */
-export interface Wanted extends Claimed {
+export interface Wanted extends Ownable {
   readonly value: string;
   /** Wait out an outage even before the first answer of a server. */
   readonly isPatient?: boolean;
@@ -62,7 +62,7 @@ export interface Held {
 }
 
 /** Ownership of a lock or an election. */
-export class Claim {
+export class Ownership {
   /** The name of the lock or election. */
   readonly name: string;
   /**
@@ -70,10 +70,10 @@ export class Claim {
    * owners by rejecting any token lower than the highest it has seen.
    */
   readonly token: number;
-  readonly #kind: Claimed['kind'];
+  readonly #kind: Ownable['kind'];
   readonly #held: Held;
 
-  constructor({ kind, name }: Claimed, held: Held) {
+  constructor({ kind, name }: Ownable, held: Held) {
     this.name = name;
     this.token = held.token;
     this.#kind = kind;
@@ -82,7 +82,7 @@ export class Claim {
 
   /**
    * Aborts when ownership ends. If the cluster is unreachable, it aborts before another program can become the owner,
-   * so that work can stop in time. A suspended process may notice too late; use {@link Claim.guard} to block its
+   * so that work can stop in time. A suspended process may notice too late; use {@link Ownership.guard} to block its
    * writes.
    */
   get signal(): AbortSignal {
@@ -115,8 +115,8 @@ export class Claim {
 }
 
 /** Waits until this program is the owner. */
-export async function claim(deps: RecipeDeps, wanted: Wanted, options: ClaimOptions): Promise<Held> {
-  const prefix = claimsPrefix(wanted);
+export async function acquire(deps: RecipeDeps, wanted: Wanted, options: OwnershipOptions): Promise<Held> {
+  const prefix = candidatesPrefix(wanted);
   checkOptions(options, optionNames);
   const { ttl = TTL_DEFAULT, wait, signal } = options;
   const ttlMs = durationMs('ttl', ttl, TTL_MS_MIN);
@@ -146,7 +146,7 @@ export async function claim(deps: RecipeDeps, wanted: Wanted, options: ClaimOpti
   }
 }
 
-function candidatesFor(deps: RecipeDeps, { kind, name }: Claimed, prefix: string, ttlMs: number): Candidates {
+function candidatesFor(deps: RecipeDeps, { kind, name }: Ownable, prefix: string, ttlMs: number): Candidates {
   const byPrefix = allCandidates.get(deps) ?? new Map<string, Map<number, Candidates>>();
   const byTtl = byPrefix.get(prefix) ?? new Map<number, Candidates>();
   const onClosed = (): void => {

@@ -34,7 +34,7 @@ import { checkName, type RecipeDeps } from './recipe.js';
 import type { StoredName } from './stored-name.js';
 
 /** A lock or an election. */
-export interface Claimed {
+export interface Ownable {
   readonly kind: ClaimKind;
   readonly name: string;
 }
@@ -76,7 +76,7 @@ export interface Changes {
 const SAMPLE_KEYS = 8;
 
 /** The prefix of all candidates' keys. */
-export function claimsPrefix({ kind, name }: Claimed): string {
+export function candidatesPrefix({ kind, name }: Ownable): string {
   return recipePrefix(kind, checkName(name));
 }
 
@@ -88,7 +88,7 @@ export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
 }
 
 /** The keys of one lease's candidates. */
-export class ClaimKeys {
+export class OwnershipKeys {
   readonly lease: Lease;
   readonly #kv: Keys;
   readonly #prefix: string;
@@ -96,12 +96,12 @@ export class ClaimKeys {
   readonly #idPrefix: string;
   #ids = 0;
 
-  constructor(kv: Keys, claimed: Claimed & StoredName, lease: Lease) {
+  constructor(kv: Keys, ownable: Ownable & StoredName, lease: Lease) {
     this.lease = lease;
     this.#kv = kv;
-    this.#prefix = claimsPrefix(claimed);
+    this.#prefix = candidatesPrefix(ownable);
     this.#idPrefix = candidateIdPrefix(lease.id);
-    this.#index = indexPrefix(claimed.kind, claimed.name, claimed.tagEnd);
+    this.#index = indexPrefix(ownable.kind, ownable.name, ownable.tagEnd);
   }
 
   nextId(): string {
@@ -172,11 +172,11 @@ export class ClaimKeys {
 /** A server advises a grant on the key that it refused, which is never used again. This names the prefixes instead. */
 export function withGrants(
   error: unknown,
-  claimed: (Claimed & StoredName) | undefined,
+  ownable: (Ownable & StoredName) | undefined,
   { prefix }: RecipeDeps,
 ): unknown {
-  if (claimed === undefined || !(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') return error;
-  const needed = [claimsPrefix(claimed), indexPrefix(claimed.kind, claimed.name, claimed.tagEnd)]
+  if (ownable === undefined || !(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') return error;
+  const needed = [candidatesPrefix(ownable), indexPrefix(ownable.kind, ownable.name, ownable.tagEnd)]
     .map((own) => JSON.stringify(printed(prefix.prefix(own))))
     .join(' and ');
   const message = `${error.message.replace(/; to allow it: .*$/s, '')}; to allow it, grant readwrite on the prefixes ${needed}`;
