@@ -4,7 +4,7 @@
  */
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { type Mark, merged } from './revision-marks.js';
+import { type Mark, merged } from './history-samples.js';
 
 /** The distance of two marks, as a share of the bytes that were superseded after them. */
 const GAP_SHARE = 1 / 8;

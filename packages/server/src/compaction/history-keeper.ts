@@ -13,7 +13,7 @@ import type { HistoryLimits } from '../registry/settings.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { earlierMarks } from './earlier-marks.js';
 import { ETCD_HISTORY_MS } from './limits.js';
-import { type Mark, RevisionMarks } from './revision-marks.js';
+import { type Mark, HistorySamples } from './history-samples.js';
 
 export interface HistoryKeeperDeps {
   readonly clock: Clock;
@@ -58,7 +58,7 @@ const LOG_AGAIN_MS = 60_000;
 export class HistoryKeeper {
   readonly #deps: HistoryKeeperDeps;
   #machine: StateMachine | undefined;
-  #marks = new RevisionMarks();
+  #marks = new HistorySamples();
   /** The marks from before the state machine was opened. They are read only when the history exceeds its size. */
   #unread: Generator<void, Mark[]> | undefined;
   #nextSlice: Timer | undefined;
@@ -99,7 +99,7 @@ export class HistoryKeeper {
       if (machine.isApplying) return;
       // A new state machine counts its bytes from zero.
       this.#machine = machine;
-      this.#marks = new RevisionMarks();
+      this.#marks = new HistorySamples();
       this.#unread = earlierMarks(machine, mark);
     }
     this.#marks.notePeak(machine.takePeakBytes());

@@ -19,7 +19,7 @@ const STEP_MS_MIN = 1_000;
 const STEP_BYTES_MIN = 2 ** 20;
 
 /** At most {@link MARKS_MAX} marks, evenly spread over the time that they cover. */
-export class RevisionMarks {
+export class HistorySamples {
   /** From before the first call of `note`. They are spread by size, and do not count for the limit. */
   earlier: readonly Mark[] = [];
   #marks: Mark[] = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { RevisionMarks } from './revision-marks.js';
+import { HistorySamples } from './history-samples.js';
 
 test('marks never return a revision from later, nor one that is much too old, and need little memory', () =>
   fc.assert(
@@ -9,7 +9,7 @@ test('marks never return a revision from later, nor one that is much too old, an
       fc.array(fc.record({ ms: fc.nat(90_000), writes: fc.nat(50), bytes: fc.nat(5_000_000) }), { maxLength: 3_000 }),
       fc.double({ min: 0, max: 1, noNaN: true }),
       (steps, share) => {
-        const marks = new RevisionMarks();
+        const marks = new HistorySamples();
         const all: { atMs: number; revision: number; supersededBytes: number }[] = [];
         let now = { atMs: 0, revision: 1, supersededBytes: 0 };
         for (const { ms, writes, bytes } of steps) {
@@ -36,7 +36,7 @@ test('marks never return a revision from later, nor one that is much too old, an
   ));
 
 test('after a compaction, marks become finer again', () => {
-  const marks = new RevisionMarks();
+  const marks = new HistorySamples();
   for (let second = 0; second < 100_000; second += 1) {
     marks.note({ atMs: second * 1_000, revision: second + 1, supersededBytes: 0, liveBytes: 0 });
     if (second > 50_000) marks.forgetBelow(second - 100);
