@@ -49,7 +49,7 @@ import {
   withAway,
 } from './status.js';
 import { version } from './version.js';
-import type { DiskGuard } from './space/disk-guard.js';
+import type { SpaceGuard } from './space/space-guard.js';
 import { memoryWarning } from './space/memory-room.js';
 
 /** Every part has something to report. */
@@ -67,7 +67,7 @@ export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit'> {
   readonly replicas: Pick<ReplicaSet, 'lostWritesWarning'>;
   readonly catchUp: CatchUp;
   readonly repairWait: RepairWait;
-  readonly diskGuard: DiskGuard;
+  readonly spaceGuard: SpaceGuard;
   readonly backupSchedule: BackupSchedule | undefined;
 }
 
@@ -315,9 +315,9 @@ export class RunningNodeInfo implements NodeInfo {
       ...keptDataWarnings(
         this.#deps.data.directory.keptData,
         this.#shownDataDir(),
-        this.#deps.diskGuard.lacksDiskSpace,
+        this.#deps.spaceGuard.lacksDiskSpace,
       ),
-      ...this.#deps.diskGuard.oldData.warnings(this.#shownDataDir()),
+      ...this.#deps.spaceGuard.oldData.warnings(this.#shownDataDir()),
       ...warn(
         'ONLY_COPY',
         oldCopiesWarning(
@@ -339,7 +339,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...disks,
       ...warn('DISK_FULL', ownDisk),
       ...memoryWarning(this.#deps.budget, served.all, rights),
-      ...this.#deps.diskGuard.warnings(),
+      ...this.#deps.spaceGuard.warnings(),
       ...(isHealth ? membership.gossipKeys.warnings().flatMap((text) => warn('GOSSIP_KEY_MISSING', text)) : []),
       ...warn('NO_TLS', isHealth ? this.#deps.rights.warning() : undefined),
       ...(isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : []),

@@ -46,7 +46,7 @@ import { rowsAtPeers } from './replicas/confirmed-shards.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 import type { Router } from '../forwarding/router.js';
-import { DiskGuard } from './space/disk-guard.js';
+import { SpaceGuard } from './space/space-guard.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
@@ -91,18 +91,18 @@ export function createNode(
       tickBudget(parts);
       lendMemory(parts, served.watchTotals.memory, limiter);
       repairWait.tick();
-      diskGuard.tick();
+      spaceGuard.tick();
       faults.tick();
       recentHealth.tick();
     },
-    admitSnapshot: (snapshot, receive) => diskGuard.copies.admit(snapshot, receive),
+    admitSnapshot: (snapshot, receive) => spaceGuard.copies.admit(snapshot, receive),
     flushTransport: () => ports.transport?.flush(),
     onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
   });
   const budget = createBudget({ ...opened, settings: () => membership.registry.local().cluster });
   const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: opened.storage.space };
   const members = async () => (await cluster.members()).members;
-  const ownState: DiskGuard['ownChange'] = (row) => ({ ...diskGuard.ownChange(row), ...repairWait.ownChange() });
+  const ownState: SpaceGuard['ownChange'] = (row) => ({ ...spaceGuard.ownChange(row), ...repairWait.ownChange() });
   const askLinks = (nodeId: number, timeoutMs: number): Promise<LinkReport | undefined> =>
     fetchLinks(forCluster, nodeId, timeoutMs);
   const knowsRights = (): boolean => rights.local().isKnown;
@@ -119,10 +119,10 @@ export function createNode(
   const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats, areRightsOn });
   const faults: LastingFaults = new LastingFaults({ ...parts, directory });
   const recentHealth: RecentHealth = new RecentHealth({ ...env, survey: () => cluster.survey() });
-  const diskGuard: DiskGuard = new DiskGuard({ ...parts, registry, recentHealth, peers: forCluster.peers });
+  const spaceGuard: SpaceGuard = new SpaceGuard({ ...parts, registry, recentHealth, peers: forCluster.peers });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
-  const base = { ...parts, membership, rights, diskGuard };
+  const base = { ...parts, membership, rights, spaceGuard };
   const getAfterDamage: Router['getAfterDamage'] = (...get) => router.getAfterDamage(...get);
   const served = new ServedShards({ ...base, fail, cluster: forCluster, members, getAfterDamage });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);

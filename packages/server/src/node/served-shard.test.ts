@@ -31,7 +31,7 @@ async function keyspacesOfNode(t: TestContext) {
   const served = new ServedShards({
     getAfterDamage: () => assert.fail('nothing is damaged'),
     budget: new NodeBudget(assert.fail, { ageFactor: 1 }, planMemory({}, { memoryBytes: 'auto', storage: 'memory' })),
-    diskGuard: { knowsFullNode: false },
+    spaceGuard: { knowsFullNode: false },
     env: { ...createRealEnv({ log: silentLog }), clock },
     options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },
     loop,

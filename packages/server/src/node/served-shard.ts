@@ -31,7 +31,7 @@ export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'me
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
   readonly getAfterDamage: Router['getAfterDamage'];
-  readonly diskGuard: { readonly knowsFullNode: boolean };
+  readonly spaceGuard: { readonly knowsFullNode: boolean };
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
   readonly rights: Pick<RightsStore, 'forBackup' | 'markForBackup'>;
@@ -82,7 +82,7 @@ export class ServedShard {
         members,
         loggedBytes: () => metrics.wal.appendedBytes,
         fail,
-        knowsFullNode: () => deps.diskGuard.knowsFullNode,
+        knowsFullNode: () => deps.spaceGuard.knowsFullNode,
         answers: placed?.answers,
       },
       options.diskReserveBytes,

@@ -57,7 +57,7 @@ export const operatorBugs = {
     story: 'a leader with a full disk keeps leading',
     changes: [
       {
-        file: 'server/src/node/space/disk-guard.ts',
+        file: 'server/src/node/space/space-guard.ts',
         find: 'this.#isShort = isShort &&',
         replace: 'this.#isShort = !planted && isShort &&',
       },

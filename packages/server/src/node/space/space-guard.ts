@@ -25,7 +25,7 @@ import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
 import { OldDataRoom } from './old-data-room.js';
 
-type DiskGuardDeps = IncomingCopiesDeps &
+type SpaceGuardDeps = IncomingCopiesDeps &
   Pick<NodeParts, 'lifecycle' | 'ports' | 'space'> & { readonly recentHealth: Pick<RecentHealth, 'get'> };
 
 /** Disks often fill together. Within this time, in milliseconds, the registry knows of the others. */
@@ -47,10 +47,10 @@ const intakeLines: Readonly<Record<IntakeLimit, string>> = {
 };
 
 /** One per node. */
-export class DiskGuard {
+export class SpaceGuard {
   readonly copies: IncomingCopies;
   readonly oldData: OldDataRoom;
-  readonly #deps: DiskGuardDeps;
+  readonly #deps: SpaceGuardDeps;
   readonly #space: FreeSpace;
   /** Replicas that were paused since the node became full. Each has the free disk space from when it was last spare. */
   readonly #behind = new Map<Replica, number>();
@@ -63,7 +63,7 @@ export class DiskGuard {
   #wouldFit = false;
   #askAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(deps: DiskGuardDeps) {
+  constructor(deps: SpaceGuardDeps) {
     this.#deps = deps;
     this.#space = deps.space;
     this.copies = new IncomingCopies(deps, this.#space);
