@@ -97,7 +97,7 @@ const ROWS = {
   ],
   'a password': ['server/src/rights/passwords.ts', 'PASSWORD_BYTES_MAX'],
   'JSON of a request to `/auth`': ['server/src/api/http/auth-routes.ts', 'AUTH_BODY_BYTES_MAX'],
-  'requests that wait until a node knows the newest rights': ['server/src/service/guard.ts', 'WAITING_BYTES_MAX'],
+  'requests that wait until a node knows the newest rights': ['server/src/service/authorizer.ts', 'WAITING_BYTES_MAX'],
   'passwords from one address that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_PER_ADDRESS_MAX'],
   'passwords for one user among these': ['server/src/rights/passwords.ts', 'WAITING_PER_NAME_MAX'],
   'addresses with passwords that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_ADDRESSES_MAX'],

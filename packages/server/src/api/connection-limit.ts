@@ -10,7 +10,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
 import type { HttpMetrics } from '../env/node-metrics.js';
 import type { Caller } from '../rights/caller.js';
-import type { Checks } from '../service/guard.js';
+import type { Checks } from '../service/authorizer.js';
 import type { Borrower, Holding } from '../shard/lending.js';
 import { CONNECTION_BYTES } from '../shard/memory-plan.js';
 import { peerOf } from './client-connection.js';
@@ -26,7 +26,7 @@ const UNCOUNTED_MIN = 8;
 
 export interface ConnectionLimitDeps {
   readonly clock: Clock;
-  readonly guard: Checks;
+  readonly authorizer: Checks;
   readonly metrics: Pick<HttpMetrics, 'refusedConnections'>;
   /** The peers of the connections that have a running request. */
   readonly busyPeers: () => ReadonlySet<string>;
@@ -58,12 +58,12 @@ export class ConnectionLimit implements Borrower {
     this.own = own;
     this.#allowed = Math.min(own, connectionsMax);
     this.shares = new Shares(this.#allowed);
-    deps.guard.streams.onChange(() => this.#review());
+    deps.authorizer.streams.onChange(() => this.#review());
   }
 
   /** Without the reserves. */
   get limit(): number {
-    return this.#deps.guard.isOn ? this.shares.limit : Math.min(this.#allowed, this.#socketsMax);
+    return this.#deps.authorizer.isOn ? this.shares.limit : Math.min(this.#allowed, this.#socketsMax);
   }
 
   get used(): number {
@@ -101,12 +101,12 @@ export class ConnectionLimit implements Borrower {
 
   /** See `GrpcListenerDeps.accept`. */
   readonly accept = (peer: string, close: () => void): (() => void) | undefined => {
-    const { guard, metrics } = this.#deps;
-    const max = Math.min(this.#socketsMax, this.limit + (guard.isOn ? RESERVES * reserveOf(this.limit) : 0));
+    const { authorizer, metrics } = this.#deps;
+    const max = Math.min(this.#socketsMax, this.limit + (authorizer.isOn ? RESERVES * reserveOf(this.limit) : 0));
     const uncounted = this.#unknown.size + this.#refused.size;
-    if (this.used >= max && (!guard.isOn || uncounted >= UNCOUNTED_MIN)) {
+    if (this.used >= max && (!authorizer.isOn || uncounted >= UNCOUNTED_MIN)) {
       const [spare] = this.#refused.size > 0 ? this.#refused.keys() : this.#unknown;
-      if (!guard.isOn || spare === undefined) return undefined;
+      if (!authorizer.isOn || spare === undefined) return undefined;
       if (this.#unknown.has(spare)) metrics.refusedConnections += 1;
       this.#close(spare);
     }
@@ -121,10 +121,10 @@ export class ConnectionLimit implements Borrower {
 
   /** Call it when the credentials on a connection change. Throws if their user may not have it. */
   admit(socket: object, caller: Caller): void {
-    const { guard, metrics } = this.#deps;
+    const { authorizer, metrics } = this.#deps;
     const connection = this.#byPeer.get(peerOf(socket));
-    if (connection === undefined || guard.refusal(caller, 'user') !== undefined) return;
-    const owner = guard.ownerOf(caller);
+    if (connection === undefined || authorizer.refusal(caller, 'user') !== undefined) return;
+    const owner = authorizer.ownerOf(caller);
     const before = this.#counted.get(connection);
     if (owner === undefined || before?.owner === owner.id || this.shares.hasRoom(owner, before ? 0 : 1)) {
       this.#forget(connection);
@@ -150,12 +150,12 @@ export class ConnectionLimit implements Borrower {
 
   /** After a change of rights. Connections whose credentials have ended are closed only if room is scarce. */
   #review(): void {
-    const { guard } = this.#deps;
-    if (!guard.isKnown) return;
+    const { authorizer } = this.#deps;
+    if (!authorizer.isKnown) return;
     const isScarce = this.shares.total > this.limit / 2;
     for (const [connection, { caller, owner }] of this.#counted) {
-      if (guard.refusal(caller, 'user') === undefined) {
-        const now = guard.ownerOf(caller)?.id;
+      if (authorizer.refusal(caller, 'user') === undefined) {
+        const now = authorizer.ownerOf(caller)?.id;
         if (now === owner) continue;
         this.#counted.set(connection, { caller, owner: now });
         this.shares.add(owner, -1);

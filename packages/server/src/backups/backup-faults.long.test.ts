@@ -31,7 +31,7 @@ test('a spool is freed and its backup fails if the right ends, the reader hangs,
     env: { clock, log: silentLog },
     execute: executeOf(cluster.node(1)),
     registry: cluster.registry(1),
-    guard: { refusal: () => refusal },
+    authorizer: { refusal: () => refusal },
     spooler: { read: async (chunks) => ({ chunks, close: () => (freed += 1) }) },
     running: new Set(),
   };

@@ -10,7 +10,7 @@ import { halvesOf } from '../registry/placement.js';
 import { RegistryError } from '../registry/registry-error.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
-import type { Guard } from '../service/guard.js';
+import type { Authorizer } from '../service/authorizer.js';
 import type { Backup, BackupOptions } from '../service/kv-service.js';
 import { ShardHasSplit } from '../service/merged/shards.js';
 import { operations } from '../service/operations/operations.js';
@@ -48,7 +48,7 @@ const requestCodes: ReadonlySet<string> = new Set([
 
 export interface BackupDeps {
   readonly env: Pick<Env, 'clock' | 'log'>;
-  readonly guard: Pick<Guard, 'refusal'>;
+  readonly authorizer: Pick<Authorizer, 'refusal'>;
   readonly spooler: Pick<Spooler, 'read'>;
   /** Has the running backups, for the node's stop. */
   readonly running: Set<Pick<Backup, 'close'>>;
@@ -136,7 +136,7 @@ class RunningBackup {
   #requireOpen(): void {
     if (this.#isClosed)
       throw new KvorumError('UNAVAILABLE', 'the backup was closed before its end, or read too slowly');
-    const refusal = this.#deps.guard.refusal(this.#caller, 'backup');
+    const refusal = this.#deps.authorizer.refusal(this.#caller, 'backup');
     if (refusal !== undefined) throw refusal;
   }
 

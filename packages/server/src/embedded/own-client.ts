@@ -25,7 +25,7 @@ import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { Execute } from '../service/execute.js';
-import { noChecks } from '../service/guard.js';
+import { noChecks } from '../service/authorizer.js';
 import type { NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
 import { operations } from '../service/operations/operations.js';
@@ -50,7 +50,7 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
     position: () => positionOf(info.status()),
   };
   // The node's metrics only count network requests.
-  const served = { execute, guard: noChecks, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
+  const served = { execute, authorizer: noChecks, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
   const calls = new ServedCalls(served, 'local');
   const methods = new Map(kvRows.map((row) => [row.path, calls.serve(row)]));
   return {

@@ -20,7 +20,7 @@ import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js'
 import { roomFor } from '../service/answer-room.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
-import type { Start } from '../service/guard.js';
+import type { Start } from '../service/authorizer.js';
 import type { GetResult } from '../service/kv-service.js';
 import { type Slots, slotsFor, widthOf } from '../service/merged/cursor.js';
 import { fromAllShards, ShardHasSplit, type Shards } from '../service/merged/shards.js';

@@ -4,7 +4,7 @@ import { ForwardHost, type ForwardHostDeps } from '../forwarding/forward-host.js
 import { LocalReplicas } from '../forwarding/local-replicas.js';
 import { Router } from '../forwarding/router.js';
 import type { RegistryStore } from '../registry/registry-store.js';
-import type { Guard } from '../service/guard.js';
+import type { Authorizer } from '../service/authorizer.js';
 import type { RequestLimits } from '../service/request-limits.js';
 import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
@@ -13,12 +13,12 @@ export interface ForwardingDeps
   extends Pick<NodeParts, 'budget' | 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
   readonly served: Pick<ServedShards, 'ofShard' | 'watchTotals'>;
   readonly registry: RegistryStore;
-  readonly guard: Guard;
+  readonly authorizer: Authorizer;
   readonly limits: RequestLimits;
 }
 
 export function createForwarding(deps: ForwardingDeps): { readonly router: Router; readonly forwardHost: ForwardHost } {
-  const { data, env, guard, served, loop, options, ports, registry } = deps;
+  const { data, env, authorizer, served, loop, options, ports, registry } = deps;
   const { clock, log } = env;
   const metrics = deps.metrics.forwarding;
   const replicas = new LocalReplicas(data.nodeId, (shard) => served.ofShard(shard));
@@ -36,6 +36,7 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
   });
   const rowOf = (shard: number) => rowOfShard(registry.local().placement, shard);
   const slotsOf = (shard: number) => rowOf(shard)?.slots;
-  const ownerIn: ForwardHostDeps['ownerIn'] = (shard, caller) => guard.forwardedOwner(caller, rowOf(shard)?.keyspace);
+  const ownerIn: ForwardHostDeps['ownerIn'] = (shard, caller) =>
+    authorizer.forwardedOwner(caller, rowOf(shard)?.keyspace);
   return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics, slotsOf, ownerIn }) };
 }

@@ -12,7 +12,7 @@ import type { ExposedPorts } from '../rights/exposure.js';
 import type { Passwords } from '../rights/passwords.js';
 import { lacksFirstRights } from '../rights/first-rights.js';
 import { RightsStore } from '../rights/rights-store.js';
-import type { Guard } from '../service/guard.js';
+import type { Authorizer } from '../service/authorizer.js';
 import { RightsAdmin } from '../service/rights-admin.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
@@ -74,18 +74,22 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
 
 interface SignInDeps extends Pick<NodeParts, 'env' | 'options' | 'ports'> {
   readonly rights: RightsStore;
-  readonly guard: Guard;
+  readonly authorizer: Authorizer;
   readonly passwords: Passwords;
 }
 
 /** What the client port needs to know its callers, and to let them manage rights. */
-export function signInParts({ env, options, ports, rights: store, guard, passwords }: SignInDeps) {
+export function signInParts({ env, options, ports, rights: store, authorizer, passwords }: SignInDeps) {
   const auth = new Authenticator({
     ...{ env, store, passwords, hostOf, timeoutMs: options.requestTimeoutMs },
     admit: (connection, caller) => ports.clientPort?.connections.admit(connection, caller),
     certificateName: (connection) => certificateName(connection, { names: options.peerTlsNames }),
   });
-  return { auth, identify: auth.identify, admin: new RightsAdmin({ store, guard, passwords, random: env.random }) };
+  return {
+    auth,
+    identify: auth.identify,
+    admin: new RightsAdmin({ store, authorizer, passwords, random: env.random }),
+  };
 }
 
 function exposedPorts({ options, sockets }: NodeRightsDeps): ExposedPorts {

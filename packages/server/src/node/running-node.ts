@@ -27,7 +27,7 @@ import { Passwords } from '../rights/passwords.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { Audit } from '../service/audit/audit.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
-import { Guard } from '../service/guard.js';
+import { Authorizer } from '../service/authorizer.js';
 import type { RequestLimits } from '../service/request-limits.js';
 import { ShardLoop, type ShardLoopDeps } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
@@ -58,7 +58,7 @@ export interface RunningNode extends NodeParts {
   /** Status, health and calls between nodes name no keyspace: they mean this one. */
   readonly defaultShard: ServedShard;
   readonly info: RunningNodeInfo;
-  readonly guard: Guard;
+  readonly authorizer: Authorizer;
   readonly limits: RequestLimits;
   readonly passwords: Passwords;
   readonly execute: Execute;
@@ -132,13 +132,13 @@ export function createNode(
   const placed = (recent: Survey | undefined) => cluster.keyspaces.known(recent);
   const forInfo = { placed, catchUp: replicas.catchUp, repairWait, faults, recentHealth };
   const limits = limitsOf(parts);
-  const guard = new Guard({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
-  const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard, limits });
+  const authorizer = new Authorizer({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
+  const { router, forwardHost } = createForwarding({ ...parts, served, registry, authorizer, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const unaudited = createExecute({ findService, route: router.execute, guard, limits, tracer });
-  const audit = new Audit({ ...env, execute: unaudited, rights, guard, hostOf }, options);
+  const unaudited = createExecute({ findService, route: router.execute, authorizer, limits, tracer });
+  const audit = new Audit({ ...env, execute: unaudited, rights, authorizer, hostOf }, options);
   const { execute } = audit;
-  const serving = { ...base, cluster, served, replicas, defaultShard, guard, execute, audit, forwardHost, tracer };
+  const serving = { ...base, cluster, served, replicas, defaultShard, authorizer, execute, audit, forwardHost, tracer };
   const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
   const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...forInfo, ...upkeep, router });
   return { ...serving, ...upkeep, info, limits, passwords: new Passwords(env) };
@@ -186,11 +186,11 @@ function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts):
 
 /** The parts that back up and check the stored data, and save its index. */
 function createUpkeep(
-  node: NodeParts & Pick<RunningNode, 'execute' | 'guard' | 'membership' | 'replicas'>,
+  node: NodeParts & Pick<RunningNode, 'execute' | 'authorizer' | 'membership' | 'replicas'>,
   forCluster: ReturnType<typeof clusterParts>,
   isReady: () => boolean,
 ): Pick<RunningNode, 'backups' | 'backupSchedule' | 'storeChecker' | 'indexSaver'> {
-  const { deps, env, execute, guard, lifecycle, loop, metrics, options, replicas } = node;
+  const { deps, env, execute, authorizer, lifecycle, loop, metrics, options, replicas } = node;
   const { nodeId, clusterId, incarnation } = node.data;
   const { gate, space } = node.storage;
   const isFull = () => isNodeFull(node);
@@ -201,7 +201,7 @@ function createUpkeep(
   const forBackups = {
     env,
     execute,
-    guard,
+    authorizer,
     isFull,
     space,
     replicas,

@@ -7,7 +7,7 @@ import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { createExecute, DEFAULT_KEYSPACE } from '../service/execute.js';
-import { noChecks } from '../service/guard.js';
+import { noChecks } from '../service/authorizer.js';
 import { createKv } from '../service/kv-facade.js';
 import { planMemory } from '../shard/memory-plan.js';
 import { NodeBudget } from '../shard/node-budget.js';
@@ -43,7 +43,9 @@ async function keyspacesOfNode(t: TestContext) {
     rights: { forBackup: () => undefined, markForBackup: () => undefined },
     membership: { readRefusal: () => undefined, writeRefusal: () => undefined, settings: () => Promise.resolve({}) },
   });
-  const kv = createKv(createExecute({ guard: noChecks, findService: () => served.ofShard(DEFAULT_SHARD)?.service }));
+  const kv = createKv(
+    createExecute({ authorizer: noChecks, findService: () => served.ofShard(DEFAULT_SHARD)?.service }),
+  );
   return { clock, served, kv };
 }
 

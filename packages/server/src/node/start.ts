@@ -182,11 +182,22 @@ function throwStartError(error: unknown): never {
 }
 
 async function openOpsPort(node: RunningNode): Promise<void> {
-  const { backups, cluster, execute, guard, info, metrics, options, ports } = node;
+  const { backups, cluster, execute, authorizer, info, metrics, options, ports } = node;
   const { clock, log, random } = node.env;
   if (options.opsAddress === undefined) return;
   const isDiskFull = (): boolean => isNodeFull(node);
-  const services = { execute, guard, backups, info, cluster, clock, log, random, isDiskFull, metrics: metrics.http };
+  const services = {
+    execute,
+    authorizer,
+    backups,
+    info,
+    cluster,
+    clock,
+    log,
+    random,
+    isDiskFull,
+    metrics: metrics.http,
+  };
   const { drainTimeoutMs, strictHealth } = options;
   ports.opsPort = new OpsPort(services, options.opsAddress, {
     drainTimeoutMs,
@@ -197,12 +208,12 @@ async function openOpsPort(node: RunningNode): Promise<void> {
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
-  const { backups, cluster, execute, guard, info, metrics, ports, security, tracer } = node;
+  const { backups, cluster, execute, authorizer, info, metrics, ports, security, tracer } = node;
   const { clock, log, random } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, strictHealth } = node.options;
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
-  const services = { execute, guard, backups, info, cluster, runner, clock, log, random, metrics, tracer };
+  const services = { execute, authorizer, backups, info, cluster, runner, clock, log, random, metrics, tracer };
   ports.clientPort = new ClientPort(
     {
       ...services,
@@ -216,7 +227,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
         requestQueueBytes: node.options.requestQueueBytes,
         clock,
         userOf: (connection) =>
-          guard.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
+          authorizer.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
         disconnect: (connection) => ports.clientPort?.connections.disconnect(connection),
       }),
       isDiskFull: () => isNodeFull(node),

@@ -10,7 +10,7 @@ import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
-import { noChecks } from '../service/guard.js';
+import { noChecks } from '../service/authorizer.js';
 import { ownConnections, planMemory } from '../shard/memory-plan.js';
 import { connectionsBeside } from './descriptors.js';
 import type { NodeSecurity } from './security.js';
@@ -55,10 +55,10 @@ export async function openWaitingPorts(
     uptimeMs: Math.round(clock.nowMs() - startMs),
   });
   const info = waitingInfo(status, refuse);
-  const execute = createExecute({ findService: () => undefined, guard: noChecks, refusal });
+  const execute = createExecute({ findService: () => undefined, authorizer: noChecks, refusal });
   const services = {
     execute,
-    guard: noChecks,
+    authorizer: noChecks,
     backups: { open: refuse, restore: refuse, recover: refuse },
     cluster: refusingCluster(refuse),
     info,

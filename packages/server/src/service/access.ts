@@ -1,5 +1,5 @@
 /**
- * What a caller needs for an HTTP route or a gRPC method. Every row of their tables says it, and the guard checks it
+ * What a caller needs for an HTTP route or a gRPC method. Every row of their tables says it, and the authorizer checks it
  * before the handler runs.
  *
  * - `open`: nothing. `user`: any user; also a caller without credentials, if the role `anonymous` has any right.

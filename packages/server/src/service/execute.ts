@@ -7,7 +7,7 @@ import type { Caller } from '../rights/caller.js';
 import type { Receiver } from './answer-room.js';
 import type { AuditedRequest } from './audit/audited-request.js';
 import type { WriteOrder } from './batch.js';
-import type { Checks, Start } from './guard.js';
+import type { Checks, Start } from './authorizer.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -63,7 +63,7 @@ export interface ExecuteDeps {
   /** Checks and runs requests to other keyspaces, here or on another node. It may throw. Default: there are none. */
   readonly route?: Start | undefined;
   /** Decides who may send a request. */
-  readonly guard: Checks;
+  readonly authorizer: Checks;
   readonly limits?: RequestLimits | undefined;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
@@ -73,7 +73,7 @@ export interface ExecuteDeps {
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
 export function createExecute(deps: ExecuteDeps): Execute {
-  const { findService, route, guard, refusal, tracer, limits = defaultLimits } = deps;
+  const { findService, route, authorizer, refusal, tracer, limits = defaultLimits } = deps;
   const start: Start = (operation, request, call, owner) => {
     const { keyspace, timeoutMs } = call;
     const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
@@ -88,7 +88,7 @@ export function createExecute(deps: ExecuteDeps): Execute {
     try {
       const refused = refusal?.();
       if (refused !== undefined) throw refused;
-      return guard.run(operation, request, call, start);
+      return authorizer.run(operation, request, call, start);
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }

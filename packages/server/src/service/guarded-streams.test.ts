@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import type { GuardDeps } from './guard.js';
+import type { AuthorizerDeps } from './authorizer.js';
 import { GuardedStreams, REVIEWS_PER_TURN } from './guarded-streams.js';
 
 test('revoked watches end in slices, and one that is still open gets no item', async () => {
@@ -10,7 +10,7 @@ test('revoked watches end in slices, and one that is still open gets no item', a
   let now = granted;
   let changed = (): void => undefined;
   const rights = { local: () => now, isFresh: () => true, onChange: (listener: () => void) => (changed = listener) };
-  const gate = new GuardedStreams({ clock, rights } as unknown as GuardDeps).gate(() =>
+  const gate = new GuardedStreams({ clock, rights } as unknown as AuthorizerDeps).gate(() =>
     assert.ok(now === granted, 'revoked'),
   );
   const closed = new Set<number>();
@@ -40,7 +40,9 @@ test('after a revocation, the end of a list is checked, and that of a watch is n
   const granted = { isEnabled: true, isKnown: true };
   let now = granted;
   const rights = { local: () => now, onChange: () => undefined };
-  const gate = new GuardedStreams({ rights } as unknown as GuardDeps).gate(() => assert.ok(now === granted, 'revoked'));
+  const gate = new GuardedStreams({ rights } as unknown as AuthorizerDeps).gate(() =>
+    assert.ok(now === granted, 'revoked'),
+  );
   async function* nothing(): AsyncGenerator<string> {
     yield* await Promise.resolve([]);
   }

@@ -1,6 +1,6 @@
 /** Ends open streams whose right is gone, also those that were opened while rights were off. */
 import type { Rights } from '../rights/rights.js';
-import type { GuardDeps } from './guard.js';
+import type { AuthorizerDeps } from './authorizer.js';
 import { type Gate, ignore } from './streams.js';
 
 const RETRY_MS = 100;
@@ -12,14 +12,14 @@ interface Listener {
 }
 
 export class GuardedStreams {
-  readonly #deps: GuardDeps;
+  readonly #deps: AuthorizerDeps;
   readonly #listeners = new Set<Listener>();
   /** Watches that wait for their next item. */
   readonly #waiting = new Set<Listener>();
   /** Those of them that have yet to see the last change. They can wait, because each item is checked, too. */
   readonly #unreviewed = new Set<Listener>();
 
-  constructor(deps: GuardDeps) {
+  constructor(deps: AuthorizerDeps) {
     this.#deps = deps;
     deps.rights.onChange(() => {
       for (const listener of this.#listeners) listener.review();
@@ -54,7 +54,7 @@ export class GuardedStreams {
 
 /** Each item is checked after it was read, so it cannot be newer than the rights that let it pass. */
 class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
-  readonly #deps: GuardDeps;
+  readonly #deps: AuthorizerDeps;
   readonly #listeners: Set<Listener>;
   readonly #recheck: (rights: Rights) => void;
   readonly #source: AsyncIterator<Item>;
@@ -63,7 +63,7 @@ class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
   #failure: { readonly cause: unknown } | undefined;
 
   constructor(
-    deps: GuardDeps,
+    deps: AuthorizerDeps,
     listeners: Set<Listener>,
     recheck: (rights: Rights) => void,
     items: AsyncIterable<Item>,

@@ -13,11 +13,11 @@ import { ANONYMOUS, type NamedToken, type Rights, ROOT, type Role, type User } f
 import { RightsError } from '../rights/rights-error.js';
 import type { Author, EnableOptions, RightsStore } from '../rights/rights-store.js';
 import { hashOfToken, namedToken } from '../rights/tokens.js';
-import type { Guard } from './guard.js';
+import type { Authorizer } from './authorizer.js';
 
 export interface RightsAdminDeps {
   readonly store: RightsStore;
-  readonly guard: Guard;
+  readonly authorizer: Authorizer;
   readonly passwords: Passwords;
   readonly random: Random;
 }
@@ -93,7 +93,7 @@ export class RightsAdmin {
   /** Without `password`, the user has none any more. The same password again changes nothing, so no sign-in ends. */
   async setPassword(caller: Caller, user: string, password?: NewPassword): Promise<Rights> {
     const author = await this.#author(caller, () => {
-      const refusal = this.#deps.guard.refusal(caller, ROOT);
+      const refusal = this.#deps.authorizer.refusal(caller, ROOT);
       if (refusal === undefined) return;
       if (this.#nameOf(caller) !== user) throw refusal;
       // Otherwise whoever has a token or a certificate could keep their access after that has ended.
@@ -154,8 +154,8 @@ export class RightsAdmin {
   }
 
   /** Rejects at once unless the caller has the right, so that no work is done for others. */
-  async #author(caller: Caller, requireRight = () => this.#deps.guard.require(caller, ROOT)): Promise<Author> {
-    await this.#deps.guard.admit(caller, 'user', true);
+  async #author(caller: Caller, requireRight = () => this.#deps.authorizer.require(caller, ROOT)): Promise<Author> {
+    await this.#deps.authorizer.admit(caller, 'user', true);
     requireRight();
     return { name: this.#nameOf(caller), requireRight };
   }
@@ -167,7 +167,7 @@ export class RightsAdmin {
   async #read(caller: Caller, isOwn?: (user: User) => boolean): Promise<Rights> {
     const rights = await this.#deps.store.read();
     const user = userOf(rights, caller);
-    if (user === undefined || isOwn?.(user) !== true) await this.#deps.guard.admit(caller, ROOT, true);
+    if (user === undefined || isOwn?.(user) !== true) await this.#deps.authorizer.admit(caller, ROOT, true);
     return rights;
   }
 

@@ -13,7 +13,7 @@ import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { FailureReason } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { createExecute } from './execute.js';
-import { noChecks } from './guard.js';
+import { noChecks } from './authorizer.js';
 import { createKv } from './kv-facade.js';
 import type { KeyValue, Listing, PutOptions } from './kv-service.js';
 import { ShardKvService } from './shard-kv-service.js';
@@ -31,7 +31,7 @@ class Rig {
   /** For each barrier, whether it could have used a lease. */
   readonly barriers: boolean[] = [];
   readonly service: ShardKvService;
-  readonly kv = createKv(createExecute({ guard: noChecks, findService: () => this.service }));
+  readonly kv = createKv(createExecute({ authorizer: noChecks, findService: () => this.service }));
 
   constructor() {
     const shard: ShardAccess = {

@@ -7,7 +7,7 @@ import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-
 import { Authenticator } from '@kvorum/server/internal/rights/authenticator.js';
 import { Passwords } from '@kvorum/server/internal/rights/passwords.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
-import { Guard, noChecks } from '@kvorum/server/internal/service/guard.js';
+import { Authorizer, noChecks } from '@kvorum/server/internal/service/authorizer.js';
 import { positionOf } from '@kvorum/server/internal/service/node-position.js';
 import { StreamBytes } from './stream-bytes.js';
 import { trustedExecute } from './trusted-execute.js';
@@ -42,10 +42,10 @@ export function serveClients(host: string, deps: ClientPortDeps): void {
 }
 
 function guardOf({ env, rights, requestTimeoutMs }: ClientPortDeps) {
-  if (rights === undefined) return { guard: noChecks };
+  if (rights === undefined) return { authorizer: noChecks };
   const auth = new Authenticator({
     ...{ env, store: rights, passwords: new Passwords(env), timeoutMs: requestTimeoutMs },
     ...{ hostOf: () => 'client', certificateName: () => undefined },
   });
-  return { auth, identify: auth.identify, guard: new Guard({ rights, clock: env.clock, requestTimeoutMs }) };
+  return { auth, identify: auth.identify, authorizer: new Authorizer({ rights, clock: env.clock, requestTimeoutMs }) };
 }

@@ -6,7 +6,7 @@ import { createNodeMetrics } from '../../env/node-metrics.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { Execute } from '../../service/execute.js';
-import { noChecks } from '../../service/guard.js';
+import { noChecks } from '../../service/authorizer.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { ServedCalls } from '../grpc/served-calls.js';
 import { etcdRows } from './etcd-table.js';
@@ -20,7 +20,7 @@ test("a long deadline does not extend the node's request timeout, so that client
   const clock = Object.assign(Object.create(createRealEnv({ log: silentLog }).clock), { nowMs: () => 0 });
   const deps = {
     execute,
-    guard: noChecks,
+    authorizer: noChecks,
     info: new FakeNodeInfo(),
     clock,
     log: silentLog,

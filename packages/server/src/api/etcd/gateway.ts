@@ -104,7 +104,7 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   const isOpen = openPaths.has(path);
   try {
     // A caller without any right must not make the node read and parse a large body.
-    const caller = !isOpen && deps.guard.isOn ? await admitCall(deps, call, 'user') : 'anonymous';
+    const caller = !isOpen && deps.authorizer.isOn ? await admitCall(deps, call, 'user') : 'anonymous';
     exchange.audited?.identify(caller);
   } catch (error) {
     return sendStatus(exchange, etcdStatus(exchange.publicError(error), call), method.kind !== 'unary');

@@ -11,7 +11,7 @@ import { decodeSetRequest, encodeSetRequest, type SetRequest } from '@kvorum/pro
 import { createNodeMetrics, grpcMethodMetrics, grpcStatusNames } from '../../env/node-metrics.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
-import { noChecks } from '../../service/guard.js';
+import { noChecks } from '../../service/authorizer.js';
 import { operations } from '../../service/operations/operations.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { startGatedNode } from '../../service/testing/gated-node.js';
@@ -50,7 +50,7 @@ async function start(t: TestContext, chat: Chat) {
   const logged: string[] = [];
   const log = { ...silentLog, error: (text: string) => void logged.push(text) };
   const metrics = createNodeMetrics().grpc;
-  const deps = { guard: noChecks, info: new FakeNodeInfo(), clock, log, metrics, tracer };
+  const deps = { authorizer: noChecks, info: new FakeNodeInfo(), clock, log, metrics, tracer };
   const calls = new ServedCalls(
     { ...deps, execute: (operation, ...rest) => tracer.inside(operation.name, () => node.execute(operation, ...rest)) },
     'remote',

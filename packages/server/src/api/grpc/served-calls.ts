@@ -12,7 +12,7 @@ import type { Audit } from '../../service/audit/audit.js';
 import type { AuditedRequest, AuditRow } from '../../service/audit/audited-request.js';
 import { WriteOrder } from '../../service/batch.js';
 import { type Execute, isDefaultKeyspace, type Origin } from '../../service/execute.js';
-import type { Checks } from '../../service/guard.js';
+import type { Checks } from '../../service/authorizer.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -35,7 +35,7 @@ export interface ServedCallsDeps {
   readonly services?: PortServices | undefined;
   /** Undefined: every remote caller is anonymous. */
   readonly identify?: Identify | undefined;
-  readonly guard: Checks;
+  readonly authorizer: Checks;
   readonly auth?: Authenticator | undefined;
   readonly admin?: RightsAdmin | undefined;
   readonly audit?: Audit | undefined;
@@ -224,11 +224,11 @@ class ServedCall implements MethodCall, Receiver, Origin {
   }
 
   has(access: Access): boolean {
-    return this.#calls.deps.guard.refusal(this.caller, access) === undefined;
+    return this.#calls.deps.authorizer.refusal(this.caller, access) === undefined;
   }
 
   ownerName(id: number | undefined): string | undefined {
-    return this.#calls.deps.guard.ownerName(id);
+    return this.#calls.deps.authorizer.ownerName(id);
   }
 
   publicError(cause: unknown): KvorumError {
@@ -308,7 +308,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
     const { access } = this.#row;
     this.caller = caller;
     this.audited?.identify(caller);
-    const waiting = this.#calls.deps.guard.admit(caller, access, access === 'operate' || access === 'root');
+    const waiting = this.#calls.deps.authorizer.admit(caller, access, access === 'operate' || access === 'root');
     if (waiting !== undefined) return waiting.then(() => this.#admitted(keyspace));
     this.#admitted(keyspace);
     return undefined;
@@ -365,12 +365,12 @@ class ServedCall implements MethodCall, Receiver, Origin {
   }
 }
 
-type Checking = Pick<ServedCallsDeps, 'identify' | 'guard'>;
+type Checking = Pick<ServedCallsDeps, 'identify' | 'authorizer'>;
 
 /** Rejects unless the caller has this access. For calls that have no row, or have not reached it yet. */
 export async function admitCall(deps: Checking, server: ServerCall, access: Access): Promise<Caller> {
   const caller = await callerOf(deps, server, access);
-  await deps.guard.admit(caller, access, false);
+  await deps.authorizer.admit(caller, access, false);
   return caller;
 }
 

@@ -53,7 +53,7 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   // Checked here, not in `Exchange.beginWrite`, so that every possible write to a foreign host name gets the same
   // error, even if its route or method is unknown.
   const mayWrite = isWriteMethod || (route?.group === 'demo' && route.access === 'write');
-  const isGuarded = deps.guard.isOn;
+  const isGuarded = deps.authorizer.isOn;
   // Some monitoring services send a browser's User-Agent. So probes are exempt, and so are metrics while rights are off.
   if (route?.group !== 'ops' || (isGuarded && route.access !== 'open'))
     refuseForeignHost(request, mayWrite, options.hostNames, isGuarded);
@@ -87,12 +87,17 @@ function admit(exchange: Exchange, route: Route, deps: RouteDeps): Promise<void>
   return admitAs(caller, exchange, route, deps);
 }
 
-function admitAs(caller: Caller, exchange: Exchange, route: Route, { guard }: RouteDeps): Promise<void> | undefined {
+function admitAs(
+  caller: Caller,
+  exchange: Exchange,
+  route: Route,
+  { authorizer }: RouteDeps,
+): Promise<void> | undefined {
   exchange.caller = caller;
   exchange.audited?.identify(caller);
   // Writes of keys wait in `execute`, for their own time limit.
   const isChange = exchange.isWrite && route.access !== 'write' && route.acceptsOldRights !== true;
-  return guard.admit(caller, route.access, isChange);
+  return authorizer.admit(caller, route.access, isChange);
 }
 
 function serveRoute(exchange: Exchange, route: Route, deps: RouteDeps, mayWrite: boolean): Served {

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { Shares } from '@kvorum/core/kv/shares.js';
 import type { OnRequest } from '@kvorum/grpc';
 import { waitUntil } from '../../env/wait-until.js';
-import { noChecks } from '../../service/guard.js';
+import { noChecks } from '../../service/authorizer.js';
 import { peerOf } from '../client-connection.js';
 import { splitPeer } from '../tracing/traced-ends.js';
 import { answerBadRequest, answerTooSlow } from './bad-request.js';
@@ -49,7 +49,7 @@ export class HttpApi {
       strictHealth: options.strictHealth,
       hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
-      live: new LiveStreams(options.opsOnly ? { ...deps, guard: noChecks, isOpsPort: true } : deps),
+      live: new LiveStreams(options.opsOnly ? { ...deps, authorizer: noChecks, isOpsPort: true } : deps),
       ready: new ReadyCheck(deps, options),
     };
     this.#options = options;

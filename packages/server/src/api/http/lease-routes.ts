@@ -1,6 +1,6 @@
 /** `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires. */
 import { KvorumError } from '@kvorum/protocol';
-import type { Checks } from '../../service/guard.js';
+import type { Checks } from '../../service/authorizer.js';
 import type { LeaseInfo } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
@@ -31,11 +31,11 @@ const REVOKE_STEP = 1_000;
 export const leaseRoutes: readonly Route[] = [
   route(
     { ...all, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } },
-    async (exchange, { limit }, { guard }) => {
+    async (exchange, { limit }, { authorizer }) => {
       const pages = await exchange.execute(operations.listLeases, { limit });
       await send(
         exchange,
-        withList('{"leases":', pages, ({ leases }) => leases.map((lease) => leaseFields(lease, guard))),
+        withList('{"leases":', pages, ({ leases }) => leases.map((lease) => leaseFields(lease, authorizer))),
       );
     },
   ),
@@ -45,12 +45,16 @@ export const leaseRoutes: readonly Route[] = [
     sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id, key }, timeout));
   }),
   route({ ...all, methods: ['DELETE'], access: 'root', parameters: ownerParameters }, revokeOfOwner),
-  route({ ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } }, async (exchange, query, { guard }) => {
-    const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));
-    const keyFields = (keys: readonly Uint8Array[]) => keys.map((key) => byteField('key', key));
-    if (query.keys === true) await send(exchange, withList(`{${leaseFields(lease, guard)},"keys":`, pages, keyFields));
-    else sendLease(exchange, lease, guard);
-  }),
+  route(
+    { ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } },
+    async (exchange, query, { authorizer }) => {
+      const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));
+      const keyFields = (keys: readonly Uint8Array[]) => keys.map((key) => byteField('key', key));
+      if (query.keys === true)
+        await send(exchange, withList(`{${leaseFields(lease, authorizer)},"keys":`, pages, keyFields));
+      else sendLease(exchange, lease, authorizer);
+    },
+  ),
   route({ ...one, methods: ['DELETE'] }, async (exchange, { timeout }) => {
     const { deleted, revision } = await exchange.execute(operations.revokeLease, leaseOf(exchange), timeout);
     exchange.sendJson(200, { deleted, revision }, ['Cache-Control', 'no-store']);
@@ -67,10 +71,11 @@ export const leaseRoutes: readonly Route[] = [
 async function revokeOfOwner(
   exchange: Exchange,
   { owner, cursor, timeout }: QueryOf<typeof ownerParameters>,
-  { guard }: RouteDeps,
+  { authorizer }: RouteDeps,
 ): Promise<void> {
   if (owner === undefined) throw refused('owner', 'missing owner', 'an owner from GET /leases');
-  if (!guard.isOn) throw refused('owner', 'leases show no owner while rights are off', 'the id of a lease instead');
+  if (!authorizer.isOn)
+    throw refused('owner', 'leases show no owner while rights are off', 'the id of a lease instead');
   const answer = { revoked: 0, deleted: 0, cursor };
   const revoke = async ({ id }: LeaseInfo): Promise<void> => {
     try {
@@ -93,7 +98,7 @@ async function revokeOfOwner(
     const message = 'a node with an older version does not say who owns its leases; upgrade all nodes first';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
-  await Promise.all(leases.filter(({ ownerId }) => guard.ownerName(ownerId) === owner).map(revoke));
+  await Promise.all(leases.filter(({ ownerId }) => authorizer.ownerName(ownerId) === owner).map(revoke));
   exchange.sendJson(200, answer, ['Cache-Control', 'no-store']);
 }
 
@@ -101,8 +106,8 @@ function leaseOf({ pathPart }: Exchange): { readonly id: bigint } {
   return { id: parseLease(pathPart, 'id') };
 }
 
-function sendLease(exchange: Exchange, lease: LeaseInfo, guard?: Checks): void {
-  exchange.sendJsonText(200, `{${leaseFields(lease, guard)}}`, ['Cache-Control', 'no-store']);
+function sendLease(exchange: Exchange, lease: LeaseInfo, authorizer?: Checks): void {
+  exchange.sendJsonText(200, `{${leaseFields(lease, authorizer)}}`, ['Cache-Control', 'no-store']);
 }
 
 /** A short answer is sent whole, a long one as fast as the client reads. */
@@ -138,8 +143,8 @@ async function* withList<Page>(
 }
 
 /** The id is text, because many languages cannot represent JSON numbers above 2^53 exactly. */
-function leaseFields({ id, ttlMs, remainingMs, ownerId }: LeaseInfo, guard: Checks | undefined): string {
-  const name = guard?.ownerName(ownerId);
+function leaseFields({ id, ttlMs, remainingMs, ownerId }: LeaseInfo, authorizer: Checks | undefined): string {
+  const name = authorizer?.ownerName(ownerId);
   const owner = name === undefined ? '' : `,"owner":${JSON.stringify(name)}`;
   return `"id":"${id}","ttlMs":${ttlMs},"remainingMs":${remainingMs}${owner}`;
 }

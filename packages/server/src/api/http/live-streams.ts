@@ -7,7 +7,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
-import type { Checks } from '../../service/guard.js';
+import type { Checks } from '../../service/authorizer.js';
 import { eventStreamHeaders, failureText, RETRY_LINE } from './event-stream.js';
 import type { Exchange } from './exchange.js';
 import { LIVE_MS, LIVE_STREAMS_MAX } from './limits.js';
@@ -17,7 +17,7 @@ export interface LiveStreamsDeps {
   readonly cluster: ClusterService;
   readonly clock: Clock;
   readonly metrics: Pick<HttpMetrics, 'openDashboards'>;
-  readonly guard: Checks;
+  readonly authorizer: Checks;
   readonly isOpsPort?: boolean;
 }
 
@@ -34,8 +34,8 @@ export class LiveStreams {
 
   serve(exchange: Exchange): void {
     if (this.#isStopped) throw new KvorumError('STOPPED', 'the node is stopping');
-    const { guard } = this.#deps;
-    const owner = guard.ownerOf(exchange.caller);
+    const { authorizer } = this.#deps;
+    const owner = authorizer.ownerOf(exchange.caller);
     if (!this.shares.hasRoom(owner)) {
       throw new KvorumError('TOO_MANY_REQUESTS', `too many open dashboards on this node; allowed: ${LIVE_STREAMS_MAX}`);
     }
@@ -44,8 +44,8 @@ export class LiveStreams {
     this.#open.add(exchange);
     this.#deps.metrics.openDashboards += 1;
     this.shares.add(owner?.id, 1);
-    const unsubscribe = guard.streams.onChange(() => {
-      const refusal = guard.refusal(exchange.caller, 'observe');
+    const unsubscribe = authorizer.streams.onChange(() => {
+      const refusal = authorizer.refusal(exchange.caller, 'observe');
       if (refusal !== undefined && !exchange.isGone) exchange.response.end(failureText(refusal));
     });
     exchange.response.on('close', () => {

@@ -76,24 +76,28 @@ async function unhealthyReason(query: URLSearchParams, deps: RouteDeps): Promise
 }
 
 /** For open routes that say more to some callers. */
-function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps, access: 'user' | 'observe'): boolean {
-  if (!guard.isOn) return true;
+function mayKnow(
+  exchange: Exchange,
+  { authorizer, isOpsPort, hostNames }: RouteDeps,
+  access: 'user' | 'observe',
+): boolean {
+  if (!authorizer.isOn) return true;
   if (isForeignPage(exchange.request, hostNames)) return false;
   if (isOpsPort) return true;
   const { caller } = exchange;
   if (access === 'user' && (caller === 'anonymous' || isEarly(caller))) return false;
-  return guard.refusal(caller, access) === undefined;
+  return authorizer.refusal(caller, access) === undefined;
 }
 
 /** While rights are on, the status has nothing about keys or keyspaces that the caller may not know. */
 function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): object {
-  if (!deps.guard.isOn) return status;
+  if (!deps.authorizer.isOn) return status;
   // With two hashes, one could test guesses of what was written in between.
   const shards = status.shards.map(({ chainHash: _chain, contentHash: _content, ...rest }) => rest);
   if (mayKnow(exchange, deps, 'observe'))
-    return deps.guard.refusal(exchange.caller, 'backup') === undefined ? status : { ...status, shards };
+    return deps.authorizer.refusal(exchange.caller, 'backup') === undefined ? status : { ...status, shards };
   // Its cluster may have no users at all, so it says as much as before it joined.
-  if (!deps.guard.isKnown && !isForeignPage(exchange.request, deps.hostNames))
+  if (!deps.authorizer.isKnown && !isForeignPage(exchange.request, deps.hostNames))
     return { ...status, ...warningFields(warn('NODE_STARTING', rightsUnknown().message)), shards: [], members: [] };
   if (!mayKnow(exchange, deps, 'user')) return {};
   const own = shards

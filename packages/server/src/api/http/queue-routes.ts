@@ -59,7 +59,7 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   const body = await readBody(exchange, requestBytesMax, tooLarge);
   const requireRight = (prefix: string): Promise<void> => {
     const start = KeyPrefix.none.nested(query.prefix ?? '').prefix(queueKey(prefix, 'jobs'));
-    return routeDeps.guard.requireWriter(exchange.caller, exchange.keyspace || DEFAULT_KEYSPACE, {
+    return routeDeps.authorizer.requireWriter(exchange.caller, exchange.keyspace || DEFAULT_KEYSPACE, {
       start,
       end: prefixEnd(start),
     });

@@ -10,7 +10,7 @@ import type { Authenticator } from '../../rights/authenticator.js';
 import type { Access } from '../../service/access.js';
 import type { Audit } from '../../service/audit/audit.js';
 import type { AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
-import type { Checks } from '../../service/guard.js';
+import type { Checks } from '../../service/authorizer.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
@@ -28,7 +28,7 @@ export interface RouteDeps extends ExchangeContext {
   readonly random: Env['random'];
   /** Undefined: every caller is anonymous. */
   readonly identify?: Identify | undefined;
-  readonly guard: Checks;
+  readonly authorizer: Checks;
   /** Both undefined on the ops port, and before the node has joined its cluster. */
   readonly auth?: Authenticator | undefined;
   readonly admin?: RightsAdmin | undefined;

@@ -7,7 +7,7 @@ import { Shares } from '@kvorum/core/kv/shares.js';
 import { errorTable, keyAfter, KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
-import type { Checks } from '../../service/guard.js';
+import type { Checks } from '../../service/authorizer.js';
 import { historyChanged } from '../../service/history-id.js';
 import type { WatchBatch, WatchOptions } from '../../service/kv-service.js';
 import { createShortener } from '../../service/merged/cursor.js';
@@ -45,7 +45,7 @@ interface Asked {
 
 export interface WatchStreamsDeps {
   readonly clock: Clock;
-  readonly guard: Pick<Checks, 'ownerOf'>;
+  readonly authorizer: Pick<Checks, 'ownerOf'>;
   readonly metrics: Pick<HttpMetrics, 'openWatches'>;
 }
 
@@ -65,7 +65,7 @@ export class HttpWatches {
 
   serve(exchange: Exchange, asked: Asked): void {
     const stream = new WatchStream(exchange, asked);
-    const owner = this.#deps.guard.ownerOf(exchange.caller);
+    const owner = this.#deps.authorizer.ownerOf(exchange.caller);
     const room = this.#refusal(owner);
     if (room !== undefined) {
       stream.fail(room);

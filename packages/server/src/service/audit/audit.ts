@@ -11,7 +11,7 @@ import type { ResolvedNodeOptions } from '../../options/node-options.js';
 import { type Caller, isEarly, userOf } from '../../rights/caller.js';
 import { ANONYMOUS, type Rights } from '../../rights/rights.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute, type Origin } from '../execute.js';
-import type { Guard } from '../guard.js';
+import type { Authorizer } from '../authorizer.js';
 import type { Listing, ListOptions, TxnResult } from '../kv-service.js';
 import { type Operation, overlap } from '../operation.js';
 import { rangeOf } from '../operations/list-operations.js';
@@ -33,7 +33,7 @@ export interface AuditDeps {
   /** Without the audit. */
   readonly execute: Execute;
   readonly rights: { local(): Rights };
-  readonly guard: Pick<Guard, 'writableKeys'>;
+  readonly authorizer: Pick<Authorizer, 'writableKeys'>;
   readonly hostOf: (connection: object) => string;
 }
 
@@ -261,7 +261,7 @@ export class Audit {
     listing.then(
       ({ revision, cursor }) => {
         // Asked only now, because the list has waited for the newest rights.
-        const writable = this.#deps.guard.writableKeys(caller, keyspace, range);
+        const writable = this.#deps.authorizer.writableKeys(caller, keyspace, range);
         line.outcome = ({ all: 'started', some: 'unknown', none: 'failed' } as const)[writable];
         if (writable !== 'all') line.error = 'PERMISSION_DENIED';
         if (writable === 'none') {

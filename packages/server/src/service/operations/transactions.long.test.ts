@@ -9,7 +9,7 @@ import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { definite } from '../../shard/outcome.js';
 import { createExecute } from '../execute.js';
-import { noChecks } from '../guard.js';
+import { noChecks } from '../authorizer.js';
 import { createKv } from '../kv-facade.js';
 import type { KvService } from '../kv-service.js';
 import { failureError } from '../public-errors.js';
@@ -22,7 +22,7 @@ function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
     reader: { ...reader, requireIntact: () => undefined },
     pool: new BytePool(),
   } as unknown as ShardKvService;
-  return createKv(createExecute({ guard: noChecks, findService: () => service }));
+  return createKv(createExecute({ authorizer: noChecks, findService: () => service }));
 }
 
 const key = new Uint8Array([0x61]);

@@ -14,7 +14,7 @@ import { silentLog } from '../../../env/silent-log.js';
 import type { Clock, Log } from '../../../env/env.js';
 import type { NodeRunner } from '../../../membership/node-runner.js';
 import { FakeClusterService } from '../../../membership/testing/fake-cluster-service.js';
-import { noChecks } from '../../../service/guard.js';
+import { noChecks } from '../../../service/authorizer.js';
 import { FakeNodeInfo } from '../../../service/testing/fake-node-info.js';
 import { type GatedNode, startGatedNode } from '../../../service/testing/gated-node.js';
 import { ClientPort } from '../../client-port.js';
@@ -62,7 +62,7 @@ export class TestApi {
             env: { clock, log: silentLog },
             execute,
             registry,
-            guard: noChecks,
+            authorizer: noChecks,
             spooler: { read: () => assert.fail('a placed shard') },
             running: new Set(),
           },
@@ -79,7 +79,7 @@ export class TestApi {
     };
     this.clientPort = new ClientPort(
       {
-        guard: noChecks,
+        authorizer: noChecks,
         execute,
         backups,
         info,

@@ -1,10 +1,10 @@
-/** The guard on several nodes: forwarded and merged requests, and copies of the rights that are old. */
+/** The authorizer on several nodes: forwarded and merged requests, and copies of the rights that are old. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executeOf } from '../node/kvorum-node.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { actingAs, addUser, bytes, enable, prefixed } from '../rights/testing/closed-node.js';
-import { WAITING_BYTES_MAX } from '../service/guard.js';
+import { WAITING_BYTES_MAX } from '../service/authorizer.js';
 import { operations } from '../service/operations/operations.js';
 import { rowsOf, ShardedRig, text } from './testing/sharded-rig.js';
 

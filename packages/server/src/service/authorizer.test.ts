@@ -1,4 +1,4 @@
-/** The guard's step of `execute`, on one node. Several tests are for a kind of bug that etcd once had. */
+/** The authorizer's step of `execute`, on one node. Several tests are for a kind of bug that etcd once had. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { actingAs, addUser, bytes, enable, give, prefixed, startWithRights } from '../rights/testing/closed-node.js';

@@ -36,7 +36,7 @@ export const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Approximate memory of a waiting request besides its bytes. */
 const WAITING_OVERHEAD_BYTES = 1024;
 
-export interface GuardDeps {
+export interface AuthorizerDeps {
   readonly rights: Pick<RightsStore, 'local' | 'onChange' | 'keyspaceId' | 'isFresh' | 'whenFresh'>;
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
@@ -51,9 +51,12 @@ export type Start = <Request, Result>(
   owner: Owner | undefined,
 ) => Promise<Result>;
 
-/** What `execute` and the ports ask of a guard. */
+/** What `execute` and the ports ask of an authorizer. */
 export interface Checks
-  extends Pick<Guard, 'isOn' | 'isKnown' | 'admit' | 'refusal' | 'requireWriter' | 'ownerOf' | 'ownerName' | 'run'> {
+  extends Pick<
+    Authorizer,
+    'isOn' | 'isKnown' | 'admit' | 'refusal' | 'requireWriter' | 'ownerOf' | 'ownerName' | 'run'
+  > {
   readonly streams: Pick<GuardedStreams, 'onChange'>;
 }
 
@@ -78,9 +81,9 @@ interface KnownCaller {
 }
 
 /** One per node. */
-export class Guard {
+export class Authorizer {
   readonly streams: GuardedStreams;
-  readonly #deps: GuardDeps;
+  readonly #deps: AuthorizerDeps;
   /** The rights that `#byUser` is from. Its key undefined is for callers without credentials. */
   #rights: Rights | undefined;
   readonly #byUser = new Map<User | undefined, Permissions>();
@@ -90,7 +93,7 @@ export class Guard {
   #last: KnownCaller | undefined;
   #waitingBytes = 0;
 
-  constructor(deps: GuardDeps) {
+  constructor(deps: AuthorizerDeps) {
     this.#deps = deps;
     this.streams = new GuardedStreams(deps);
   }
