@@ -26,6 +26,7 @@ import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { Execute } from '../service/execute.js';
 import { noChecks } from '../service/authorizer.js';
+import { defaultLimits } from '../service/request-limits.js';
 import type { NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
 import { operations } from '../service/operations/operations.js';
@@ -50,7 +51,9 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
     position: () => positionOf(info.status()),
   };
   // The node's metrics only count network requests.
-  const served = { execute, authorizer: noChecks, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
+  const metrics = createNodeMetrics().grpc;
+  // `execute` applies the node's own limits; no method that is served here reads these.
+  const served = { execute, authorizer: noChecks, limits: defaultLimits, info: ownInfo, clock, log, metrics };
   const calls = new ServedCalls(served, 'local');
   const methods = new Map(kvRows.map((row) => [row.path, calls.serve(row)]));
   return {

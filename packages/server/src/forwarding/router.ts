@@ -29,7 +29,7 @@ import type { Owner } from '../service/owner.js';
 import { answerFull, failureError, isAgeUnknown } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
-import { defaultLimits, type RequestLimits } from '../service/request-limits.js';
+import type { RequestLimits } from '../service/request-limits.js';
 import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { AfterDamage, GetRequest } from '../service/shard-kv-service.js';
 import type { Source, Streaming } from '../service/streams.js';
@@ -71,7 +71,7 @@ export interface RouterDeps extends HoldersDeps, LookupDeps {
   readonly memory: MemoryPlan;
   readonly watchMemory?: WatchMemory | undefined;
   readonly requestTimeoutMs: number;
-  readonly limits?: RequestLimits | undefined;
+  readonly limits: RequestLimits;
   /** Why this node has stopped; undefined while it runs. */
   readonly endReason: () => FailureReason | undefined;
 }
@@ -113,7 +113,7 @@ export class Router {
   constructor(deps: RouterDeps) {
     this.#deps = deps;
     this.watchTotals = new WatchTotals(deps.watchMemory, deps.memory.buffer);
-    this.#limits = deps.limits ?? defaultLimits;
+    this.#limits = deps.limits;
     this.#bytesMax = Math.min(ROUTED_BYTES_MAX, Math.max(2 * deps.memory.buffer, 3 * this.#limits.maxRequestBytes));
     this.#holders = new Holders(deps);
   }

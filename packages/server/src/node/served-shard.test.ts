@@ -8,6 +8,7 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { createExecute, DEFAULT_KEYSPACE } from '../service/execute.js';
 import { noChecks } from '../service/authorizer.js';
+import { defaultLimits } from '../service/request-limits.js';
 import { createKv } from '../service/kv-facade.js';
 import { planMemory } from '../shard/memory-plan.js';
 import { NodeBudget } from '../shard/node-budget.js';
@@ -44,7 +45,11 @@ async function keyspacesOfNode(t: TestContext) {
     membership: { readRefusal: () => undefined, writeRefusal: () => undefined, settings: () => Promise.resolve({}) },
   });
   const kv = createKv(
-    createExecute({ authorizer: noChecks, findService: () => served.ofShard(DEFAULT_SHARD)?.service }),
+    createExecute({
+      authorizer: noChecks,
+      limits: defaultLimits,
+      findService: () => served.ofShard(DEFAULT_SHARD)?.service,
+    }),
   );
   return { clock, served, kv };
 }

@@ -189,6 +189,7 @@ async function openOpsPort(node: RunningNode): Promise<void> {
   const services = {
     execute,
     authorizer,
+    limits: node.limits,
     backups,
     info,
     cluster,

@@ -11,6 +11,7 @@ import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
 import { noChecks } from '../service/authorizer.js';
+import { defaultLimits } from '../service/request-limits.js';
 import { ownConnections, planMemory } from '../shard/memory-plan.js';
 import { connectionsBeside } from './descriptors.js';
 import type { NodeSecurity } from './security.js';
@@ -55,10 +56,11 @@ export async function openWaitingPorts(
     uptimeMs: Math.round(clock.nowMs() - startMs),
   });
   const info = waitingInfo(status, refuse);
-  const execute = createExecute({ findService: () => undefined, authorizer: noChecks, refusal });
+  const execute = createExecute({ findService: () => undefined, authorizer: noChecks, limits: defaultLimits, refusal });
   const services = {
     execute,
     authorizer: noChecks,
+    limits: defaultLimits,
     backups: { open: refuse, restore: refuse, recover: refuse },
     cluster: refusingCluster(refuse),
     info,

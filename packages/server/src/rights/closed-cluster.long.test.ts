@@ -9,6 +9,7 @@ import { startNode } from '../node/start.js';
 import { applyRecovery } from '../recovery/recover.js';
 import { restoreBackup } from '../recovery/restore.js';
 import { Authorizer } from '../service/authorizer.js';
+import { defaultLimits } from '../service/request-limits.js';
 import { operations } from '../service/operations/operations.js';
 import { RightsAdmin } from '../service/rights-admin.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
@@ -36,7 +37,7 @@ async function withPassword(world: JoiningWorld, number: number) {
 test('a change that waits behind the one that ends its right is refused', async (t) => {
   const { rights: store } = await startWithRights(t);
   const { clock, random } = createRealEnv({ log: silentLog });
-  const authorizer = new Authorizer({ rights: store, clock, requestTimeoutMs: 30_000 });
+  const authorizer = new Authorizer({ rights: store, limits: defaultLimits, clock, requestTimeoutMs: 30_000 });
   const admin = new RightsAdmin({ store, authorizer, random, passwords: new Passwords({ clock, random }) });
   const { users } = await store.change({ kind: 'addUser', user: 'bob', passwordHash: 'old' });
   const bob = { userId: users.get('bob')?.id ?? 0, passwordNumber: 1 };

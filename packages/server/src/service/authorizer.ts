@@ -28,7 +28,7 @@ import { type Operation, overlap } from './operation.js';
 import { LOCAL_OWNER, type Owner, ownerName } from './owner.js';
 import { failureError } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
-import { defaultLimits, type RequestLimits } from './request-limits.js';
+import type { RequestLimits } from './request-limits.js';
 
 /** Memory of all requests that wait until the node knows the newest rights. */
 export const WAITING_BYTES_MAX = 64 * 1024 * 1024;
@@ -40,7 +40,7 @@ export interface AuthorizerDeps {
   readonly rights: Pick<RightsStore, 'local' | 'onChange' | 'keyspaceId' | 'isFresh' | 'whenFresh'>;
   readonly clock: Clock;
   readonly requestTimeoutMs: number;
-  readonly limits?: RequestLimits | undefined;
+  readonly limits: RequestLimits;
 }
 
 /** Runs a request that may run. With an owner, the request is already checked. */
@@ -171,7 +171,7 @@ export class Authorizer {
     const { rights } = this.#deps;
     const now = rights.local();
     if (!now.isEnabled) return this.#start(operation, request, call, start, undefined);
-    operation.check?.(request, this.#deps.limits ?? defaultLimits);
+    operation.check?.(request, this.#deps.limits);
     if (call.caller === 'local') return start(operation, request, call, now.isKnown ? LOCAL_OWNER : undefined);
     if (!now.isKnown || !(rights.isFresh() || operation.acceptsOldData?.(request) === true))
       return this.#runWhenFresh(operation, request, call, start);

@@ -11,7 +11,7 @@ import type { Checks, Start } from './authorizer.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
-import { defaultLimits, type RequestLimits } from './request-limits.js';
+import type { RequestLimits } from './request-limits.js';
 import type { ShardKvService } from './shard-kv-service.js';
 
 export const DEFAULT_KEYSPACE = 'default';
@@ -64,7 +64,7 @@ export interface ExecuteDeps {
   readonly route?: Start | undefined;
   /** Decides who may send a request. */
   readonly authorizer: Checks;
-  readonly limits?: RequestLimits | undefined;
+  readonly limits: RequestLimits;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
   /** Runs work in a span. Default: no tracing. */
@@ -73,7 +73,7 @@ export interface ExecuteDeps {
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
 export function createExecute(deps: ExecuteDeps): Execute {
-  const { findService, route, authorizer, refusal, tracer, limits = defaultLimits } = deps;
+  const { findService, route, authorizer, refusal, tracer, limits } = deps;
   const start: Start = (operation, request, call, owner) => {
     const { keyspace, timeoutMs } = call;
     const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);

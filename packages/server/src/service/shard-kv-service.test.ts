@@ -14,6 +14,7 @@ import type { FailureReason } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { createExecute } from './execute.js';
 import { noChecks } from './authorizer.js';
+import { defaultLimits } from './request-limits.js';
 import { createKv } from './kv-facade.js';
 import type { KeyValue, Listing, PutOptions } from './kv-service.js';
 import { ShardKvService } from './shard-kv-service.js';
@@ -31,7 +32,9 @@ class Rig {
   /** For each barrier, whether it could have used a lease. */
   readonly barriers: boolean[] = [];
   readonly service: ShardKvService;
-  readonly kv = createKv(createExecute({ authorizer: noChecks, findService: () => this.service }));
+  readonly kv = createKv(
+    createExecute({ authorizer: noChecks, limits: defaultLimits, findService: () => this.service }),
+  );
 
   constructor() {
     const shard: ShardAccess = {

@@ -8,6 +8,7 @@ import { Authenticator } from '@kvorum/server/internal/rights/authenticator.js';
 import { Passwords } from '@kvorum/server/internal/rights/passwords.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import { Authorizer, noChecks } from '@kvorum/server/internal/service/authorizer.js';
+import { defaultLimits } from '@kvorum/server/internal/service/request-limits.js';
 import { positionOf } from '@kvorum/server/internal/service/node-position.js';
 import { StreamBytes } from './stream-bytes.js';
 import { trustedExecute } from './trusted-execute.js';
@@ -35,17 +36,21 @@ export function serveClients(host: string, deps: ClientPortDeps): void {
     position: () => positionOf(node.status()),
   };
   const api = new GrpcApi(
-    { execute, info, clock: env.clock, log: env.log, metrics, ...guardOf(deps) },
+    { execute, limits: defaultLimits, info, clock: env.clock, log: env.log, metrics, ...rightsOf(deps) },
     { drainTimeoutMs: 1_000 },
   );
   void network.listen({ host, port: CLIENT_PORT }, (connection) => api.server.accept(new StreamBytes(connection)));
 }
 
-function guardOf({ env, rights, requestTimeoutMs }: ClientPortDeps) {
+function rightsOf({ env, rights, requestTimeoutMs }: ClientPortDeps) {
   if (rights === undefined) return { authorizer: noChecks };
   const auth = new Authenticator({
     ...{ env, store: rights, passwords: new Passwords(env), timeoutMs: requestTimeoutMs },
     ...{ hostOf: () => 'client', certificateName: () => undefined },
   });
-  return { auth, identify: auth.identify, authorizer: new Authorizer({ rights, clock: env.clock, requestTimeoutMs }) };
+  return {
+    auth,
+    identify: auth.identify,
+    authorizer: new Authorizer({ rights, limits: defaultLimits, clock: env.clock, requestTimeoutMs }),
+  };
 }

@@ -7,6 +7,7 @@ import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { Execute } from '../../service/execute.js';
 import { noChecks } from '../../service/authorizer.js';
+import { defaultLimits } from '../../service/request-limits.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { ServedCalls } from '../grpc/served-calls.js';
 import { etcdRows } from './etcd-table.js';
@@ -21,6 +22,7 @@ test("a long deadline does not extend the node's request timeout, so that client
   const deps = {
     execute,
     authorizer: noChecks,
+    limits: defaultLimits,
     info: new FakeNodeInfo(),
     clock,
     log: silentLog,

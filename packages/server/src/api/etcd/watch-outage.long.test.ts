@@ -9,6 +9,7 @@ import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
 import type { Caller } from '../../rights/caller.js';
 import { addUser, bytes, enable } from '../../rights/testing/closed-node.js';
 import { noChecks } from '../../service/authorizer.js';
+import { defaultLimits } from '../../service/request-limits.js';
 import { positionOf } from '../../service/node-position.js';
 import { WATCH_PROGRESS_MS } from '../../service/watch/limits.js';
 import { inWorld, type JoiningWorld } from '../../testing/joining/joining-world.js';
@@ -18,7 +19,15 @@ import { watchRows } from './watch.js';
 /** Watches the key `k`, and collects what happens except for progress. */
 function follow({ clock }: JoiningWorld, node: KvorumNode, caller: Caller, headers: string[] = []): string[] {
   const info = { status: () => node.status(), historyId: () => 0, position: () => positionOf(node.status()) };
-  const deps = { execute: executeOf(node), authorizer: noChecks, identify: () => caller, info, clock, log: silentLog };
+  const deps = {
+    execute: executeOf(node),
+    authorizer: noChecks,
+    limits: defaultLimits,
+    identify: () => caller,
+    info,
+    clock,
+    log: silentLog,
+  };
   const method = new ServedCalls({ ...deps, metrics: createNodeMetrics().grpc }, 'remote').serve(
     watchRows[0] ?? assert.fail(),
   );

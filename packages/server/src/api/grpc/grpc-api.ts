@@ -58,7 +58,7 @@ export class GrpcApi {
 
   constructor(deps: GrpcApiDeps, { drainTimeoutMs }: GrpcApiOptions) {
     this.#deps = deps;
-    const { clock, log, transfers, limits = defaultLimits } = deps;
+    const { clock, log, transfers, limits } = deps;
     this.#calls = new ServedCalls(deps, 'remote');
     this.runtime = createRuntime({
       now: () => clock.nowMs(),

@@ -12,6 +12,7 @@ import { createNodeMetrics, grpcMethodMetrics, grpcStatusNames } from '../../env
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import { noChecks } from '../../service/authorizer.js';
+import { defaultLimits } from '../../service/request-limits.js';
 import { operations } from '../../service/operations/operations.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { startGatedNode } from '../../service/testing/gated-node.js';
@@ -50,7 +51,7 @@ async function start(t: TestContext, chat: Chat) {
   const logged: string[] = [];
   const log = { ...silentLog, error: (text: string) => void logged.push(text) };
   const metrics = createNodeMetrics().grpc;
-  const deps = { authorizer: noChecks, info: new FakeNodeInfo(), clock, log, metrics, tracer };
+  const deps = { authorizer: noChecks, limits: defaultLimits, info: new FakeNodeInfo(), clock, log, metrics, tracer };
   const calls = new ServedCalls(
     { ...deps, execute: (operation, ...rest) => tracer.inside(operation.name, () => node.execute(operation, ...rest)) },
     'remote',

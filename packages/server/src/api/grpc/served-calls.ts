@@ -16,7 +16,7 @@ import type { Checks } from '../../service/authorizer.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
-import { defaultLimits, type RequestLimits } from '../../service/request-limits.js';
+import type { RequestLimits } from '../../service/request-limits.js';
 import { onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
@@ -43,7 +43,7 @@ export interface ServedCallsDeps {
   readonly tracer?: CallTracer | undefined;
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
-  readonly limits?: RequestLimits | undefined;
+  readonly limits: RequestLimits;
 }
 
 /** The calls of one port, or of an embedded node's client. */
@@ -176,7 +176,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
   }
 
   get limits(): RequestLimits {
-    return this.#calls.deps.limits ?? defaultLimits;
+    return this.#calls.deps.limits;
   }
 
   get transfers(): Transfers | undefined {

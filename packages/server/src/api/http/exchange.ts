@@ -14,7 +14,7 @@ import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
 import type { AuditedRequest } from '../../service/audit/audited-request.js';
 import type { Execute, Origin } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
-import { defaultLimits, type RequestLimits } from '../../service/request-limits.js';
+import type { RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import type { ClientCall, Transfers } from '../transfers.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
@@ -60,7 +60,7 @@ export interface ExchangeContext {
   readonly metrics: HttpMetrics;
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
-  readonly limits?: RequestLimits | undefined;
+  readonly limits: RequestLimits;
   /** While true, every response closes its connection. */
   isDraining: boolean;
 }
@@ -170,7 +170,7 @@ export class Exchange implements Receiver, Origin {
   }
 
   get limits(): RequestLimits {
-    return this.#context.limits ?? defaultLimits;
+    return this.#context.limits;
   }
 
   get transfers(): Transfers | undefined {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { type Call, createExecute, type Execute } from '../execute.js';
 import { noChecks } from '../authorizer.js';
+import { defaultLimits } from '../request-limits.js';
 import type { Txn } from '../kv-service.js';
 import type { Operation } from '../operation.js';
 import { operations } from './operations.js';
@@ -121,12 +122,17 @@ test('every row names the keys that a request may touch, also in nested transact
 
 test('every row is refused while the node starts', async () => {
   const refusal = new KvorumError('UNAVAILABLE', 'this node is still starting');
-  const execute = createExecute({ authorizer: noChecks, findService: () => assert.fail(), refusal: () => refusal });
+  const execute = createExecute({
+    authorizer: noChecks,
+    limits: defaultLimits,
+    findService: () => assert.fail(),
+    refusal: () => refusal,
+  });
   for (const { name, send } of examples) await assert.rejects(send(execute, remote), refusal, name);
 });
 
 test('every row is refused in an unknown keyspace; all but reads say that nothing has happened', async () => {
-  const execute = createExecute({ authorizer: noChecks, findService: () => undefined });
+  const execute = createExecute({ authorizer: noChecks, limits: defaultLimits, findService: () => undefined });
   for (const { access, send } of examples) {
     await assert.rejects(send(execute, { ...remote, keyspace: 'other' }), {
       code: 'KEYSPACE_NOT_FOUND',
@@ -137,7 +143,11 @@ test('every row is refused in an unknown keyspace; all but reads say that nothin
 });
 
 test('every row is refused with an invalid timeout, before it runs', async () => {
-  const execute = createExecute({ authorizer: noChecks, findService: () => ({}) as ShardKvService });
+  const execute = createExecute({
+    authorizer: noChecks,
+    limits: defaultLimits,
+    findService: () => ({}) as ShardKvService,
+  });
   for (const { name, send } of examples)
     await assert.rejects(send(execute, { ...remote, timeoutMs: 0 }), /timeoutMs is 0/, name);
 });
@@ -148,7 +158,12 @@ test('writes and compactions of remote callers have spans; sessions, reads and l
     spans.push(name);
     return work();
   };
-  const execute = createExecute({ authorizer: noChecks, findService: () => undefined, tracer: { inside } });
+  const execute = createExecute({
+    authorizer: noChecks,
+    limits: defaultLimits,
+    findService: () => undefined,
+    tracer: { inside },
+  });
   for (const { send } of examples) await assert.rejects(send(execute, { ...remote, caller: 'local' }));
   assert.equal(spans.length, 0);
   for (const { send } of examples) await assert.rejects(send(execute, remote));

@@ -10,6 +10,7 @@ import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { definite } from '../../shard/outcome.js';
 import { createExecute } from '../execute.js';
 import { noChecks } from '../authorizer.js';
+import { defaultLimits } from '../request-limits.js';
 import { createKv } from '../kv-facade.js';
 import type { KvService } from '../kv-service.js';
 import { failureError } from '../public-errors.js';
@@ -22,7 +23,7 @@ function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
     reader: { ...reader, requireIntact: () => undefined },
     pool: new BytePool(),
   } as unknown as ShardKvService;
-  return createKv(createExecute({ authorizer: noChecks, findService: () => service }));
+  return createKv(createExecute({ authorizer: noChecks, limits: defaultLimits, findService: () => service }));
 }
 
 const key = new Uint8Array([0x61]);

@@ -15,6 +15,7 @@ import type { Clock, Log } from '../../../env/env.js';
 import type { NodeRunner } from '../../../membership/node-runner.js';
 import { FakeClusterService } from '../../../membership/testing/fake-cluster-service.js';
 import { noChecks } from '../../../service/authorizer.js';
+import { defaultLimits } from '../../../service/request-limits.js';
 import { FakeNodeInfo } from '../../../service/testing/fake-node-info.js';
 import { type GatedNode, startGatedNode } from '../../../service/testing/gated-node.js';
 import { ClientPort } from '../../client-port.js';
@@ -80,6 +81,7 @@ export class TestApi {
     this.clientPort = new ClientPort(
       {
         authorizer: noChecks,
+        limits: defaultLimits,
         execute,
         backups,
         info,
