@@ -5,7 +5,7 @@
  * A full node knows the keys and leases of workers, too: see `core/src/kv/room.ts`.
  */
 
-export type ClaimKind = 'lock' | 'election';
+export type OwnableKind = 'lock' | 'election';
 
 /** In the order of their keys. */
 export const recipeFolders = { election: 'elections/', lock: 'locks/', queue: 'queues/' } as const;
@@ -43,7 +43,7 @@ export function recipePrefix(kind: keyof typeof recipeFolders, name: string): st
 }
 
 /** @param tagEnd the position after the tag of the name, or 0 */
-export function indexPrefix(kind: ClaimKind, name: string, tagEnd: number): string {
+export function indexPrefix(kind: OwnableKind, name: string, tagEnd: number): string {
   // Escaping the tag would change the slot. A name that continues another has the same tag, and the rest is escaped.
   return `${indexFolders[kind]}${name.slice(0, tagEnd)}${escapeName(name.slice(tagEnd))}/`;
 }

@@ -16,7 +16,7 @@
  */
 import {
   candidateIdPrefix,
-  type ClaimKind,
+  type OwnableKind,
   INDEXED,
   indexKey,
   indexPrefix,
@@ -35,7 +35,7 @@ import type { StoredName } from './stored-name.js';
 
 /** A lock or an election. */
 export interface Ownable {
-  readonly kind: ClaimKind;
+  readonly kind: OwnableKind;
   readonly name: string;
 }
 

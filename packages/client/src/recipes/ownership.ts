@@ -44,7 +44,7 @@ export const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE
 /** For each client, its candidates by prefix and ttl. */
 const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<number, Candidates>>>();
 
-/** The lock or election to claim, and the value that others can read about the owner. */
+/** The lock or election to acquire, and the value that others can read about the owner. */
 export interface Wanted extends Ownable {
   readonly value: string;
   /** Wait out an outage even before the first answer of a server. */

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import type { HistoryLimits } from '../registry/settings.js';
-import { earlierMarks } from './earlier-marks.js';
+import { earlierSamples } from './earlier-samples.js';
 import { HistoryKeeper } from './history-keeper.js';
 
 const key = new TextEncoder().encode('key');
@@ -204,7 +204,7 @@ test('the sizes that are read from a store are those that the shard had, also be
       if (before > 0) rig.apply(encodeCompact(before));
       rig.restart();
       const first = mark();
-      const reading = earlierMarks(rig.machine, first);
+      const reading = earlierSamples(rig.machine, first);
       let step = reading.next();
       if (beside > 0) rig.apply(encodeCompact(beside));
       while (step.done !== true) step = reading.next();

@@ -11,9 +11,9 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log, Timer } from '../env/env.js';
 import type { HistoryLimits } from '../registry/settings.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
-import { earlierMarks } from './earlier-marks.js';
+import { earlierSamples } from './earlier-samples.js';
 import { ETCD_HISTORY_MS } from './limits.js';
-import { type Mark, HistorySamples } from './history-samples.js';
+import { type Sample, HistorySamples } from './history-samples.js';
 
 export interface HistoryKeeperDeps {
   readonly clock: Clock;
@@ -58,9 +58,9 @@ const LOG_AGAIN_MS = 60_000;
 export class HistoryKeeper {
   readonly #deps: HistoryKeeperDeps;
   #machine: StateMachine | undefined;
-  #marks = new HistorySamples();
-  /** The marks from before the state machine was opened. They are read only when the history exceeds its size. */
-  #unread: Generator<void, Mark[]> | undefined;
+  #samples = new HistorySamples();
+  /** The samples from before the state machine was opened. They are read only when the history exceeds its size. */
+  #unread: Generator<void, Sample[]> | undefined;
   #nextSlice: Timer | undefined;
   #nextMs = 0;
   /** Doubles while a shortage lasts: the oldest history may free little. */
@@ -93,25 +93,25 @@ export class HistoryKeeper {
     const machine = shard.machine();
     if (typeof machine === 'string') return;
     const { currentRevision: revision, compactRevision, supersededBytes, sizes } = machine;
-    const mark = { atMs: clock.nowMs(), revision, supersededBytes, liveBytes: sizes.liveBytes };
+    const sample = { atMs: clock.nowMs(), revision, supersededBytes, liveBytes: sizes.liveBytes };
     if (machine !== this.#machine) {
       // Within an entry, the sizes are ahead of the revision.
       if (machine.isApplying) return;
       // A new state machine counts its bytes from zero.
       this.#machine = machine;
-      this.#marks = new HistorySamples();
-      this.#unread = earlierMarks(machine, mark);
+      this.#samples = new HistorySamples();
+      this.#unread = earlierSamples(machine, sample);
     }
-    this.#marks.notePeak(machine.takePeakBytes());
-    this.#marks.note(mark);
-    this.#marks.forgetBelow(compactRevision);
+    this.#samples.notePeak(machine.takePeakBytes());
+    this.#samples.note(sample);
+    this.#samples.forgetBelow(compactRevision);
     const evicts = isCache(machine.quota);
     if (evicts) this.#deps.releaseBelow(compactRevision);
     const kept = limits() ?? (evicts ? NO_LIMITS : undefined);
     if (kept === undefined || this.#isCompacting || !isLeader()) return;
     const usual = this.#target(machine, kept);
     const target = Math.max(usual, this.#targetForRoom(machine));
-    const least = evicts ? Math.min(target, this.#marks.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
+    const least = evicts ? Math.min(target, this.#samples.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
     if (target <= compactRevision) return;
     void this.#compact(target, least, compactRevision, kept).then(() => {
       if (machine.compactRevision <= Math.max(usual, compactRevision) || target === usual) return;
@@ -153,14 +153,14 @@ export class HistoryKeeper {
     const { quota } = machine;
     const cacheBytesMax = isCache(quota) ? quota.maxBytes * CACHE_HISTORY_SHARE : Number.POSITIVE_INFINITY;
     const bytesMax = Math.min(cacheBytesMax, Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes));
-    const byPeak = isCache(quota) ? 0 : HISTORY_PER_PEAK_BYTE * this.#marks.liveBytesMax;
+    const byPeak = isCache(quota) ? 0 : HISTORY_PER_PEAK_BYTE * this.#samples.liveBytesMax;
     const bytesLeft = Math.max(bytesMax * SHARE_LEFT, byPeak);
     const isTooLarge = historyBytes > Math.max(bytesMax, byPeak);
     const mayLackPeak = this.#unread !== undefined && !isCache(quota);
     if (isTooLarge && mayLackPeak) this.#readLater();
-    const bySize = isTooLarge && !mayLackPeak ? this.#marks.firstWithin(bytesLeft, machine.supersededBytes) : 0;
-    const most = this.#deps.hasEtcdClients() ? this.#marks.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
-    return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
+    const bySize = isTooLarge && !mayLackPeak ? this.#samples.firstWithin(bytesLeft, machine.supersededBytes) : 0;
+    const most = this.#deps.hasEtcdClients() ? this.#samples.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
+    return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#samples.newestAt(nowMs - keepMs) : 0);
   }
 
   #readLater(): void {
@@ -174,7 +174,7 @@ export class HistoryKeeper {
     try {
       const step = this.#unread.next();
       if (step.done !== true) return this.#readLater();
-      this.#marks.earlier = step.value;
+      this.#samples.earlier = step.value;
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       // The peak is still unknown, so the next check starts again.
