@@ -40,6 +40,7 @@ export type { Txn, TxnIncrementOptions, TxnListOptions, TxnResult, TxnRows, TxnT
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
 export type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
+export type { ClearState } from './recipes/queue/clear.js';
 export type { DeadLetter, DeleteDeadLettersOptions } from './recipes/queue/dead-letter.js';
 export type { Job, RetryOptions } from './recipes/queue/job.js';
 export type { Lock, LockOptions } from './recipes/lock.js';
@@ -51,7 +52,7 @@ export type {
   WorkOptions,
 } from './recipes/queue/queue.js';
 export type { JobInfo, JobListOptions, JobPage, JobState, QueueCounts } from './recipes/queue/job-lists.js';
-export type { AddManyOptions, AddOptions, JobOptions } from './recipes/queue/new-job.js';
+export type { AddManyOptions, AddOneOptions, AddOptions, JobOptions } from './recipes/queue/new-job.js';
 export type { WorkRate } from './recipes/queue/rate.js';
 export type { RepeatingJob, RepeatOptions } from './recipes/queue/repeating.js';
 export type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';

@@ -109,11 +109,11 @@ export interface Kv extends Keys {
    */
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
   /**
-   * A job queue with at-least-once delivery.
+   * A job queue with at-least-once delivery. `T` is the type of its jobs, and `Result` that of their results.
    * @example
    * await kv.queue('emails').add({ to: 'ann@example.org' });
    */
-  queue<T = unknown>(name: string, options?: QueueOptions): Queue<T>;
+  queue<T = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<T, Result>;
   /**
    * Checks a cluster-wide rate limit. The call counts as `cost` uses, unless that would exceed `limit`.
    * @example

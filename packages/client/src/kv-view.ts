@@ -76,6 +76,7 @@ export class KvView extends KeyCalls implements Kv {
     const { clock, random } = deps;
     const { keyspace, prefix, isSharded } = verbs;
     const countShallow: RecipeDeps['countShallow'] = (options) => countKeys(this.#listDeps(), options, true);
+    const lasting = (): RecipeDeps => new KvView(parts, { ...parts.verbs, prefix }).#recipes;
     this.#recipes = {
       kv: this,
       countShallow,
@@ -92,6 +93,7 @@ export class KvView extends KeyCalls implements Kv {
       aborts,
       history,
       historyEnded,
+      view: verbs.closer === parts.client.closer ? undefined : { closer: verbs.closer, owner: parts, lasting },
     };
   }
 
@@ -201,8 +203,8 @@ export class KvView extends KeyCalls implements Kv {
     return Mirror.open({ ...this.#recipes, closer, timeoutMs, watch }, prefix, options);
   }
 
-  queue<T = unknown>(name: string, options: QueueOptions = none): Queue<T> {
-    return new Queue<T>(this.#recipes, name, options);
+  queue<T = unknown, Result = unknown>(name: string, options: QueueOptions = none): Queue<T, Result> {
+    return new Queue<T, Result>(this.#recipes, name, options);
   }
 
   rateLimit(name: string, options: RateLimitOptions): Promise<RateLimitResult> {

@@ -207,6 +207,16 @@ export const errorTable = {
    */
   OUT_OF_BOUNDS: { http: 409, grpc: 11, retryable: false, isResult: true },
   /**
+   * A queue has neither a job nor a result with this id.
+   * @advice Give all workers the option `keep`, and read the result within that time.
+   */
+  JOB_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
+  /**
+   * The job has no result, because it is a dead letter.
+   * @advice The message has the job's error. Mend its cause, and retry the job.
+   */
+  JOB_FAILED: { http: 409, grpc: 9, retryable: false },
+  /**
    * The change of members would weaken the cluster, or is not possible.
    * @advice Follow the message; usually, [start another node](membership.md#stop-leave-remove) first.
    */

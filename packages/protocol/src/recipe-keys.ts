@@ -25,6 +25,8 @@ const queueParts = [
   'pause',
   'repeat',
   'rate',
+  'results',
+  'progress',
 ] as const;
 export type QueuePart = (typeof queueParts)[number] | 'look';
 

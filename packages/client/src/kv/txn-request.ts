@@ -1,5 +1,5 @@
 /** What the client must know about a transaction before it sends it: its size, and a key for its slot. */
-import { type Init, requestBytesCeiling, txnOperationsMax } from '@kvorum/protocol';
+import { type Init, requestBytesCeiling, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
 import type { Txn as WireTxn } from '@kvorum/protocol/kvorum/v1/txn.js';
 import { ALLOWED_REQUEST_BYTES } from '../base/bytes.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
@@ -19,6 +19,22 @@ export function checkSize({ compares = [], success = [], failure = [] }: Init<Wi
   if (bytes <= requestBytesCeiling) return;
   const message = `keys and values of the transaction have ${bytes} bytes together; allowed: ${ALLOWED_REQUEST_BYTES}`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
+}
+
+/** Whether its operations and bytes are within the default limits, with those of nested transactions. */
+export function fitsEveryNode(txn: Init<WireTxn>): boolean {
+  let bytes = 0;
+  // A server counts a prefix as the start and the end of a range.
+  const add = (fields: ByteFields = {}): void => void (bytes += bytesOf(fields) + (fields.prefix?.length ?? 0) + 1);
+  const operationsIn = ({ compares = [], success = [], failure = [] }: Init<WireTxn>): number[] => {
+    for (const compare of compares) add(compare);
+    return [success, failure].map((steps) => {
+      for (const step of steps) add(step.get ?? step.set ?? step.delete ?? step.increment);
+      const nested = steps.flatMap((step) => (step.txn === undefined ? [] : operationsIn(step.txn)));
+      return nested.reduce((sum, count) => sum + count, steps.length);
+    });
+  };
+  return Math.max(...operationsIn(txn)) <= txnOperationsMax && bytes <= requestBytesMax;
 }
 
 type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'end']?: Uint8Array | undefined };

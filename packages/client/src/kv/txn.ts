@@ -35,7 +35,7 @@ import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
 import { singleCall } from './single-call.js';
-import { checkSize, firstKey, someKeyOf } from './txn-request.js';
+import { checkSize, firstKey, fitsEveryNode, someKeyOf } from './txn-request.js';
 import { LIFETIMES_LEVEL, type VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
@@ -154,6 +154,8 @@ export type Span = readonly [first: string, last: string];
 /** An operation, and how to decode its result. */
 interface Step {
   readonly operation: Init<TxnOperation>;
+  /** Sent instead if the transaction has room for all such operations. */
+  readonly larger?: Init<TxnOperation> | undefined;
   readonly resultOf: (result: WireResult) => unknown;
 }
 
@@ -161,6 +163,9 @@ interface Step {
 const hidden = Symbol('hidden');
 /** See {@link TxnBuilder.reserve}. */
 const reserved: Step = { operation: {}, resultOf: () => hidden };
+
+const hasLarger = ({ larger }: Step): boolean => larger !== undefined;
+const largestOf = ({ operation, larger = operation }: Step): Step['operation'] => larger;
 
 /** The types of the results are in {@link Txn}. */
 export class TxnBuilder implements Txn<[], [], 'then'> {
@@ -220,18 +225,21 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
 
   /**
    * For a queue's `addTo`: keeps the next place of this branch for a nested transaction, which has no result.
-   * `commit()` rejects until the returned function has filled it, so that a forgotten `await` loses no job.
+   * `commit()` rejects until the returned function has filled it, so that a forgotten `await` loses no job. The last
+   * `optional` operations of the nested transaction are left out if the whole one would exceed a limit with them.
    */
-  reserve(keyspace: string): (nested: TxnBuilder, onFailure: () => void) => void {
+  reserve(keyspace: string): (nested: TxnBuilder, onFailure: () => void, optional?: number) => void {
     if (keyspace !== this.#deps.keyspace) {
       const message = `a queue of the keyspace "${keyspace}" cannot add a job to a transaction of the keyspace "${this.#deps.keyspace}"; use the same keyspace for both`;
       throw invalidArgument('txn', message);
     }
     const branch = this.#branch;
     const at = branch.push(reserved) - 1;
-    return (nested, onFailure) => {
+    return (nested, onFailure, optional = 0) => {
+      const [compares, all] = [nested.#compares, nested.#success.map(({ operation }) => operation)];
       branch[at] = {
-        operation: { txn: { compares: nested.#compares, success: nested.#success.map(({ operation }) => operation) } },
+        operation: { txn: { compares, success: all.slice(0, all.length - optional) } },
+        larger: optional === 0 ? undefined : { txn: { compares, success: all } },
         resultOf: ({ txn }) => {
           if (txn?.succeeded !== true) onFailure();
           return hidden;
@@ -337,6 +345,10 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
       failure: operationsOf(failure),
     };
     checkSize(txn);
+    if (success.some(hasLarger) || failure.some(hasLarger)) {
+      const whole = { ...txn, success: success.map(largestOf), failure: failure.map(largestOf) };
+      if (fitsEveryNode(guarded(whole, guards))) Object.assign(txn, whole);
+    }
     const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
     const hasIncrement = [...success, ...failure].some(({ operation }) => operation.increment !== undefined);

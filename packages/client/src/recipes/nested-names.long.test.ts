@@ -26,6 +26,8 @@ const KINDS = [
   'options',
   'uncounted',
   'rate',
+  'results',
+  'progress',
 ];
 const nothing = { waiting: 0, delayed: 0, active: 0, dead: 0 };
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);

@@ -1,5 +1,6 @@
 /** What all recipes share. */
 import type { AbortListeners } from '../base/abort-listeners.js';
+import type { Closer } from '../base/closer.js';
 import type { ClientClock, ClientRandom } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
@@ -35,6 +36,16 @@ export interface RecipeDeps {
   readonly history: () => History;
   /** The error for what belonged to an earlier history. */
   readonly historyEnded: (consequence: string) => ClientError;
+  /** Only for a result of `prefix()` or `keyspace()`, which a program may make anew for each request. */
+  readonly view?: View | undefined;
+}
+
+interface View {
+  readonly closer: Closer;
+  /** The same for all views of a client in one keyspace. */
+  readonly owner: object;
+  /** Makes deps for the same keys that work until the client closes. */
+  readonly lasting: () => RecipeDeps;
 }
 
 /** Whether a list or watch has lost its place, by compaction or in a new history. Reading again helps. */
@@ -80,7 +91,11 @@ export function wallMs({ clock }: { readonly clock: Pick<ClientClock, 'nowMs' | 
 }
 
 /** Resolves after `ms`, or as soon as `until` settles or aborts. */
-export function pause({ clock, aborts }: RecipeDeps, ms: number, until?: Promise<void> | AbortSignal): Promise<void> {
+export function pause(
+  { clock, aborts }: Pick<RecipeDeps, 'clock' | 'aborts'>,
+  ms: number,
+  until?: Promise<void> | AbortSignal,
+): Promise<void> {
   return new Promise((resolve) => {
     let stopListening: (() => void) | undefined;
     const end = (): void => {

@@ -1,4 +1,5 @@
-/** One call of `add` or `addMany`. Calls share their requests, so each watches its own signal and time limit. */
+/** One call of `add` or `addMany`. Calls share their requests, so each watches its own signal, time limit and `Kv`. */
+import type { Closer } from '../../base/closer.js';
 import type { Scheduled } from '../../base/deps.js';
 import { ClientError, partlyDone } from '../../base/errors.js';
 import { Deadline } from './deadline.js';
@@ -23,10 +24,17 @@ export class AddCall {
   readonly #duplicates: string[] = [];
   readonly #timer: Scheduled | undefined;
   readonly #stopListening: (() => void) | undefined;
+  readonly #stopClosing: (() => void) | undefined;
   #settle: { resolve(ids: string[]): void; reject(error: unknown): void } | undefined;
   #onFailure: (() => void) | undefined;
 
-  constructor({ clock, aborts }: ProducerDeps, jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline) {
+  constructor(
+    { clock, aborts }: ProducerDeps,
+    jobs: readonly NewJob[],
+    settings: JobSettings,
+    deadline: Deadline,
+    closer?: Closer,
+  ) {
     this.jobs = jobs;
     this.settings = settings;
     this.#deadline = deadline;
@@ -35,13 +43,16 @@ export class AddCall {
     const giveUp = (): void => this.fail(deadline.error(this.isWriting));
     this.#timer = leftMs === undefined ? undefined : clock.schedule(leftMs + GRACE_MS, giveUp);
     this.#stopListening = signal && aborts.listen(signal, giveUp);
+    if (!this.isOver)
+      this.#stopClosing = closer?.onClose(() => this.fail(closer.error({ mayHaveHappened: this.isWriting })));
   }
 
   /** For requests that end when the last of these calls has given up. All of them or none must have a time limit. */
   static sharedDeadline(deps: ProducerDeps, calls: readonly AddCall[]): Deadline {
     const isTimed = calls.some((call) => call.#timer !== undefined);
     const timeoutMs = isTimed ? calls.reduce((ms, call) => Math.max(ms, call.#deadline.leftMs ?? 0), 1) : undefined;
-    if (calls.every((call) => call.#deadline.signal === undefined)) return new Deadline(deps, { timeoutMs });
+    if (calls.every((call) => (call.#deadline.signal ?? call.#stopClosing) === undefined))
+      return new Deadline(deps, { timeoutMs });
     const stop = new AbortController();
     let open = calls.length;
     const onFailure = (): void => {
@@ -81,5 +92,6 @@ export class AddCall {
     this.isOver = true;
     this.#timer?.cancel();
     this.#stopListening?.();
+    this.#stopClosing?.();
   }
 }

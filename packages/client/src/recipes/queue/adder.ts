@@ -12,10 +12,14 @@
  *
  * A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
  * millisecond is written before it, and stays until it expires.
+ *
+ * A job with an id deletes that id's result. That must not make large batches slower in a queue without results, so they
+ * first try a comparison that there are none. A job that fills a request leaves the result until it ends.
  */
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
+import type { Closer } from '../../base/closer.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import { type Txn, TxnBuilder } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
@@ -23,6 +27,7 @@ import { wallMs } from '../recipe.js';
 import { AddCall } from './add-call.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { Deadline } from './deadline.js';
+import { type NamedJob, planJobs, readId, readIds, REPLACE_OPERATIONS } from './job-ids.js';
 import {
   CHANCE_STEP,
   type JobKeys,
@@ -32,17 +37,16 @@ import {
   orderName,
   orderNameAt,
   type Position,
-  pointerOf,
   PRIORITY_MS,
   priorityEndMs,
   shortNameAt,
   timeOfOrder,
 } from './job-keys.js';
 import type { JobSettings, NewJob } from './new-job.js';
+import { removeOrderKeys } from './order-keys.js';
 import { type ProducerDeps, type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
 
-interface PlacedJob extends NewJob {
-  readonly keys: JobKeys;
+interface PlacedJob extends NewJob, NamedJob {
   readonly call: AddCall;
   /** The `order` key of a job with a short name. */
   readonly separateOrder?: string | undefined;
@@ -70,6 +74,8 @@ export class Adder {
   readonly #timedCalls = new Batcher<AddCall>((calls) => this.#addAll(calls));
   #lastWrite: { readonly history: History; readonly revision: number } | undefined;
   #readsLeft = 0;
+  /** For this many more batches, the queue is expected to have results. */
+  #splitsLeft = 0;
 
   constructor(deps: ProducerDeps, name: string) {
     this.#deps = deps;
@@ -77,9 +83,9 @@ export class Adder {
   }
 
   /** Resolves with the ids. Jobs keep the order of the calls in a batcher, even if those don't wait for each other. */
-  add(jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline): Promise<string[]> {
+  add(jobs: readonly NewJob[], settings: JobSettings, deadline: Deadline, closer?: Closer): Promise<string[]> {
     if (jobs.length === 0) return Promise.resolve([]);
-    const call = new AddCall(this.#deps, jobs, settings, deadline);
+    const call = new AddCall(this.#deps, jobs, settings, deadline, closer);
     (deadline.leftMs === undefined ? this.#calls : this.#timedCalls).push(call);
     return call.result;
   }
@@ -93,7 +99,8 @@ export class Adder {
     const chance = ((chances.get(txn) ?? random.next()) + CHANCE_STEP) % 1;
     chances.set(txn, chance);
     const end = await withPrefix(this.#deps, this.#name, deadline, (call) => this.#end(call, settings.priority));
-    const unused = await this.#unusedIds(end.prefix, [job], deadline);
+    const state =
+      job.id === undefined ? undefined : await readId({ deps: this.#deps, prefix: end.prefix, deadline }, job.id);
     const keys = keysOf(
       end.prefix,
       nameAt({ ...end, timeMs: end.timeMs + (settings.delayMs ?? 0), chance, index: 0 }, job.id),
@@ -101,16 +108,23 @@ export class Adder {
     // A second commit of the transaction must not write over a job that is running.
     const nested = kv.txn().if(keys.job, 'version', '=', 0);
     // Also true if the job that has this id now ends before the commit.
-    if (keys.pointer !== undefined) nested.if(keys.pointer, 'modRevision', '<', (unused.get(keys.id) ?? 0) + 1);
+    if (keys.pointer !== undefined)
+      nested.if(keys.pointer, 'modRevision', '<', (state?.isUsed === false ? state.revision : 0) + 1);
     const order = writeJob(nested, keys, job.json, settings);
     if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
-    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id));
+    if (state !== undefined) nested.delete(keys.result);
+    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id), Number(state !== undefined));
     return keys.id;
   }
 
   async #addAll(calls: readonly AddCall[]): Promise<void> {
     const open = calls.filter(({ isOver }) => !isOver);
     const priorities = new Set(open.map(({ settings }) => settings.priority));
+    if (priorities.size > 1 && open.some(({ settings }) => settings.replaces)) {
+      // The last call for an id must win, whatever its priority.
+      for (const call of open) if (!call.isOver) await this.#addWith(call.settings.priority, [call]);
+      return;
+    }
     const callsWith = (priority: number): AddCall[] => open.filter(({ settings }) => settings.priority === priority);
     await Promise.all([...priorities].map((priority) => this.#addWith(priority, callsWith(priority))));
   }
@@ -122,12 +136,22 @@ export class Adder {
       else if (calls.every(canGuess) && (await this.#addByGuess(priority, calls, deadline))) return;
       const end = await withPrefix(this.#deps, this.#name, deadline, (call) => this.#end(call, priority));
       const fitting = calls.filter((call) => this.#admit(call, end));
-      for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, 1)) {
-        while (!(await this.#write(end.prefix, chunk, deadline)));
-      }
+      for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, 1))
+        await this.#store(end.prefix, chunk, deadline);
     } catch (error) {
       for (const call of calls) call.fail(error);
     }
+  }
+
+  async #store(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline): Promise<void> {
+    const parts = [...chunksOf(chunk, (job) => sizeOf(job, true), 1)];
+    if (parts.length > 1 && this.#splitsLeft === 0) {
+      const results = queueKey(prefix, 'results');
+      const txn = (this.#deps.kv.txn() as TxnBuilder).ifAll([results, `${results.slice(0, -1)}0`], 'version', '=', 0);
+      if (await this.#write(prefix, chunk, deadline, txn)) return;
+      this.#splitsLeft = READS_AFTER_WRONG_GUESS;
+    } else if (parts.length > 1) this.#splitsLeft -= 1;
+    for (const part of parts) while (!(await this.#write(prefix, part, deadline)));
   }
 
   /** False if nothing was added. */
@@ -195,8 +219,13 @@ export class Adder {
   }
 
   /** The bytes that are left for the value in the transaction that adds only this job. */
-  #roomFor({ delayMs, own }: JobSettings, { name, job, mark, order, pointer, options }: JobKeys): number {
-    const keys = [job, delayMs === undefined ? order : mark, pointer, pointer, own && options].flatMap(
+  #roomFor(
+    { delayMs, own, replaces }: JobSettings,
+    { name, job, mark, order, pointer, options, oversized }: JobKeys,
+  ): number {
+    // No key of the old job is longer. Three more are for its comparison, its result, and the end of a range.
+    const old = Array.from({ length: replaces ? REPLACE_OPERATIONS + 3 : 0 }, () => oversized);
+    const keys = [job, delayMs === undefined ? order : mark, pointer, pointer, own && options, ...old].flatMap(
       (key) => key ?? [],
     );
     const keyBytes = keys.reduce((sum, key) => sum + this.#deps.prefix.key(key).length, 0);
@@ -216,73 +245,53 @@ export class Adder {
         const keys = keysOf(prefix, nameAt(position, id));
         index += 1;
         if (json.length <= SMALL_JOB_BYTES || json.length <= this.#roomFor(call.settings, keys)) {
-          yield { json, id, keys, call };
+          yield { json, id, keys, call, replaces: call.settings.replaces };
           continue;
         }
         timeMs += 1;
         // Its own number: the name has no index, and the jobs behind it must not delete its `order` key.
         const own = { ...position, chance: this.#deps.random.next() };
         const separateOrder = keysOf(prefix, nameAt({ ...own, timeMs }, undefined)).order;
-        yield { ...job, keys: keysOf(prefix, shortNameAt(own)), call, separateOrder };
+        yield { ...job, keys: keysOf(prefix, shortNameAt(own)), call, separateOrder, replaces: false };
       }
     }
   }
 
   /**
-   * Writes the jobs that are no duplicates. False, and nothing is written, if one of their ids was added meanwhile, or if
-   * a comparison that `txn` already has is false.
+   * Writes the jobs that are no duplicates. False, and nothing is written, if the job of one of their ids has changed
+   * meanwhile, or if the guess was wrong.
+   * @param guess a transaction with comparisons. If they hold, there are no results to delete.
    */
-  async #write(
-    prefix: string,
-    chunk: readonly PlacedJob[],
-    deadline: Deadline,
-    txn: Txn = this.#deps.kv.txn(),
-  ): Promise<boolean> {
-    const { kv } = this.#deps;
-    const unused = await this.#unusedIds(prefix, chunk, deadline);
+  async #write(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline, guess?: Txn): Promise<boolean> {
+    const deps = this.#deps;
+    const states = await readIds({ deps, prefix, deadline }, chunk);
     for (const { separateOrder } of chunk) {
-      if (separateOrder !== undefined) await kv.set(separateOrder, '', { ttl: ORDER_TTL_MS, ...deadline.step() });
+      if (separateOrder !== undefined) await deps.kv.set(separateOrder, '', { ttl: ORDER_TTL_MS, ...deadline.step() });
     }
-    const written = new Set<JobKeys>();
+    const txn = guess ?? deps.kv.txn();
+    const open = chunk.filter(({ call }) => !call.isOver);
+    const { written, duplicates, replaced } = planJobs(txn, prefix, open, states);
     let order: string | undefined;
-    for (const { json, id, keys, call } of chunk) {
-      if (call.isOver) continue;
-      if (id !== undefined) {
-        const modRevision = unused.get(id);
-        if (modRevision === undefined) continue;
-        unused.delete(id);
-        txn.if(pointerOf(prefix, id), 'modRevision', '=', modRevision);
-      }
-      order = writeJob(txn, keys, json, call.settings) ?? order;
-      written.add(keys);
-      call.isWriting = true;
+    for (const [job, keys] of written) {
+      order = writeJob(txn, keys, job.json, job.call.settings) ?? order;
+      if (keys.pointer !== undefined && guess === undefined && this.#canDeleteResult(job)) txn.delete(keys.result);
     }
     if (order !== undefined) txn.set(order, '', { ttl: ORDER_TTL_MS });
-    const history = this.#deps.history();
+    const removeShared = replaced.length === 0 ? undefined : removeOrderKeys(deps.kv, txn, replaced, deadline);
+    for (const job of open) job.call.isWriting ||= !duplicates.has(job);
+    const history = deps.history();
     const answer = written.size === 0 ? undefined : await txn.commit(deadline.step());
     if (answer !== undefined) this.#lastWrite = { history, revision: answer.revision };
+    if (answer !== undefined && removeShared !== undefined) await removeShared(answer);
     const succeeded = answer?.succeeded ?? true;
     for (const { call } of chunk) call.isWriting = false;
-    if (succeeded) for (const { keys, call } of chunk) call.stored(keys.id, !written.has(keys));
+    if (succeeded) for (const job of open) job.call.stored((written.get(job) ?? job.keys).id, duplicates.has(job));
     return succeeded;
   }
 
-  /** The given ids that no job or dead letter has, each with the modRevision of its pointer. */
-  async #unusedIds(prefix: string, chunk: readonly NewJob[], deadline: Deadline): Promise<Map<string, number>> {
-    const { kv } = this.#deps;
-    const unused = new Map<string, number>();
-    const check = async (id: string): Promise<void> => {
-      const pointer = await kv.get(pointerOf(prefix, id), deadline.step());
-      if (pointer !== undefined) {
-        // A worker of an earlier version leaves the pointer behind.
-        const { job, dead } = keysOf(prefix, pointer.text());
-        const rows = await kv.getMany([job, dead], { revision: pointer.revision, ...deadline.step() });
-        if (rows.some((row) => row !== undefined)) return;
-      }
-      unused.set(id, pointer?.modRevision ?? 0);
-    };
-    await Promise.all([...new Set(chunk.flatMap(({ id }) => id ?? []))].map(check));
-    return unused;
+  #canDeleteResult({ json, keys, call, replaces }: PlacedJob): boolean {
+    if (replaces || json.length <= SMALL_JOB_BYTES) return true;
+    return json.length + this.#deps.prefix.key(keys.result).length <= this.#roomFor(call.settings, keys);
   }
 }
 
@@ -308,8 +317,9 @@ function writeJob(txn: Txn, keys: JobKeys, json: Uint8Array, { delayMs, own }: J
   return delayMs === undefined ? keys.order : undefined;
 }
 
-function sizeOf({ json, id, keys, call }: PlacedJob): Size {
+function sizeOf({ json, id, keys, call, replaces }: PlacedJob, deletesResult = replaces): Size {
   const { delayMs, own } = call.settings;
-  const operations = 1 + (id === undefined ? 0 : 1) + (delayMs === undefined ? 0 : 1) + (own === undefined ? 0 : 1);
+  const forId = id === undefined ? 0 : 1 + Number(deletesResult) + (replaces ? REPLACE_OPERATIONS : 0);
+  const operations = 1 + forId + (delayMs === undefined ? 0 : 1) + (own === undefined ? 0 : 1);
   return { operations, characters: json.length + 2 * operations * keys.job.length };
 }

@@ -93,7 +93,7 @@ export function retryAllLetters(call: QueueCall<QueueStore>): Promise<number> {
 }
 
 /** Checks the options, and returns the call that deletes the letters. */
-export function deletingLetters(options: DeleteDeadLettersOptions): (call: QueueCall) => Promise<number> {
+export function deletingLetters(options: DeleteDeadLettersOptions): (call: QueueCall<QueueStore>) => Promise<number> {
   checkOptions(options, deleteNames);
   const ageMs = options.olderThan === undefined ? undefined : durationMs('olderThan', options.olderThan);
   return (call) => {

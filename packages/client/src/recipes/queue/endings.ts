@@ -135,8 +135,10 @@ export class Endings {
       if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
-      for (const key of change.deletes) if (key !== undefined) txn.delete(key);
-      if (change.deletesJob && state !== 'neighbours') txn.delete(keys.job).delete(keys.mark).delete(keys.tries);
+      if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: change.result.ttl });
+      for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, hold, change);
+      if (change.deletesJob && state !== 'neighbours')
+        deleteKey(txn.delete(keys.job), keys.mark, hold, change).delete(keys.tries);
     }
     const gone = endings.filter(({ change }) => change.deletesJob).map(({ hold }) => hold.keys);
     if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
@@ -159,8 +161,15 @@ export function mayHaveHappened(error: unknown): boolean {
   return error instanceof ClientError && error.mayHaveHappened;
 }
 
-function isDone({ deletesJob, sets }: Change): boolean {
-  return deletesJob === true && sets === undefined;
+/** A transaction that deletes a key of a lease may exceed a quota, unless it deletes it as a range. Results must not. */
+function deleteKey(txn: TxnBuilder, key: string, { keys, claim }: Hold, { result }: Change): TxnBuilder {
+  const isRange = result !== undefined && (key === keys.mark || key === keys.progress || key === claim.key);
+  return isRange ? txn.deleteAll([key, key]) : txn.delete(key);
+}
+
+/** Whether it only deletes, and so cannot keep a claim from finding room. */
+function isDone({ deletesJob, sets, result }: Change): boolean {
+  return deletesJob === true && sets === undefined && result === undefined;
 }
 
 function groupsOf(endings: readonly Ending[]): Group[] {
@@ -174,7 +183,12 @@ function groupsOf(endings: readonly Ending[]): Group[] {
     if (run.length >= RUN_JOBS_MIN) add(run, 'neighbours');
     else others.push(...run);
   }
-  add(others, 'marked');
+  // Results are kept apart from the endings that may use the reserve.
+  for (const hasResult of [false, true])
+    add(
+      others.filter(({ change }) => (change.result !== undefined) === hasResult),
+      'marked',
+    );
   return groups;
 }
 
@@ -206,12 +220,13 @@ export function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries')
   return [first[kind], last[kind]];
 }
 
-function sizeOf({ hold, change: { deletes, sets = [], deletesJob } }: Ending, state: State): Size {
+function sizeOf({ hold, change: { deletes, sets = [], deletesJob, result } }: Ending, state: State): Size {
   // One is for the `order` key.
   const forJob = state === 'neighbours' ? 1 : 4;
   const operations = (deletesJob ? forJob : 0) + sets.length + deletes.filter((key) => key !== undefined).length;
   const characters = sets.reduce((sum, { value }) => sum + value.length, (operations + 2) * hold.keys.oversized.length);
-  return { operations, characters };
+  if (result === undefined) return { operations, characters };
+  return { operations: operations + 1, characters: 2 * characters + result.json.length };
 }
 
 function takenError({ keys }: Hold): ClientError {

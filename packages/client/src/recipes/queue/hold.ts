@@ -5,6 +5,7 @@ import type { KeyValue } from '../../base/key-value.js';
 import type { Lease } from '../../kv/leases.js';
 import type { History } from '../../servers/history.js';
 import type { JobKeys, OwnOptions, Tries } from './job-keys.js';
+import type { Progress } from './progress.js';
 
 /** The writes that end an attempt. */
 export interface Change {
@@ -12,6 +13,10 @@ export interface Change {
   readonly sets?: readonly Write[];
   /** Also deletes `job`, `mark` and `tries`. */
   readonly deletesJob?: boolean;
+  /** Dropped if there is no room without the workers' reserve. */
+  readonly result?:
+    | { readonly json: Uint8Array; readonly ttl: number; readonly onDrop: (error: unknown) => void }
+    | undefined;
 }
 
 interface Write {
@@ -79,6 +84,8 @@ export class Hold {
   isOver = false;
   /** Whether the report makes the job available at once. */
   isFreed = false;
+  /** From the first call of `job.progress` on. */
+  progress: Progress | undefined = undefined;
   readonly #aborts: AbortListeners;
   /** Created when it is needed, because that costs as much as the rest of a job. */
   #controller: AbortController | undefined = undefined;

@@ -170,15 +170,17 @@ export class Holder {
     if (!hold.isOver) claim.open -= 1;
     const isLast = claim.open === 0;
     try {
+      if (hold.progress !== undefined) await hold.progress.stop();
       const known = typeof change === 'function' ? await change() : change;
       hold.isFreed = known.deletes.includes(keys.mark);
-      const whole = isLast ? { ...known, deletes: [...known.deletes, claim.key] } : known;
+      const more = [isLast ? claim.key : undefined, hold.progress && keys.progress];
+      const whole = isLast || hold.progress ? { ...known, deletes: [...known.deletes, ...more] } : known;
       await this.#endings.send(hold, whole).catch((error: unknown) => this.#sendAgain(hold, whole, error));
     } catch (error) {
       hold.isEnding = false;
       const { signal } = claim.shared.lease;
       void this.#giveBack(claim, () =>
-        this.#txn().if(keys.mark, 'value', '=', claim.token).delete(keys.mark).commit({ signal }),
+        this.#txn().if(keys.mark, 'value', '=', claim.token).delete(keys.mark).delete(keys.progress).commit({ signal }),
       );
       throw error;
     } finally {
@@ -321,7 +323,10 @@ export class Holder {
       if (mayHaveHappened(error)) doubt ??= error;
       const code = error instanceof ClientError ? error.code : undefined;
       if (doubt !== undefined && code === 'CONDITION_FAILED') isUnmarked = true;
-      else if (code === 'NO_SPACE' && change.sets?.some(({ isOptional }) => isOptional))
+      else if ((code === 'NO_SPACE' || code === 'REQUEST_TOO_LARGE') && change.result !== undefined) {
+        change.result.onDrop(error);
+        change = { ...change, result: undefined, deletes: [...change.deletes, hold.keys.result] };
+      } else if (code === 'NO_SPACE' && change.sets?.some(({ isOptional }) => isOptional))
         change = { ...change, sets: change.sets.filter(({ isOptional }) => !isOptional) };
       else await this.#beforeRepeating(hold, error, doubt);
       try {

@@ -34,6 +34,10 @@ export interface JobKeys {
   readonly group: string | undefined;
   /** Holds the name of a job that `add` was given an id for. */
   readonly pointer: string | undefined;
+  /** Holds what the running attempt has reported, as JSON. It has the worker's lease. */
+  readonly progress: string;
+  /** Holds what the job returned as JSON, or nothing for undefined. It is named by the id, and has a ttl. */
+  readonly result: string;
 }
 
 /** These replace the options of the worker's queue. */
@@ -100,6 +104,8 @@ export function keysOf(prefix: string, name: string): JobKeys {
     order: time && queueKey(prefix, 'order', `${last.orderName}${rest}`),
     group: index === ALONE ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
+    progress: queueKey(prefix, 'progress', name),
+    result: queueKey(prefix, 'results', escapedId ?? name),
   };
 }
 
@@ -126,6 +132,11 @@ export function nameIn(key: string, start: string): string | undefined {
 /** {@link JobKeys.pointer} of the job with this id. */
 export function pointerOf(prefix: string, id: string): string {
   return queueKey(prefix, 'ids', escapeName(id));
+}
+
+/** {@link JobKeys.result} of the job with this id. */
+export function resultOf(prefix: string, id: string): string {
+  return queueKey(prefix, 'results', escapeName(id));
 }
 
 /** The queue is paused while this key exists. With one part less, that of a queue `Q/jobs` would be a job of `Q`. */

@@ -7,7 +7,7 @@ import type { CallOptions } from '../../kv/call-options.js';
 import { wallMs } from '../recipe.js';
 import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
-import type { QueueCall } from './queue-prefix.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
 import { findJob, isHeld } from './stored-jobs.js';
 import { jsonOrText, letterOf } from './stored-values.js';
@@ -51,6 +51,8 @@ export interface JobInfo<T = unknown> {
   readonly failedAtMs?: number;
   /** Of a dead letter: the stack of that error, if it had one and there was room. */
   readonly stack?: string;
+  /** Of an active job: what it last passed to `job.progress`. */
+  readonly progress?: unknown;
 }
 
 /** The options of a queue's `list`. */
@@ -101,7 +103,7 @@ export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<numb
   return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
 }
 
-export async function getJob<T>(call: QueueCall, id: string): Promise<JobInfo<T> | undefined> {
+export async function getJob<T>(call: QueueCall<ProducerDeps>, id: string): Promise<JobInfo<T> | undefined> {
   const revision = await revisionOf(call);
   const { keys } = await findJob(call, id, revision);
   if (keys === undefined) return undefined;
@@ -140,17 +142,21 @@ export async function listJobs<T>(
   return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
 }
 
-async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStore>): Promise<number> {
+export async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStore>): Promise<number> {
   const any = deps.kv.list({ prefix, limit: 1, keysOnly: true, ...deadline.step() });
   await any.toArray();
   return any.revision();
 }
 
-function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): KeyReader {
+export function readerAt({ deps: { kv }, prefix, deadline }: QueueCall<QueueStore>, revision: number): KeyReader {
   return {
     async list(range, limit) {
       const list = kv.list({ prefix, ...range, limit, revision, keysOnly: true, lifetimes: true, ...deadline.step() });
-      return (await list.toArray()).map((row) => ({ key: row.keyText(), expiresAtMs: row.expiresAtMs }));
+      return (await list.toArray()).map((row) => ({
+        key: row.keyText(),
+        expiresAtMs: row.expiresAtMs,
+        modRevision: row.modRevision,
+      }));
     },
     count: async (range) => kv.count({ prefix, ...range, revision, ...deadline.step() }),
   };
@@ -184,6 +190,9 @@ async function infoOf<T>(
   if (json === undefined) return undefined;
   const { priority, dueAtMs } = placeOf(name, letter?.failedAtMs ?? expiresAtMs ?? wallMs(deps));
   const failure = letter ?? (mark && letterOf(mark.text()));
+  const [progress] = isHeld(mark, tries)
+    ? await deps.kv.getMany([keys.progress], { revision, ...deadline.step() })
+    : [];
   const details = {
     dueAtMs: expiresAtMs ?? dueAtMs,
     attemptsMade: letter ? undefined : triesOf(tries, uncounted).counted,
@@ -191,6 +200,7 @@ async function infoOf<T>(
     error: failure?.error,
     failedAtMs: failure?.failedAtMs,
     stack: failure?.stack,
+    progress: progress && jsonOrText(progress.text()),
   };
   const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
   const info: JobInfo<T> = {

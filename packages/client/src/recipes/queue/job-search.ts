@@ -11,10 +11,7 @@ export interface KeyRange {
 /** Reads keys, all at one revision. */
 export interface KeyReader {
   /** @param limit 0: all */
-  list(
-    range: KeyRange,
-    limit: number,
-  ): Promise<readonly { readonly key: string; readonly expiresAtMs?: number | undefined }[]>;
+  list(range: KeyRange, limit: number): Promise<readonly (Omit<Found, 'name'> & { readonly key: string })[]>;
   count(range: KeyRange): Promise<number>;
 }
 
@@ -22,6 +19,8 @@ export interface Found {
   readonly name: string;
   /** Of a delayed job: when its mark expires. */
   readonly expiresAtMs?: number | undefined;
+  /** Of the key by which it was found: the job, its mark or its dead letter. */
+  readonly modRevision?: number | undefined;
 }
 
 const PAGE_ROWS_MIN = 32;
@@ -48,7 +47,7 @@ export class JobSearch {
       const marks = rows.length === 0 ? [] : await this.#reader.list(this.#range('marks', start, next ?? to), 0);
       const taken = new Set(marks.map(({ key }) => nameIn(key, queueKey(this.#prefix, 'marks'))));
       const free = rows.filter(({ name }) => !taken.has(name));
-      for (const { name } of free) found.push({ name });
+      for (const { name, modRevision } of free) found.push({ name, modRevision });
       marked = free.length === 0 ? marked + rows.length : 0;
       start = next;
       if (start === undefined || marked < MARKED_MAX) continue;
@@ -101,9 +100,9 @@ export class JobSearch {
     const folder = queueKey(this.#prefix, part);
     const limit = Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, wanted));
     const listed = await this.#reader.list(this.#range(part, from, to), limit);
-    const rows = listed.flatMap(({ key, expiresAtMs }) => {
+    const rows = listed.flatMap(({ key, ...row }) => {
       const name = nameIn(key, folder);
-      return name === undefined ? [] : { name, expiresAtMs };
+      return name === undefined ? [] : { name, ...row };
     });
     const last = listed[limit - 1]?.key.slice(folder.length);
     // A slash begins the keys of a nested queue, which are skipped together.

@@ -9,6 +9,8 @@ import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
 import type { Holder } from './holder.js';
+import { jsonBytes } from './job-json.js';
+import { Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
 
 /** Options of a job's `retry`. */
@@ -28,12 +30,16 @@ export interface JobParts<T> {
   readonly isJson: boolean;
   /** For a job without its own. */
   readonly attemptsMax: number;
+  /** Whether its worker stores results. */
+  readonly keeps: boolean;
+  readonly report: (error: unknown, job: Job) => void;
 }
 
 const retryNames: ReadonlySet<string> = new Set(['delay', 'error', 'signal', 'timeoutMs']);
 const NO_REASON = 'the worker called retry() without giving a reason';
 /** The rest of a transaction is room for the keys. */
 const LETTER_BYTES_MAX = requestBytesMax - 512 * 1024;
+export const RESULT_BYTES_MAX = 1024 * 1024;
 
 /** A job that this program is working on. */
 export class Job<T = unknown> {
@@ -66,12 +72,23 @@ export class Job<T = unknown> {
   }
 
   /**
-   * Deletes the finished job. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. In an
+   * Tells how far this attempt is, as JSON of up to 16 KiB. Call it as often as you like: only the latest value is stored,
+   * up to four times a second. It never throws; the first value that cannot be stored is reported to `onError`.
+   */
+  progress(value: unknown): void {
+    const { deps, hold, report } = this.#parts;
+    if (hold.isEnding || hold.isOver) return;
+    hold.progress ??= new Progress(deps, hold.keys.progress, hold.claim.shared.lease, (error) => report(error, this));
+    hold.progress.set(value);
+  }
+
+  /**
+   * Deletes the finished job, without a result. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. In an
    * outage, this and the other ways to end a job are repeated as long as the worker holds it; `signal` and `timeoutMs`
    * only end the caller's wait.
    */
   async done(options: CallOptions = {}): Promise<void> {
-    await this.#end(finishing(this.#parts.hold), limitsIn(options));
+    await this.#end(finishing(this.#parts), limitsIn(options));
   }
 
   /** Returns the job to the queue, or makes it a dead letter if this was the last attempt. */
@@ -125,9 +142,28 @@ function limitsIn(options: CallOptions): CallOptions {
   return { signal: typeof signal?.addEventListener === 'function' ? signal : undefined, timeoutMs };
 }
 
-export function finishing({ keys, own, hasRecord }: Hold): Change {
+export function finishing({ hold, keeps }: JobParts<unknown>, result?: Change['result']): Change {
+  const { keys, own, hasRecord } = hold;
   const deletes = [keys.pointer, own === null ? undefined : keys.options, hasRecord ? keys.uncounted : undefined];
-  return { deletes, deletesJob: true };
+  // A producer of an earlier version leaves the result of the last job with this id.
+  if (keeps && result === undefined) deletes.push(keys.result);
+  return { deletes, deletesJob: true, result };
+}
+
+/** Undefined if it is too large or no JSON. */
+export function resultToKeep(
+  { strictJson }: RecipeDeps,
+  value: unknown,
+  ttl: number,
+  onDrop: (error: unknown) => void,
+): Change['result'] {
+  try {
+    const json = value === undefined ? new Uint8Array(0) : jsonBytes(value, strictJson, RESULT_BYTES_MAX);
+    return { json, ttl, onDrop };
+  } catch (error) {
+    onDrop(error);
+    return undefined;
+  }
 }
 
 /** @param delayOf gets the job's own backoff */

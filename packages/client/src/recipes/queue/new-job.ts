@@ -15,7 +15,7 @@ export interface JobOptions {
   readonly backoff?: Duration | undefined;
 }
 
-/** The options of `add` and `addTo`. */
+/** The options of `addTo`, which `add` has, too. */
 export interface AddOptions extends JobOptions, CallOptions {
   /** How long to wait before the job becomes available to workers. Zero or less means now. */
   readonly delay?: Duration | undefined;
@@ -23,6 +23,15 @@ export interface AddOptions extends JobOptions, CallOptions {
   readonly id?: string | undefined;
   /** Called for each job that was not added because of its id, just before the call or the commit resolves. */
   readonly onDuplicate?: ((id: string) => void) | undefined;
+}
+
+/** The options of `add`. */
+export interface AddOneOptions extends AddOptions {
+  /**
+   * Replaces the waiting, delayed or dead job with this `id`. If a worker holds that job, it stays, and the new one gets a
+   * generated id. With a `delay`, only the last of many calls runs.
+   */
+  readonly replace?: boolean | undefined;
 }
 
 /** The options of `addMany`, which apply to each job. */
@@ -44,14 +53,20 @@ export interface JobSettings {
   /** The value of the `options` key, if one is needed. */
   readonly own: string | undefined;
   readonly onDuplicate: AddOptions['onDuplicate'];
+  readonly replaces: boolean;
 }
 
 export const jobOptionNames = ['priority', 'attempts', 'backoff', 'signal', 'timeoutMs'] as const;
 export const addNames: ReadonlySet<string> = new Set([...jobOptionNames, 'delay', 'id', 'onDuplicate']);
+export const addOneNames: ReadonlySet<string> = new Set([...addNames, 'replace']);
 const ID_BYTES_MAX = 512;
 
-export function settingsOf(options: Omit<AddOptions, 'id'>): JobSettings {
-  const { delay, onDuplicate } = options;
+export function settingsOf(options: Omit<AddOneOptions, 'id'> & { readonly id?: unknown }): JobSettings {
+  const { delay, onDuplicate, replace = false } = options;
+  if (typeof replace !== 'boolean')
+    throw invalidArgument('replace', `replace is of type ${typeof replace}; allowed: true or false`);
+  if (replace && options.id === undefined)
+    throw invalidArgument('replace', 'replace needs the id of the job to replace; give an id, too');
   const { priority, attempts, backoff } = checkJobOptions(options);
   if (onDuplicate !== undefined && typeof onDuplicate !== 'function') {
     throw invalidArgument('onDuplicate', `onDuplicate is of type ${typeof onDuplicate}; allowed: a function`);
@@ -62,6 +77,7 @@ export function settingsOf(options: Omit<AddOptions, 'id'>): JobSettings {
     priority,
     own,
     onDuplicate,
+    replaces: replace,
   };
 }
 

@@ -16,7 +16,7 @@ interface Removal {
 
 /** Commits a transaction that deletes these jobs, with one more operation for each different `order` key. */
 export async function commitRemoval(
-  kv: RecipeDeps['kv'],
+  kv: Pick<RecipeDeps['kv'], 'txn'>,
   txn: Txn,
   jobs: readonly JobKeys[],
   deadline?: Deadline,
@@ -28,7 +28,7 @@ export async function commitRemoval(
 
 /** For a caller that commits the transaction itself, and then passes on its answer. It must have no list so far. */
 export function removeOrderKeys(
-  kv: RecipeDeps['kv'],
+  kv: Pick<RecipeDeps['kv'], 'txn'>,
   txn: Txn,
   jobs: readonly JobKeys[],
   deadline?: Deadline,

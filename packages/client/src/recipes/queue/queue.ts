@@ -2,7 +2,6 @@
  * A job queue with at-least-once delivery. Each job is a key (`job-keys.ts`), which `adder.ts` writes. `taker.ts` hands
  * out the first jobs without a mark, which `free-jobs.ts` finds and `holder.ts` marks and later deletes.
  */
-import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
@@ -10,6 +9,7 @@ import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
 import { Adder } from './adder.js';
+import { checkClearState, clearJobs, type ClearState } from './clear.js';
 import {
   type DeadLetter,
   type DeleteDeadLettersOptions,
@@ -20,6 +20,7 @@ import {
 } from './dead-letter.js';
 import { Deadline } from './deadline.js';
 import type { Job } from './job.js';
+import { jsonBytes } from './job-json.js';
 import { pauseKey, repeatKey } from './job-keys.js';
 import {
   checkListArguments,
@@ -33,7 +34,16 @@ import {
   oldestWaitingMs,
   type QueueCounts,
 } from './job-lists.js';
-import { type AddManyOptions, addNames, type AddOptions, checkId, type NewJob, settingsOf } from './new-job.js';
+import {
+  type AddManyOptions,
+  addNames,
+  addOneNames,
+  type AddOneOptions,
+  type AddOptions,
+  checkId,
+  type NewJob,
+  settingsOf,
+} from './new-job.js';
 import { type QueueCall, withPrefix } from './queue-prefix.js';
 import { checkRate } from './rate.js';
 import {
@@ -44,7 +54,10 @@ import {
   type RepeatOptions,
   storeRepeat,
 } from './repeating.js';
+import { followProgress, waiterDeps, waitForResult } from './results.js';
+import { runJobNow } from './run-now.js';
 import { removeJob } from './stored-jobs.js';
+import { jsonOrText } from './stored-values.js';
 import { Taker } from './taker.js';
 import { Ticker } from './ticker.js';
 import { Consumer, type QueueOptions, type Rules, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
@@ -54,8 +67,8 @@ export type { QueueOptions, TakeOptions, WorkOptions };
 /** For how many queues a client remembers its {@link Parts}. */
 const REMEMBERED_MAX = 256;
 
-/** Jobs with JSON values of the type `T`, which is not checked at runtime. Each job runs at least once. */
-export class Queue<T = unknown> {
+/** Jobs with JSON values of the type `T`, and results of the type `Result`. Neither is checked at runtime. Each job runs at least once. */
+export class Queue<T = unknown, Result = unknown> {
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #rules: Rules;
@@ -71,17 +84,16 @@ export class Queue<T = unknown> {
   }
 
   /** Adds a job. Its value is stored as JSON. Resolves with the job's id. */
-  add(value: T, options?: AddOptions): Promise<string>;
-  async add(value: T, options: AddOptions = {}, third?: unknown): Promise<string> {
+  add(value: T, options?: AddOneOptions): Promise<string>;
+  async add(value: T, options: AddOneOptions = {}, third?: unknown): Promise<string> {
     if (third !== undefined) {
       throw invalidArgument(
         'options',
         'add() takes a value and options, but no name; write add({ name, data }, options)',
       );
     }
-    checkOptions(options, addNames);
-    const job = this.#newJob(value, options.id);
-    const [added = ''] = await this.#parts.adder.add([job], settingsOf(options), new Deadline(this.#deps, options));
+    checkOptions(options, addOneNames);
+    const [added = ''] = await this.#add([this.#newJob(value, options.id)], options);
     return added;
   }
 
@@ -97,7 +109,7 @@ export class Queue<T = unknown> {
       throw invalidArgument('id', 'the option id of addMany() must be a function that returns the id of each value');
     }
     const jobs = Array.from(values, (value: T) => this.#newJob(value, id && checkId(id(value))));
-    return this.#parts.adder.add(jobs, settingsOf(options), new Deadline(this.#deps, options));
+    return this.#add(jobs, options);
   }
 
   /**
@@ -156,12 +168,43 @@ export class Queue<T = unknown> {
    * @example
    * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
    */
-  async work(run: (job: Job<T>) => unknown, options: WorkOptions = {}): Promise<void> {
+  async work(run: (job: Job<T>) => Result | PromiseLike<Result>, options: WorkOptions = {}): Promise<void> {
     const [deps, name, rules] = [this.#deps, this.#name, this.#rules];
     const ticker = new Ticker(deps, name, this.#parts.adder);
     const rate = options?.rate === undefined ? undefined : checkRate(options.rate);
     const taker = rate === undefined ? this.#parts.taker : new Taker(deps, name, rules.timeoutMs, rate);
     return new Consumer<T>(deps, taker, rules).work(run, options, [(signal) => ticker.run(signal)]);
+  }
+
+  /**
+   * Resolves with what the job returned to a worker with the option `keep`. Waits while the job exists, also during an
+   * outage; only `signal` and `timeoutMs` limit that. Rejects with JOB_FAILED for a dead letter, and with JOB_NOT_FOUND if
+   * there is neither a job nor a result.
+   * @example
+   * const url = await uploads.result(await uploads.add({ file: 'cat.png' }), { timeoutMs: '1m' });
+   */
+  async result(id: string, options: CallOptions = {}): Promise<Result> {
+    const json = await this.resultJson(id, options);
+    return (json === '' ? undefined : jsonOrText(json)) as Result;
+  }
+
+  /** Like `result`, but resolves with the stored JSON, which has all digits of a 64-bit number. Empty for undefined. */
+  async resultJson(id: string, options: CallOptions = {}): Promise<string> {
+    checkCallOptions(options);
+    return waitForResult(waiterDeps(this.#deps), this.#name, checkId(id), new Deadline(this.#deps, options));
+  }
+
+  /**
+   * Yields the latest progress of a job whenever it changes. Ends when the job is done, dead or gone. Values can be skipped,
+   * including the last.
+   * @example
+   * for await (const percent of uploads.progress<number>(id)) console.log(`${percent} %`);
+   */
+  async *progress<Value = unknown>(id: string, options: CallOptions = {}): AsyncGenerator<Value, undefined, undefined> {
+    checkCallOptions(options);
+    const texts = followProgress(waiterDeps(this.#deps), this.#name, checkId(id), new Deadline(this.#deps, options));
+    for await (const json of texts) yield jsonOrText(json) as Value;
+    return undefined;
   }
 
   /** Stops all workers from taking jobs, until `resume`. Running jobs go on, and jobs can still be added. */
@@ -212,6 +255,21 @@ export class Queue<T = unknown> {
     return this.#call(typeof options === 'number' ? {} : options, (call) => removeJob(call, id));
   }
 
+  /**
+   * Deletes all jobs in a state, and resolves with their number. Jobs that a worker holds or that are added meanwhile stay,
+   * and so do schedules. Not atomic.
+   */
+  async clear(state: ClearState, options: CallOptions = {}): Promise<number> {
+    checkClearState(state);
+    return this.#call(options, (call) => clearJobs(call, state));
+  }
+
+  /** Ends the delay or backoff of a job, so that it waits like the others. False if no delayed job has this id. */
+  async runNow(id: string, options: CallOptions = {}): Promise<boolean> {
+    checkId(id);
+    return this.#call(options, (call) => runJobNow(call, id));
+  }
+
   /** Reads all jobs that are no longer retried, in the order of delivery. For pages, use `list('dead')`. */
   deadLetters(options: CallOptions = {}): Promise<DeadLetter<T>[]> {
     return this.#call(options, listDeadLetters<T>);
@@ -238,14 +296,19 @@ export class Queue<T = unknown> {
     return this.#call({ signal: options.signal, timeoutMs: options.timeoutMs }, deleting);
   }
 
-  async #call<Result>(options: CallOptions, use: (call: QueueCall) => Promise<Result>): Promise<Result> {
+  async #call<Answer>(options: CallOptions, use: (call: QueueCall) => Promise<Answer>): Promise<Answer> {
     checkCallOptions(options);
     return withPrefix(this.#deps, this.#name, new Deadline(this.#deps, options), use);
   }
 
+  #add(jobs: readonly NewJob[], options: Parameters<typeof settingsOf>[0]): Promise<string[]> {
+    const deps = this.#deps;
+    return this.#parts.adder.add(jobs, settingsOf(options), new Deadline(deps, options), deps.view?.closer);
+  }
+
   #newJob(value: T, id: string | undefined): NewJob {
     return {
-      json: toBytes('value', encodeJson(value, this.#deps.strictJson)),
+      json: jsonBytes(value, this.#deps.strictJson),
       id: id === undefined ? undefined : checkId(id),
     };
   }
@@ -257,17 +320,35 @@ interface Parts {
   readonly taker: Taker;
 }
 
-/** For each client, with the most recently used queue last. Forgetting one only costs speed. */
-const remembered = new WeakMap<RecipeDeps, Map<string, Parts>>();
+/** For each owner, with the most recently used queue last. Forgetting one only costs speed. */
+type Remembered<Value> = WeakMap<object, Map<string, Value>>;
+const partsOfKvs: Remembered<Parts> = new WeakMap();
+const addersOfViews: Remembered<Adder> = new WeakMap();
 
 function partsOf(deps: RecipeDeps, name: string, timeoutMs: number): Parts {
-  const queues = remembered.get(deps) ?? new Map<string, Parts>();
-  remembered.set(deps, queues);
-  const key = `${name}/${timeoutMs}`;
-  const parts = queues.get(key) ?? { adder: new Adder(deps, name), taker: new Taker(deps, name, timeoutMs) };
+  const create = (): Parts => ({ adder: adderOf(deps, name), taker: new Taker(deps, name, timeoutMs) });
+  return recall(partsOfKvs, deps, `${name}/${timeoutMs}`, create);
+}
+
+/** Views of the same keys share one, so that their jobs share writes, and need no read first. */
+function adderOf(deps: RecipeDeps, name: string): Adder {
+  const { view, prefix } = deps;
+  if (view === undefined) return new Adder(deps, name);
+  return recall(
+    addersOfViews,
+    view.owner,
+    `${prefix.prefix('').join()}/${name}`,
+    () => new Adder(view.lasting(), name),
+  );
+}
+
+function recall<Value>(remembered: Remembered<Value>, owner: object, key: string, create: () => Value): Value {
+  const queues = remembered.get(owner) ?? new Map<string, Value>();
+  remembered.set(owner, queues);
+  const value = queues.get(key) ?? create();
   queues.delete(key);
-  queues.set(key, parts);
+  queues.set(key, value);
   const [oldest = key] = queues.keys();
   if (queues.size > REMEMBERED_MAX) queues.delete(oldest);
-  return parts;
+  return value;
 }

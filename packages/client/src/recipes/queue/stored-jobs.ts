@@ -3,11 +3,11 @@ import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
 import { type JobKeys, keysOf, pointerOf } from './job-keys.js';
 import { commitRemoval } from './order-keys.js';
-import type { QueueCall } from './queue-prefix.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 
 /** The keys that a job with this id has if it exists. Undefined if none can. */
 export async function findJob(
-  { deps, prefix, deadline }: QueueCall,
+  { deps, prefix, deadline }: QueueCall<ProducerDeps>,
   id: string,
   revision?: number,
 ): Promise<{ readonly keys: JobKeys | undefined; readonly pointer: KeyValue | undefined }> {
@@ -21,6 +21,11 @@ export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined):
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
+/** The keys that are named after a job that nobody holds. The first two are the job and its dead letter. */
+export function ownKeysOf({ job, dead, mark, tries, oversized, options, uncounted }: JobKeys): string[] {
+  return [job, dead, mark, tries, oversized, options, uncounted];
+}
+
 /** False if there is no such job or dead letter, or if a worker holds the job. */
 export async function removeJob(call: QueueCall, id: string): Promise<boolean> {
   const { deadline } = call;
@@ -31,13 +36,11 @@ export async function removeJob(call: QueueCall, id: string): Promise<boolean> {
     // A worker that takes the job after this read writes `tries`, and so fails the comparison.
     const tries = await kv.get(keys.tries, deadline.step());
     if (isHeld(await kv.get(keys.mark, deadline.step()), tries)) return false;
-    const txn = kv
-      .txn()
-      .if(keys.tries, 'modRevision', '=', tries?.modRevision ?? 0)
-      .delete(keys.job)
-      .delete(keys.dead);
-    for (const key of [keys.mark, keys.tries, keys.oversized, keys.options, keys.uncounted]) txn.delete(key);
-    if (pointer !== undefined) txn.if(pointer.key, 'modRevision', '=', pointer.modRevision).delete(pointer.key);
+    const txn = kv.txn().if(keys.tries, 'modRevision', '=', tries?.modRevision ?? 0);
+    for (const key of ownKeysOf(keys)) txn.delete(key);
+    // `runNow` and `replace` can give a job its first pointer.
+    txn.if(pointerOf(call.prefix, id), 'modRevision', '=', pointer?.modRevision ?? 0);
+    if (pointer !== undefined) txn.delete(pointer.key).delete(keys.result);
     const { succeeded, results, cleanUp } = await commitRemoval(kv, txn, [keys], deadline);
     await cleanUp;
     if (succeeded) return (results.slice(0, 2) as DeleteResult[]).some(({ deleted }) => deleted);

@@ -52,8 +52,11 @@ export function retryWrites({ dead, job, mark, oversized }: JobKeys, { json }: L
 }
 
 /** Deletes a dead letter, and frees its id. */
-export function deleteWrites({ dead, options, pointer, job, mark, oversized }: JobKeys, { json }: Letter): Writes {
-  const keys = [dead, options, pointer, ...(json === undefined ? [job, mark, oversized] : [])];
+export function deleteWrites(
+  { dead, options, pointer, result, job, mark, oversized }: JobKeys,
+  { json }: Letter,
+): Writes {
+  const keys = [dead, options, pointer, pointer && result, ...(json === undefined ? [job, mark, oversized] : [])];
   return keys.flatMap((key) => (key === undefined ? [] : { key }));
 }
 

@@ -6,7 +6,8 @@ import { type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount, isCacheRefusal, pause, type RecipeDeps } from '../recipe.js';
 import { Line } from './batches.js';
 import type { Hold } from './hold.js';
-import { failing, finishing, Job, type JobParts } from './job.js';
+import { failing, finishing, Job, type JobParts, resultToKeep } from './job.js';
+import { dropped, isDropped } from './job-json.js';
 import { Leftovers } from './leftovers.js';
 import type { WorkRate } from './rate.js';
 import { reasonOf } from './reason.js';
@@ -60,14 +61,16 @@ export interface WorkOptions {
    * queue, and keep their attempts.
    */
   readonly rate?: WorkRate | undefined;
+  /** How long to store what `run` returns, as JSON of up to 1 MiB, for the queue's `result`. Default: not at all. */
+  readonly keep?: Duration | undefined;
   /**
    * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then rejects
    * with the signal's reason, or with an AbortError, keeps its attempts.
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called when a job fails, becomes a dead letter after a crash, or can't be taken. Default: `console.warn`, which also
-   * gets this function's errors.
+   * Called when a job fails, becomes a dead letter after a crash, or can't be taken. Also called, with the `field`
+   * `result` or `progress`, if that was not stored. Default: `console.warn`, which also gets this function's errors.
    */
   readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
 }
@@ -80,6 +83,7 @@ interface Worker<T> {
   readonly starts: Line;
   readonly report: NonNullable<WorkOptions['onError']>;
   readonly timeLimitMs: number | undefined;
+  readonly keepMs: number | undefined;
   /** Undefined if it runs one job at a time anyway. */
   readonly turns: Turns | undefined;
   /** Aborts when its loops have ended. */
@@ -95,11 +99,13 @@ interface Taken<T> {
   readonly job: Job<T>;
   readonly hold: Hold;
   readonly parts: JobParts<T>;
+  /** What `run` has returned. */
+  result?: unknown;
 }
 
 const queueNames: ReadonlySet<string> = new Set(['timeout', 'attempts', 'backoff']);
 const takeNames: ReadonlySet<string> = new Set(['wait', 'signal', 'timeoutMs']);
-const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'rate', 'signal', 'onError']);
+const workNames: ReadonlySet<string> = new Set(['concurrency', 'timeLimit', 'rate', 'keep', 'signal', 'onError']);
 /** The default delay after a failed attempt: it doubles each time, up to the maximum. */
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 300_000;
@@ -142,7 +148,7 @@ export class Consumer<T> {
   async work(run: (job: Job<T>) => unknown, options: WorkOptions, chores: readonly Chore[]): Promise<void> {
     checkFunction('run', run);
     checkOptions(options, workNames);
-    const { concurrency = 1, timeLimit, signal, onError = warn } = options;
+    const { concurrency = 1, timeLimit, keep, signal, onError = warn } = options;
     checkFunction('onError', onError);
     checkCount('concurrency', concurrency);
     const stop = new AbortController();
@@ -152,6 +158,7 @@ export class Consumer<T> {
       wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency },
       starts: new Line(),
       timeLimitMs: timeLimit === undefined ? undefined : durationMs('timeLimit', timeLimit),
+      keepMs: keep === undefined ? undefined : durationMs('keep', keep),
       turns: concurrency === 1 ? undefined : new Turns(this.#deps, this.#taker, this.#rules),
       ended: stop.signal,
       leftovers: new Leftovers(this.#deps.kv),
@@ -193,10 +200,11 @@ export class Consumer<T> {
   }
 
   /** Takes the first job that can run. Those before it become dead letters. */
-  async #take(wish: Wish, timeoutMs?: Duration, report?: Worker<T>['report']): Promise<Taken<T> | undefined> {
+  async #take(wish: Wish, timeoutMs?: Duration, worker?: Worker<T>): Promise<Taken<T> | undefined> {
     const deps = this.#deps;
     const { holder } = this.#taker;
     const attemptsMax = this.#rules.attempts;
+    const [report, keeps] = [worker?.report ?? warn, worker?.keepMs !== undefined];
     for (;;) {
       const hold = await this.#taker.take(wish);
       if (hold === undefined) return undefined;
@@ -205,7 +213,7 @@ export class Consumer<T> {
       let dying: Job;
       let error: unknown;
       try {
-        const parts = { deps, holder, hold, attemptsMax, value: hold.row.json<T>(), isJson: true };
+        const parts = { deps, holder, hold, attemptsMax, keeps, report, value: hold.row.json<T>(), isJson: true };
         if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job: new Job(parts), hold, parts };
         dying = new Job(parts, hold.attempt - 1);
         error = new ClientError(
@@ -213,13 +221,13 @@ export class Consumer<T> {
           `attempt ${dying.attempt} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
         );
       } catch (notJson) {
-        dying = new Job({ deps, holder, hold, attemptsMax, value: hold.row.text(), isJson: false });
+        dying = new Job({ deps, holder, hold, attemptsMax, keeps, report, value: hold.row.text(), isJson: false });
         error = notJson;
       }
       // The stack would be that of this function.
       await dying.bury(reasonOf(error), call).finally(() => this.#taker.stoppedWorking(hold));
       // Only one worker can bury a job, so only one reports it.
-      report?.(error, dying);
+      worker?.report(error, dying);
     }
   }
 
@@ -230,7 +238,7 @@ export class Consumer<T> {
     while (wish.signal?.aborted !== true && worker.denial === undefined) {
       let taken: Taken<T> | undefined;
       try {
-        taken = await this.#take(wish, undefined, report);
+        taken = await this.#take(wish, undefined, worker);
         if (taken === undefined) continue;
         const { hold } = taken;
         if (hold.keys.name === hold.claim.names[0]) this.#sweepIfDue(worker);
@@ -252,9 +260,13 @@ export class Consumer<T> {
   }
 
   /** True if the job is left to be deleted. `run` may end the job itself, for example with `bury()`. */
-  async #runJob({ run, report, timeLimitMs }: Worker<T>, { job, hold, parts }: Taken<T>): Promise<boolean> {
+  async #runJob({ run, report, timeLimitMs }: Worker<T>, taken: Taken<T>): Promise<boolean> {
+    const { job, hold, parts } = taken;
     try {
-      await (timeLimitMs === undefined ? run(job) : this.#within(timeLimitMs, hold, async () => run(job)));
+      const result = await (timeLimitMs === undefined
+        ? run(job)
+        : this.#within(timeLimitMs, hold, async () => run(job)));
+      if (parts.keeps) taken.result = result;
     } catch (error) {
       if (isShutdown(error, hold.stop)) return false;
       report(error, job);
@@ -282,9 +294,16 @@ export class Consumer<T> {
   }
 
   /** Never rejects. */
-  async #finish(worker: Worker<T>, { job, hold }: Taken<T>): Promise<void> {
+  async #finish(worker: Worker<T>, { job, hold, parts, result }: Taken<T>): Promise<void> {
+    const { keepMs } = worker;
+    let drop: ClientError | undefined;
     try {
-      await this.#taker.holder.end(hold, finishing(hold));
+      const kept =
+        keepMs === undefined
+          ? undefined
+          : resultToKeep(this.#deps, result, keepMs, (why) => (drop = dropped('result', why)));
+      await this.#taker.holder.end(hold, finishing(parts, kept));
+      if (drop !== undefined) worker.report(drop, job);
     } catch (error) {
       if (!isCancelled(error)) worker.report(error, job);
     }
@@ -354,5 +373,6 @@ function doubling(attempt: number): number {
 }
 
 function warn(error: unknown, job: Job<unknown> | undefined): void {
+  if (job !== undefined && isDropped(error)) return console.warn(`job ${job.id}: ${error.message}`);
   console.warn(job === undefined ? 'cannot take a job from the queue; trying again:' : `job ${job.id} failed:`, error);
 }

@@ -1,0 +1,98 @@
+/**
+ * Deletes all jobs in a state, a page at a time. Each page is read at a new revision, because a full node compacts its
+ * history early. The transactions only delete, so such a node takes them.
+ */
+import { ClientError, invalidArgument, partlyDone } from '../../base/errors.js';
+import { throwFirstError } from '../../kv/many.js';
+import { needsNewRead } from '../recipe.js';
+import { chunksOf, type Size } from './batches.js';
+import { deletingLetters } from './dead-letter.js';
+import { type JobKeys, keysOf } from './job-keys.js';
+import { readerAt, revisionOf } from './job-lists.js';
+import { type Found, JobSearch } from './job-search.js';
+import { commitRemoval } from './order-keys.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+
+/** The states whose jobs `clear` can delete. */
+export type ClearState = 'waiting' | 'delayed' | 'dead';
+type LiveState = Exclude<ClearState, 'dead'>;
+
+export const clearStates: readonly ClearState[] = ['waiting', 'delayed', 'dead'];
+const PAGE_JOBS = 250;
+
+export function checkClearState(state: unknown): ClearState {
+  const known = clearStates.find((each) => each === state);
+  if (known !== undefined) return known;
+  const given = typeof state === 'string' ? JSON.stringify(state) : `of type ${typeof state}`;
+  throw invalidArgument('state', `the state to clear is ${given}; allowed: ${clearStates.join(', ')}`);
+}
+
+/** Resolves with the number of deleted jobs. */
+export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState): Promise<number> {
+  if (state === 'dead') return deletingLetters({})(call);
+  const began = await revisionOf(call);
+  const history = call.deps.history();
+  let cleared = 0;
+  const clear = async (jobs: readonly JobKeys[]): Promise<void> => {
+    if (history !== call.deps.history()) {
+      throw new ClientError('HISTORY_CHANGED', 'the keyspace was restored or created again during clear()');
+    }
+    if (await deleteJobs(call, state, jobs, began)) cleared += jobs.length;
+    else if (jobs.length > 1) await clearAll(jobs.map((job) => [job]));
+  };
+  const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
+    throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
+  try {
+    for (let from: string | undefined = ''; from !== undefined; ) {
+      const page: Found[] = await pageOf(call, state, from);
+      const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
+      const jobs = old.map(({ name }) => keysOf(call.prefix, name));
+      await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, state)));
+      from = page[PAGE_JOBS - 1]?.name.concat('\0');
+    }
+    return cleared;
+  } catch (error) {
+    if (cleared === 0 || !(error instanceof ClientError)) throw error;
+    throw partlyDone(error, `at least ${cleared} ${state} jobs were deleted; repeat the call for the others`);
+  }
+}
+
+async function pageOf(call: QueueCall<ProducerDeps>, state: LiveState, from: string): Promise<Found[]> {
+  for (;;) {
+    const search = new JobSearch(readerAt(call, await revisionOf(call)), call.prefix);
+    try {
+      return await search[state](PAGE_JOBS, from);
+    } catch (error) {
+      if (!needsNewRead(error)) throw error;
+    }
+  }
+}
+
+/** False, and nothing is deleted, if a worker has taken one of them, or one has otherwise left the state. */
+async function deleteJobs(
+  { deps: { kv }, deadline }: QueueCall<ProducerDeps>,
+  state: LiveState,
+  jobs: readonly JobKeys[],
+  began: number,
+): Promise<boolean> {
+  const txn = kv.txn();
+  for (const keys of jobs) {
+    txn.if(keys.job, 'version', '>', 0);
+    if (state === 'waiting') txn.if(keys.mark, 'version', '=', 0).if(keys.job, 'modRevision', '<', began + 1);
+    else txn.if(keys.mark, 'version', '>', 0).if(keys.mark, 'modRevision', '<', began + 1);
+    for (const key of deletedKeys(keys, state)) txn.delete(key);
+  }
+  const { succeeded, cleanUp } = await commitRemoval(kv, txn, jobs, deadline);
+  await cleanUp;
+  return succeeded;
+}
+
+function deletedKeys({ job, mark, tries, uncounted, options, pointer, result }: JobKeys, state: LiveState): string[] {
+  return [job, tries, uncounted, options, state === 'delayed' ? mark : [], pointer ? [pointer, result] : []].flat();
+}
+
+function sizeOf(keys: JobKeys, state: LiveState): Size {
+  // One is for the `order` key.
+  const operations = deletedKeys(keys, state).length + 1;
+  return { operations, characters: 2 * operations * keys.uncounted.length };
+}

@@ -1,0 +1,34 @@
+/** The JSON of a job, its progress and its result. */
+import { toBytes } from '../../base/bytes.js';
+import { ClientError } from '../../base/errors.js';
+import { encodeJson } from '../../base/json-value.js';
+
+/** For the command: valid JSON that is stored as it is, because parsing would round its numbers. */
+export class JsonText {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+const notices = { progress: 'the job goes on, but its progress', result: 'the job is done, but its result' } as const;
+
+/** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE. */
+export function jsonBytes(value: unknown, isStrict: boolean, bytesMax = Number.POSITIVE_INFINITY): Uint8Array {
+  const json = toBytes('value', value instanceof JsonText ? value.text : encodeJson(value, isStrict));
+  if (json.length <= bytesMax) return json;
+  const message = `it has ${json.length} bytes as JSON; allowed: up to ${bytesMax} bytes. Store the data elsewhere, and refer to it`;
+  throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
+}
+
+/** The error for `onError`. Its `field` tells it from a failure of the job. */
+export function dropped(field: keyof typeof notices, cause: unknown): ClientError {
+  const { code, message } =
+    cause instanceof ClientError ? cause : ({ code: 'INVALID_ARGUMENT', message: 'it cannot be read' } as const);
+  return new ClientError(code, `${notices[field]} was not stored: ${message}`, { field }, cause);
+}
+
+export function isDropped(error: unknown): error is ClientError {
+  return error instanceof ClientError && Object.hasOwn(notices, error.field ?? '');
+}

@@ -1,0 +1,74 @@
+/**
+ * Stores the latest progress of one attempt, a few times a second at most. The key has the worker's lease, so it goes when
+ * the worker dies. It is an ordinary write, because a transaction with a lease would use the workers' reserve.
+ */
+import type { Scheduled } from '../../base/deps.js';
+import { ClientError } from '../../base/errors.js';
+import type { Lease } from '../../kv/leases.js';
+import type { RecipeDeps } from '../recipe.js';
+import { dropped, jsonBytes } from './job-json.js';
+
+export const PROGRESS_BYTES_MAX = 16 * 1024;
+const WRITE_EVERY_MS = 250;
+const RETRY_MS = 2_000;
+
+export class Progress {
+  readonly #deps: RecipeDeps;
+  readonly #key: string;
+  readonly #lease: Lease;
+  /** Undefined after the first error: a loop would cause the same one again and again. */
+  #report: ((error: unknown) => void) | undefined;
+  #unwritten: { readonly value: unknown } | undefined;
+  #writing: Promise<void> | undefined;
+  #timer: Scheduled | undefined;
+  #isStopped = false;
+
+  constructor(deps: RecipeDeps, key: string, lease: Lease, report: (error: unknown) => void) {
+    this.#deps = deps;
+    this.#key = key;
+    this.#lease = lease;
+    this.#report = report;
+  }
+
+  set(value: unknown): void {
+    this.#unwritten = { value };
+    if (this.#writing === undefined) this.#next();
+  }
+
+  /** Resolves when no write is in flight, so that the key can be deleted. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    await this.#writing;
+  }
+
+  #next(): void {
+    const latest = this.#unwritten;
+    this.#unwritten = undefined;
+    this.#writing = latest === undefined || this.#isOver() ? undefined : this.#write(latest);
+  }
+
+  #isOver(): boolean {
+    return this.#isStopped || this.#lease.signal.aborted;
+  }
+
+  /** Never rejects. */
+  async #write(latest: { readonly value: unknown }): Promise<void> {
+    const { kv, clock, strictJson } = this.#deps;
+    const lease = this.#lease;
+    let delayMs = WRITE_EVERY_MS;
+    try {
+      await kv.set(this.#key, jsonBytes(latest.value, strictJson, PROGRESS_BYTES_MAX), { lease, signal: lease.signal });
+    } catch (error) {
+      // The end of the job reports a lost lease.
+      if (lease.signal.aborted) return;
+      this.#report?.(dropped('progress', error));
+      this.#report = undefined;
+      if (error instanceof ClientError && error.retryable) {
+        this.#unwritten ??= latest;
+        delayMs = RETRY_MS;
+      }
+    }
+    if (!this.#isOver()) this.#timer = clock.schedule(delayMs, () => this.#next());
+  }
+}

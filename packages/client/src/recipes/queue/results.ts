@@ -1,0 +1,167 @@
+/**
+ * Waits for the end of a job, and follows its progress.
+ *
+ * A caller watches only the keys of its own job, so its cost does not grow with the queue's traffic. When the key under
+ * `jobs` is deleted, it reads the queue at that revision. So it gets the result even if that has expired since, or if the id
+ * was added again. If the id then belongs to another job, as after `replace`, it goes on with that one.
+ */
+import { ClientError } from '../../base/errors.js';
+import type { KeyValue } from '../../base/key-value.js';
+import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
+import type { Deadline } from './deadline.js';
+import { isTransient } from './endings.js';
+import { type JobKeys, resultOf } from './job-keys.js';
+import { revisionOf } from './job-lists.js';
+import { type ProducerDeps, type QueueCall, queuePrefix } from './queue-prefix.js';
+import { findJob } from './stored-jobs.js';
+import { letterOf } from './stored-values.js';
+
+/** Enough to wait for a job. */
+export interface WaiterDeps extends ProducerDeps {
+  /** Resolves with the revision of the key's first change after this one. Rejects when the signal aborts. */
+  readonly nextChange: (key: string, revision: number, signal: AbortSignal) => Promise<number>;
+}
+
+/** The keys of an id at one revision. */
+interface Look extends Record<'job' | 'dead' | 'result' | 'progress', KeyValue | undefined> {
+  readonly revision: number;
+  readonly keys: JobKeys | undefined;
+}
+
+/** The dead letter of a larger job may leave its key under `jobs` in place (`job.ts`), so `dead` is watched, too. */
+const LARGE_JOB_BYTES = 128 * 1024;
+/** A smaller job stays there only beside a reason of hundreds of KiB. That is noticed after this time. */
+const LOOK_EVERY_MS = 60_000;
+const RETRY_MS = 1_000;
+
+export function waiterDeps(deps: RecipeDeps): WaiterDeps {
+  const nextChange: WaiterDeps['nextChange'] = async (key, revision, signal) => {
+    for await (const event of deps.kv.watch({ key, fromRevision: revision + 1, signal }).events())
+      return event.revision;
+    throw new ClientError('CANCELLED', 'the watch was closed');
+  };
+  return { ...deps, nextChange };
+}
+
+/** Resolves with the result as JSON, which is empty if the job returned undefined. */
+export async function waitForResult(deps: WaiterDeps, name: string, id: string, deadline: Deadline): Promise<string> {
+  for await (const { job, dead, result } of looksAt(deps, name, id, deadline, false)) {
+    if (dead !== undefined) throw failed(id, dead);
+    if (job === undefined && result !== undefined) return result.text();
+  }
+  const message = `there is no job or result with the id ${JSON.stringify(id)}. The job was never added or was removed, or its result was dropped or has expired. Workers store results only with the option keep`;
+  throw new ClientError('JOB_NOT_FOUND', message, { field: 'id' });
+}
+
+/** Yields the progress as JSON whenever it differs from the last, until the job has ended. */
+export async function* followProgress(
+  deps: WaiterDeps,
+  name: string,
+  id: string,
+  deadline: Deadline,
+): AsyncGenerator<string, undefined, undefined> {
+  let last: string | undefined;
+  for await (const { job, progress } of looksAt(deps, name, id, deadline, true)) {
+    if (job === undefined || progress === undefined || progress.text() === last) continue;
+    last = progress.text();
+    yield last;
+  }
+  return undefined;
+}
+
+/** Yields now and after each change. The last look has no job, or a dead letter. Goes on after an outage or a restore. */
+async function* looksAt(
+  deps: WaiterDeps,
+  name: string,
+  id: string,
+  deadline: Deadline,
+  withProgress: boolean,
+): AsyncGenerator<Look, undefined, undefined> {
+  let history = deps.history();
+  let last: Look | undefined;
+  let changedAt: number | undefined;
+  for (;;) {
+    try {
+      const call = { deps, deadline, prefix: await queuePrefix(deps, name, deadline) };
+      if (history !== deps.history()) [history, last, changedAt] = [deps.history(), undefined, undefined];
+      const look = await lookAt(call, id, changedAt ?? (await revisionOf(call)), last, withProgress);
+      if (history !== deps.history()) continue;
+      [last, changedAt] = [look, undefined];
+      yield look;
+      const { keys, job, dead, revision } = look;
+      if (keys === undefined || job === undefined || dead !== undefined) return undefined;
+      if (history !== deps.history()) continue;
+      const others = [job.value.length > LARGE_JOB_BYTES ? keys.dead : [], withProgress ? keys.progress : []];
+      const changed = await firstChange(call, [keys.job, ...others.flat()], revision);
+      // A slow reader of the progress skips to the latest.
+      if (!withProgress) changedAt = changed;
+    } catch (error) {
+      if (deadline.signal?.aborted === true) throw deadline.error(false);
+      if (deadline.leftMs === 0) throw last === undefined ? error : notEnded(id);
+      if (needsNewRead(error) || needsNewKeys(error, deps, history)) changedAt = undefined;
+      else if (isTransient(error)) await pause(deps, Math.min(RETRY_MS, deadline.leftMs ?? RETRY_MS), deadline.signal);
+      else throw error;
+    }
+  }
+}
+
+async function lookAt(
+  call: QueueCall<WaiterDeps>,
+  id: string,
+  revision: number,
+  last: Look | undefined,
+  withProgress: boolean,
+): Promise<Look> {
+  const { deps, prefix, deadline } = call;
+  const { keys } = await findJob(call, id, revision);
+  const get = async (key: string | undefined): Promise<KeyValue | undefined> =>
+    key === undefined ? undefined : deps.kv.get(key, { revision, ...deadline.step() });
+  // A large value is read only once.
+  const known = last?.keys?.name === keys?.name ? last?.job : undefined;
+  const getJob = async (): Promise<KeyValue | undefined> => {
+    if (keys === undefined || known === undefined || known.value.length <= LARGE_JOB_BYTES) return get(keys?.job);
+    const range = { prefix, start: keys.job, end: `${keys.job}\0`, revision };
+    return (await deps.kv.count({ ...range, ...deadline.step() })) === 0 ? undefined : known;
+  };
+  const [job, dead, result, progress] = await Promise.all([
+    getJob(),
+    get(keys?.dead),
+    get(withProgress ? undefined : resultOf(prefix, id)),
+    get(withProgress ? keys?.progress : undefined),
+  ]);
+  // A producer of an earlier version leaves the result of the last job with this id.
+  const isOld = result !== undefined && result.modRevision <= (last?.revision ?? 0);
+  return { revision, keys, job, dead, progress, result: isOld ? undefined : result };
+}
+
+/** Undefined if it is time to look again, or the call's time is over. */
+async function firstChange(
+  { deps, deadline }: QueueCall<WaiterDeps>,
+  keys: readonly string[],
+  revision: number,
+): Promise<number | undefined> {
+  const stop = new AbortController();
+  const stopListening = deadline.signal && deps.aborts.listen(deadline.signal, () => stop.abort());
+  const timer = deps.clock.schedule(Math.min(LOOK_EVERY_MS, deadline.leftMs ?? LOOK_EVERY_MS), () => stop.abort());
+  try {
+    return await Promise.race(keys.map((key) => deps.nextChange(key, revision, stop.signal)));
+  } catch (error) {
+    if (!stop.signal.aborted || deadline.signal?.aborted === true) throw error;
+    return undefined;
+  } finally {
+    timer.cancel();
+    stopListening?.();
+    stop.abort();
+  }
+}
+
+function failed(id: string, dead: KeyValue): ClientError {
+  const { error = 'its dead letter has no reason', stack } = letterOf(dead.text()) ?? {};
+  const cause = Object.assign(new Error(error), { stack: stack ?? `Error: ${error}` });
+  return new ClientError('JOB_FAILED', `job ${id} failed: ${error}`, {}, cause);
+}
+
+function notEnded(id: string): ClientError {
+  const message = `the end of job ${id} was not seen in time; this does not remove the job. Wait again, or check that a worker is running`;
+  return new ClientError('TIMEOUT', message);
+}

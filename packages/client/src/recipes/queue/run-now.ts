@@ -1,0 +1,54 @@
+/**
+ * Ends the delay of a job. The name of a delayed job has the time when it is due, so in a busy queue it would still wait
+ * until then. It therefore gets the name of a job that is due now, and keeps its id by a pointer. A job in a backoff keeps
+ * its place. So does one that cannot be written again, because it fills a request or there is no room.
+ */
+import { wallMs } from '../recipe.js';
+import { type JobKeys, keysOf, nameAt, placeOf, PRIORITY_MS } from './job-keys.js';
+import { readerAt, revisionOf } from './job-lists.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+import { findJob } from './stored-jobs.js';
+
+const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE']);
+
+/** False if no delayed job has this id. */
+export async function runJobNow(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
+  const { deps, deadline } = call;
+  for (let mayMove = true; ; ) {
+    const revision = await revisionOf(call);
+    const { keys } = await findJob(call, id, revision);
+    const [mark] = keys ? await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1) : [];
+    if (keys === undefined || mark?.expiresAtMs === undefined) return false;
+    const wanted = [keys.job, keys.options, keys.tries];
+    const [job, options, tries] = await deps.kv.getMany(wanted, { revision, ...deadline.step() });
+    if (job === undefined) return false;
+    const txn = deps.kv.txn();
+    txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0).delete(keys.mark);
+    const moved = mayMove && tries === undefined ? keysDueNow(call, keys, mark.expiresAtMs, revision) : undefined;
+    if (moved?.pointer !== undefined) {
+      txn.delete(keys.job).set(moved.pointer, moved.name).set(moved.job, job.value);
+      if (options !== undefined) txn.delete(keys.options).set(moved.options, options.value);
+    }
+    try {
+      if ((await txn.commit(deadline.step())).succeeded) return true;
+    } catch (error) {
+      const { code }: { readonly code?: unknown } = Object(error);
+      if (moved === undefined || !cannotMove.has(code)) throw error;
+      mayMove = false;
+    }
+  }
+}
+
+/** Undefined if the job's place is not in the future. */
+function keysDueNow(
+  { deps, prefix }: QueueCall<ProducerDeps>,
+  { name, id }: JobKeys,
+  expiresAtMs: number,
+  revision: number,
+): JobKeys | undefined {
+  const nowMs = wallMs(deps);
+  const { priority, dueAtMs = nowMs } = placeOf(name, expiresAtMs);
+  if (dueAtMs <= nowMs) return undefined;
+  const timeMs = Math.max(0, nowMs - priority * PRIORITY_MS);
+  return keysOf(prefix, nameAt({ timeMs, revision, chance: deps.random.next(), index: 0 }, id));
+}
