@@ -1,4 +1,4 @@
-# Three nodes of kvorum, Prometheus and Grafana, to try them on one machine: `docker compose up --build` (docs/operations.md#with-docker-compose).
+# Three nodes of kvorum, Prometheus and Grafana, to try them on one machine: `docker compose up --build` (docs/production.md#with-docker-compose).
 # Nodes are at localhost:30080 to 30082, Prometheus at localhost:9090, Grafana at localhost:3000 with the dashboard "kvorum".
 name: kvorum
 

@@ -1,5 +1,5 @@
 # Turns rights on in compose.yaml, with the password of root from the file root.password. Copy it beside that file as
-# compose.override.yaml (docs/operations.md#with-docker-compose).
+# compose.override.yaml (docs/production.md#with-docker-compose).
 x-closed: &closed
   secrets: [root-password]
   environment:

@@ -1,5 +1,5 @@
 # A pod with the disk of kvorum-0, for `kvorum restore` and `kvorum recover` while the cluster is stopped
-# (docs/operations.md#go-back-to-a-backup).
+# (docs/kubernetes.md#restore-a-backup).
 apiVersion: v1
 kind: Pod
 metadata:

@@ -38,7 +38,7 @@ const DEPLOY = [
   'Dockerfile',
   '.dockerignore',
   'compose.yaml',
-  ...within('docs', 'operations.md kubernetes.md'),
+  ...within('docs', 'production.md kubernetes.md operations.md'),
   ...within('test', 'deploy/lib/ kubernetes/lib/ cluster/lib/'),
   ...inServer('options/'),
 ];
@@ -80,7 +80,7 @@ export const parts = {
     tests: ['test/off-site/'],
     scenarios: ['off-site', 'off-site-rclone'],
     after: [
-      ...within('docs', 'operations.md security.md'),
+      ...within('docs', 'backups.md'),
       ...within('test', 'off-site/ cluster/'),
       ...inPackages('cli/src/backup/ cli/src/commands/backup'),
       ...inServer('backups/ recovery/'),

@@ -1,4 +1,4 @@
-/** Types the lines of "With systemd" in docs/operations.md on a machine with a real systemd, and checks the promises. */
+/** Types the lines for systemd in docs/production.md on a machine with a real systemd, and checks the promises. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandLines, FOR_SYSTEMD } from '../docs/command-lines.mjs';
@@ -13,6 +13,7 @@ test('kvorum runs with systemd, as the docs say', { skip: await systemdProblem()
   await server.start();
   const state = () => server.until('systemctl show kvorum --value -p SubState', /^(dead|failed|auto-restart)$/);
 
+  await server.run("echo 'dataDir: /var/lib/kvorum' > /etc/kvorum.yaml");
   const lines = commandLines().filter(({ name }) => FOR_SYSTEMD.test(name));
   for (const { command } of lines.slice(0, -1)) await server.run(command);
   const journalShows = server.follow(lines.at(-1).command);

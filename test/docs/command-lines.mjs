@@ -8,13 +8,13 @@ const SHELL = ['', 'sh', 'bash', 'shell', 'console'];
 const DIAGRAM = /[─│]/;
 
 /** The names of the lines that test/deploy/systemd.long.test.mjs runs. */
-export const FOR_SYSTEMD = /^operations: (useradd|systemctl|journalctl|.* \/etc\/(kvorum\.yaml|systemd))/;
+export const FOR_SYSTEMD = /^production: (useradd|systemctl|journalctl|.* \/etc\/systemd)/;
 /** The name of the line that test/deploy/docker.long.test.mjs runs. */
 export const FOR_DOCKER = /^kubernetes: docker build /;
 /** The names of the lines that test/off-site/age.long.test.mjs runs. */
-export const FOR_AGE = /^security: (.*age-keygen|kvorum backup) /;
+export const FOR_AGE = /^age: /;
 /** The names of the lines that the scenario `off-site` runs. */
-export const FOR_OFF_SITE = /^operations: (age-keygen |export KVORUM_BACKUP_|.* s3:\/\/)/;
+export const FOR_OFF_SITE = /^backups: (age-keygen |export KVORUM_BACKUP_|.* s3:\/\/)/;
 
 /** Sections that another test runs than the rest of their page. Their lines have this name instead of the page's. */
 const OWN_NAMES = {
@@ -22,6 +22,9 @@ const OWN_NAMES = {
   'Replace the authority': 'authority',
   'Shut out a lost laptop': 'laptop',
   'Large machines': 'large',
+  'Encrypt backups': 'age',
+  'Recover from a lost majority': 'repair',
+  'Restore a backup': 'repair',
 };
 /** The pages and sections that production.long.test.mjs runs. */
 export const FOR_PRODUCTION = ['production', 'tls', 'authority', 'laptop'];

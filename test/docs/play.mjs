@@ -14,7 +14,7 @@ import { commandLines, FOR_AGE, FOR_DOCKER, FOR_OFF_SITE, FOR_SYSTEMD } from './
 import { PROGRAMS } from './machine.mjs';
 
 /** Pages with a test that finds such lines by itself: http-api-doc.test.ts and test/kubernetes. */
-const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^operations: (kubectl|helm|npx) /;
+const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^repair: (kubectl|helm|npx) /;
 /** Other lines that no scene runs: which, how many, and why. */
 const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.long.test.mjs runs it'],

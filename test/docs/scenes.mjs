@@ -29,8 +29,8 @@ for await (const change of kv.watch({ key, fromRevision: revision })) {
 export const scenes = {
   async 'keys, watches, leases and locks'(docs) {
     const here = await docs.machine();
-    await here.run(docs.line('gossip: (umask 077; kvorum gossip-keys generate > gossip.key'));
-    const node = await here.open(docs.line('gossip: kvorum serve'), STARTED);
+    await here.run(docs.line('security: (umask 077; kvorum gossip-keys generate > gossip.key'));
+    const node = await here.open(docs.line('security: kvorum serve --bootstrap'), STARTED);
     await here.until('curl -fsS localhost:2379/readyz');
     await changeAndWatch(here, docs);
     await readAndWrite(here, docs);
@@ -52,10 +52,12 @@ export const scenes = {
     await hasThreeVoters(first);
     const key = await changeKey(first, docs);
     for (const { env, host } of all) Object.assign(env, { KVORUM_GOSSIP_KEYS: key, KVORUM_ENDPOINTS: host });
-    await first.until(docs.line('cli: kvorum backup'));
+    await first.until(docs.line('backups: kvorum backup kvorum.backup'));
 
     await three.node.stop();
-    await one.machine.until(docs.line('cli: kvorum health'), like(docs.shown('cli: kvorum health')), { code: 1 });
+    await one.machine.until(docs.line('monitoring: kvorum health'), like(docs.shown('monitoring: kvorum health')), {
+      code: 1,
+    });
     const addresses = '--client-address 10.0.0.4:2379 --peer-address 10.0.0.4:2380';
     const spare = await fourth.open(`kvorum serve --data-dir /data/4 ${addresses} --join ${one.machine.host}`, STARTED);
     await fourth.until('curl -sS 10.0.0.4:2379/readyz', /waits for the repair.*kvorum remove/);
@@ -64,9 +66,9 @@ export const scenes = {
     await hasThreeVoters(fourth);
 
     await two.node.stop();
-    await two.machine.run(docs.line('operations: cp -a'));
+    await two.machine.run(docs.line('membership: cp -a'));
     carry(two.machine, 'mnt/new/kvorum', sixth);
-    const moved = await serve(sixth, docs.line('operations: kvorum serve --data-dir /mnt/new'));
+    const moved = await serve(sixth, docs.line('membership: kvorum serve --data-dir /mnt/new'));
 
     await Promise.all([one.node, spare, moved].map((node) => node.stop()));
     carry(sixth, 'mnt/new/kvorum', fourth, '5');
@@ -77,7 +79,7 @@ export const scenes = {
     await Promise.all([recovered.stop(), joined.stop()]);
 
     carry(first, 'kvorum.backup', fifth);
-    await fifth.run(docs.line('cli: kvorum restore'));
+    await fifth.run(docs.line('backups: kvorum restore kvorum.backup --node-id'));
     await restore(all.slice(0, 3), docs);
   },
 
@@ -136,7 +138,7 @@ export const scenes = {
     here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\nhartbeatMs: 50\nnodeId: 0\n');
     assert.equal(await here.run(line(check), { code: 2 }), shown(check));
     here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\n');
-    const terminal = here.start(`${line('operations: nohup')} echo $! > pid; wait $!`);
+    const terminal = here.start(`${line('monitoring: nohup')} echo $! > pid; wait $!`);
     await here.until('cat pid /var/log/kvorum.log', /node started/);
     await here.run('kill $(cat pid)');
     await terminal.endsWith(0);
@@ -232,13 +234,13 @@ async function readAndWrite(here, { line }) {
 }
 
 async function exportAndImport(here, { line }) {
-  await here.run(line('cli: kvorum export'));
-  assert.match(await here.run(line('cli: kvorum import config.jsonl')), /copy\/app/);
+  await here.run(line('import: kvorum export'));
+  assert.match(await here.run(line('import: kvorum import config.jsonl')), /copy\/app/);
   here.write('customers.csv', 'id,name\n007,Ann\n');
-  await here.run(line('cli: kvorum import customers.csv'));
+  await here.run(line('import: kvorum import customers.csv'));
   assert.deepEqual(JSON.parse(await here.run('kvorum get customers/007')), { id: '007', name: 'Ann' });
   await here.run('kvorum backup monday.backup && kvorum del customers/007');
-  assert.match(await here.run(line('cli: kvorum import monday.backup')), /imported 1 key: 1 created/);
+  assert.match(await here.run(line('backups: kvorum import monday.backup')), /imported 1 key: 1 created/);
 }
 
 async function undoDelete(here, { line }) {
@@ -247,9 +249,9 @@ async function undoDelete(here, { line }) {
   const deletedMs = Date.now();
   await here.run('kvorum del orders/ --prefix');
   // This node is younger than ten minutes.
-  await here.run(line('operations: kvorum export orders/').replace('10m', new Date(deletedMs).toISOString()));
-  assert.match(await here.run(line('operations: kvorum import before.jsonl --dry')), /orders\/1/);
-  assert.match(await here.run(line('operations: kvorum import before.jsonl --skip-existing')), /^imported 1 key/);
+  await here.run(line('backups: kvorum export orders/').replace('10m', new Date(deletedMs).toISOString()));
+  assert.match(await here.run(line('backups: kvorum import before.jsonl --dry')), /orders\/1/);
+  assert.match(await here.run(line('backups: kvorum import before.jsonl --skip-existing')), /^imported 1 key/);
 }
 
 async function findDelete(here, node, { line }) {
@@ -259,7 +261,7 @@ async function findDelete(here, node, { line }) {
   await node.prints(/"event":"audit".*\n/);
   here.write('node.log', node.output);
   await here.run('cp node.log /var/log/kvorum.log');
-  const { prefix, before } = JSON.parse(await here.run(line('operations: grep \'"event":"audit"')));
+  const { prefix, before } = JSON.parse(await here.run(line('backups: grep \'"event":"audit"')));
   assert.equal(await here.run(`kvorum export ${prefix} --at ${before} 2>/dev/null | grep -c '"key"'`), '100');
 }
 
@@ -342,8 +344,8 @@ function hasThreeVoters(machine) {
 
 /** Resolves with the new key. */
 async function changeKey(here, { line }) {
-  const rotate = 'gossip: kvorum gossip-keys rotate';
-  await here.run(line('gossip: (umask 077; kvorum gossip-keys generate > new.key'));
+  const rotate = 'security: kvorum gossip-keys rotate';
+  await here.run(line('security: (umask 077; kvorum gossip-keys generate > new.key'));
   await here.until(line(rotate), /ENCRYPTS WITH.*\n(\d +\S+ +[\da-f]{12} +- +[\da-f]{12}\n){3}/);
   return here.run('cat new.key');
 }
@@ -352,7 +354,7 @@ async function changeKey(here, { line }) {
 async function restore(machines, docs) {
   const [first, ...others] = machines;
   for (const { data } of machines) rmSync(join(data, 'var/lib/kvorum'), { recursive: true });
-  await first.run(docs.line('operations: kvorum restore'));
+  await first.run(docs.line('backups: kvorum restore kvorum.backup --data-dir'));
   const nodes = [await startOneOfThree(first, docs)];
   for (const machine of others) nodes.push(await startOneOfThree(machine, docs));
   await hasThreeVoters(first);

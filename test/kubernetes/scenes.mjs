@@ -1,5 +1,5 @@
 /**
- * A cluster on Kubernetes, managed with the commands of docs/kubernetes.md and docs/operations.md exactly as written.
+ * A cluster on Kubernetes, managed with the commands of docs/kubernetes.md exactly as written.
  * Each scene starts with the result of the one before. `--short` runs those with `isShort`.
  */
 import assert from 'node:assert/strict';
@@ -26,7 +26,7 @@ const ACTION = "-X PUT -H 'X-Kvorum-Dashboard: 1'";
 /** Unusual names that Helm accepts for a release. */
 const RELEASES = ['my.app', '2nd', '123'];
 /** In the order of the page, these lines recover from a lost majority to a new cluster. */
-const RECOVERY = /^operations: (kubectl|helm|npx) /;
+const RECOVERY = /^repair: (kubectl|helm|npx) /;
 
 export const scenes = [
   {
@@ -264,23 +264,22 @@ export const scenes = [
     },
   },
   {
-    name: 'a backup; and every command of docs/kubernetes.md has run',
+    name: 'a backup by hand',
     async run(story) {
       await story.type('kubectl exec kvorum-0 -- kvorum backup /data/backup');
       await story.type('kubectl cp kvorum-0:/data/backup kvorum.backup');
       await story.type('kubectl exec kvorum-0 -- rm /data/backup');
       await story.type('npx kvorum backup verify kvorum.backup');
-      assert.deepEqual(story.typed.left, []);
     },
   },
   {
-    name: 'docs/operations.md: a backup from one disk of three, and a new cluster from that backup',
+    name: 'a backup from one disk of three, and a new cluster from it; every command of docs/kubernetes.md has run',
     async run(story) {
       // This key is not in the backup of the scene before.
       await story.shell('kubectl exec kvorum-0 -- kvorum put last words');
       await story.shell('kubectl exec kvorum-0 -- kvorum get last');
       for (const { name, command } of commandLines())
-        if (RECOVERY.test(name)) await story.shell(command.replace('kvorum.backup', 'recovered.backup'));
+        if (RECOVERY.test(name)) await story.type(command, { words: { 'kvorum.backup': 'recovered.backup' } });
       await story.settled(3);
       await story.seated(3, 3);
       assert.equal((await story.until('kubectl exec kvorum-2 -- kvorum get last')).trim(), 'words');
@@ -288,6 +287,7 @@ export const scenes = [
       // The cluster is ready for the next backup and the next upgrade.
       await story.until('kubectl exec kvorum-0 -- kvorum backup /data/backup');
       assert.match(await story.shell('helm get values kvorum'), /^replicas: 3$/m);
+      assert.deepEqual(story.typed.left, []);
     },
   },
 ];

@@ -1,4 +1,4 @@
-// The built command and the program `age` open each other's files. Also runs the lines of docs/security.md.
+// The built command and the program `age` open each other's files. Also runs the lines of docs/backups.md.
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -22,6 +22,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 # The id of the user and the group in all pods. auto sets none, for platforms that assign them, such as OpenShift.
+# Change repair.yaml to match. A running cluster can change it if its storage driver supports fsGroup.
 userId: 1000
 
 storage:
@@ -92,10 +93,12 @@ tls:
     requireCertificates: false
   peer:
     # Secret with tls.crt, tls.key and ca.crt. Turns mutual TLS on between nodes.
-    # Empty: generated for a new cluster with auth.secretName, unless the tool only renders the chart.
+    # Empty: generated for a new cluster with auth.secretName, unless the tool only renders the chart. Those last 100
+    # years. Helm needs the right to list PersistentVolumeClaims for that.
     secretName: ""
 dashboard:
   # Lets people stop, add and remove pods in the dashboard. Needs tls.client.requireCertificates. Creates a Role for that.
+  # An Ingress must pass TLS through. The next upgrade restores replicas.
   actions: false
 gossip:
   # Secret whose entry "keys" has gossip keys, one per line; the first one encrypts. Empty: as for tls.peer.

@@ -73,7 +73,7 @@ function warningRows(): string {
 }
 
 for (const [file, name, table] of [
-  ['operations.md', 'warnings', warningRows()],
+  ['warnings.md', 'warnings', warningRows()],
   ['errors.md', 'errors', await errorRows()],
   ['configuration.md', 'options', optionLists()],
   ['cli.md', 'exit-codes', exitTable()],

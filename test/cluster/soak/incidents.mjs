@@ -58,7 +58,7 @@ async function killInSplit({ lab, asRoot, faults }) {
   return `split into 8 shards, and killed node ${node.id} ${when} the split of shard ${shard}`;
 }
 
-/** Follows docs/operations.md, but with a kill. */
+/** Follows docs/membership.md, but with a kill. */
 async function replaceDisk({ lab, asRoot, faults }) {
   const node = lab.node(lab.chance.pick(VICTIMS));
   const before = await memberId(lab, node);

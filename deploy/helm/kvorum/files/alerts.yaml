@@ -27,7 +27,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: kvorum health reports {{ $labels.code }}, and says what to do.
-          runbook: docs/operations.md#warnings-by-code
+          runbook: docs/warnings.md#warnings
       - alert: KvorumNoQuorum
         expr: max by (namespace, job, shard) (kvorum_shard_has_leader) == 0
         for: 1m

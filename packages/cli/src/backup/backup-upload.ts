@@ -1,4 +1,10 @@
-/** The bucket of `kvorum backup s3://…`. No node takes such a file for its own, so none deletes it. */
+/**
+ * The bucket of `kvorum backup s3://…`. No node takes such a file for its own, so none deletes it.
+ *
+ * The file is named `manual-TIME-….backup`, or `manual-partial-…` if it may lack keyspaces, unless the address ends in
+ * `.backup` or `.backup.age`. It is encrypted for `--recipient`, or else for `KVORUM_BACKUP_RECIPIENTS`. A plain one
+ * beside encrypted ones needs that variable set to `none`.
+ */
 import { randomBytes } from 'node:crypto';
 import { prefixOf } from '@kvorum/server/options/bucket-address.js';
 import { CommandError, usageError } from '../command-error.js';

@@ -1,4 +1,9 @@
-/** The tokens that `kvorum login` has stored, each with the only endpoints that may get it. */
+/**
+ * The tokens that `kvorum login` has stored, each with the only endpoints that may get it.
+ *
+ * A login covers the endpoints that it was given, and all other nodes if one of those is an advertised address. So a
+ * login through a tunnel works only there.
+ */
 import { existsSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

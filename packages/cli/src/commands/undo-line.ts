@@ -1,4 +1,9 @@
-/** The command line that brings back what `del --prefix` has deleted. */
+/**
+ * The command line that brings back what `del --prefix` has deleted.
+ *
+ * It names endpoints, keyspace and files of credentials, but never a secret, and is quoted for sh, bash and zsh. A key
+ * that changed during the delete comes back with its value from before that change.
+ */
 import { resolve } from 'node:path';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 import { z } from 'zod';

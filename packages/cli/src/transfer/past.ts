@@ -1,4 +1,13 @@
-/** `export --at`: reads its argument, and finds the revision or cursor of a time. */
+/**
+ * `export --at`: reads its argument, and finds the revision or cursor of a time.
+ *
+ * The state of a time is usually older by up to a twentieth of its age. It is uncertain before the keyspace began,
+ * before all voters were suspended, and before a clock was changed. Ages count like ttls, so they include stops of the
+ * cluster. A time between a backup and its restore gives the state of the backup.
+ *
+ * Two errors go unseen. After a cold start with clocks that were ahead, a replica that has seen no correction gives a
+ * later state. After a suspension of all voters, a replica that has moved gives an older one.
+ */
 import { readQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 import { InvalidArgumentError } from 'commander';

@@ -1,4 +1,9 @@
-/** Reads env files. They have no standard, so a note names the values that other programs read differently. */
+/**
+ * Reads env files. They have no standard, so a note names the values that other programs read differently.
+ *
+ * A line may have `export`, quotes or backticks. Only ` #` begins a comment. Double quotes have `\n`, `\r`, `\"`, `\$`
+ * and `\\`. A `.properties` file is read by these rules, not by Java's.
+ */
 import { badInput, type Entries, type Entry, RECORD_CHARS_MAX, type Report, shown } from './entry.js';
 import { ASSIGNMENT } from './formats.js';
 import { linesOf, tooLong } from './text-file.js';

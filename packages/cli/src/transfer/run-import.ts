@@ -1,4 +1,9 @@
-/** The steps of an import: open the source, check all of it, write it, and say what happened. */
+/**
+ * The steps of an import: open the source, check all of it, write it, and say what happened.
+ *
+ * With `--json`, `notes` has the guesses, and `skipped` counts keys by reason: `leased`, `expired`, `existing`,
+ * `filtered` (by `--only`), `folder` (no value, and no name after `--strip-prefix`) or, for Redis, `type:NAME`.
+ */
 import { refuseBucket } from '../backup/backup-file.js';
 import { showOnOneLine } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';

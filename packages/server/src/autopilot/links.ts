@@ -1,6 +1,9 @@
 /**
  * Which nodes this one hears, whether it is cut off from the system shard, and the same for the nodes that could lead
  * in its place. It asks those only while it lacks something itself, so a cluster without faults makes no calls.
+ *
+ * A node is cut off when no majority has confirmed its system shard for nine election timeouts, and at least 9 s. A
+ * firewall that blocks only new connections is not noticed.
  */
 import type { Clock, Log } from '../env/env.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';

@@ -1,6 +1,6 @@
 /**
  * Every warning of `health` and of a node's status, by its code. Programs, tests and alerts go by the code, which never
- * changes; the message names the nodes and numbers, and may change. The index in docs/operations.md is written from this
+ * changes; the message names the nodes and numbers, and may change. The index in docs/warnings.md is written from this
  * table by `UPDATE_DOCS=1 npm test -- cli/src/docs`, so links begin in that page.
  */
 
@@ -14,7 +14,7 @@ type Row = readonly [
 export const warningTable = {
   NO_CLUSTER: [
     'The node has not found or created a cluster yet.',
-    'Its log and `/readyz` [give the reason](#1-nodes-find-no-cluster).',
+    'Its log and `/readyz` [give the reason](operations.md#1-nodes-find-no-cluster).',
     'KvorumNoCluster',
   ],
   CLUSTER_FORMING: [
@@ -24,44 +24,51 @@ export const warningTable = {
   ],
   TWO_CLUSTERS: [
     'A restored node has met another cluster, and refuses to serve.',
-    '[Keep one restored node](#go-back-to-a-backup).',
+    '[Keep one restored node](backups.md#go-back-to-a-backup).',
     'KvorumNodeNotReady',
   ],
   SECOND_PROCESS: [
     'A copy of a data directory runs beside its original, and is refused.',
-    '[Stop the copy](#copies-of-a-data-directory) before the original restarts.',
+    '[Stop the copy](operations.md#copies-of-a-data-directory) before the original restarts.',
   ],
   NODE_STARTING: ['A node is opening its data, or waits for its first copy of it.', 'Wait.'],
   CATCHING_UP: [
     'A restarted node has not caught up yet.',
-    '[Wait](#what-ready-means) before you stop another node.',
+    '[Wait](membership.md#what-ready-means) before you stop another node.',
     'KvorumNodeNotReady',
   ],
   AWAITING_REPAIR: [
     'A new node waits until the shards are repaired.',
-    '[Wait](#what-ready-means), or remove a node that is lost.',
+    '[Wait](membership.md#what-ready-means), or remove a node that is lost.',
     'KvorumNodeNotReady',
   ],
-  NODE_DOWN: ['A node does not answer.', '[Start or replace it](#3-a-node-is-gone).', 'KvorumNodeMissing'],
+  NODE_DOWN: ['A node does not answer.', '[Start or replace it](operations.md#3-a-node-is-gone).', 'KvorumNodeMissing'],
   NODE_UNREACHABLE: [
     'A node does not answer, but may still run.',
     'Check DNS and the network to its peer port, and read its log.',
   ],
   LINK_BROKEN: [
     'Two running nodes have no connection to each other.',
-    '[Repair the network](#13-a-link-is-broken) between their peer ports.',
+    '[Repair the network](operations.md#13-a-link-is-broken) between their peer ports.',
   ],
   NODE_GONE: [
     'Another node runs at the address of a member.',
-    '[Remove the old member](#3-a-node-is-gone), unless the cluster does.',
+    '[Remove the old member](operations.md#3-a-node-is-gone), unless the cluster does.',
     'KvorumNodeMissing',
   ],
-  NODE_BEHIND: ['A node is far behind the leader.', 'Check its [disk, CPU and network](#6-slow).'],
-  NO_QUORUM: ['Most voters do not answer.', '[Start them](#4-no-quorum).', 'KvorumNoQuorum'],
-  NO_SYSTEM_QUORUM: ['The system shard has no majority.', '[Start its voters](#4-no-quorum).', 'KvorumNoQuorum'],
+  NODE_BEHIND: ['A node is far behind the leader.', 'Check its [disk, CPU and network](operations.md#6-slow).'],
+  NO_QUORUM: ['Most voters do not answer.', '[Start them](operations.md#4-no-quorum).', 'KvorumNoQuorum'],
+  NO_SYSTEM_QUORUM: [
+    'The system shard has no majority.',
+    '[Start its voters](operations.md#4-no-quorum).',
+    'KvorumNoQuorum',
+  ],
   NO_LEADER: ['A shard has no leader.', 'If this lasts, check that the voters reach each other.', 'KvorumNoQuorum'],
   SHARDS_UNKNOWN: ['The node that you asked has an old list of shards.', 'Ask another node.'],
-  NO_REPLACEMENT: ['No learner can replace a voter that is lost or leaving.', '[Add a node](#replace-a-machine).'],
+  NO_REPLACEMENT: [
+    'No learner can replace a voter that is lost or leaving.',
+    '[Add a node](membership.md#replace-a-machine).',
+  ],
   TOO_FEW_VOTERS: [
     'The cluster has fewer voters than it should have.',
     'Add nodes, or [lower the number](membership.md#voters-and-learners).',
@@ -98,7 +105,7 @@ export const warningTable = {
     'Start their nodes, or remove those that are lost.',
   ],
   MOVES_PAUSED: ['Replicas should move, but moves are paused.', 'Type `kvorum rebalance --resume`.'],
-  SPLIT_BLOCKED: ['A shard cannot split.', '[Remove the cause](#12-a-shard-does-not-split).'],
+  SPLIT_BLOCKED: ['A shard cannot split.', '[Remove the cause](operations.md#12-a-shard-does-not-split).'],
   SHARD_TOO_LARGE: [
     'A shard is over its limit, and has too few slots to split.',
     'Spread the keys over more tags, or raise `--split-at`.',
@@ -106,45 +113,51 @@ export const warningTable = {
   COPY_FAILED: ['A replica could not be copied to a node.', "If this repeats, read that node's log."],
   REPLICA_CORRUPT: [
     'A replica is corrupt, and no longer served.',
-    'Start the nodes that are down, for [the repair](#9-a-damaged-or-corrupt-copy).',
+    'Start the nodes that are down, for [the repair](operations.md#9-a-damaged-or-corrupt-copy).',
     'KvorumCorruptReplica',
   ],
   REPLICAS_DIFFER: [
     'Replicas have different data, and no majority agrees.',
-    'Start the nodes that are down, or [restore a backup](#go-back-to-a-backup).',
+    'Start the nodes that are down, or [restore a backup](backups.md#go-back-to-a-backup).',
   ],
   VALUES_DAMAGED: [
     'A replica with damaged values cannot be repaired now.',
-    'Start the nodes that are down, or [write those keys again](#9-a-damaged-or-corrupt-copy).',
+    'Start the nodes that are down, or [write those keys again](operations.md#replace-a-damaged-value).',
   ],
   WRITES_LOST: [
     'The other replicas went on without writes that a node in memory had.',
-    '[Check the data](#a-disk-from-an-older-snapshot).',
+    '[Check the data](operations.md#a-disk-from-an-older-snapshot).',
   ],
   DATA_KEPT: [
     'A repair has set aside data that may have writes which the other nodes lack.',
-    '[Get its keys, then delete it](#data-that-was-set-aside).',
+    '[Get its keys, then delete it](operations.md#data-that-was-set-aside).',
   ],
   KEPT_DATA_TAKES_ROOM: [
     'A disk with such data has no room for replicas.',
-    '[Save it to another disk, then delete it](#data-that-was-set-aside).',
+    '[Save it to another disk, then delete it](operations.md#data-that-was-set-aside).',
   ],
   OLD_DATA_TAKES_ROOM: [
     'The old data of a node that has joined again leaves no room for replicas.',
-    '[Delete it if the warning allows that](#old-data-leaves-no-room).',
+    '[Delete it if the warning allows that](operations.md#old-data-leaves-no-room).',
   ],
   ONLY_COPY: [
     'The old data of a node has the only copy of a shard.',
-    '[Save and load it](#9-a-damaged-or-corrupt-copy).',
+    '[Save and load it](operations.md#the-only-copy-is-in-a-nodes-old-data).',
   ],
   SLOW_DISK: [
     '1 % of the syncs of a node take more than 100 ms.',
-    '[Check its disk and CPU](#6-slow).',
+    '[Check its disk and CPU](operations.md#6-slow).',
     'KvorumSlowDisk',
   ],
-  DISK_HUNG: ['A write to the disk of a node does not end.', '[Repair the disk, or stop that node](#14-a-disk-hangs).'],
-  DISK_FULL: ['Free disk space is below `diskReserveBytes`.', '[Free some space](#5-the-disk-is-full).'],
-  DISK_ALMOST_FULL: ['A disk that was full is still close to its reserve.', '[Free more space](#5-the-disk-is-full).'],
+  DISK_HUNG: [
+    'A write to the disk of a node does not end.',
+    '[Repair the disk, or stop that node](operations.md#14-a-disk-hangs).',
+  ],
+  DISK_FULL: ['Free disk space is below `diskReserveBytes`.', '[Free some space](operations.md#5-the-disk-is-full).'],
+  DISK_ALMOST_FULL: [
+    'A disk that was full is still close to its reserve.',
+    '[Free more space](operations.md#5-the-disk-is-full).',
+  ],
   MEMORY_FULL: [
     'The memory for keys is full.',
     '[Delete keys, or add memory](memory.md#when-the-memory-is-full).',
@@ -157,7 +170,7 @@ export const warningTable = {
   ],
   WRITES_REFUSED: [
     'Too few voters of a shard have room, so puts fail.',
-    'Free [disk space](#5-the-disk-is-full) or [memory](memory.md#when-the-memory-is-full).',
+    'Free [disk space](operations.md#5-the-disk-is-full) or [memory](memory.md#when-the-memory-is-full).',
   ],
   REPLICA_PAUSED: ['A full node has paused replicas.', 'Make room before you stop another node.'],
   NO_ROOM_FOR_COPY: ['A new replica does not fit on a node.', 'Free as much disk space or memory as the warning says.'],
@@ -174,16 +187,16 @@ export const warningTable = {
   MANY_LEASES: ['A shard has 90 % of the leases that it allows.', 'Revoke those that are not needed.'],
   BACKUP_OVERDUE: [
     'A scheduled backup has failed, or is late.',
-    '[Remove the cause](#11-a-backup-is-overdue).',
+    '[Remove the cause](operations.md#11-a-backup-is-overdue).',
     'KvorumBackupOverdue',
   ],
   BACKUP_BUCKET_FAILS: [
     'The bucket for backups cannot be listed, but no backup is due yet.',
-    '[Remove the cause](#back-up-off-site).',
+    '[Remove the cause](backups.md#back-up-off-site).',
   ],
   BACKUP_NOT_IN_BUCKET: [
     '`backupDir` begins with `s3://`, but is used as a local folder.',
-    '[Set `backupRegion`](#back-up-off-site).',
+    '[Set `backupRegion`](backups.md#back-up-off-site).',
   ],
   BACKUP_NOT_DELETED: [
     'Old backups cannot be deleted.',
@@ -195,7 +208,7 @@ export const warningTable = {
   ],
   CERTIFICATE_EXPIRES: [
     'A certificate or authority ends within 14 days, or has ended.',
-    '[Renew it](#10-certificates-have-ended).',
+    '[Renew it](operations.md#10-certificates-have-ended).',
     'KvorumCertificateEnds',
   ],
   CERTIFICATE_INVALID: [
@@ -213,11 +226,11 @@ export const warningTable = {
   GOSSIP_BLOCKED: ['A node answers, but gossip takes it for dead.', 'Open its gossip port for UDP and TCP.'],
   GOSSIP_KEYS_DIFFER: [
     'Nodes have different gossip keys.',
-    '[Finish the change of the key](gossip.md#change-the-key).',
+    '[Finish the change of the key](security.md#change-the-gossip-key).',
   ],
   GOSSIP_KEY_MISSING: [
     "A node's options lack the gossip key in use, or cannot be read.",
-    '[Add the key](gossip.md#keys).',
+    '[Add the key](security.md#gossip-keys).',
   ],
   UNKNOWN: ['A node of 0.2.0 or earlier reports a problem; these have no codes.', 'Read the text in `kvorum health`.'],
 } as const satisfies Readonly<Record<string, Row>>;

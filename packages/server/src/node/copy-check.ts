@@ -2,6 +2,11 @@
  * Stops the start of a node that already runs in another process: its data directory is then a copy. This happens
  * before the node listens, so that whoever answers cannot be the node itself. Peers check again, for a copy that does
  * not reach its original (transport/admitted-runs.ts).
+ *
+ * A copy that stops at a new peer address gets the file `COPY`, which prevents later starts. One with the original's
+ * address does not, and can get in while the original is stopped or slow. A clone of a running machine with its memory
+ * is not recognized, nodes up to 0.2.0 refuse no copy, and a damaged copy that cannot reach its original joins as a
+ * further node.
  */
 import type { Env } from '../env/env.js';
 import { replaceFile } from '../env/replace-file.js';

@@ -1,4 +1,9 @@
-/** Named tokens with a time to live. Each node ends them by its own wall clock, so that needs no quorum. Pure. */
+/**
+ * Named tokens with a time to live. Each node ends them by its own wall clock, so that needs no quorum. Pure.
+ *
+ * A token that a wrong clock has ended works again after the correction. But creating a token deletes those of its user
+ * that look expired on that node.
+ */
 import { type Warning, warn } from '../env/warnings.js';
 import { shellWord } from '../options/shell-word.js';
 import type { NamedToken, Rights } from './rights.js';

@@ -1,6 +1,9 @@
 /**
  * Lends the memory that keys do not use to watches and connections, and takes it back when keys or the other kind need
  * their own part. Answers can borrow what is left after that.
+ *
+ * Keys never borrow, because a node cannot give them back. An ended watch of etcd's API ends its whole stream, so more
+ * can end than is needed.
  */
 import type { MemoryPlan } from './memory-plan.js';
 

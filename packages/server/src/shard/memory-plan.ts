@@ -1,6 +1,11 @@
 /**
  * Divides `memoryBytes` into the parts that each kind of use can count on: leaked watches stop no writes, and uploads
  * no reads. `lending.ts` lends what is unused. Pure. docs/memory.md has the same table.
+ *
+ * Use is calculated ten times a second, not measured. That leaves out headers, small bodies, the small rows of open
+ * lists, the gaps of deleted keys, what `malloc` keeps, and some 100 bytes for each record while a start builds an
+ * index. A range delete is checked only by the replica that gets it, by the average size of its keys. Under `ulimit
+ * -v`, even an empty shard needs 16 MiB of address space.
  */
 import type { Env } from '../env/env.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';

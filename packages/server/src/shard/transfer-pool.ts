@@ -4,6 +4,8 @@
  * other reads of its user. What requests hold while they wait for room has the pool's own size again.
  *
  * The pool of answers also borrows unused memory, and takes it back by closing connections.
+ *
+ * The events of etcd's `Observe`, and the reads of a transaction on another node, cannot wait for room.
  */
 
 /** A smaller body is not counted: it takes no more than its connection. */

@@ -2,7 +2,7 @@
  * The gossip keys of one node. It decrypts with the keys of the cluster's ring and of its own options, and encrypts
  * with the first key of the ring. The ring starts with the keys of the options and is saved in the data directory. From
  * then on, options only add keys for decryption, so they can change before, during or after a rotation. See
- * docs/gossip.md.
+ * docs/security.md#gossip-keys.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Env, Timer } from '../../env/env.js';

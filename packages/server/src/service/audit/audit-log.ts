@@ -1,6 +1,10 @@
 /**
  * Numbers the audit lines, and hands those of one turn to the log together. Large deletes are written even while the
  * audit is off, and anybody can send requests that are refused, so the rates of both are limited here.
+ *
+ * The log drops audit lines when its reader is 4 MiB behind, and those of large deletes 1 MiB later. A node that is
+ * killed loses the lines of running requests without a gap. Lines with `INVALID_ARGUMENT` of users who are signed in
+ * have no limit.
  */
 import { Buffer } from 'node:buffer';
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';

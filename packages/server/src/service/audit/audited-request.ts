@@ -1,4 +1,9 @@
-/** One request to the client port. It gets a line of its own unless the operations that it runs have theirs. */
+/**
+ * One request to the client port. It gets a line of its own unless the operations that it runs have theirs.
+ *
+ * Keep-alives, probes, metrics, reflection, the dashboard's files, unknown routes and messages that cannot be decoded
+ * get none. Nor do an embedding program's backups, compactions and calls of `cluster`, except `keyspaces.drop`.
+ */
 import type { Caller } from '../../rights/caller.js';
 import type { Rights } from '../../rights/rights.js';
 import type { Origin } from '../execute.js';

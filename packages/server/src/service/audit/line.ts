@@ -27,21 +27,29 @@ export type ShownKeys = { [Name in 'key' | 'prefix' | 'start' | 'end']?: string 
 /** A part of a transaction. */
 export type Step = ShownKeys & { operation: string; deleted?: number };
 
-/** docs/security.md explains the fields. */
+/** Public (docs/monitoring.md). `operation` is a word for keys and leases, and otherwise the route or method. */
 export type Line = Sender &
   Step & {
     keyspace: string | undefined;
     outcome: 'ok' | 'failed' | 'unknown' | 'started';
     revision?: number | undefined;
+    /** The code. */
     error?: string;
     lease?: string;
     branch?: 'success' | 'failure';
+    /** Those that ran, or after an error all. A transaction of one step is shown as that step. */
     steps?: readonly Step[];
+    /** How many there are beyond 128. */
     moreSteps?: number;
+    /** The keys that a delete in steps has listed. */
     count?: number | undefined;
+    /** The revision or cursor at which `export --at` shows a deleted prefix or range. */
     before?: number | string | undefined;
+    /** Of an HTTP request that was refused before its keys were read; never with `auditPrefixes`. */
     path?: string;
+    /** What an administrator's request names. Sign-ins and failed changes show only names that exist. */
     target?: Readonly<Record<string, string>>;
+    /** Of the line that stands for those above a limit: the number of the others, and its own time. */
     omitted?: number;
     happenedAt?: string;
   };
