@@ -3,13 +3,15 @@
  * second, each at a usual size and at ten times that. For comparison: the client's plain writes, and BullMQ on a
  * `redis-server` that syncs every write, as the node does. Jobs do nothing, and are deleted when they are done.
  * Then the queue with 1, 4 and 16 worker processes; then the cost of its calls.
- * `npm run bench -- recipes [--jobs] [--calls] [--workers] [--sizes]` runs these parts, by default all.
+ * `npm run bench -- recipes [--jobs] [--calls] [--workers] [--sizes]` runs these parts, by default all. With
+ * `--against FOLDER`, the node and the workers of another checkout take turns with these in `--workers`.
  */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { connect } from '../packages/client/dist/index.js';
+import { root } from '../scripts/lib/root.mjs';
 import { measureCalls } from './lib/calls.mjs';
-import { readOptions } from './lib/comparison.mjs';
-import { startCluster } from './lib/node-processes.mjs';
+import { AGAINST, readOptions } from './lib/comparison.mjs';
 import { measureSizes, measureWorkers } from './lib/queues.mjs';
 import { redisVersion, withRedis } from './lib/redis-server.mjs';
 import { figure } from './lib/report.mjs';
@@ -35,23 +37,33 @@ const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 const PARTS = {
   jobs: async (folder, kv) => measureJobs(kv, await measureBull(folder)),
   calls: (_, kv, node) => measureLocksAndLimits(kv, node),
-  workers: measureWorkers,
+  workers: (folder, _, node) =>
+    against === undefined
+      ? measureWorkers(folder, [node])
+      : withNode(join(folder, 'other'), (_kv, other) => measureWorkers(folder, [node, other]), against),
   sizes: (_, kv, node) => measureSizes(kv, node),
 };
 const options = Object.fromEntries(Object.keys(PARTS).map((name) => [name, { type: 'boolean' }]));
-const usage = Object.keys(PARTS).map((name) => `--${name}`);
-const chosen = readOptions(usage, () => Object.keys(parseArgs({ options }).values));
+const usage = [...Object.keys(PARTS).map((name) => `--${name}`), `--against ${AGAINST.usage}`];
+const { chosen, against } = readOptions(usage, () => {
+  const { against: folder, ...parts } = parseArgs({ options: { ...options, against: { type: 'string' } } }).values;
+  return { chosen: Object.keys(parts), against: AGAINST.read(folder) };
+});
 
 for (const name of chosen.length > 0 ? chosen : Object.keys(PARTS))
   await inScratch((folder) => withNode(folder, (kv, node) => PARTS[name](folder, kv, node)));
 
-async function withNode(folder, measure) {
+async function withNode(folder, measure, checkout = root) {
+  const urlOf = (path) => pathToFileURL(join(checkout, path)).href;
+  const client = urlOf('packages/client/dist/index.js');
+  const { connect } = await import(client);
+  const { startCluster } = await import(urlOf('bench/lib/node-processes.mjs'));
   const cluster = await startCluster(folder, 1);
   try {
     const { child, port } = await cluster.leader();
     const address = `127.0.0.1:${port}`;
     const kv = await connect(address);
-    await measure(kv, { address, pid: child.pid }).finally(() => kv.close());
+    await measure(kv, { address, pid: child.pid, kv, client }).finally(() => kv.close());
   } finally {
     await cluster.close();
   }

@@ -1,5 +1,5 @@
 /** A worker process of kvorum or BullMQ whose jobs do nothing. It answers each message of `queues.mjs`. */
-const { system, address } = JSON.parse(process.argv[2]);
+const { system, address, client } = JSON.parse(process.argv[2]);
 const start = await (system === 'BullMQ' ? bullWorkers() : kvorumWorkers());
 let runs = 0;
 let stop;
@@ -19,7 +19,7 @@ process.once('disconnect', () => process.exit());
 process.send('ready');
 
 async function kvorumWorkers() {
-  const { connect } = await import('../../packages/client/dist/index.js');
+  const { connect } = await import(client);
   const kv = await connect(address);
   return ({ name, concurrency }, run) => {
     const stopping = new AbortController();

@@ -21,20 +21,27 @@ const SIZES = [20_000, 200_000];
 const CALLS = 1_000;
 const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
 
-export async function measureWorkers(folder, kv, { address, pid }) {
-  const ours = { system: 'kvorum', address, pid, add: (name, values) => kv.queue(name).addMany(values), workers: [] };
-  if (redisVersion() === undefined) await measureSystems([ours]);
-  else await withRedis(folder, async (...redis) => measureSystems([ours, await bullOn(...redis)]));
+/** @param nodes that of this checkout, and perhaps of another */
+export async function measureWorkers(folder, nodes) {
+  const ours = nodes.map(({ kv, ...node }, at) => ({
+    ...node,
+    system: at === 0 ? 'kvorum' : 'the other checkout',
+    add: (name, values) => kv.queue(name).addMany(values),
+    workers: [],
+  }));
+  if (redisVersion() === undefined) await measureSystems(ours);
+  else await withRedis(folder, async (...redis) => measureSystems([...ours, await bullOn(...redis)]));
 }
 
-function report(processes, { concurrency }, { cpu, rate }, other) {
+function report(processes, { concurrency }, [{ cpu, rate }, ...others]) {
+  const other = others.find(({ system }) => system === 'BullMQ');
   const name = `${concurrency}, ${processes} worker ${processes === 1 ? 'process' : 'processes'}`;
   const most = other && processes > 1 ? { most: 0.7 * other.cpu, because: '0.7 of BullMQ' } : undefined;
   const least = other && processes === 1 ? { least: 0.8 * other.rate, because: '0.8 of BullMQ' } : undefined;
   figure(`CPU per job, concurrency ${name}`, cpu, 'µs', most);
-  if (other) figure('  the same with BullMQ', other.cpu, 'µs');
+  for (const each of others) figure(`  the same with ${each.system}`, each.cpu, 'µs');
   figure(`jobs, concurrency ${name}`, rate, '/s', least);
-  if (other) figure('  the same with BullMQ', other.rate, '/s');
+  for (const each of others) figure(`  the same with ${each.system}`, each.rate, '/s');
 }
 
 /** Half of the jobs are delayed, and come first, so that each claim has to get past them. */
@@ -84,7 +91,11 @@ async function measureSystems(servers) {
           const name = `jobs-${processes}-${load.concurrency}-${round}`;
           for (const [at, server] of servers.entries()) results[at].push(await drain(server, name, load));
         }
-        report(processes, load, ...results.map(medians));
+        report(
+          processes,
+          load,
+          servers.map(({ system }, at) => ({ system, ...medians(results[at]) })),
+        );
       }
     }
   } finally {
@@ -93,9 +104,9 @@ async function measureSystems(servers) {
 }
 
 async function warmUp(server, processes) {
-  const { system, address, workers } = server;
+  const { system, address, client, workers } = server;
   while (workers.length < processes) {
-    workers.push(fork(new URL('./queue-child.mjs', import.meta.url), [JSON.stringify({ system, address })]));
+    workers.push(fork(new URL('./queue-child.mjs', import.meta.url), [JSON.stringify({ system, address, client })]));
     await once(workers.at(-1), 'message');
   }
   await drain(server, `warm-up-${processes}`, { concurrency: 10, jobs: 10_000 + 2_000 * processes });
