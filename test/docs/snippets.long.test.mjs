@@ -31,6 +31,7 @@ const PRINTED = {
   Queues: ['sent to ann@example.org'],
   Alerting: ['queue_oldest_waiting_seconds{queue="emails"} 0'],
   'Repeating jobs': ['nightly', 'refresh'],
+  'Results and progress': ['49'],
   'Limiting the rate': ['sent to +15550100'],
   'A node in your process': ['hello'],
   'Whether to try again': ['sold out'],

@@ -188,7 +188,10 @@ function freeing({ keys }: Hold, ttl: number, note = ''): Required<Pick<Change, 
   return { sets: [{ key: keys.mark, value: note, ttl }], deletes: [] };
 }
 
-/** Without room, the letter loses its stack first, then the end of its reason. */
+/**
+ * Without room, the letter loses its stack first, then the end of its reason. It is still up to 90 bytes larger than its
+ * job, so millions of letters can use up the reserve of a full disk.
+ */
 async function burying(parts: JobParts<unknown>, reason: string, stack: string | undefined): Promise<Change> {
   if (stack !== undefined) {
     const fields = failureFields(parts, reason, stack);

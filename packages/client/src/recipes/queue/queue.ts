@@ -83,7 +83,10 @@ export class Queue<T = unknown, Result = unknown> {
     this.#rules = rules;
   }
 
-  /** Adds a job. Its value is stored as JSON. Resolves with the job's id. */
+  /**
+   * Adds a job. Its value is stored as JSON. Resolves with the job's id. Calls that are not awaited keep their order, except
+   * that those with `timeoutMs` and those without can overtake each other.
+   */
   add(value: T, options?: AddOneOptions): Promise<string>;
   async add(value: T, options: AddOneOptions = {}, third?: unknown): Promise<string> {
     if (third !== undefined) {
@@ -114,7 +117,9 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Adds a job if the current branch of a transaction commits, and resolves with its id. The transaction's `results`
-   * have no entry for it. The queue needs the keyspace of the transaction and, if that is sharded, its tag.
+   * have no entry for it. The queue needs the keyspace of the transaction and, if that is sharded, its tag. Await this
+   * call, or `commit()` rejects. The job gets its place now, and its `delay` begins at the commit. One branch cannot add an
+   * id twice.
    * @example
    * const txn = kv.txn().json.set('orders/7', order);
    * await emails.addTo(txn, { to: order.email });
@@ -129,7 +134,8 @@ export class Queue<T = unknown, Result = unknown> {
   /**
    * Creates or replaces a repeating job. While `work` runs anywhere, each tick adds one job, with the id `NAME@TIME`,
    * unless `overlap` skips it. Missed ticks become one job. The same schedule keeps its next tick, so call this at every
-   * start. That also pulls back a tick that a wrong clock has moved far into the future.
+   * start. That also pulls back a tick that a wrong clock has moved far into the future, with the process warning
+   * `KVORUM_TICK_PULLED_BACK`. The worker whose clock is furthest ahead decides when a tick is due.
    * @example
    * await reports.repeat('nightly', { days: 1 }, { cron: '30 2 * * *', timeZone: 'Europe/Berlin', overlap: 'skip' });
    */

@@ -43,7 +43,8 @@ export function checkSchedule({ every, cron, timeZone }: Schedule): Schedule<num
 }
 
 /**
- * The first tick after `nowMs`. Throws INVALID_ARGUMENT if there is none.
+ * The first tick after `nowMs`. Throws INVALID_ARGUMENT if there is none. A local time that summer time skips fires at
+ * the end of the gap, and a repeated one the first time. Patterns with `*` or a step in the time of day keep their pace.
  * @param lastMs an earlier tick, from which intervals count, so that late workers don't shift them
  */
 export function nextTick({ every, cron, timeZone = 'UTC' }: Schedule<number>, nowMs: number, lastMs = nowMs): number {

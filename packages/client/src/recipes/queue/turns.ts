@@ -5,9 +5,12 @@
  *
  * The last attempt of a suspect runs without any other job, so that another job cannot make it a dead letter.
  *
- * Jobs can take hours, or wait for each other to fill a batch, so every wait has a limit. Before a job starts beside a
- * last attempt, that attempt is *spared*: it does not count if the program dies. A job is spared only once, or one that
- * crashes late would never become a dead letter. Afterwards it goes behind the other suspects.
+ * Jobs can take hours, or wait for each other to fill a batch, so no wait exceeds the queue's `timeout`. Jobs that wait
+ * take up the `concurrency`. Other `work` calls of the process are not held back.
+ *
+ * Before a job starts beside a last attempt, that attempt is *spared*: it does not count if the program dies. A job is
+ * spared only once, or one that crashes late would never become a dead letter. Afterwards it goes behind the other
+ * suspects.
  */
 import type { Scheduled } from '../../base/deps.js';
 import { Deferred } from '../../kv/key-list.js';

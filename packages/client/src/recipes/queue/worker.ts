@@ -65,7 +65,8 @@ export interface WorkOptions {
   readonly keep?: Duration | undefined;
   /**
    * Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. A job that then rejects
-   * with the signal's reason, or with an AbortError, keeps its attempts.
+   * with the signal's reason, or with an AbortError, keeps its attempts. While no node answers, stopping can take a few
+   * times the client's `timeoutMs`; a job whose end was not reported runs again.
    */
   readonly signal?: AbortSignal | undefined;
   /**
