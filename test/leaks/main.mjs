@@ -1,4 +1,13 @@
-/** `npm run leak-test`: counts what stays in real nodes for each event of a kind. See docs/testing.md. */
+/**
+ * `npm run leak-test`: counts what stays in real nodes for each event of a kind. See docs/testing.md.
+ *
+ * Each kind runs in rounds on three new nodes with TLS and rights. After each round, the test collects the garbage and
+ * measures all nodes together. It judges the growth over five rounds. If something is above its limit, it goes on with
+ * twice, then four times the events: noise then counts less for each event, and a leak counts the same.
+ *
+ * The test does not count the memory of clients, refused or broken connections, watches over HTTP or etcd's API,
+ * scheduled backups, or a queue with a backlog.
+ */
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { folderInMemory } from '../../scripts/lib/folder-in-memory.mjs';

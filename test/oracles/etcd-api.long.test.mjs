@@ -1,5 +1,6 @@
 // Sends one random stream of requests to a real etcd and to a node, through etcd's API: answers, errors, events and
-// hashes must be equal, but for the differences that `docs/etcd.md` lists. Skipped without Go and etcd's modules.
+// hashes must be equal, but for the differences in `docs/etcd.md` and in the headers of `api/etcd`.
+// Skipped without Go and etcd's modules.
 // OPERATIONS is the number of requests (100,000 for a thorough run), SEED their seed.
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';

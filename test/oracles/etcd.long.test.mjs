@@ -145,7 +145,7 @@ test('invalid transactions are refused as in etcd, with few exceptions', { skip 
     { ...all(put('a')), failure: [put('a')] },
     nested(8),
   ];
-  // `docs/grpc-api.md` documents these differences.
+  // `txn.proto` documents these differences.
   const refusedByUs = [
     all(remove('a', '\0'), put('b')),
     all(either([put('a')], []), either([remove('a')], [])),

@@ -1,6 +1,9 @@
 /**
  * The keyspaces that a client uses. The main one, from the option `keyspace`, has the timer that refreshes the list of
  * servers. The others refresh theirs while they are used, and one of them with each round of the main one.
+ *
+ * The client notices one dropped keyspace in each `refreshMs`. If keyspaces that it has used are dropped faster than
+ * that, its memory grows.
  */
 import { isKeyspaceName, keyspaceNamesAllowed } from '@kvorum/protocol';
 import { AbortListeners } from './base/abort-listeners.js';

@@ -1,4 +1,9 @@
-/** A session store for express-session. */
+/**
+ * A session store for express-session.
+ *
+ * Requests extend a session, but it can end 1 % earlier than its cookie. Extending never restores a destroyed session
+ * or overwrites newer data. `touch` with an earlier `cookie.expires` shortens it.
+ */
 import { callbackify, isDeepStrictEqual } from 'node:util';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';

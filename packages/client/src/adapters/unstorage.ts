@@ -1,4 +1,8 @@
-/** A driver for unstorage. */
+/**
+ * A driver for unstorage.
+ *
+ * `watch` also reports changes by other processes. It skips those that it lost to a restore or to compaction.
+ */
 import { toText } from '../base/bytes.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { Kv } from '../kv-interface.js';

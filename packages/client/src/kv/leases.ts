@@ -2,6 +2,9 @@
  * Leases that the client keeps alive. Servers count a lease's ttl from when they receive a keep-alive; the client
  * counts from when it sent the keep-alive, which is earlier. So the holder learns that a lease has expired before
  * anyone else can. Servers don't count time without a quorum, so they may still have such a lease: the client revokes it.
+ *
+ * A very slow cluster is an outage, too. The client waits for a keep-alive for a sixth of the ttl, and at most
+ * `attemptTimeoutMs`, so that it has time to try other nodes. If every answer takes longer, the lease is lost.
  */
 import { slotCount, slotOf } from '@kvorum/protocol';
 import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';

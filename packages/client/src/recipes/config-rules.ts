@@ -1,4 +1,10 @@
-/** Decides which values live settings have, given the texts of their keys. */
+/**
+ * Decides which values live settings have, given the texts of their keys.
+ *
+ * `set` lists the fields that it leaves out in the key `NAME~removed`, so that a setting can hold a map. If a schema
+ * refuses the value without them, all of them keep their defaults. A default of `null` allows anything. Inside a value,
+ * any part may be `null`, and the items of a list may lack fields.
+ */
 import { invalidArgument } from '../base/errors.js';
 import { encodeJson } from '../base/json-value.js';
 import {

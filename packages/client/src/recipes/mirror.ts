@@ -1,4 +1,13 @@
-/** A local copy of the keys with a prefix, which `liveKeys` keeps current. */
+/**
+ * A local copy of the keys with a prefix, which `liveKeys` keeps current.
+ *
+ * It is cut off at once if its connection breaks, within twice `keepaliveMs` if that goes silent, and after about 6 s
+ * if its node has no leader. A slow node only leaves it behind. After a restore or a missed compaction, the old copy
+ * answers until a new one is complete.
+ *
+ * Nodes of 0.2.0 and earlier cannot tell when a watch has caught up. With them, `sync` lists all keys again, and
+ * `isCutOff` is false as soon as a watch has begun.
+ */
 import { type Bytes, exactText, toBytes, toText } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';

@@ -1,4 +1,10 @@
-/** All watches of a client in one keyspace. */
+/**
+ * All watches of a client in one keyspace.
+ *
+ * A watch that loses its connection does not keep its place under the node's limits. If others take all room meanwhile,
+ * it keeps trying, and reports no error. While a list or a new watch waits for a shard that is down, the client may
+ * move its other calls to another node.
+ */
 import { KvorumError } from '@kvorum/protocol';
 import type { Closer } from '../base/closer.js';
 import type { ClientDeps } from '../base/deps.js';

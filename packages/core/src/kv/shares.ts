@@ -6,6 +6,8 @@
  * who has none. For root, the reserve is twice as large.
  *
  * The state machine decides about leases with this rule, so a change of it needs a new feature level.
+ *
+ * For example, with a limit of 5,000, a user who has them all gets no more, the next can open 454, and a third 41.
  */
 import { type CommandCaller, NO_OWNER } from './owners.js';
 

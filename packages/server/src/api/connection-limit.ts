@@ -4,6 +4,9 @@
  * While they are on, only a request shows whose a connection is. So a new one is always accepted, and if there is no
  * room, one that counts for no user is closed instead. It counts for a user from their first request on, if their share
  * allows that. Otherwise the request is refused, except for root.
+ *
+ * Users, root, and connections without a user each have a reserve. If the open file limit has no room for these three,
+ * they are taken from `maxConnections`.
  */
 import { reserveOf, Shares } from '@kvorum/core/kv/shares.js';
 import { KvorumError } from '@kvorum/protocol';

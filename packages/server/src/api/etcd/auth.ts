@@ -1,4 +1,10 @@
-/** etcd's service Auth, on kvorum's users and roles. It sees only the grants of the keyspace `default`. */
+/**
+ * etcd's service Auth, on kvorum's users and roles. It sees only the grants of the keyspace `default`.
+ *
+ * Unlike in etcd, users can change their own password, and setting the same one again ends no token. AuthEnable accepts
+ * ports without TLS and, if there is no user `root`, any user with that role. RoleList shows `root` and `anonymous`
+ * only while they have a user or a right.
+ */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { type Init, keyAfter, KvorumError } from '@kvorum/protocol';
 import { authMethods } from '@kvorum/protocol/etcd/auth.js';

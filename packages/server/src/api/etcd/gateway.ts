@@ -1,6 +1,9 @@
 /**
  * etcd's JSON gateway: `POST /v3/…` runs the gRPC method of that name, with its messages as JSON. The gRPC call finds
  * the caller, checks their rights and counts the method, as it does for any other client.
+ *
+ * The gateway takes bodies up to 4 MiB (8/3 of `--max-request-bytes`; 16 KiB to sign in), refuses pages of other sites,
+ * and answers missing credentials with etcd's 400.
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';

@@ -1,4 +1,9 @@
-/** Maintenance.HashKV. The hash says something about all values, so it needs the same right as a backup. */
+/**
+ * Maintenance.HashKV. The hash says something about all values, so it needs the same right as a backup.
+ *
+ * HashKV is always computed anew, also at the compacted revision. A negative revision is the newest. Hash is HashKV at
+ * the newest revision, so it does not cover leases and users.
+ */
 import type { Init } from '@kvorum/protocol';
 import type { HashKVRequest, HashKVResponse } from '@kvorum/protocol/etcd/maintenance.js';
 import { operations } from '../../service/operations/operations.js';

@@ -1,6 +1,10 @@
 /**
  * etcd's KV service. Requests for one key use the same operations as kvorum's own API; all others are a `range` or a
  * `wholeTxn`. Their rows come encoded, and are appended to the other fields of a response: protobuf allows any order.
+ *
+ * Unlike in etcd, ranges keep the lease with `keys_only`, and a sort target without an order sorts the whole range,
+ * with ties in key order. Compacting to 0 fails the first time, too, and `physical` does not wait. `ignore_value` keeps
+ * at most 16 MiB at once, then fails with `too many requests`.
  */
 import { Buffer } from 'node:buffer';
 import { varintBytes, writeVarint } from '@kvorum/core/base/varint.js';

@@ -1,6 +1,11 @@
 /**
  * etcd's services Lock and Election. Every caller writes the key `NAME/LEASE`, and the oldest key wins. Go's package
  * `concurrency` does the same in the client, so both can share a name.
+ *
+ * Locks and elections fail a waiter at once when its lease ends. A repeated call keeps its place, but rewrites its key.
+ * A node that stops deletes the keys of its waiters. Without a leader, the stop and the waiters' errors are delayed by
+ * up to `drainTimeoutMs`, at most a minute. If no leader comes, or a waiter has left during that outage, its key can
+ * stay until its lease ends. Proclaim keeps the lease. Errors of the store keep their codes.
  */
 import { Buffer } from 'node:buffer';
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';

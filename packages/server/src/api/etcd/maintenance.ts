@@ -1,4 +1,9 @@
-/** etcd's service Maintenance. */
+/**
+ * etcd's service Maintenance.
+ *
+ * Status has the size of keys and history as `dbSize`, or 1 without `observe`. A node reports only its own alarms,
+ * which end with their cause.
+ */
 import { GrpcError, Status } from '@kvorum/grpc';
 import type { Init } from '@kvorum/protocol';
 import { maintenanceMethods, type SnapshotResponse } from '@kvorum/protocol/etcd/maintenance.js';

@@ -1,4 +1,11 @@
-/** `/auth/…`: signing in, and managing users, roles and named tokens. Passwords and tokens are only ever in bodies. */
+/**
+ * `/auth/…`: signing in, and managing users, roles and named tokens. Passwords and tokens are only ever in bodies.
+ *
+ * `POST /auth/sign-in` exchanges `user` and `password` for a `token` that lasts 12 hours. With `"cookie": true` it sets
+ * a cookie instead, also for a named `token`. `POST /auth/sign-out` deletes that. The cookie holds a sign-in, never the
+ * named token, and ends with that token at the latest. Its name is `kvorum_token_` and a suffix for each cluster;
+ * without it, a cookie `kvorum_token` counts.
+ */
 import { Buffer } from 'node:buffer';
 import type { KvorumError } from '@kvorum/protocol';
 import type { Authenticator, SignedIn } from '../../rights/authenticator.js';

@@ -2,6 +2,15 @@
  * `GET /backup`: keyspaces with their history, as a stream in the backup format. The stream is sent as fast as the
  * client reads. After an error the final chunk is not sent, so that the client can tell that the backup is incomplete.
  * `POST /restore` loads one keyspace from such a stream. `/recover` shows and repairs shards without a majority.
+ *
+ * - `GET /backup` streams all keyspaces, or only `keyspace=NAME`, and cuts the connection if it fails.
+ *   `skipUnavailable` leaves out shards that do not answer, `serializable` needs no quorum, and `format=2` rules out
+ *   format 1. The headers have the revision of `default` and, if that is all, `X-Kvorum-Bytes-Estimate`.
+ * - `POST /restore?keyspace=NAME` loads that keyspace from the backup in the body; it serves once it is `active`.
+ *   `bumpRevision=N` replaces the default of a billion. With `allowMissing`, slots that the backup lacks begin empty.
+ * - `GET /recover?keyspace=NAME` lists shards without a majority, until they are repaired. `POST` with their
+ *   `lostNodes=4,5` begins the repair, and takes `acceptCorrupt`, `bumpRevision` and `withoutCopy=empty` or `backup`.
+ *   After the latter, send the backup to `/restore` with `shard=ID`.
  */
 import { RAISE_BY_MAX } from '../../storage/snapshots/restored-state.js';
 import type { Backup } from '../../service/kv-service.js';

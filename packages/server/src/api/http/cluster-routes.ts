@@ -1,6 +1,14 @@
 /**
  * `/cluster/…`: the cluster's members and health, and changes of them. Changes are PUTs that describe the wanted state,
  * so that they can be repeated, and pages of other sites cannot cause them.
+ *
+ * The answer comes when the change is done, after at most 30 s or `timeout=ms`. Without `timeout`, `demote`, `leave`
+ * and `remove` wait as long as replicas move. After `TIMEOUT`, the cluster continues with the change.
+ *
+ * `GET /cluster/health` asks every node for up to 2 s, or 6 s while it stays connected. `GET /cluster/live` sends
+ * members and health every second, as server-sent events. `GET /cluster/history` has each node's load and log of the
+ * last hour, or `since=` a Unix time in milliseconds. Its `samples` are ten seconds apart, and `current` covers the
+ * seconds up to now.
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { NodeRunner } from '../../membership/node-runner.js';

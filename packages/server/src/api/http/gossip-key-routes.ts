@@ -2,6 +2,9 @@
  * `/cluster/gossip-keys`: the keys that encrypt gossip, by fingerprint, and changes of them. A new key is sent in the
  * body, because logs and proxies keep URLs. The routes need a connection from the same machine, or TLS, because others
  * could read the keys.
+ *
+ * `rotate` and `install` take the key as base64, and `force` to skip nodes that don't answer. `use` and `remove` take a
+ * fingerprint as `key`.
  */
 import { requestBytesMax } from '@kvorum/protocol';
 import { keysInText } from '../../membership/gossip-keys/configured-keys.js';

@@ -1,4 +1,20 @@
-/** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
+/**
+ * `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas.
+ *
+ * `POST` with `shards=N` splits the shards until there are at least so many, and `PUT` and `POST` take `splitAt=4GiB`
+ * or `off`. The answer has these as `targetShards` and `splitAtBytes`. A shard that splits, or should, has `split`: its
+ * `state`, the `reason` why it waits, and the `count` of splits left in its slots. `movesLeft` includes them.
+ *
+ * `state` is `active`, `restoring` or `dropping`. Sizes are those of one replica, and `endSlot` is not included.
+ * `planned` are the nodes where the cluster wants a shard, and `missing` those whose replica does not answer. If none
+ * answers, `replicas` are the last ones known, and `leader` is `null`.
+ *
+ * A move has `keyspace`, `shard`, the nodes `from` and `to` (or `null`), `bytes`, `copiedBytes`, and a `state`:
+ * `running`, `waiting`, `paused`, or `blocked` by nodes that are down. `splits` lists each `split` with `keyspace`,
+ * `shard` and `bytes`. `msLeft` is an estimate from the measured speed. It is `null` before that, while a move is
+ * paused or blocked, and while a split is left. After `POST /cluster/rebalance/pause` only repairs start, until `POST
+ * /cluster/rebalance/resume`.
+ */
 import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import { readWhenFull } from '../../placement/quotas.js';
 import { change, read } from './cluster-routes.js';

@@ -1,6 +1,13 @@
 /**
  * `GET/HEAD/PUT/DELETE /kv/{key}`, and `POST` with `?increment` or `?expire`: one key, raw bytes. The key is everything
  * between `/kv/` and `?`, whatever its bytes.
+ *
+ * A value is stored as sent, whatever its `Content-Encoding`; the header is not stored. Other routes refuse only a body
+ * that they cannot read; if it is compressed, with 415 (etcd's gateway: 400). Writes with `Content-Range` or a
+ * `Transfer-Encoding` other than `chunked` are refused.
+ *
+ * `If-Match` takes a list of ETags, or `*` for any existing key; weak ones never match. With `If-None-Match`, a read of
+ * an unchanged key gets 304. `Range` and conditions with dates have no effect.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError, keyBytesMax, requestBytesMax } from '@kvorum/protocol';

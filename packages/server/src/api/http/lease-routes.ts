@@ -1,4 +1,9 @@
-/** `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires. */
+/**
+ * `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires.
+ *
+ * Root can send `DELETE /leases?owner=NAME`. That looks at 1,000 leases, and answers with the `revoked` leases and
+ * `deleted` keys. While the answer has a `cursor`, the caller repeats it with `&cursor=N`.
+ */
 import { KvorumError } from '@kvorum/protocol';
 import type { Checks } from '../../service/authorizer.js';
 import type { LeaseInfo } from '../../service/kv-service.js';

@@ -1,6 +1,12 @@
 /**
  * `GET /kv/?…`: keys in order as an NDJSON stream, at one revision. It is sent as fast as the client reads, and pauses
  * every few milliseconds for other work, so that memory and delays stay bounded.
+ *
+ * - With `shallow`, `count` leaves out keys that have a slash after the `prefix`.
+ * - `forDelete`, on the first list of a `prefix` whose keys you will delete, logs that as a large delete.
+ * - `lifetimes` adds `expiresAt` or `hasLease`. `kvorum import` reads such a list. Without `keys` and `preview`, the
+ *   lines of its first and last key end with spaces, by which import notices a cut file.
+ * - `preview` replaces each value by its `size` and, for text, a `preview` of up to 200 bytes.
  */
 import { errorBody, keyAfter, keyBytesMax } from '@kvorum/protocol';
 import { exportMarks } from '@kvorum/protocol/internal/export-marks.js';

@@ -1,4 +1,18 @@
-/** `GET /position?age=10m`: the revision or cursor at which the keys were as they were then. Without `age`: now. */
+/**
+ * `GET /position?age=10m`: the revision or cursor at which the keys were as they were then. Without `age`: now.
+ *
+ * With `prefix`, it needs only the right to read those keys, and a prefix with a tag gets a revision. The answer has:
+ *
+ * - `before`: `revision` or `cursor`, and `ageMs`. It has no write that is younger than `age`, and all that are older
+ *   than `ageMs`. Missing if no such position is known.
+ * - `after`: the next known position, with the age of its newest write; after all voters were suspended, the newest
+ *   that is old enough by the wall clock. Missing if `before` is exact.
+ * - `isCompacted`: `before` is missing because that history was compacted.
+ * - `history`: `keepMs`: how long old versions stay, unless for ever. `risk`: `cache` or `full`, if they may go within
+ *   seconds.
+ * - `now`, `uptimeMs`: the time by the node's clock, and how long the node has run. An age above `uptimeMs` can include
+ *   a stop, which was measured by that clock.
+ */
 import { operations } from '../../service/operations/operations.js';
 import { parseBytes, parseText, parseTimeout, parseTtl } from './query.js';
 import { route } from './route.js';
