@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { startNode } from 'kvorum';
 import { npmCommand, run, tool } from '../scripts/lib/run.mjs';
-import { snippetsOf } from '../test/docs/snippets.mjs';
+import { isOfAdapter, snippetsOf } from '../test/docs/snippets.mjs';
 
 /** Each adapter is assigned to the type that its library declares. */
 const TYPED = `
@@ -85,10 +85,10 @@ test('adapters with their libraries', { skip }, async (t) => {
     assert.equal(output, '[{"c":[1]},{"c":[2]},true]\n');
   });
 
-  await t.test('the snippets of docs/adapters.md run as pasted, without environment variables', async () => {
+  await t.test('the adapters of docs/recipes.md run as pasted, without environment variables', async () => {
     const listen = ".listen(0, '127.0.0.1', function () { console.log(`http://127.0.0.1:${this.address().port}`); })";
     const answers = [];
-    for (const { heading, code } of snippetsOf('adapters')) {
+    for (const { heading, code } of snippetsOf('recipes').filter(isOfAdapter)) {
       const file = join(application, `snippet-${heading}.mjs`);
       writeFileSync(file, code.replace('localhost:2379', address).replace('.listen(8080)', listen));
       const child = spawn(process.execPath, [file], { env: {}, stdio: ['ignore', 'pipe', 'inherit'] });

@@ -46,15 +46,14 @@ test('examples in the documents compile strictly', async (t) => {
   assert.equal(code, 0, output);
 });
 
-test('the tests in testing-your-code.md pass', async (t) => {
+test('the tests in embedding.md pass', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kvorum-examples-'));
   t.after(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(root, join(folder, 'node_modules', 'kvorum'), 'junction');
   const passed = [];
-  for (const [, code] of readFileSync(join(root, 'docs/testing-your-code.md'), 'utf8').matchAll(
-    /^```js\n(.*?)^```/gms,
-  )) {
+  const [, section] = readFileSync(join(root, 'docs/embedding.md'), 'utf8').split('## Testing your code');
+  for (const [, code] of section.matchAll(/^```js\n(.*?)^```/gms)) {
     writeFileSync(join(folder, 'example.mjs'), code);
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
     const result = await run(process.execPath, ['--test-reporter=tap', 'example.mjs'], { cwd: folder, env });

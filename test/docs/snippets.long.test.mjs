@@ -1,6 +1,7 @@
 /**
  * The snippets of the pages for applications run as pasted: each on an empty node, without environment variables.
- * examples/adapters.long.test.mjs runs those of the adapters, and a scene the one for TLS.
+ * examples/adapters.long.test.mjs runs those of the adapters, scripts/docs-examples.test.mjs the tests, and a scene
+ * the one for TLS.
  */
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
@@ -17,7 +18,7 @@ import { root } from '../../scripts/lib/root.mjs';
 import { run } from '../../scripts/lib/run.mjs';
 import { PATH } from '../kubernetes/lib/requirements.mjs';
 import { commandLines } from './command-lines.mjs';
-import { snippetsOf } from './snippets.mjs';
+import { isOfAdapter, snippetsOf } from './snippets.mjs';
 
 /** What the snippets under these headings print. The others print nothing. */
 const PRINTED = {
@@ -45,7 +46,8 @@ symlinkSync(join(root, 'node_modules', 'zod'), join(folder, 'node_modules', 'zod
 
 const sections = new Map();
 for (const { heading, code } of ['client', 'recipes', 'queues', 'embedding', 'errors'].flatMap(snippetsOf)) {
-  if (heading !== 'TLS') sections.set(heading, [...(sections.get(heading) ?? []), code]);
+  if (['TLS', 'Testing your code'].includes(heading) || isOfAdapter({ code })) continue;
+  sections.set(heading, [...(sections.get(heading) ?? []), code]);
 }
 let files = 0;
 

@@ -10,3 +10,6 @@ export function snippetsOf(page) {
     [...section.matchAll(/^```(?:js|ts)\n(.*?)^```/gms)].map(([, code]) => ({ heading: section.split('\n')[0], code })),
   );
 }
+
+/** These need other libraries, which examples/adapters.long.test.mjs has. */
+export const isOfAdapter = ({ code }) => / from 'kvorum\/(keyv|unstorage|express-)/.test(code);

@@ -221,7 +221,7 @@ export const warningTable = {
   ],
   CLOCK_WRONG: [
     "A node's clock is more than 10 s from most others.",
-    'Synchronize it: [tokens](security.md#tokens-that-expire), certificates and [ttls](expiry.md#a-wrong-clock-at-a-cold-start) depend on it.',
+    'Synchronize it: [tokens](security.md#tokens-that-expire), certificates and [ttls](consistency.md#a-wrong-clock-at-a-cold-start) depend on it.',
   ],
   GOSSIP_BLOCKED: ['A node answers, but gossip takes it for dead.', 'Open its gossip port for UDP and TCP.'],
   GOSSIP_KEYS_DIFFER: [
