@@ -1,6 +1,7 @@
 /**
  * The deadlines of a shard's keys, or of its leases, in a binary heap, earliest first. A deadline belongs to a row of
- * the store, {main, sub}: the record of a key that expires, or the row of a lease (then main is 0).
+ * the store, {main, sub}: the record of a key that expires, or the row of a lease (then main is 0). Of equal
+ * deadlines, that of the older row comes first, so the order is the same on all replicas.
  *
  * A deadline is identified by its slot, a number from 1 on, which does not change when the deadline does. Everything is
  * in typed arrays: 28 bytes per deadline, and no objects for the garbage collector. A cache that evicts its oldest keys
@@ -21,7 +22,6 @@ export class Deadlines {
   /** The highest slot that was ever used. */
   #lastSlot = 0;
   #freeSlot = 0;
-  #areTiesOrdered = false;
 
   get size(): number {
     return this.#byTime.size;
@@ -36,19 +36,9 @@ export class Deadlines {
     return this.#byRevision !== undefined;
   }
 
-  /**
-   * The oldest row while they are ordered by revision, and otherwise the one with the earliest deadline, which is the
-   * same on all replicas only after {@link orderTies}. It must exist.
-   */
+  /** The oldest row while they are ordered by revision, and otherwise the one that ends first. It must exist. */
   get first(): Revision {
     return this.#rowOf((this.#byRevision ?? this.#byTime).slotAt(0));
-  }
-
-  /** From now on, of equal deadlines that of the older row comes first, in whatever order they were added. */
-  orderTies(): void {
-    if (this.#areTiesOrdered) return;
-    this.#areTiesOrdered = true;
-    this.#byTime.fillFrom(this.#byTime);
   }
 
   /** Builds or drops the second heap. No two rows have the same revision, so its order is the same on all replicas. */
@@ -81,17 +71,30 @@ export class Deadlines {
   }
 
   /**
-   * At most `rowsMax` rows whose deadline is at or before `nowMs`. The earliest comes first, the others in any order.
+   * The first `rowsMax` rows whose deadline is at or before `nowMs`, in order. Keys are deleted in this order, and a
+   * worker can take a delayed job as soon as its mark is gone.
    */
   due(nowMs: number, rowsMax: number): Revision[] {
     const rows: Revision[] = [];
-    const open = [0];
-    for (let at = open.pop(); at !== undefined && rows.length < rowsMax; at = open.pop()) {
-      if (at >= this.size) continue;
-      const slot = this.#byTime.slotAt(at);
-      if (this.timeOf(slot) > nowMs) continue;
-      rows.push(this.#rowOf(slot));
-      open.push(2 * at + 2, 2 * at + 1);
+    if (this.firstMs > nowMs) return rows;
+    // The next row is always a child of an earlier one. `open` orders these children, as indexes of `positions`.
+    const positions: number[] = [];
+    const slotOf = (index: number): number => this.#byTime.slotAt(positions[index] ?? 0);
+    const open = new SlotHeap(Math.min(this.size, 2 * rowsMax + 1), (a, b) => this.#endsBefore(slotOf(a), slotOf(b)));
+    const visit = (at: number): void => {
+      if (at >= this.size || this.timeOf(this.#byTime.slotAt(at)) > nowMs) return;
+      const index = positions.push(at) - 1;
+      open.append(index);
+      open.settle(index);
+    };
+    visit(0);
+    while (open.size > 0 && rows.length < rowsMax) {
+      const index = open.slotAt(0);
+      open.remove(index);
+      rows.push(this.#rowOf(slotOf(index)));
+      const child = 2 * (positions[index] ?? 0) + 1;
+      visit(child);
+      visit(child + 1);
     }
     return rows;
   }
@@ -122,7 +125,7 @@ export class Deadlines {
 
   #endsBefore(slot: number, other: number): boolean {
     const byTime = this.timeOf(slot) - this.timeOf(other);
-    return byTime !== 0 || !this.#areTiesOrdered ? byTime < 0 : this.#isOlder(slot, other);
+    return byTime !== 0 ? byTime < 0 : this.#isOlder(slot, other);
   }
 
   #isOlder(slot: number, other: number): boolean {
@@ -174,7 +177,7 @@ class SlotHeap {
     this.settle(last);
   }
 
-  /** Takes the slots of `source` in place of its own. That may be this heap, after its order has changed. */
+  /** Takes the slots of `source` in place of its own. */
   fillFrom(source: SlotHeap): void {
     const { size } = source;
     this.size = 0;

@@ -94,7 +94,6 @@ export class ShardState {
 
   setQuota(quota: Quota | undefined): void {
     this.quota = quota;
-    if (quota?.whenFull === 'evict') this.lifetimes.deadlines.orderTies();
     this.lifetimes.deadlines.orderByRevision(quota?.whenFull === 'evict-oldest');
   }
 
