@@ -1,13 +1,17 @@
 /**
- * Adds a job for each tick of a repeating job. Every worker does this. One transaction compares the key of the repeating
+ * Adds a job for each tick of a repeating job. Any worker can do this. One transaction compares the key of the repeating
  * job, adds the job and stores the following tick, so exactly one worker succeeds.
+ *
+ * So that they do not all try, a worker that has lost all ticks of a round stands by: it only tries a tick that is
+ * overdue. The winner goes on, so a tick is late only after that worker has stopped, or has lost a round to `repeat`
+ * or `removeRepeating`. A worker begins with one tick in a round, and doubles that number while it loses none.
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
-import { toBytes } from '../../base/bytes.js';
+import { toBytes, toText } from '../../base/bytes.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import { Deferred } from '../../kv/key-list.js';
-import { type LiveKeys, liveKeys } from '../live-keys.js';
+import { type LiveKeys, liveKeys, type Rows } from '../live-keys.js';
 import { pause, type RecipeDeps, wallMs } from '../recipe.js';
 import type { Adder } from './adder.js';
 import { Deadline } from './deadline.js';
@@ -16,12 +20,7 @@ import { type JobSettings, settingsOf } from './new-job.js';
 import { type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
 import { checkSchedule, nextTick } from './schedule.js';
 import { repeatOf } from './stored-values.js';
-
-interface Entry {
-  /** The watch's row, or a newer one from a transaction. Undefined: there is nothing to do until the watch has another. */
-  row: KeyValue | undefined;
-  dueAtMs: number;
-}
+import { type Entry, Timetable } from './timetable.js';
 
 interface Tick {
   readonly name: string;
@@ -36,6 +35,8 @@ interface Tick {
 /** Timers don't notice when the wall clock is set, or the machine is suspended. */
 const SLEEP_MS_MAX = 3_600_000;
 const TICKS_AT_ONCE = 32;
+/** A tick is overdue after this time, or half its interval. Both end before the next tick, so none is missed. */
+const OVERDUE_MS = 500;
 /** How many ids that begin like those of ticks are read, to find one that is. */
 const IDS_READ = 8;
 const tickTime = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/;
@@ -44,10 +45,11 @@ export class Ticker {
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #adder: Adder;
-  /** By the rows of the watch. */
-  readonly #entries = new WeakMap<KeyValue, Entry>();
   /** The modRevision of each invalid key, so that it is reported once, and does not stop the others. */
   readonly #reported = new Map<string, number>();
+  #roundSize = 1;
+  /** While it stands by: when it has lost its last round. */
+  #lostAtMs: number | undefined = undefined;
 
   constructor(deps: RecipeDeps, name: string, adder: Adder) {
     this.#deps = deps;
@@ -64,13 +66,24 @@ export class Ticker {
     const folder = async (): Promise<string> => queueKey(await queuePrefix(deps, this.#name, deadline), 'repeat');
     let live: LiveKeys | undefined;
     let change = new Deferred<void>();
+    // A new list replaces the table only when it is complete.
+    let table = new Timetable();
+    let listed = table;
+    const newRows = (): Rows => {
+      listed = new Timetable();
+      return { rows: new Map(), apply: (changes) => changes.forEach(({ key, kv }) => listed.set(toText(key), kv)) };
+    };
     const follow = async (): Promise<void> => {
-      for await (live of liveKeys(deps, folder, stop.signal)) change.resolve();
+      for await (live of liveKeys(deps, folder, stop.signal, { newRows })) {
+        if (table !== listed) for (const key of this.#reported.keys()) if (!listed.get(key)) this.#reported.delete(key);
+        table = listed;
+        change.resolve();
+      }
     };
     const tick = async (): Promise<void> => {
       while (!stop.signal.aborted) {
         change = new Deferred();
-        const sleepMs = live && (await this.#addDue(live, deadline));
+        const sleepMs = live && (await this.#addDue(table, live, deadline));
         if (sleepMs !== 0) await (sleepMs === undefined ? change.promise : pause(deps, sleepMs, change.promise));
       }
     };
@@ -86,31 +99,29 @@ export class Ticker {
   }
 
   /** Resolves with the time until the next call is needed. Undefined: only after a change. */
-  async #addDue(live: LiveKeys, deadline: Deadline): Promise<number | undefined> {
+  async #addDue(table: Timetable, live: LiveKeys, deadline: Deadline): Promise<number | undefined> {
     if (live.history !== this.#deps.history()) return undefined;
-    const nowMs = wallMs(this.#deps);
-    for (const key of this.#reported.keys()) if (!live.rows.has(key)) this.#reported.delete(key);
-    const due: Entry[] = [];
-    let sleepMs: number | undefined;
-    for (const [key, row] of live.rows) {
-      if (nameIn(key, live.prefix) === undefined || this.#reported.get(key) === row.modRevision) continue;
-      const entry = this.#entries.get(row) ?? entryOf(row);
-      this.#entries.set(row, entry);
-      if (entry.row === undefined) continue;
-      if (entry.dueAtMs <= nowMs) due.push(entry);
-      sleepMs = Math.max(0, Math.min(sleepMs ?? SLEEP_MS_MAX, entry.dueAtMs - nowMs));
-    }
-    const first = due.sort((a, b) => a.dueAtMs - b.dueAtMs).slice(0, TICKS_AT_ONCE);
-    const ticks = first.flatMap((entry) =>
-      entry.row ? { entry, row: entry.row, ...this.#tickOf(entry.row, live, nowMs) } : [],
+    const size = this.#roundSize;
+    const first = table.first(size);
+    const ignored = first.filter(
+      ({ key, row }) => nameIn(key, live.prefix) === undefined || this.#reported.get(key) === row.modRevision,
     );
-    const add = async ({ entry, row, ...tick }: (typeof ticks)[number]): Promise<void> => {
+    for (const { key } of ignored) table.set(key, undefined);
+    if (ignored.length > 0) return 0;
+    const nowMs = wallMs(this.#deps);
+    const sleepMs = this.#sleepMs(table, nowMs);
+    if (sleepMs !== 0) return sleepMs;
+    const ticks = first
+      .filter(({ dueAtMs }) => dueAtMs <= nowMs)
+      .map((entry) => ({ entry, ...this.#tickOf(entry.row, live, nowMs) }));
+    const add = async ({ entry, ...tick }: Tick & { readonly entry: Entry }): Promise<boolean> => {
+      const { key, row } = entry;
       const { id, json, settings, following, skipsOverlap } = tick;
       const txn = this.#deps.kv.txn().if(row.key, 'modRevision', '=', row.modRevision);
       const isSkipped =
         skipsOverlap && (await withPrefix(this.#deps, this.#name, deadline, (call) => overlaps(call, tick)));
       if (!isSkipped) await this.#adder.addTo(txn, { id, json }, settings, deadline);
-      if (live.history !== this.#deps.history()) return;
+      if (live.history !== this.#deps.history() || table.get(key) !== entry) return false;
       const { succeeded, results } = await txn
         .set(row.key, following)
         .get(row.key)
@@ -118,10 +129,26 @@ export class Ticker {
         .get(row.key)
         .commit(deadline.step());
       // So the ticks go on while the watch is behind.
-      Object.assign(entry, entryOf(succeeded ? results[1] : results[0]));
+      if (table.get(key) === entry) table.set(key, succeeded ? results[1] : results[0]);
+      return succeeded;
     };
-    await Promise.all(ticks.map(add));
-    return sleepMs;
+    // This stays after an error, so that a tick that always fails does not stop those behind it.
+    this.#roundSize = TICKS_AT_ONCE;
+    const wins = await Promise.all(ticks.map(add));
+    this.#roundSize = wins.includes(false) ? 1 : Math.min(2 * size, TICKS_AT_ONCE);
+    this.#lostAtMs = wins.includes(true) ? undefined : this.#deps.clock.nowMs();
+    return 0;
+  }
+
+  /** The time until the next round. Undefined if there are no repeating jobs. */
+  #sleepMs(table: Timetable, nowMs: number): number | undefined {
+    const lostAgoMs = this.#lostAtMs === undefined ? undefined : this.#deps.clock.nowMs() - this.#lostAtMs;
+    const times = table.first(TICKS_AT_ONCE).map(({ dueAtMs, everyMs = Number.POSITIVE_INFINITY }) => {
+      if (lostAgoMs === undefined) return dueAtMs - nowMs;
+      // In a backlog, all ticks are overdue, so the time also counts from the lost round.
+      return Math.max(dueAtMs - nowMs, -lostAgoMs) + Math.max(0, Math.min(OVERDUE_MS, everyMs / 2));
+    });
+    return times.length === 0 ? undefined : Math.max(0, Math.ceil(Math.min(SLEEP_MS_MAX, ...times)));
   }
 
   /** Missed ticks become one job, with the time of the first. */
@@ -162,9 +189,4 @@ async function overlaps({ deps: { kv }, prefix, deadline }: QueueCall, { name, i
   };
   // A colon comes after all digits.
   return (await Promise.all([isUnfinished(`${first}0`, own), isUnfinished(own, `${first}:`)])).includes(true);
-}
-
-/** An invalid value is due at once, which reports it. */
-function entryOf(row: KeyValue | undefined): Entry {
-  return { row, dueAtMs: (row && repeatOf(row.text()))?.nextAtMs ?? 0 };
 }

@@ -1,0 +1,44 @@
+/** What ticks cost, and who adds them. In virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TxnBuilder } from '../../kv/txn.js';
+import { numbers, setUp } from '../../testing/queue-workers.js';
+
+for (const [schedules, apartMs] of [
+  [1, 0],
+  [100, 0],
+  [30, 7],
+] as const) {
+  test(`eight workers compete only for the first tick of ${schedules} schedules, ${apartMs} ms apart`, async (t) => {
+    const { node, queue, start, errors } = await setUp(t);
+    await queue.pause();
+    await queue.add(0);
+    for (const _ of numbers(8)) start(() => undefined);
+    for (const at of numbers(schedules))
+      await queue.repeat(`r${at}`, at, { every: '1s' }).then(() => node.advance(apartMs));
+    const { mock } = t.mock.method(TxnBuilder.prototype, 'commit');
+    await node.advance('3s');
+    assert.deepEqual(
+      [(await queue.counts()).waiting - 1, mock.callCount(), errors],
+      [3 * schedules, 3 * schedules + 7, []],
+    );
+  });
+}
+
+for (const [schedule, periodMs] of [
+  [{ every: 100 }, 100],
+  [{ every: '1h' }, 3_600_000],
+  [{ cron: '* * * * * *' }, 1_000],
+] as const) {
+  test(`${JSON.stringify(schedule)}: no tick is missed while the workers die one by one`, async (t) => {
+    const { node, queue, start } = await setUp(t);
+    await queue.pause();
+    const workers = numbers(4).map(() => start(() => undefined));
+    await queue.repeat('r', 0, schedule);
+    for (const [at, { crash }] of workers.entries()) {
+      await node.advance(3 * periodMs);
+      assert.equal((await queue.counts()).waiting, 3 * (at + 1));
+      void crash();
+    }
+  });
+}
