@@ -7,7 +7,7 @@ import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { ClaimRange, ClaimResult } from '../../kv/claims.js';
-import type { SetResult } from '../../kv/key-calls.js';
+import type { IncrementResult, SetResult } from '../../kv/key-calls.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { chunksOf } from './batches.js';
@@ -15,7 +15,7 @@ import { Endings, isTransient, mayHaveHappened, RUN_JOBS_MIN, spanOf, type Taker
 import { endOf, type QueueHead } from './free-jobs.js';
 import { type Change, type Claim, Hold, type SharedLease } from './hold.js';
 import { type JobKeys, keysOf, type OwnOptions, ownOptionsOf, pauseKey, type Tries, triesOf } from './job-keys.js';
-import { type Rate, rateKey } from './rate.js';
+import type { Blocked, RateCounter } from './rate.js';
 
 /** A transaction that is taking jobs. */
 export interface Take {
@@ -33,8 +33,8 @@ export interface Outcome {
   readonly isShort?: boolean;
   /** If the chosen jobs were not taken: what the queue looks like now. */
   readonly head?: QueueHead;
-  /** The queue is paused, or its rate is used up, until this key changes after this revision, or expires at `endMs`. */
-  readonly blocked?: { readonly key: string; readonly revision: number; readonly endMs?: number } | undefined;
+  /** The queue is paused, or its rate is used up. */
+  readonly blocked?: Blocked | undefined;
 }
 
 /** What the answer to a take says about its jobs. The rest has to be read. */
@@ -91,10 +91,10 @@ export class Holder {
   }
 
   /**
-   * Lets the server choose up to `count` jobs.
+   * Lets the server choose up to `count` jobs. Its outcome rejects with OUT_OF_BOUNDS if that many exceed the rate.
    * @param earlier an unanswered take. Unless that has got jobs, this one fails, and so can't overtake.
    */
-  claim(count: number, shared: SharedLease, earlier?: Take): Take {
+  claim(count: number, shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
     const { prefix, lease } = shared;
     const range = rangeOf(prefix);
     return this.#begin(count, [], shared, async (claim) => {
@@ -107,9 +107,12 @@ export class Holder {
         tries: queueKey(prefix, 'tries'),
         namesKey: claim.key,
       };
-      const answer = await this.#endings.sendWith((txn) =>
-        guarded(txn, prefix, earlier).claim(step).else().get(pauseKey(prefix)).commit(),
-      );
+      const commit = (txn: TxnBuilder): ReturnType<TxnBuilder['commit']> => {
+        rate?.count(txn, prefix, count);
+        return guarded(txn, prefix, earlier).claim(step).else().get(pauseKey(prefix)).commit();
+      };
+      // A rate can refuse the whole transaction, so it takes no endings along.
+      const answer = await (rate === undefined ? this.#endings.sendWith(commit) : commit(this.#txn()));
       const { succeeded, revision } = answer;
       const results: readonly unknown[] = answer.results;
       if (!succeeded) {
@@ -118,6 +121,12 @@ export class Holder {
         return { holds: [], blocked: results[0] === undefined ? undefined : { key: pauseKey(prefix), revision } };
       }
       const [options, { keys, areNeighbours }] = results.slice(-2) as [TxnRows, ClaimResult];
+      if (rate)
+        await rate.claimed(prefix, {
+          value: (results[0] as IncrementResult).value,
+          revision,
+          unused: count - keys.length,
+        });
       const jobs = keys.map(({ row, tries }) => ({
         keys: keysOf(prefix, row.keyText().slice(range.prefix.length)),
         row,
@@ -132,9 +141,8 @@ export class Holder {
 
   /**
    * Like {@link Holder.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone.
-   * Its outcome rejects with OUT_OF_BOUNDS if they exceed the rate.
    */
-  take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take, rate?: Rate): Take {
+  take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
     const [chosen = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 4);
     return this.#begin(chosen.length, chosen, shared, async (claim) => {
       const { succeeded, results, revision } = await this.#taking(chosen, claim, earlier, rate).commit();
@@ -259,7 +267,7 @@ export class Holder {
     jobs: readonly JobKeys[],
     { shared: { lease, prefix }, token, key }: Claim,
     earlier?: Take,
-    rate?: Rate,
+    rate?: RateCounter,
   ): Txn {
     const isContended = this.#claims <= this.#contendedUntil;
     const txn = guarded(this.#txn(), prefix, earlier);
@@ -272,7 +280,7 @@ export class Holder {
     for (const { job, mark } of jobs) txn.if(job, 'version', '>', 0).set(mark, token, { lease });
     for (const { tries } of jobs) txn.set(tries, '');
     txn.set(key, jobs.map(({ name }) => name).join('/'), { lease });
-    if (rate) txn.increment(rateKey(prefix, rate), { by: jobs.length, max: rate.limit, ttl: rate.perMs });
+    rate?.count(txn, prefix, jobs.length);
     txn.else().get(pauseKey(prefix));
     const head = { limit: jobs.length + HEAD_ROWS, keysOnly: true };
     txn.list({ ...head, start: jobs[0]?.mark, end: endOf(queueKey(prefix, 'marks')) });

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { Deferred } from '../../kv/key-list.js';
+import { TxnBuilder } from '../../kv/txn.js';
 import type { Job } from './job.js';
 import type { QueueOptions, WorkOptions } from './worker.js';
 
@@ -103,4 +105,65 @@ test('a rate works at a full quota, also when the room for leases is used up', a
       .catch(() => (bytes >>= 1));
   start({ concurrency: 9, rate: { limit: 2, per: '1s' } }, () => new Promise(() => undefined));
   for (const window of numbers(3)) assert.deepEqual(await runsWithin(999), numbers(2, 2 * window));
+});
+
+/** Runs `around` in place of the commit of the next claim. */
+function onNextClaim(t: TestContext, around: (commit: TxnBuilder['commit']) => ReturnType<TxnBuilder['commit']>): void {
+  const { mock } = t.mock.method(
+    TxnBuilder.prototype,
+    'claim',
+    function (this: TxnBuilder, ...step: Parameters<TxnBuilder['claim']>) {
+      mock.restore();
+      const commit = this.commit.bind(this);
+      this.commit = () => around(commit);
+      return this.claim(...step);
+    },
+  );
+}
+
+test('the counter has exactly the jobs that were taken, however many the claims have asked for', async (t) => {
+  const { kv, queue, start, runsWithin } = await setUp(t, {});
+  for (const concurrency of [1, 7, 50, 50]) start({ concurrency, rate: { limit: 200, per: '1h' } });
+  let added = 0;
+  for (const [at, burst] of [1, 5, 37, 3, 90, 2, 61, 9].entries()) {
+    await queue.addMany(numbers(burst, added));
+    assert.deepEqual(await runsWithin((at % 2) * 1_000), numbers(Math.min(burst, 200 - added), added));
+    added += burst;
+    assert.equal((await kv.get('queues/q/rate/3600000'))?.text(), String(Math.min(added, 200)));
+  }
+});
+
+for (const [meanwhile, expected] of [
+  ['nothing', undefined],
+  ['three jobs', '3'],
+  ['a new window', '3'],
+  ['a new window in the same key', '3'],
+] as const) {
+  test(`an empty claim counts nothing, with ${meanwhile} before its answer`, async (t) => {
+    const { kv, queue, start, runsWithin } = await setUp(t, {});
+    const [key, id, answer] = ['queues/q/rate/1000', await queue.add(0), new Deferred<void>()];
+    onNextClaim(t, async (commit) => {
+      await queue.remove(id);
+      return commit().finally(() => answer.promise);
+    });
+    start({ rate: { limit: 5, per: '1s' } });
+    await runsWithin(900);
+    assert.equal((await kv.get(key))?.text(), '1');
+    if (meanwhile === 'a new window') await runsWithin(100);
+    // That is what an increment makes of a counter that has expired, and is not deleted yet.
+    if (meanwhile === 'a new window in the same key') await kv.set(key, '3', { ttl: 1_100 });
+    else if (meanwhile !== 'nothing') await kv.increment(key, { by: 3, ttl: '1s' });
+    answer.resolve();
+    assert.deepEqual([await runsWithin(0), (await kv.get(key))?.text()], [[], expected]);
+  });
+}
+
+test('a rate works when the quota has room for its counter, but none for a claim', async (t) => {
+  const { kv, queue, start, runsWithin } = await setUp(t, {}, { shards: 1, maxBytes: '1MiB' });
+  await queue.addMany(numbers(4));
+  for (const at of numbers(130)) await kv.txn().set(`queues/{q}/other/dead/${at}`, 'x'.repeat(16_200)).commit();
+  const { mock } = t.mock.method(TxnBuilder.prototype, 'claim');
+  start({ concurrency: 9, rate: { limit: 2, per: '1s' } });
+  assert.deepEqual([await runsWithin(999), mock.callCount()], [[0, 1], 8]);
+  assert.deepEqual(await runsWithin(999), [2, 3]);
 });

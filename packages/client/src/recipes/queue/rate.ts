@@ -1,12 +1,16 @@
 /**
  * The `rate` of workers: a counter of the jobs that were taken, which expires at the end of its window. The transaction
  * that takes jobs also counts them, so a job is either taken and counted, or untouched.
+ *
+ * A claim counts as many jobs as it asks for, and its worker gives back those that it did not get. If that fails, the
+ * window allows fewer jobs.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
-import { checkCount } from '../recipe.js';
+import type { Txn } from '../../kv/txn.js';
+import { checkCount, pause, type RecipeDeps } from '../recipe.js';
 
 /** How many attempts may begin in a time. */
 export interface WorkRate {
@@ -22,6 +26,25 @@ export interface Rate {
   readonly perMs: number;
 }
 
+/** What a claim has counted. */
+interface Counted {
+  /** The counter after the claim. */
+  readonly value: number;
+  readonly revision: number;
+  /** How many jobs it did not get. */
+  readonly unused: number;
+}
+
+/** No job can be taken until this key changes after this revision, or expires at `endMs`. */
+export interface Blocked {
+  readonly key: string;
+  readonly revision: number;
+  readonly endMs?: number;
+}
+
+/** Jobs wait this long for the rest of their claim to be given back, because they may end the program. */
+const GIVE_BACK_WAIT_MS = 250;
+const GIVE_BACK_MS_MAX = 30_000;
 const rateNames: ReadonlySet<string> = new Set(['limit', 'per']);
 
 export function checkRate(rate: WorkRate): Rate {
@@ -31,7 +54,76 @@ export function checkRate(rate: WorkRate): Rate {
   return { limit: checkCount('limit', rate.limit), perMs: durationMs('per', rate.per) };
 }
 
-/** Each length of a window has its own counter. */
-export function rateKey(prefix: string, { perMs }: Rate): string {
-  return queueKey(prefix, 'rate', String(perMs));
+/** One worker's use of the counter. `prefix` is that of the queue. */
+export class RateCounter {
+  readonly #deps: RecipeDeps;
+  readonly #rate: Rate;
+  /** About when the window ends. */
+  #endMs = Number.NEGATIVE_INFINITY;
+  /** The room that the last claim has left. It saves a read. */
+  #left = 0;
+
+  constructor(deps: RecipeDeps, rate: Rate) {
+    this.#deps = deps;
+    this.#rate = rate;
+  }
+
+  /** How many jobs the next take can probably count. */
+  async room(prefix: string): Promise<number | Blocked> {
+    const { kv, clock } = this.#deps;
+    const [key, left, isOpen] = [this.#key(prefix), this.#left, clock.nowMs() < this.#endMs];
+    this.#left = 0;
+    if (isOpen && left > 0) return left;
+    // An expired counter is deleted up to a heartbeat later. A read would wait for that, but a take begins a new window.
+    const counter = isOpen ? await kv.get(key) : undefined;
+    this.#endMs = clock.nowMs() + (counter?.ttlMs ?? this.#rate.perMs);
+    // The take reports a value that is not a number.
+    const room = this.#rate.limit - (Number(counter?.text()) || 0);
+    return counter !== undefined && room < 1 ? { key, revision: counter.revision, endMs: this.#endMs } : room;
+  }
+
+  /** Makes the transaction reject with OUT_OF_BOUNDS if the window has no room for these jobs. */
+  count(txn: Txn, prefix: string, jobs: number): void {
+    txn.increment(this.#key(prefix), { by: jobs, max: this.#rate.limit, ttl: this.#rate.perMs });
+  }
+
+  /** Never rejects: the jobs of the claim must run, and the next take reports an outage or a denial. */
+  async claimed(prefix: string, counted: Counted): Promise<void> {
+    this.#left = this.#rate.limit - counted.value + counted.unused;
+    if (counted.unused > 0) await pause(this.#deps, GIVE_BACK_WAIT_MS, this.#giveBack(this.#key(prefix), counted));
+  }
+
+  /**
+   * The next window must get nothing. It has the same `createRevision` if it begins before the expired counter is
+   * deleted. So windows are told apart by their ends, and the write is only tried for half of the time that is left.
+   */
+  async #giveBack(key: string, { revision, unused }: Counted): Promise<void> {
+    const { kv, clock, history } = this.#deps;
+    const [askedMs, countedIn] = [clock.nowMs(), history()];
+    const counter = await kv.get(key);
+    if (counter?.ttlMs === undefined) return;
+    if (counter.modRevision !== revision) {
+      const [thenMs, nowMs] = await Promise.all([this.#endAt(key, revision), this.#endAt(key, counter.modRevision)]);
+      if (nowMs - thenMs >= this.#rate.perMs / 2) return;
+    }
+    const leftMs = Math.floor(askedMs + counter.ttlMs / 2 - clock.nowMs());
+    if (leftMs < 1 || countedIn !== history()) return;
+    const { succeeded, results } = await kv
+      .txn()
+      .if(key, 'createRevision', '=', counter.createRevision)
+      .increment(key, { by: -unused, min: 0 })
+      .commit({ timeoutMs: Math.min(leftMs, GIVE_BACK_MS_MAX) });
+    // A window begins with its first job.
+    if (succeeded && results[0].value === 0) await kv.txn().if(key, 'value', '=', '0').delete(key).commit();
+  }
+
+  async #endAt(key: string, revision: number): Promise<number> {
+    const [counter] = await this.#deps.kv.list({ start: key, end: `${key}\0`, revision, lifetimes: true }).toArray();
+    return counter?.expiresAtMs ?? 0;
+  }
+
+  /** Each length of a window has its own counter. */
+  #key(prefix: string): string {
+    return queueKey(prefix, 'rate', String(this.#rate.perMs));
+  }
 }

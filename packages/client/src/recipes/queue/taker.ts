@@ -2,8 +2,8 @@
  * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
  *
- * From feature level 5 on, the server chooses the jobs. Before, `free-jobs.ts` finds them, and workers compete for them.
- * So do workers with a rate, because their transaction must know how many jobs it counts.
+ * Usually the server chooses the jobs, in a claim. In three cases `free-jobs.ts` finds them, and workers compete for
+ * them: below feature level 5, while this worker runs a job whose lease is lost, and after a claim has found no room.
  *
  * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
  * work on one half while this program works on the other.
@@ -16,13 +16,14 @@ import { CLAIM_KEYS_MAX } from '../../kv/claims.js';
 import type { History } from '../../servers/history.js';
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
 import { watchUntil } from '../watch-until.js';
+import { ClaimSize } from './claim-size.js';
 import { RUN_JOBS_MIN } from './endings.js';
 import { FreeJobs } from './free-jobs.js';
 import type { Claim, Hold, SharedLease } from './hold.js';
 import { Holder, type Outcome, rangeOf, type Take } from './holder.js';
 import { keysOf } from './job-keys.js';
 import { queuePrefix } from './queue-prefix.js';
-import { type Rate, rateKey } from './rate.js';
+import { type Rate, RateCounter } from './rate.js';
 
 export interface Wish {
   /** The deadline on the client's clock, or infinity. */
@@ -65,10 +66,12 @@ const CANCEL_GRACE_MS = 1_000;
 const PROBE_EVERY_MS = 1_000;
 const PROBE_TIMEOUT_MS = 2_500;
 /**
- * For this long after a claim has found no room, a worker chooses its jobs itself, one at a time. Such a take may go
- * further beyond a quota, by as much as the whole reasons of dead letters can have used (`job.ts`).
+ * For this long after a claim has found no room, a worker chooses its jobs itself: one at a time, unless it has a rate.
+ * Such a take may go further beyond a quota, by as much as the whole reasons of dead letters can have used (`job.ts`).
  */
 const NO_CLAIMS_MS = 1_000;
+/** With a rate, a claim that finds no room is empty instead of refused. This many in a row count as a refusal. */
+const EMPTY_CLAIMS_MAX = 8;
 /** The lease has ended, or another worker has used up the rate. The next round deals with both. */
 const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
@@ -76,7 +79,8 @@ export class Taker {
   readonly holder: Holder;
   readonly #deps: RecipeDeps;
   readonly #name: string;
-  readonly #rate: Rate | undefined;
+  readonly #rate: RateCounter | undefined;
+  readonly #size: ClaimSize;
   /** Only the loop changes these two, at the start of a round. */
   #prefix: string;
   #free: FreeJobs;
@@ -103,13 +107,14 @@ export class Taker {
   #catchUpNeeded = 0;
   #caughtUpMs = Number.NEGATIVE_INFINITY;
   #losses = 0;
-  /** About when the rate's window ends. */
-  #windowEndMs = Number.NEGATIVE_INFINITY;
+  /** Whether the server has reported a free job since the last round. */
+  #isWoken = false;
 
   constructor(deps: RecipeDeps, name: string, timeoutMs: number, rate?: Rate) {
     this.#deps = deps;
     this.#name = name;
-    this.#rate = rate;
+    this.#rate = rate && new RateCounter(deps, rate);
+    this.#size = new ClaimSize(rate !== undefined);
     this.#prefix = recipePrefix('queue', name);
     this.holder = new Holder(deps, timeoutMs, {
       isRunning: () => this.#isRunning,
@@ -251,7 +256,8 @@ export class Taker {
   }
 
   async #round(history: History): Promise<void> {
-    const isFull = this.#deps.clock.nowMs() < this.#noClaimsUntilMs;
+    const mayClaim = this.#deps.clock.nowMs() >= this.#noClaimsUntilMs;
+    const isFull = !mayClaim && this.#rate === undefined;
     // The running jobs need the rest of the room to end.
     if (isFull && this.#working.size > 0)
       return pause(this.#deps, NO_CLAIMS_MS, new Promise<void>((resolve) => (this.#onIdle = resolve)));
@@ -261,8 +267,7 @@ export class Taker {
       this.#free = this.#newFreeJobs();
     }
     // The server cannot pass over lost jobs.
-    const isClaiming =
-      !isFull && this.#rate === undefined && (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
+    const isClaiming = mayClaim && (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
     if (isClaiming !== this.#isClaiming) this.#free = this.#newFreeJobs();
     this.#isClaiming = isClaiming;
     const mayHaveJobs = await (isClaiming ? this.#mayHaveJobs() : this.#findJobs());
@@ -279,6 +284,10 @@ export class Taker {
   /** A claim is its own catch-up. But a program that asks an empty queue should write nothing, not even a lease. */
   async #mayHaveJobs(): Promise<boolean> {
     this.#catchUp += 1;
+    const isWoken = this.#isWoken;
+    this.#isWoken = false;
+    // Even an empty claim would count.
+    if (this.#rate !== undefined) return isWoken;
     if (this.holder.hasLease) return true;
     const { prefix } = rangeOf(this.#prefix);
     return (await this.#deps.kv.list({ prefix, limit: 1, keysOnly: true }).toArray()).length > 0;
@@ -302,6 +311,7 @@ export class Taker {
     if (this.#waiters.size === 0 || this.#catchUpNeeded > this.#catchUp) return;
     this.#sleep = new AbortController();
     const { signal } = this.#sleep;
+    const sinceMs = this.#deps.clock.nowMs();
     try {
       if (blocked !== undefined) {
         await watchUntil(this.#deps, {
@@ -312,13 +322,17 @@ export class Taker {
           signals: [signal],
         });
         this.#caughtUpMs = Number.NEGATIVE_INFINITY;
-      } else if (this.#isClaiming) await this.#deps.waitUnclaimed(rangeOf(this.#prefix), signal);
-      else {
+      } else if (this.#isClaiming) {
+        await this.#deps.waitUnclaimed(rangeOf(this.#prefix), signal);
+        this.#isWoken = !signal.aborted;
+      } else {
         await this.#free.untilFree(signal);
         this.#caughtUpMs = this.#deps.clock.nowMs();
       }
     } finally {
       this.#sleep = undefined;
+      // A worker that waits for the next window of its rate is not idle.
+      if (blocked?.endMs === undefined) this.#size.waited(this.#deps.clock.nowMs() - sinceMs);
     }
   }
 
@@ -333,6 +347,16 @@ export class Taker {
     const lease = await holder.lease(this.#prefix);
     if (!this.#isClaiming) await this.#free.first(CLAIM_KEYS_MAX);
     else if (this.#lostJobs().length > 0) return;
+    const { max } = this.#size;
+    if (this.#isClaiming && max < this.#waiters.size && this.#unserved(1)[0]?.isWorker === true) {
+      const serving = this.#send(lease, max);
+      await serving?.done;
+      // The wait ends at once if more jobs are free. Otherwise it saves an empty claim.
+      this.#shortage ??= await serving?.take.outcome.then((outcome) =>
+        outcome.holds.length > 0 ? outcome : undefined,
+      );
+      return;
+    }
     if (expectsFew) return this.#send(lease, CLAIM_KEYS_MAX)?.done;
     const half = Math.ceil((this.#unserved(1)[0]?.concurrency ?? 0) / 2);
     const canOverlap = holder.expectsSuccess(lease);
@@ -352,18 +376,17 @@ export class Taker {
   }
 
   /** Takes as many jobs as the window has room for. */
-  async #serveWithin(rate: Rate): Promise<void> {
-    const key = rateKey(this.#prefix, rate);
-    const { kv, clock } = this.#deps;
-    // An expired counter is deleted up to a heartbeat later. A read would wait for that, but a take begins a new window.
-    const counter = clock.nowMs() < this.#windowEndMs ? await kv.get(key) : undefined;
-    const endMs = clock.nowMs() + (counter?.ttlMs ?? rate.perMs);
-    this.#windowEndMs = endMs;
-    // The take reports a value that is not a number.
-    const room = rate.limit - (Number(counter?.text()) || 0);
-    if (counter !== undefined && room < 1)
-      this.#shortage = { holds: [], blocked: { key, revision: counter.revision, endMs } };
-    else await this.#send(await this.holder.lease(this.#prefix), Math.min(room, CLAIM_KEYS_MAX))?.done;
+  async #serveWithin(rate: RateCounter): Promise<void> {
+    const room = await rate.room(this.#prefix);
+    if (typeof room !== 'number') {
+      this.#shortage = { holds: [], blocked: room };
+      return;
+    }
+    const lease = await this.holder.lease(this.#prefix);
+    if (!this.#isClaiming) return this.#send(lease, Math.min(room, CLAIM_KEYS_MAX))?.done;
+    if (this.#lostJobs().length > 0) return;
+    await this.#send(lease, Math.min(room, this.#size.max, CLAIM_KEYS_MAX))?.done;
+    if (this.#size.emptyClaims >= EMPTY_CLAIMS_MAX) this.#noClaimsUntilMs = this.#deps.clock.nowMs() + NO_CLAIMS_MS;
   }
 
   /** Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or none should follow. */
@@ -407,7 +430,7 @@ export class Taker {
     const { length } = unserved;
     if (length === 0) return undefined;
     const take = this.#isClaiming
-      ? this.holder.claim(length, lease, earlier?.take)
+      ? this.holder.claim(length, lease, earlier?.take, this.#rate)
       : this.#takeKnown(length, lease, earlier?.take);
     if (take === undefined) return undefined;
     const waiters = unserved.slice(0, take.count);
@@ -423,10 +446,12 @@ export class Taker {
 
   /** Waits for the earlier take, whose answer may come later, so that the jobs start in order. */
   async #handOut(take: Take, waiters: readonly Waiter[], earlier: Promise<void> | undefined): Promise<void> {
+    const sentMs = this.#deps.clock.nowMs();
     try {
       if (earlier !== undefined) await Promise.allSettled([earlier, take.outcome]);
       const outcome = await take.outcome;
       const { holds, head, isShort, blocked } = outcome;
+      if (isShort !== undefined) this.#size.claimed(holds.length, isShort, this.#deps.clock.nowMs() - sentMs);
       if (isShort === true || blocked !== undefined) this.#shortage ??= outcome;
       if (!this.#isClaiming) for (const { keys } of holds) this.#free.drop(keys.name);
       this.#losses = head === undefined || this.#free.dropTaken(head) ? 0 : this.#losses + 1;
