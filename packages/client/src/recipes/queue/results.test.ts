@@ -6,7 +6,7 @@ import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import { RESULT_BYTES_MAX } from './job.js';
 import { PROGRESS_BYTES_MAX } from './progress.js';
 
-const keep = '1h';
+const KEEP = '1h';
 const outcome = (result: Promise<unknown>): Promise<unknown> => result.catch(({ code }: ClientError) => code);
 const text = (jsonBytes: number): string => 'x'.repeat(jsonBytes - 2);
 
@@ -17,10 +17,10 @@ test('callers before and after the end of a job get its result, until that expir
   const results = () => Promise.all(ids.map((id) => outcome(queue.result(id))));
   const early = results();
   await node.advance('3m');
-  start(({ value }) => values[value], { keep, concurrency: 4 });
+  start(({ value }) => values[value], { keep: KEEP, concurrency: 4 });
   assert.deepEqual([await early, await results(), errors], [values, values, []]);
   assert.equal(await queue.get(ids[0] ?? ''), undefined);
-  await node.advance(keep);
+  await node.advance(KEEP);
   assert.deepEqual([new Set(await results()), await keys()], [new Set(['JOB_NOT_FOUND']), []]);
 });
 
@@ -30,7 +30,7 @@ test('the result is written at the revision that deletes the job, by the attempt
   const watch = kv.watch({ prefix: 'queues/q/jobs/' });
   await watch.started();
   const result = queue.result('a');
-  start(({ attempt }) => (attempt < 3 ? Promise.reject(new Error('no')) : attempt), { keep });
+  start(({ attempt }) => (attempt < 3 ? Promise.reject(new Error('no')) : attempt), { keep: KEEP });
   await node.advance('3s');
   assert.equal(await result, 3);
   assert.equal((await watch.next()).value?.events[0]?.revision, (await kv.get('queues/q/results/a'))?.modRevision);
@@ -63,7 +63,7 @@ test('every way for a job to end without a result ends the wait', async (t) => {
 test("a dead letter rejects with the job's error and stack", async (t) => {
   const { queue, start } = await setUp(t, { attempts: 1 });
   const thrown = new Error('no such file');
-  start(() => Promise.reject(thrown), { keep });
+  start(() => Promise.reject(thrown), { keep: KEEP });
   await assert.rejects(queue.result(await queue.add(1, { id: 'a' })), ({ message, cause }: ClientError) => {
     assert.deepEqual([message, (cause as Error).stack], ['job a failed: no such file', thrown.stack]);
     return true;
@@ -94,7 +94,7 @@ test('a result that is too large or no JSON is reported, and its job is done', a
   const { node, queue, start, errors, runs, keys } = await setUp(t);
   const values = [text(RESULT_BYTES_MAX + 1), 1n, never];
   await queue.addMany(numbers(3));
-  start(({ value }) => values[value], { keep });
+  start(({ value }) => values[value], { keep: KEEP });
   await node.advance('1m');
   assert.deepEqual([runs, await keys()], [['0#1', '1#1', '2#1'], []]);
   assert.deepEqual(
@@ -119,7 +119,7 @@ test('results and progress fill a quota, but never exceed it', async (t) => {
       job.progress(job.value === 19 ? text(10_000) : 1);
       return text(10_000);
     },
-    { keep, concurrency: 3, onError: (error) => errors.push(error as ClientError) },
+    { keep: KEEP, concurrency: 3, onError: (error) => errors.push(error as ClientError) },
   );
   await node.advance('10s');
   const stored = await kv.count({ prefix: 'queues/{q}/results/' });
