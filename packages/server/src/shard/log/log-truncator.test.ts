@@ -89,6 +89,22 @@ test('when the disk gets full, entries that all members have are removed at once
   assert.equal(log.startPosition.index, 100);
 });
 
+for (const [name, match, isNoSpace, kept] of [
+  ['has missed nothing: a quarter of the limit', 200, false, 40],
+  ['has missed as much as the limit: all of that', 40, false, 160],
+  ['has missed more: the limit', 39, false, 160],
+  ['has never answered this leader: the limit', 0, false, 160],
+  ['has missed entries on a full disk: a sixteenth of the limit', 170, true, 10],
+] as const) {
+  test(`the log kept for a follower that is away and ${name}`, () => {
+    const { members, log, nodeLog, writeTo } = leader(160);
+    members.set(2, { state: 'probe', match, pendingSnapshot: 0, isRecentlyActive: false });
+    nodeLog.isNoSpace = isNoSpace;
+    writeTo(200);
+    assert.equal(log.startPosition.index, 200 - kept);
+  });
+}
+
 test('a node that starts on a full disk truncates its log before anything is written', () => {
   const { members, log, nodeLog, truncator, appendTo } = leader();
   appendTo(100);

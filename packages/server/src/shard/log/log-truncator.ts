@@ -137,13 +137,16 @@ export class LogTruncator {
     return true;
   }
 
-  /** The lowest index after which a live follower still needs entries; undefined if this replica does not lead. */
+  /**
+   * The lowest index after which a follower still needs entries; undefined if this replica does not lead. One that is
+   * away may only be restarting, so it counts unless the disk is full.
+   */
   #followersNeed(): number | undefined {
     const members = this.#replica.progress();
     if (members === undefined) return undefined;
     let need = Number.POSITIVE_INFINITY;
     for (const [id, progress] of members) {
-      if (id === this.#options.nodeId || !progress.isRecentlyActive) continue;
+      if (id === this.#options.nodeId || (!progress.isRecentlyActive && this.#nodeLog.isNoSpace)) continue;
       need = Math.min(need, Math.max(progress.match, progress.pendingSnapshot));
     }
     return need;
