@@ -4,23 +4,26 @@
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import { REVISION_KEY_BYTES } from '@kvorum/core/kv/revision.js';
-import type { StoreBatch } from './revision-store.js';
+import type { GatheredBatch, StoreBatch } from './revision-store.js';
 
 /** Longest record of a store. Above 16 MiB, LMDB would return views of its mapped file. */
 export const RECORD_BYTES_MAX = 11 * 1024 * 1024;
 
-/** Validated rows: storing them cannot fail because of their content. */
-export interface GatheredBatch {
-  /** Keys of 12 bytes each: first those of the puts, then those of the deletes. */
-  readonly keys: Uint8Array;
-  /** Records of the puts, in order; not copied. */
-  readonly records: readonly Uint8Array[];
-  readonly deletes: number;
-  readonly meta: Uint8Array;
+/** They take less than 5 ms. A usual flush has fewer. */
+export const GATHER_SLICE_ROWS = 5_000;
+
+/** Reads both iterables to their end and copies the keys, unless that is done already. */
+export function gatherBatch(batch: StoreBatch | GatheredBatch): GatheredBatch {
+  if ('keys' in batch) return batch;
+  const slices = gatherInSlices(batch);
+  for (;;) {
+    const slice = slices.next();
+    if (slice.done === true) return slice.value;
+  }
 }
 
-/** Reads both iterables to their end and copies the keys. */
-export function gatherBatch(batch: StoreBatch): GatheredBatch {
+/** The same with pauses: one command can delete any number of keys, and its records must share a commit. */
+export function* gatherInSlices(batch: StoreBatch): Generator<void, GatheredBatch> {
   assert(batch.meta.length > 0, 'a commit needs a meta row');
   const keys = new KeyList();
   const records: Uint8Array[] = [];
@@ -28,11 +31,13 @@ export function gatherBatch(batch: StoreBatch): GatheredBatch {
     assert(record.length > 0 && record.length <= RECORD_BYTES_MAX, 'record size out of range');
     keys.add(key);
     records.push(record);
+    if (records.length % GATHER_SLICE_ROWS === 0) yield;
   }
   let deletes = 0;
   for (const key of batch.deletes) {
     keys.add(key);
     deletes += 1;
+    if ((records.length + deletes) % GATHER_SLICE_ROWS === 0) yield;
   }
   return { keys: keys.bytes(), records, deletes, meta: batch.meta };
 }

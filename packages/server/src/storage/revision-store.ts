@@ -27,6 +27,16 @@ export interface StoreBatch {
   readonly meta: Uint8Array;
 }
 
+/** A batch that `gathered-batch.ts` has read and validated: storing it cannot fail because of its content. */
+export interface GatheredBatch {
+  /** Keys of 12 bytes each: first those of the puts, then those of the deletes. */
+  readonly keys: Uint8Array;
+  /** Records of the puts, in order; not copied. */
+  readonly records: readonly Uint8Array[];
+  readonly deletes: number;
+  readonly meta: Uint8Array;
+}
+
 /** Returns whether to continue. `record` is only valid during the call; the visitor must not call the store. */
 export type RowVisitor = (main: number, sub: number, record: Uint8Array) => boolean;
 
@@ -62,7 +72,7 @@ export interface RevisionStore extends StoreRows {
    * become durable in the order of their calls. Rejects with a {@link StoreError}: after a fatal one, the result of
    * this and all later commits is unknown, and the store refuses everything.
    */
-  commit(batch: StoreBatch): Promise<void>;
+  commit(batch: StoreBatch | GatheredBatch): Promise<void>;
   openSnapshot(): StoreSnapshot;
   /** Size on disk (or in memory). */
   sizeBytes(): number;

@@ -23,7 +23,7 @@ export type StatefulReplica = Pick<Replica, 'flushed' | 'guard' | 'schedule'>;
 export interface RunningSplit {
   /** Little is left to copy after a seal. */
   readonly isNear: boolean;
-  beforeCommit(batch: FlushBatch): void;
+  beforeCommit(batch: FlushBatch, keys: Uint8Array): void;
   afterCommit(): void;
 }
 
@@ -180,8 +180,8 @@ export class ReplicaState {
       this.#replica.flushed(appliedIndex);
     };
     const deps = { clock, gate, source, metrics, store: store.store, onFlushed, onFailed: fail, failpoints };
-    const beforeCommit = (batch: FlushBatch) => {
-      this.split?.beforeCommit(batch);
+    const beforeCommit = (batch: FlushBatch, keys: Uint8Array) => {
+      this.split?.beforeCommit(batch, keys);
       return this.#check?.beforeCommit(batch);
     };
     return new Flusher({ ...deps, beforeCommit }, this.#policy);

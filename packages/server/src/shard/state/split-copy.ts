@@ -11,7 +11,6 @@ import { SIDE_ROW_MAIN } from '@kvorum/core/kv/side-row.js';
 import type { StateMachine, StateMachineOptions } from '@kvorum/core/kv/state-machine.js';
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { Env } from '../../env/env.js';
-import { KeyList } from '../../storage/gathered-batch.js';
 import type { RevisionStore, StoreBatch, StorePut } from '../../storage/revision-store.js';
 import type { FlushGate } from '../../storage/stores/flush-gate.js';
 import { slotOfRow } from '../../storage/stores/row-slot.js';
@@ -52,7 +51,7 @@ export class SplitCopy implements RunningSplit {
   #halves: readonly Half[] = [];
   #copy: StoreCopy | undefined;
   /** The keys of the parent's running commit. */
-  #flushing: KeyList | undefined;
+  #flushing: Uint8Array | undefined;
   /** The newest record that was copied. A scan can see one before its commit has reported it. */
   readonly #last = { main: 0, sub: 0 };
   /** Slices to do without a pause. */
@@ -114,16 +113,14 @@ export class SplitCopy implements RunningSplit {
     }
   }
 
-  beforeCommit(batch: FlushBatch): void {
-    this.#flushing = new KeyList();
-    for (const { key } of batch.records()) this.#flushing.add(key);
-    for (const key of batch.deletes) this.#flushing.add(key);
+  beforeCommit(batch: FlushBatch, keys: Uint8Array): void {
+    this.#flushing = keys;
     const slices = Math.max(batch.recordCount / SLICE_ROWS, batch.recordBytes / SLICE_BYTES);
     this.#owedSlices += SPEED_FACTOR * slices;
   }
 
   afterCommit(): void {
-    if (this.#flushing !== undefined) this.#copy?.noteChanged(this.#flushing.bytes());
+    if (this.#flushing !== undefined) this.#copy?.noteChanged(this.#flushing);
     this.#wake?.();
   }
 

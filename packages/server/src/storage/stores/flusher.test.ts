@@ -6,6 +6,7 @@ import { FlushGate } from './flush-gate.js';
 import { type FlushSource, Flusher } from './flusher.js';
 import { flushDue } from './flush-policy.js';
 import { MemoryRevisionStore } from './memory-revision-store.js';
+import { GATHER_SLICE_ROWS } from '../gathered-batch.js';
 import { StoreError } from '../revision-store.js';
 import { metaOf, putOf, revisionsOf } from '../testing/revision-store-suite.js';
 
@@ -66,8 +67,8 @@ class FakeMachine implements FlushSource {
   }
 }
 
-function start(options: { flush?: () => Promise<void>; gate?: FlushGate } = {}) {
-  const clock = new ManualClock();
+function start(options: { flush?: () => Promise<void>; gate?: FlushGate; clock?: ManualClock } = {}) {
+  const { clock = new ManualClock() } = options;
   const machine = new FakeMachine();
   const store = new MemoryRevisionStore('s', options.flush === undefined ? {} : { flush: options.flush });
   const events: string[] = [];
@@ -110,6 +111,30 @@ test('records start a flush; later ones share the next', async () => {
   assert.deepEqual(events, ['flushed 11@1', 'flushed 26@1']);
   assert.deepEqual([flusher.flushedIndex, revisionsOf(store).length, store.readMeta()], [26, 26, metaOf(26)]);
 });
+
+for (const [rows, pauses] of [
+  [GATHER_SLICE_ROWS - 1, 0],
+  [GATHER_SLICE_ROWS, 1],
+  [3 * GATHER_SLICE_ROWS + 1, 3],
+] as const) {
+  test(`a flush of ${rows} rows pauses ${pauses} times before its only commit, and a stop waits for it`, async (t) => {
+    const { clock, events, flusher, apply, store } = start({ clock: new ManualClock({ isStepped: true }) });
+    const commits = t.mock.method(store, 'commit').mock;
+    apply(rows);
+    await turn();
+    const stopped = flusher.stop().then(() => events.push('stopped'));
+    for (let pause = 0; pause < pauses; pause += 1) {
+      assert.equal(commits.callCount(), 0);
+      apply(1);
+      clock.runDeferred();
+      await turn();
+    }
+    assert.equal(commits.callCount(), 1);
+    await stopped;
+    assert.deepEqual(events, [`flushed ${rows}@1`, 'stopped']);
+    assert.deepEqual([revisionsOf(store).length, store.readMeta()], [rows, metaOf(rows)]);
+  });
+}
 
 test('age starts a flush of few records, and of an applied index without records', async () => {
   const { clock, events, apply, machine } = start();

@@ -12,6 +12,7 @@ import type { Failpoints } from '../../env/failpoints.js';
 import type { StoreMetrics } from '../../env/node-metrics.js';
 import type { FlushGate } from './flush-gate.js';
 import { DEFAULT_FLUSH_POLICY, type FlushPolicy, flushDue } from './flush-policy.js';
+import { gatherInSlices } from '../gathered-batch.js';
 import type { RevisionStore } from '../revision-store.js';
 
 /** What is flushed: a part of core/kv's StateMachine. All methods are synchronous. */
@@ -30,13 +31,13 @@ export interface FlushSource {
 
 /** Parts that a flusher uses. */
 export interface FlusherDeps {
-  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'defer'>;
   /** Shared by all shards of the node. */
   readonly gate: FlushGate;
   readonly source: FlushSource;
   readonly store: RevisionStore;
-  /** Sees each batch while the store is still unchanged. The commit waits for its promise. */
-  readonly beforeCommit?: ((batch: FlushBatch) => Promise<void> | undefined) | undefined;
+  /** Sees each batch and its store keys while the store is still unchanged. The commit waits for its promise. */
+  readonly beforeCommit?: ((batch: FlushBatch, keys: Uint8Array) => Promise<void> | undefined) | undefined;
   /**
    * Everything up to this applied index and term is durable: the WAL can free segments. Called in the same turn as
    * `source.flushDone`.
@@ -157,13 +158,17 @@ export class Flusher {
     const startedMs = clock.nowMs();
     failpoints?.hit('flushBeforeCut');
     const batch = source.takeFlushBatch();
-    const preparing = this.#deps.beforeCommit?.(batch);
+    const slices = gatherInSlices({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });
+    let slice = slices.next();
+    for (; slice.done !== true; slice = slices.next()) await new Promise<void>((resolve) => clock.defer(resolve));
+    const rows = slice.value;
+    const preparing = this.#deps.beforeCommit?.(batch, rows.keys);
     if (preparing !== undefined) await preparing;
     const compacts = batch.deletes.length > 0;
     failpoints?.hit(compacts ? 'compactionBeforeCommit' : 'flushBeforeCommit');
     gate.commitStartedMs = clock.nowMs();
     try {
-      await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });
+      await store.commit(rows);
     } finally {
       gate.commitStartedMs = undefined;
     }

@@ -8,6 +8,9 @@
  * checks this with strace). The overlapping mode has a third meta page and a `flushed` promise that never settles after
  * a failed commit; with one flush at a time per node it has no advantage.
  *
+ * That loop takes about 1 µs for each row, and cannot be sliced: while a write transaction is open on this thread,
+ * lmdb's `get` reads from it, even with an explicit read transaction. Backups and splits would see uncommitted rows.
+ *
  * Turn batching is off because it creates promises that nobody can catch: a failed commit would end an embedding
  * process by an unhandled rejection.
  *
@@ -17,9 +20,16 @@
 import { ABORT, open, type Database, type RootDatabase, type Transaction } from 'lmdb';
 import { assert } from '@kvorum/core/base/assert.js';
 import { despiteFakeTimers } from '../../env/real-clock.js';
-import { gatherBatch, type GatheredBatch } from '../gathered-batch.js';
+import { gatherBatch } from '../gathered-batch.js';
 import { REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub, writeRevisionKey } from '@kvorum/core/kv/revision.js';
-import type { RevisionStore, RowVisitor, StoreBatch, StoreKind, StoreSnapshot } from '../revision-store.js';
+import type {
+  GatheredBatch,
+  RevisionStore,
+  RowVisitor,
+  StoreBatch,
+  StoreKind,
+  StoreSnapshot,
+} from '../revision-store.js';
 import { prepareStoreFiles } from '../../env/native-store-files.js';
 import { withDescriptors } from '../../env/spare-descriptors.js';
 import { checkLmdbStore } from './lmdb-file.js';
@@ -120,7 +130,7 @@ class LmdbRevisionStore implements RevisionStore {
     }
   }
 
-  async commit(batch: StoreBatch): Promise<void> {
+  async commit(batch: StoreBatch | GatheredBatch): Promise<void> {
     const rows = gatherBatch(batch);
     const leave = this.#life.enter();
     try {
@@ -186,13 +196,19 @@ class LmdbRevisionStore implements RevisionStore {
   #queue(rows: GatheredBatch): void {
     let at = 0;
     for (const record of rows.records) {
-      void this.#records.put(rows.keys.subarray(at, at + REVISION_KEY_BYTES), record);
+      void this.#records.put(this.#keyAt(rows.keys, at), record);
       at += REVISION_KEY_BYTES;
     }
     for (; at < rows.keys.length; at += REVISION_KEY_BYTES) {
-      void this.#records.remove(rows.keys.subarray(at, at + REVISION_KEY_BYTES));
+      void this.#records.remove(this.#keyAt(rows.keys, at));
     }
     void this.#meta.put(META_KEY, rows.meta);
+  }
+
+  /** A copy costs less than a view. */
+  #keyAt(keys: Uint8Array, start: number): Uint8Array {
+    for (let at = 0; at < REVISION_KEY_BYTES; at += 1) this.#key[at] = keys[start + at] ?? 0;
+    return this.#key;
   }
 
   #scan(main: number, sub: number, visit: RowVisitor, transaction: Transaction | undefined): void {

@@ -9,10 +9,11 @@
 import { revisionKeyMain, revisionKeySub, REVISION_KEY_BYTES } from '@kvorum/core/kv/revision.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Random } from '../../env/env.js';
-import { gatherBatch, type GatheredBatch } from '../gathered-batch.js';
+import { gatherBatch } from '../gathered-batch.js';
 import { MemoryRows } from './memory-rows.js';
 import {
   StoreError,
+  type GatheredBatch,
   type RevisionStore,
   type RowVisitor,
   type StoreBatch,
@@ -88,7 +89,7 @@ export class MemoryRevisionStore implements RevisionStore {
     return this.#meta?.slice();
   }
 
-  async commit(batch: StoreBatch): Promise<void> {
+  async commit(batch: StoreBatch | GatheredBatch): Promise<void> {
     const rows = gatherBatch(batch);
     const leave = this.#life.enter();
     const visible = this.#lastVisible.then(() => this.#makeVisible(rows));

@@ -1,6 +1,13 @@
 /** A store that can move to another file while it is in use, invisibly for its users. */
-import { KeyList } from '../gathered-batch.js';
-import type { RevisionStore, RowVisitor, StoreBatch, StoreError, StorePut, StoreSnapshot } from '../revision-store.js';
+import { gatherBatch } from '../gathered-batch.js';
+import type {
+  GatheredBatch,
+  RevisionStore,
+  RowVisitor,
+  StoreBatch,
+  StoreError,
+  StoreSnapshot,
+} from '../revision-store.js';
 import { StoreCopy } from './store-copy.js';
 
 /** Forwards everything to the present store. */
@@ -26,17 +33,13 @@ export class MovableStore implements RevisionStore {
     return this.#store.readMeta();
   }
 
-  async commit(batch: StoreBatch): Promise<void> {
+  async commit(batch: StoreBatch | GatheredBatch): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     const copy = this.#copy;
     if (copy === undefined) return this.#store.commit(batch);
-    const keys = new KeyList();
-    await this.#store.commit({
-      puts: noted(batch.puts, keys, ({ key }: StorePut) => key),
-      deletes: noted(batch.deletes, keys, (key) => key),
-      meta: batch.meta,
-    });
-    copy.noteChanged(keys.bytes());
+    const rows = gatherBatch(batch);
+    await this.#store.commit(rows);
+    copy.noteChanged(rows.keys);
   }
 
   openSnapshot(): StoreSnapshot {
@@ -92,13 +95,5 @@ export class MovableStore implements RevisionStore {
   /** It is unknown which store a restart would use: every further commit fails with `error`. */
   fail(error: StoreError): void {
     this.#failure ??= error;
-  }
-}
-
-/** The same rows; their keys are added to `keys` as they are read. */
-function* noted<T>(rows: Iterable<T>, keys: KeyList, keyOf: (row: T) => Uint8Array): Iterable<T> {
-  for (const row of rows) {
-    keys.add(keyOf(row));
-    yield row;
   }
 }

@@ -6,7 +6,7 @@
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { encodeRevisionKey, REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
 import { KeyList } from '../gathered-batch.js';
-import type { RevisionStore, StorePut } from '../revision-store.js';
+import type { RevisionStore, StoreBatch, StorePut } from '../revision-store.js';
 
 /** A slice ends with the row that reaches this size. */
 export const SLICE_BYTES = 1024 * 1024;
@@ -14,9 +14,13 @@ export const SLICE_BYTES = 1024 * 1024;
 /** Meta row of an incomplete copy; no format can read it. */
 const UNFINISHED_META = Uint8Array.of(0);
 
+interface CopyTarget {
+  commit(batch: StoreBatch): Promise<void>;
+}
+
 export class StoreCopy {
   readonly #from: RevisionStore;
-  readonly #to: Pick<RevisionStore, 'commit'>;
+  readonly #to: CopyTarget;
   readonly #sliceRows: number;
   readonly #pool = new BytePool();
   /** Rows before this one are copied. */
@@ -28,7 +32,7 @@ export class StoreCopy {
   #redone = 0;
 
   /** No commit to `from` may be running. From now on, pass all completed ones to {@link noteChanged}. */
-  constructor(from: RevisionStore, to: Pick<RevisionStore, 'commit'>, sliceRows: number) {
+  constructor(from: RevisionStore, to: CopyTarget, sliceRows: number) {
     this.#from = from;
     this.#to = to;
     this.#sliceRows = sliceRows;

@@ -7,7 +7,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, readSync, writeFileSync }
 import { join } from 'node:path';
 import type { Random } from '../../env/env.js';
 import { openLmdbStore } from '../stores/lmdb-revision-store.js';
-import type { RevisionStore, StoreBatch, StoreKind } from '../revision-store.js';
+import type { GatheredBatch, RevisionStore, StoreBatch, StoreKind } from '../revision-store.js';
 
 /** One machine's stores, between two power failures. */
 export class PowerCutStores implements StoreKind {
@@ -97,7 +97,7 @@ class RememberingStore implements RevisionStore {
     return this.#store.readMeta();
   }
 
-  async commit(batch: StoreBatch): Promise<void> {
+  async commit(batch: StoreBatch | GatheredBatch): Promise<void> {
     await this.#store.commit(batch);
     this.#remember();
   }
