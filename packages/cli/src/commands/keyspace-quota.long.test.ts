@@ -162,10 +162,31 @@ test('health warns of a nearly full quota, also in one shard, but not of a full 
     ['d', '2KiB --shards 2', 900, warning('a shard of keyspaces c and d', 'NAME')],
   ] as const) {
     await kvorum(`keyspace create ${name} --replicas 1 --max-bytes ${flags}`);
-    assert.match(await kvorum(`put k ${'v'.repeat(length)} --keyspace ${name}`), /^ok/);
+    assert.match(await kvorum(`put k ${'v'.repeat(length)} --ttl 1h --keyspace ${name}`), /^ok/);
     assert.equal(/at least 90 %.*/.exec(await kvorum('health'))?.[0], expected);
   }
   assert.match(await kvorum('health'), /^Codes: .*QUOTA_ALMOST_FULL/m);
+});
+
+test('health warns of a cache that is nearly full of keys without a ttl, until they have one', async (t) => {
+  const { kvorum } = await withNode(t);
+  for (const [name, flags, where] of [
+    ['a', '1KiB --when-full evict', 'keyspace a'],
+    ['b', '1KiB --when-full evict-oldest', 'keyspace b'],
+    ['c', '2KiB --when-full evict-oldest --shards 2', 'a shard of keyspace c'],
+  ]) {
+    await kvorum(`keyspace create ${name} --replicas 1 --max-bytes ${flags}`);
+    const warningAfter = async (length: number, ttl = '') => {
+      assert.match(await kvorum(`put k ${'v'.repeat(length)} --keyspace ${name}${ttl}`), /^ok/);
+      return /at least 90 %.*/.exec(await kvorum('health'))?.[0];
+    };
+    assert.equal(await warningAfter(850), undefined);
+    assert.equal(
+      await warningAfter(900),
+      `at least 90 % of the quota is used in ${where} by keys without a ttl. A cache never evicts those, so writes beyond the quota fail. Give them a ttl, delete them, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`,
+    );
+    assert.equal(await warningAfter(900, ' --ttl 1h'), undefined);
+  }
 });
 
 test('a backup has format 3 only with a quota, and a restore brings that back', async (t) => {

@@ -217,6 +217,11 @@ export class StateMachine {
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
   }
 
+  /** Size of the live keys without a time to live of their own, which a cache cannot evict. */
+  get unevictableBytes(): number {
+    return this.#state.index.liveBytes - this.#state.index.expiringBytes;
+  }
+
   /** The most live bytes before any entry since the last call; 0 without entries. */
   takePeakBytes(): number {
     const { peakBytes } = this.#state;

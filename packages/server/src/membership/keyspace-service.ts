@@ -41,6 +41,8 @@ export interface ShardInfo extends DataSize {
   readonly corrupt: readonly number[];
   /** Without a majority of voters that work, one of which reaches the rest, a shard takes no writes and no linearizable reads. */
   readonly hasMajority: boolean;
+  /** Only in a cache: the part of `bytes` in keys without a ttl, which are never evicted. */
+  readonly unevictableBytes?: number;
   /** Missing unless it splits, or should. */
   readonly split?: SplitInfo;
 }

@@ -73,6 +73,7 @@ export function replicaReport(
     historyBytes,
     quota: machine?.quota,
     cache: isCache(machine?.quota) ? machine.cacheCounts : undefined,
+    unevictableBytes: isCache(machine?.quota) ? machine.unevictableBytes : undefined,
     isCorrupt: guard.corruption !== undefined,
     isBehind: isStopping || !isServing || isPaused || isOld,
     sending: snapshots.progress(),

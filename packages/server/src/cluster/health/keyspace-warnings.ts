@@ -2,6 +2,7 @@
  * Health warnings about the keyspaces other than `default`. Pure. Keyspaces with the same problem share a sentence, so
  * that one dead node gives one line, however many replicas it holds.
  */
+import { isCache } from '@kvorum/core/kv/meta.js';
 import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
@@ -53,7 +54,8 @@ export function keyspaceWarnings(
     ...nodes.flatMap((node) => missingOn(node, up, nodes).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...tooFewNodes(up),
-    ...nearQuota(up),
+    ...nearQuota(up, false),
+    ...nearQuota(up, true),
     ...blockedSplits(up),
     ...tooLarge(up),
     ...about(
@@ -151,16 +153,20 @@ function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly War
   );
 }
 
-/** The fullest shard counts, because it refuses writes first. A cache is meant to be full. */
-function nearQuota(up: readonly KeyspaceInfo[]): readonly Warning[] {
-  const full = up.filter(
-    ({ quota, shards }) =>
-      quota?.whenFull === 'refuse' && 100 * bytesAtFullest(shards) >= QUOTA_WARNING_PERCENT * quota.maxBytes,
-  );
+/** The fullest shard counts, because it refuses writes first. In a cache, only what cannot be evicted counts. */
+function nearQuota(up: readonly KeyspaceInfo[], ofCaches: boolean): readonly Warning[] {
+  const full = up.filter(({ quota, shards }) => {
+    if (quota === undefined || isCache(quota) !== ofCaches) return false;
+    const kept = ofCaches ? shards.map((shard) => ({ ...shard, bytes: shard.unevictableBytes ?? 0 })) : shards;
+    return 100 * bytesAtFullest(kept) >= QUOTA_WARNING_PERCENT * quota.maxBytes;
+  });
   const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';
   const name = full.length === 1 ? full[0]?.name : 'NAME';
+  const rest = ofCaches
+    ? ' by keys without a ttl. A cache never evicts those, so writes beyond the quota fail. Give them a ttl, delete them'
+    : `, and writes beyond it fail. ${START_WORKERS} Delete keys`;
   return about('QUOTA_ALMOST_FULL', full, (names) => {
-    return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}, and writes beyond it fail. ${START_WORKERS} Delete keys, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
+    return `at least ${QUOTA_WARNING_PERCENT} % of the quota is used in ${where}${names}${rest}, or raise the quota: kvorum keyspace alter ${name} --max-bytes SIZE`;
   });
 }
 

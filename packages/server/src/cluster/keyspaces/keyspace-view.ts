@@ -228,7 +228,8 @@ function seeShard(
   const term = Math.max(0, ...sound.map((report) => report.term));
   const leader = sound.find((report) => report.term === term && report.leader !== undefined)?.leader ?? null;
   const { voters = knownVoters(row), votersOutgoing = [], learners = [] } = newest ?? {};
-  const { keys = 0, bytes = 0, historyBytes = 0 } = newest ?? {};
+  const { keys = 0, bytes = 0, historyBytes = 0, unevictableBytes } = newest ?? {};
+  const size = { keys, bytes, historyBytes, ...(unevictableBytes !== undefined && { unevictableBytes }) };
   const replicas = ascending([...voters, ...votersOutgoing]);
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
   const missing = replicas.filter((nodeId) => MISSING_FAULTS.includes(faultOf(nodeId, id, [], reports)));
@@ -255,7 +256,7 @@ function seeShard(
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: hasMajority(votes) };
   const cacheCounts = sound.flatMap(({ cache }) => cache ?? []);
-  return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, votes, cacheCounts };
+  return { shard: { id, firstSlot, endSlot, ...members, ...state, ...size }, votes, cacheCounts };
 }
 
 /** A question needs a new connection, and Raft does not. So a shard can commit with voters that do not answer. */

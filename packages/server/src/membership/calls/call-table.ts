@@ -250,8 +250,9 @@ const replica = {
   bytes: number,
   historyBytes: number,
   quota: optional(checked(isQuota)),
-  /** Only of a cache. Older versions do not count. */
+  /** These two only of a cache. Older versions do not count. */
   cache: optional(object({ hits: count(0), misses: count(0), evictions: count(0) })),
+  unevictableBytes: optional(number),
   isCorrupt: boolean,
   /** Its state is old, or its node is stopping. Undefined if it does not know the age yet, or has an older version. */
   isBehind: optional(boolean),
