@@ -29,6 +29,8 @@ const RECORD_READ_COST = 8;
 /** Cost of finding a key from the root of the index. */
 const SEEK_COST = 8;
 const SCANNED_BYTES_PER_COST = 256;
+/** Only a part of a slice, because the read itself follows in the same turn. */
+const DUE_SCAN_COST_MAX = 2_000;
 
 /** Reads a shard's state. */
 export class Reader {
@@ -168,6 +170,29 @@ export class Reader {
       bytes += key.length;
     }
     return { keys, leases };
+  }
+
+  /** Looks only at the index, and only if that costs less than `due`, which reads a record for each expired key. */
+  mayHaveDue(ranges: readonly KeyRange[], now: ShardTimes): boolean {
+    const { index, lifetimes, isApplying, currentRevision } = this.#state;
+    const { deadlines, leaseDeadlines, leases } = lifetimes;
+    if (isApplying || ranges.length * SEEK_COST > DUE_SCAN_COST_MAX) return true;
+    const cost = ranges.reduce((sum, { start, end }) => sum + SEEK_COST + index.count(start, end), 0);
+    if (cost > DUE_SCAN_COST_MAX) return true;
+    const records = Math.floor(cost / RECORD_READ_COST);
+    if (deadlines.due(now.keyMs, records).length + leaseDeadlines.due(now.shardMs, records).length < records)
+      return true;
+    const scan = { changedAfter: currentRevision, withLive: true, reverse: false };
+    for (const { start, end } of ranges) {
+      for (let isThere = index.seek(start, scan); isThere && index.isBelow(end); isThere = index.next(scan)) {
+        index.load();
+        const { deadlineSlot, leaseLow, leaseHigh } = index.state;
+        if (deadlineSlot !== 0 && deadlines.timeOf(deadlineSlot) <= now.keyMs) return true;
+        const lease = leaseOf(leaseLow, leaseHigh);
+        if (lease !== 0n && (leases.get(lease)?.deadlineMs ?? 0) <= now.shardMs) return true;
+      }
+    }
+    return false;
   }
 
   /** Cost of a slice that looked at `looked` entries; `readsBefore` is the number of record reads before it. */

@@ -444,6 +444,11 @@ export class StateMachine {
     return this.#reader.due(now, max, keyBytesMax);
   }
 
+  /** False only if no key in the ranges has expired by `now`. If true, ask {@link StateMachine.due}. */
+  mayHaveDue(ranges: readonly KeyRange[], now: ShardTimes): boolean {
+    return this.#reader.mayHaveDue(ranges, now);
+  }
+
   /** Only for reading. */
   get leaseShares(): Shares {
     return this.#state.lifetimes.leases.shares;

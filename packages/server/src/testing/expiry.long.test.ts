@@ -91,15 +91,18 @@ for (const [name, read] of Object.entries(reads)) {
       await cluster.pass(600);
 
       const found = (key: string, options?: ReadOptions) => cluster.drive(read(kv, bytes(key), options));
+      const { machine } = cluster.replica(leader);
+      assert.ok(machine !== undefined);
+      const searches = t.mock.method(machine, 'due');
       assert.deepEqual([await found('a'), await found('c')], [1, 1]);
+      assert.equal(searches.mock.callCount(), 0, 'the expired keys of other ranges are not read');
+      searches.mock.restore();
       assert.deepEqual([await found('b', { consistency: 'serializable' }), await found('b', { revision })], [1, 1]);
       await assert.rejects(found('b', { timeoutMs: 200 }), {
         code: 'TIMEOUT',
         message: /a key has expired, and the leader did not confirm/,
       });
       // The same state as while a large entry is partly applied.
-      const { machine } = cluster.replica(leader);
-      assert.ok(machine !== undefined);
       const slices = [
         t.mock.getter(machine, 'isApplying', () => true),
         t.mock.method(machine, 'due', () => nothingDue),

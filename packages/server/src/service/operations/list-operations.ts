@@ -207,11 +207,12 @@ function expiredBy(
   if (now === undefined || !machine.hasDue(now)) return undefined;
   // While an entry is only partly applied, the state cannot tell which keys have expired.
   if (machine.isApplying) return now;
+  const all = ranges();
+  if (!machine.mayHaveDue(all, now)) return undefined;
   const { keys, leases } = reader.now(() => machine.due(now, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
   const isPart = keys.length === SLICE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= SLICE_BYTES_MAX;
   // Such a read waits only after a start, when any number of keys may have expired.
   if (isPart && !isLinearizable(options)) return now;
-  const all = ranges();
   // Looking for each key in each range would take longer than the leader needs to delete them.
   if (all.length > 1 && all.length * (keys.length + leases.length) > SLICE_ROWS_MAX) return now;
   const hasExpired = ({ start, end }: KeyRange): boolean =>
