@@ -35,6 +35,16 @@ async function runReal(options) {
   return ledger.isClean && isEnough;
 }
 
+/** True if nothing is wrong. */
+async function runLargeDelete({ seed, onStarted }) {
+  const { killInLargeDelete } = await import('./large-delete.mjs');
+  const result = await killInLargeDelete({ chance: createChance(seed), onStarted });
+  const { isClean } = result.ledger;
+  console.log(`\nkills while a large delete is applied, gathered and committed: ${isClean ? 'passed' : 'PROBLEMS'}`);
+  if (!isClean) for (const line of problemLines(result)) console.log(line);
+  return isClean;
+}
+
 /** True if the planted bug was found. */
 async function runMutant(options) {
   console.log(`\nnodes with the bug ${MUTANT}: must be caught within ${MUTANT_ROUNDS} rounds`);
@@ -49,7 +59,7 @@ async function runMutant(options) {
 async function main(given, onStarted) {
   const options = { ...given, onStarted };
   console.log(`crash test: ${options.rounds} rounds, seed ${options.seed} (repeat with --seed ${options.seed})`);
-  const isReal = await runReal(options);
+  const isReal = (await runReal(options)) && (await runLargeDelete(options));
   const isCaught = options.withMutant ? await runMutant(options) : true;
   console.log(isReal && isCaught ? '\ncrash test passed' : '\ncrash test FAILED');
   return isReal && isCaught;

@@ -12,24 +12,33 @@ const POLL_MS = 40;
 
 // Small segments and a short retention, so that a run has many segment changes, and sends snapshots to nodes that were
 // away.
+const SMALL_LOG = [
+  '--wal-segment-bytes',
+  '256KiB',
+  '--log-retain-bytes',
+  '128KiB',
+  '--log-retain-bytes-node',
+  '256KiB',
+];
 const SERVE_FLAGS = [
-  ...['--wal-segment-bytes', '256KiB', '--log-retain-bytes', '128KiB', '--log-retain-bytes-node', '256KiB'],
-  ...['--request-timeout-ms', '3000', '--disk-reserve-bytes', '0', '--log-format', 'json', '--log-level', 'info'],
+  ...['--request-timeout-ms', '3000', '--disk-reserve-bytes', '0'],
+  ...['--log-format', 'json', '--log-level', 'info'],
 ];
 
 /**
  * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves; `testSwitch` plants a bug in the nodes.
+ * `variablesOf(id)` adds to a node's environment, and `logFlags` replace the small sizes of the log.
  */
-export async function startCluster({ http, testSwitch, onEnded }) {
+export async function startCluster({ http, testSwitch, onEnded, variablesOf, logFlags = SMALL_LOG }) {
   const root = mkdtempSync(join(tmpdir(), 'kvorum-crash-'));
   const ports = await freePorts(IDS.length);
   const peers = IDS.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
-  const env = nodeEnvironment(testSwitch);
   const nodes = IDS.map((id) => {
     const dataDir = join(root, `node-${id}`);
     mkdirSync(dataDir, { mode: 0o700 });
     const identity = ['--node-id', String(id), '--data-dir', dataDir, '--peers', peers];
-    const args = [...identity, '--client-address', '127.0.0.1:0', ...SERVE_FLAGS];
+    const args = [...identity, '--client-address', '127.0.0.1:0', ...logFlags, ...SERVE_FLAGS];
+    const env = { ...nodeEnvironment(testSwitch), ...variablesOf?.(id) };
     return new NodeProcess({ id, args, env, logPath: join(root, `node-${id}.log`), onEnded });
   });
   const cluster = new Cluster({ http, root, nodes });

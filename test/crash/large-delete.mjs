@@ -1,0 +1,90 @@
+/** One range delete of many keys, during which each of three nodes is killed in another step, and started again. */
+import { GATHER_SLICE_ROWS } from '../../packages/server/dist/storage/gathered-batch.js';
+import { nodeEnvironment, startCluster, until } from './lib/cluster.mjs';
+import { HttpClient } from './lib/http-client.mjs';
+import { requireEqualReplicas, requireSameNodes } from './verify.mjs';
+import { Ledger } from './workload/ledger.mjs';
+
+/** Several slices to apply, and two to gather. */
+const KEYS = GATHER_SLICE_ROWS + 3000;
+const WAIT_MS = 30_000;
+const STEPS = ['applying', 'gathering', 'committing'];
+const RANGE = { key: btoa('old/'), range_end: btoa('old0') };
+const NODE_OPTIONS = `--import=${new URL('lib/kill-in-delete.mjs', import.meta.url).href}`;
+
+/** Resolves with the ledger of problems, and the folder of the nodes' data and logs, which is kept if there are any. */
+export async function killInLargeDelete({ chance, onStarted }) {
+  const ledger = new Ledger();
+  const http = new HttpClient();
+  const steps = chance.shuffled(STEPS);
+  const killed = [];
+  const cluster = await startCluster({
+    http,
+    // With the usual retention, no node gets the delete in a snapshot.
+    logFlags: ['--wal-segment-bytes', '1MiB'],
+    variablesOf: (id) => ({ NODE_OPTIONS, KILL_WHILE: steps[id - 1] }),
+    onEnded: (text) => (text.includes('signal SIGKILL') ? killed.push(text) : ledger.report('ended', text)),
+  });
+  const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
+  try {
+    for (const node of cluster.nodes) node.change({ env: nodeEnvironment() });
+    await deleteAndVerify({ cluster, http, ledger, killed });
+  } catch (error) {
+    ledger.report('stuck', error.message);
+  } finally {
+    await cluster.close({ keepData: !ledger.isClean });
+    http.close();
+    stopCleanup();
+  }
+  return { ledger, folder: cluster.root };
+}
+
+async function deleteAndVerify({ cluster, http, ledger, killed }) {
+  const send = async (id, call, request) => {
+    const body = Buffer.from(JSON.stringify(request));
+    const answer = await http.send(cluster.ports.get(id), { method: 'POST', path: `/v3/kv/${call}`, body });
+    return answer.status === 200 ? JSON.parse(answer.body.toString()) : undefined;
+  };
+  const ask = (id, call, request) => waitFor(`${call} on node ${id}`, () => send(id, call, request));
+  const fill = async (_, writer) => {
+    for (let first = 100 * writer; first < KEYS; first += 1000) {
+      const keys = Array.from({ length: 100 }, (_key, at) => btoa(`old/${first + at}`));
+      await ask(1, 'txn', { success: keys.map((key) => ({ request_put: { key } })) });
+    }
+  };
+  await Promise.all(Array.from({ length: 10 }, fill));
+  const before = Number((await ask(1, 'put', { key: btoa('other') })).header.revision);
+
+  await waitFor('a kill in each step', async () => {
+    if (killed.length === 0) await send(1, 'deleterange', RANGE);
+    const areAllKilled = killed.length === STEPS.length;
+    await cluster.startMissing();
+    return areAllKilled ? true : undefined;
+  });
+
+  // An entry that any node has begun to apply is committed.
+  for (const id of cluster.ids) {
+    for (const [revision, wanted] of [
+      [before, KEYS + 1],
+      [before + 1, 1],
+      [0, 1],
+    ]) {
+      const { count = 0 } = await ask(id, 'range', {
+        key: btoa('a'),
+        range_end: btoa('z'),
+        count_only: true,
+        revision,
+      });
+      if (Number(count) !== wanted)
+        ledger.report('lost', `node ${id} has ${count} keys at revision ${revision}, not ${wanted}`);
+    }
+  }
+  await requireEqualReplicas(cluster, ledger);
+  await requireSameNodes(cluster, ledger);
+}
+
+async function waitFor(what, probe) {
+  const found = await until(WAIT_MS, probe);
+  if (found === undefined) throw new Error(`waited ${WAIT_MS} ms in vain for ${what}`);
+  return found;
+}
