@@ -12,7 +12,7 @@ const USAGE = `usage: .ci/run [--list] [--seed N] [all | extra | changed COMMIT 
 
   PART      usual, and the default: ${usual.join(' ')}
             extra: ${extra.join(' ')}
-  --list    only print the names of the chosen parts
+  --list    only print the chosen parts, and what each runs
   --seed N  for all random tests (default: derived from the committed folder packages)`;
 const MINUTES_MAX = 40;
 const TIMED_OUT = 124;
@@ -79,6 +79,6 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
 }
 const options = readOptions();
 if (options.help) console.log(USAGE);
-else if (options.list) console.log(options.names.join(' '));
+else if (options.list) for (const name of options.names) console.log(`${name.padEnd(17)} ${parts[name].about}`);
 else if (options.names.length === 0) console.log('ci: these changes call for no extra part');
 else await runParts(options);

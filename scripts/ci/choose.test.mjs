@@ -58,12 +58,12 @@ test('the usual parts read the data of all releases', () => {
   assert.deepEqual(new Set(ofData.map(partOfTest)), new Set(['test', 'long']));
 });
 
-test('each part names only paths and programs that exist, and is in the manual', () => {
+test('each part names only paths and programs that exist, and says what it runs', () => {
   const files = listFiles(root);
-  for (const [name, { tests = [], after = [], needs = [] }] of Object.entries(parts)) {
+  for (const [name, { about, tests = [], after = [], needs = [] }] of Object.entries(parts)) {
     const paths = [...tests, ...after].filter((start) => !files.some((path) => path.startsWith(start)));
     assert.deepEqual([...paths, ...needs.filter((need) => !programNames.includes(need))], [], name);
-    assert.match(read('docs/testing.md'), new RegExp(`^\\| [^|]*\`${name}\``, 'm'));
+    assert.match(about, /^.{10,100}$/, name);
   }
 });
 

@@ -1,5 +1,6 @@
 // The parts of `.ci/run`, in the order in which they run. A part can have:
 //
+// - `about`: what it runs, for `--list`. Every part has this.
 // - `needs`: programs of `programs.mjs`.
 // - `tests`: beginnings of the paths of its long test files. The longest match decides, so a file has exactly one part.
 //   Files named `*.slow.test.*` belong to `slow`, wherever they are.
@@ -45,37 +46,87 @@ const DEPLOY = [
 const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
 
 export const parts = {
-  check: { scripts: () => ['check'] },
-  test: { needs: ['curl', 'strace', 'prometheus'], scripts: () => ['test --no-skips'] },
-  long: { needs: ['curl', 'strace', 'procps', 'fish', 'zsh'], tests: ['packages/'] },
+  check: {
+    about: 'format, types, lint, rules and links',
+    scripts: () => ['check'],
+  },
+  test: {
+    about: 'the short tests',
+    needs: ['curl', 'strace', 'prometheus'],
+    scripts: () => ['test --no-skips'],
+  },
+  long: {
+    about: 'the long tests of packages, with the data of every release',
+    needs: ['curl', 'strace', 'procps', 'fish', 'zsh'],
+    tests: ['packages/'],
+  },
   // Ten seeds have each kind of run twice.
-  sim: { scripts: (seed) => [`sim --seeds 10 --base-seed ${seed} --twice --jobs 2`] },
+  sim: {
+    about: 'ten new seeds of the simulator',
+    scripts: (seed) => [`sim --seeds 10 --base-seed ${seed} --twice --jobs 2`],
+  },
   // Ten rounds have every kind of incident.
-  crash: { scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`] },
-  cluster: { needs: NETWORK, scenarios: ['partition', 'splits'] },
-  dull: { needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'], scenarios: ['dull'] },
-  upgrade: { scenarios: ['upgrade-shards', 'last-stream-id'] },
+  crash: {
+    about: 'ten rounds of the crash test',
+    scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`],
+  },
+  cluster: {
+    about: 'real nodes with partitions and splits',
+    needs: NETWORK,
+    scenarios: ['partition', 'splits'],
+  },
+  dull: {
+    about: 'bad DNS, a slow line, forgotten connections and little CPU',
+    needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'],
+    scenarios: ['dull'],
+  },
+  upgrade: {
+    about: 'an upgrade from the newest release',
+    scenarios: ['upgrade-shards', 'last-stream-id'],
+  },
   readme: {
+    about: "npm start, the README's commands, the manual's programs, and one visit of the dashboard in Chromium",
     needs: [...SHELLS, 'etcd-client', 'chromium'],
     tests: ['scripts/start.', 'test/docs/readme.', 'test/docs/snippets.', 'test/dashboard/two-people.'],
   },
-  pack: { scripts: () => ['pack-test publint npx'] },
+  pack: {
+    about: "the packed file: install, publint, and the README's program",
+    scripts: () => ['pack-test publint npx'],
+  },
 
-  slow: { needs: ['curl', 'procps', 'zsh'], tests: [], after: inPackages('core/ protocol/ server/ client/ cli/') },
+  slow: {
+    about: 'the files named *.slow.test.*: further seeds and sizes, and costly cases',
+    needs: ['curl', 'procps', 'zsh'],
+    tests: [],
+    after: inPackages('core/ protocol/ server/ client/ cli/'),
+  },
   seeds: {
+    about: "50 new seeds, those that found bugs, and the simulator's long tests",
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
     after: inPackages('core/ protocol/ server/ client/ sim/'),
   },
-  bugs: { scripts: () => ['sim --mutations --jobs 2'], after: ['packages/sim/'], minutesMax: 180 },
+  bugs: {
+    about: 'the search for each planted bug',
+    scripts: () => ['sim --mutations --jobs 2'],
+    after: ['packages/sim/'],
+    minutesMax: 180,
+  },
   scenarios: {
+    about: 'each scenario without another part, except soak and overwrite; the tests of their checks',
     needs: [...NETWORK, 'etcd-mutex'],
     tests: CLUSTER_RIGS,
     scenarios: OTHERS,
     after: [...MEMBERSHIP, ...CLUSTER_RIGS, 'test/oracles/etcd-mutex/', ...inServer('storage/ api/etcd/')],
   },
-  recovery: { needs: NETWORK, scenarios: ['recover', 'shards-offline'], after: [...MEMBERSHIP, ...CLUSTER_RIGS] },
+  recovery: {
+    about: 'the scenarios that recover a cluster without a majority',
+    needs: NETWORK,
+    scenarios: ['recover', 'shards-offline'],
+    after: [...MEMBERSHIP, ...CLUSTER_RIGS],
+  },
   'off-site': {
+    about: 'backups to MinIO and rclone, and a restore after the loss of all disks',
     needs: ['s3-servers'],
     tests: ['test/off-site/'],
     scenarios: ['off-site', 'off-site-rclone'],
@@ -88,6 +139,7 @@ export const parts = {
     ],
   },
   releases: {
+    about: 'the other scenarios with released clients and nodes',
     scenarios: [
       'upgrade',
       'upgrade-managed',
@@ -109,6 +161,7 @@ export const parts = {
     ],
   },
   memory: {
+    about: 'npm run memory-test, also with --keys-last',
     scripts: () => ['memory-test', 'memory-test --keys-last'],
     after: [
       ...within('test', 'memory/ crash/lib/'),
@@ -117,12 +170,14 @@ export const parts = {
     ],
   },
   leaks: {
+    about: 'the leak test, with its planted leak',
     needs: ['gcc', 'libc6-dev'],
     scripts: () => ['leak-test'],
     after: [...within('test', 'leaks/ cluster/lib/ crash/lib/'), ...inPackages('core/ grpc/ server/')],
     minutesMax: 90,
   },
   oracles: {
+    about: 'the comparisons with etcd, memberlist, Redis and gRPC programs',
     needs: [
       ...NETWORK,
       ...'curl nghttp2-client python3-grpcio serf prometheus-alertmanager redis-server'.split(' '),
@@ -136,6 +191,7 @@ export const parts = {
     ],
   },
   languages: {
+    about: 'the examples in Python and Go; Go code from all .proto files',
     needs: ['curl', 'python3', 'protobuf-compiler', 'go-example'],
     tests: ['examples/languages.'],
     after: [
@@ -145,11 +201,13 @@ export const parts = {
     ],
   },
   dashboard: {
+    about: 'the other tests in Chromium',
     needs: ['chromium', 'curl'],
     tests: ['test/dashboard/'],
     after: ['test/dashboard/', ...inPackages('dashboard/ cli/src/demo/'), ...inServer('api/http/ cluster/')],
   },
   docs: {
+    about: "the manual's commands, the examples, pack-test --versions, and each long test without another part",
     needs: [...SHELLS, 'actionlint', 'prometheus'],
     // Also the files of a new folder.
     tests: [''],
@@ -162,25 +220,39 @@ export const parts = {
       ...inPackages('cli/ client/ server/src/embedded/'),
     ],
   },
-  'kubernetes-short': { needs: KUBERNETES, scripts: () => ['kubernetes-test --no-skips --short'], after: START },
+  'kubernetes-short': {
+    about: 'on a real Kubernetes: the manifests, a put and a get on two nodes, a deleted pod',
+    needs: KUBERNETES,
+    scripts: () => ['kubernetes-test --no-skips --short'],
+    after: START,
+  },
   kubernetes: {
+    about: 'the whole Kubernetes test; it replaces the short one',
     needs: KUBERNETES,
     scripts: () => ['kubernetes-test --no-skips'],
     after: [...DEPLOY, 'test/kubernetes/', ...inServer('ops/ membership/ api/etcd/')],
     minutesMax: 60,
   },
   chart: {
+    about: 'the files of deploy in containers, and in the parsers of Helm, Prometheus, Grafana and Docker',
     needs: [...NETWORK, 'deploy-parsers'],
     tests: ['test/oracles/kubernetes.', 'test/deploy/'],
     after: [...DEPLOY, ...START, 'test/deploy/', 'test/oracles/kubernetes/'],
   },
-  docker: { needs: [...NETWORK, 'curl', 'docker.io'], tests: ['test/deploy/docker.'], after: [...DEPLOY, ...START] },
+  docker: {
+    about: 'the image, with a real Docker',
+    needs: [...NETWORK, 'curl', 'docker.io'],
+    tests: ['test/deploy/docker.'],
+    after: [...DEPLOY, ...START],
+  },
   systemd: {
+    about: 'the unit, with a real systemd',
     needs: [...NETWORK, 'curl', 'systemd', 'runc'],
     tests: ['test/deploy/systemd.'],
     after: [...DEPLOY, ...START],
   },
   platforms: {
+    about: 'npm run platform-test: arm64, musl and Windows',
     needs: ['qemu-user', 'python3-pip', 'wine', 'wine64'],
     // A platform that is named is never skipped.
     scripts: () => ['platform-test arm64 musl windows'],
