@@ -1,4 +1,4 @@
-// The index lists all pages of the docs, and their links work.
+// The README lists all pages of the docs, and their links work.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,10 +37,10 @@ test('every benchmark that a page names exists', () => {
   assert.deepEqual(missing, []);
 });
 
-test('the index lists every page', () => {
-  const named = new Set(linksOf(root, 'docs/README.md').map(({ target }) => target));
+test('the README lists every page', () => {
+  const named = new Set(linksOf(root, 'README.md').map(({ target }) => target));
   const missing = pages.filter((path) => /^docs\/[^/]+\.md$/.test(path) && !named.has(path));
-  assert.deepEqual(missing, ['docs/README.md']);
+  assert.deepEqual(missing, []);
 });
 
 test('the package has every file that its pages link to', () => {

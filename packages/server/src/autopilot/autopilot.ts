@@ -2,6 +2,29 @@
  * A node's part in running its cluster's membership (docs/architecture.md). The leader of a shard takes that shard's
  * steps, the leader of the system shard also cleans up the registry, and every node keeps its own row up to date. All
  * of this may be interrupted at any point, and repeated by this node or another.
+ *
+ * These rules hold for shards 0 and 1 and for placed shards; `testing/shard-rules.long.test.ts` runs each on both.
+ *
+ * - A copy gets a vote only after its state was compared with that of the voters (`autopilot/step-proposer.ts`).
+ * - A member that waits for a snapshot is not live, and not dead. A new voter has caught up: it is within 16 entries of
+ *   the leader, or has what the leader had between half an election timeout and a whole one ago
+ *   (`autopilot/member-views.ts`).
+ * - Voters spread over zones. Full nodes, and after them nodes in memory, hold only what better nodes cannot take
+ *   (`placement/node-choice.ts`).
+ * - A node whose disk hangs tells the others. It counts as silent, and after the grace time as dead, but still answers
+ *   Raft (`autopilot/hung-disks.ts`).
+ * - A leader transfers its leadership if it is full, if its disk hangs, or if a damaged value keeps it from sending a
+ *   snapshot (`autopilot/unfit-leader.ts`).
+ * - A leader that misses a member, or is cut off from shard 0, transfers its leadership to a voter that is better off
+ *   (`autopilot/better-leader.ts`, `links.ts`).
+ * - Except in shard 0, a full node pauses its replicas, and refuses snapshots that do not fit (`node/space`).
+ * - The leader warns of its voters' disks, and of too many leases or sessions (`node/info.ts`).
+ * - After a start, a node is ready when its replicas have caught up (`node/catch-up.ts`).
+ * - A new node is ready when the shards that lack a voter have got one (`node/repair-wait.ts`).
+ * - `health`, `can-stop`, the metrics and a node that pauses replicas count only working voters, of which one must
+ *   reach the rest; in a move, in every configuration (`cluster/health/survival.ts`).
+ * - A recovery takes the intact copy with the latest log (`recovery/best-copy.ts`).
+ * - Loading a backup stops when the disk is almost full (`recovery/load-shard.ts`).
  */
 import type { Clock, Log } from '../env/env.js';
 import type { Replica } from '../shard/replica.js';

@@ -1,4 +1,24 @@
-/** Which shards should split, and which of them can now (docs/architecture.md, "Splitting a shard"). Pure. */
+/**
+ * Which shards should split, and which of them can now. Pure.
+ *
+ * A split has these steps:
+ *
+ * - The leader of shard 0 writes two new ids into the parent's row (`placement/splits.ts`). A node takes part in one
+ *   split at a time, and repairs go first.
+ * - Each voter pauses physical compaction, copies the rows into two new stores, and builds their indexes
+ *   (`shard/state/split-copy.ts`). Records and leases go by slot, sessions to both halves.
+ * - When all voters are nearly done, the parent's leader proposes the seal. It names the children, and has no effect if
+ *   the members have changed.
+ * - Each voter copies the last writes, and checks that the hashes of the halves add up to the parent's. Revisions,
+ *   history and both clocks continue; the logs begin anew (`core/src/kv/child-rebuild.ts`).
+ * - The children serve once they are durable, and the parent's leader campaigns in both. When they have leaders, or
+ *   after an election timeout, one transaction replaces the parent in the registry. Requests do not wait for it.
+ * - The parent replicates until each voter has both children or has left them. A voter without a running copy also
+ *   takes a child as a snapshot, and then never founds it.
+ *
+ * Before the seal, a silent voter, a change of members, or too little disk, memory or quota cancels the copy
+ * (`node/replicas/split-obstacles.ts`). After a crash, it starts again.
+ */
 import { slotCount } from '@kvorum/protocol';
 import {
   childRows,
