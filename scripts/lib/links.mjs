@@ -25,7 +25,7 @@ export function deadLinks(folder, pages) {
 }
 
 /** The anchors of a page's headings, as GitHub creates them. */
-function anchorsOf(path) {
+export function anchorsOf(path) {
   return [...proseOf(path).matchAll(/^#+ +(.*)$/gm)].map(([, heading]) =>
     heading
       .trim()
