@@ -144,7 +144,7 @@ for (const [meanwhile, expected] of [
     const [key, id, answer] = ['queues/q/rate/1000', await queue.add(0), new Deferred<void>()];
     onNextClaim(t, async (commit) => {
       await queue.remove(id);
-      return commit().finally(() => answer.promise);
+      return commit().then((result) => answer.promise.then(() => result));
     });
     start({ rate: { limit: 5, per: '1s' } });
     await runsWithin(900);
