@@ -1,4 +1,8 @@
-/** What a running node reports: its status, whether it is ready, its health, its metrics. */
+/**
+ * What a running node reports: its status, whether it is ready, its health, its metrics.
+ *
+ * Longer than 400 lines because every part of the node has something to report.
+ */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
 import { type CollectDeps, collectMetrics } from './collect-metrics.js';
@@ -52,7 +56,6 @@ import { version } from './version.js';
 import type { SpaceGuard } from './space/space-guard.js';
 import { memoryWarning } from './space/memory-room.js';
 
-/** Every part has something to report. */
 export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit'> {
   readonly rights: Pick<RightsStore, 'local' | 'warning' | 'suggestions'>;
   readonly membership: NodeMembership;
@@ -185,13 +188,9 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   async checkServing(timeoutMs: number): Promise<void> {
-    const { catchUp, defaultShard, env, lifecycle, loop, membership, options } = this.#deps;
+    const { catchUp, defaultShard, env, loop, options } = this.#deps;
     const untilMs = env.clock.nowMs() + timeoutMs;
-    if (lifecycle.state !== 'running' && lifecycle.state !== 'forming') throw stoppedError(lifecycle.failure);
-    if (lifecycle.state === 'forming') throw new KvorumError('UNAVAILABLE', formingWarning(this.#members()));
-    const [corrupt] = this.#corruptionWarnings();
-    if (corrupt !== undefined) throw new KvorumError('CORRUPT', corrupt);
-    const refusal = membership.readyRefusal();
+    const refusal = this.#servingRefusal();
     if (refusal !== undefined) throw refusal;
     await defaultShard.service.checkServing(timeoutMs).catch((error: unknown) => {
       throw withAway(error, this.#members());
@@ -269,20 +268,28 @@ export class RunningNodeInfo implements NodeInfo {
     return this.#deps.membership.peers.members(leader, raw.confState());
   }
 
+  /** As {@link RunningNodeInfo.checkReady}, but it only estimates whether a read would work. */
   isReady(): boolean {
     // Then the read of `/readyz` does not end in time.
     const isLate = this.#deps.defaultShard.replica.freshness.isBehindBy(READY_TIMEOUT_MS);
-    return this.hasCaughtUp() && this.#deps.repairWait.refusal() === undefined && !isLate;
+    return this.hasCaughtUp() && this.#waitReason() === undefined && !isLate;
   }
 
   /** As {@link RunningNodeInfo.isReady}, but the node may still wait for repairs. */
   hasCaughtUp(): boolean {
-    const { defaultShard, lifecycle, membership } = this.#deps;
+    const { catchUp, defaultShard } = this.#deps;
     const { leader, isMember, isPaused } = defaultShard.replica;
-    const isRefusing =
-      (membership.readyRefusal() ?? this.#deps.catchUp.refusal()) !== undefined ||
-      this.#corruptionWarnings().length > 0;
-    return lifecycle.state === 'running' && leader !== undefined && isMember && !isPaused && !isRefusing;
+    const refusal = this.#servingRefusal() ?? catchUp.refusal();
+    return refusal === undefined && leader !== undefined && isMember && !isPaused;
+  }
+
+  /** Why the node does not serve, as far as it knows without a read. */
+  #servingRefusal(): KvorumError | undefined {
+    const { lifecycle, membership } = this.#deps;
+    if (lifecycle.state === 'forming') return new KvorumError('UNAVAILABLE', formingWarning(this.#members()));
+    if (lifecycle.state !== 'running') return stoppedError(lifecycle.failure);
+    const [corrupt] = this.#corruptionWarnings();
+    return corrupt === undefined ? membership.readyRefusal() : new KvorumError('CORRUPT', corrupt);
   }
 
   /** Why the next node may not go yet, though this one may serve. */
