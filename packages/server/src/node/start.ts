@@ -6,7 +6,7 @@
  */
 import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { ClientPort } from '../api/client-port.js';
-import { hostNamesOf } from '../api/http/cross-site.js';
+import { portOptionsOf } from '../api/http/options.js';
 import { OpsPort } from '../api/ops-port.js';
 import { Transfers } from '../api/transfers.js';
 import type { Log } from '../env/env.js';
@@ -181,46 +181,35 @@ function throwStartError(error: unknown): never {
   throw startError(error);
 }
 
-async function openOpsPort(node: RunningNode): Promise<void> {
-  const { backups, cluster, execute, authorizer, info, metrics, options, ports } = node;
+/** What both ports serve. */
+function servicesOf(node: RunningNode) {
+  const { authorizer, backups, cluster, execute, info, limits } = node;
   const { clock, log, random } = node.env;
-  if (options.opsAddress === undefined) return;
   const isDiskFull = (): boolean => isNodeFull(node);
-  const services = {
-    execute,
-    authorizer,
-    limits: node.limits,
-    backups,
-    info,
-    cluster,
-    clock,
-    log,
-    random,
-    isDiskFull,
-    metrics: metrics.http,
-  };
-  const { drainTimeoutMs, strictHealth } = options;
-  ports.opsPort = new OpsPort(services, options.opsAddress, {
-    drainTimeoutMs,
-    strictHealth,
-    hostNames: hostNamesOf(options),
-  });
+  return { authorizer, backups, cluster, execute, info, limits, clock, log, random, isDiskFull };
+}
+
+async function openOpsPort(node: RunningNode): Promise<void> {
+  const { metrics, options, ports } = node;
+  const { log } = node.env;
+  if (options.opsAddress === undefined) return;
+  const services = { ...servicesOf(node), metrics: metrics.http };
+  ports.opsPort = new OpsPort(services, options.opsAddress, portOptionsOf(options));
   log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await ports.opsPort.start()) });
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
-  const { backups, cluster, execute, authorizer, info, metrics, ports, security, tracer } = node;
-  const { clock, log, random } = node.env;
-  const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, strictHealth } = node.options;
+  const { authorizer, metrics, ports, security, tracer } = node;
+  const { clock } = node.env;
+  const { clientAddress, demoRoutes, maxConnections } = node.options;
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
-  const services = { execute, authorizer, backups, info, cluster, runner, clock, log, random, metrics, tracer };
+  const services = { ...servicesOf(node), runner, metrics, tracer };
   ports.clientPort = new ClientPort(
     {
       ...services,
       ...signInParts(node),
       certificates: security.client,
-      limits: node.limits,
       audit: node.audit,
       ownConnections: ownConnections(node.budget.plan, node.options),
       transfers: new Transfers({
@@ -231,16 +220,8 @@ async function openClientPort(node: RunningNode): Promise<void> {
           authorizer.isOn ? (ports.clientPort?.connections.ownerOf(connection) ?? NO_OWNER) : everybody,
         disconnect: (connection) => ports.clientPort?.connections.disconnect(connection),
       }),
-      isDiskFull: () => isNodeFull(node),
     },
-    {
-      ...clientAddress,
-      demoRoutes,
-      strictHealth,
-      drainTimeoutMs,
-      connectionsMax: maxConnections,
-      hostNames: hostNamesOf(node.options),
-    },
+    { ...clientAddress, ...portOptionsOf(node.options), demoRoutes, connectionsMax: maxConnections },
   );
   ports.clientPort.connections.limitSockets(connectionsBeside(0, node.env, node.options));
   ports.clientAddress = formatAddress(await ports.clientPort.start());

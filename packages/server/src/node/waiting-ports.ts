@@ -6,7 +6,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { startingMetricsText } from '../ops/metrics.js';
 import { warn, warningFields } from '../env/warnings.js';
 import { ClientPort } from '../api/client-port.js';
-import { hostNamesOf } from '../api/http/cross-site.js';
+import { portOptionsOf } from '../api/http/options.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
@@ -42,7 +42,7 @@ export async function openWaitingPorts(
 ): Promise<WaitingPorts> {
   const { clock, log } = env;
   const { clientAddress, opsAddress, demoRoutes, maxConnections } = options;
-  const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options), strictHealth: options.strictHealth };
+  const common = { ...portOptionsOf(options), drainTimeoutMs: 0 };
   const startMs = clock.nowMs();
   let text = 'this node has not joined a cluster yet, and will look for one in a moment';
   let hasJoined = false;

@@ -1,6 +1,7 @@
 /** Options of the HTTP interface. Users set some of them as options of the node, whose table checks their ranges. */
 import { clientPortDefault } from '@kvorum/protocol';
-import type { HostNames } from './cross-site.js';
+import type { ResolvedNodeOptions } from '../../options/node-options.js';
+import { type HostNames, hostNamesOf } from './cross-site.js';
 import { WATCH_STREAMS_MAX } from './limits.js';
 
 /** Time for the read of `/readyz`, in milliseconds. */
@@ -48,3 +49,9 @@ export type CompleteHttpOptions = Readonly<typeof httpDefaults>;
 
 /** The options as given by a caller. */
 export type HttpApiOptions = Partial<CompleteHttpOptions>;
+
+/** What the ports for clients and for probes both take from the node's options. */
+export function portOptionsOf(options: ResolvedNodeOptions) {
+  const { drainTimeoutMs, strictHealth } = options;
+  return { drainTimeoutMs, strictHealth, hostNames: hostNamesOf(options) } satisfies HttpApiOptions;
+}
