@@ -1,15 +1,14 @@
 /**
- * Creates the parts of a node, each from parts before it. Only `start.ts`, `shutdown.ts` and `kvorum-node.ts` see all
- * of them.
+ * Creates the parts of a node in stages: {@link createNode} lists them. A stage gets the parts of those before it. Where
+ * a part must call one that is created after it, the call is in {@link laterCalls}. Only `start.ts`, `shutdown.ts` and
+ * `kvorum-node.ts` see all parts.
  */
-import type { RowsAtPeers } from '../autopilot/placed-autopilot.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
 import { hostOf } from '../api/client-connection.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
-import type { LinkReport } from '../autopilot/links.js';
 import { fetchLinks } from '../cluster/health/fetch-stats.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { BackupSchedule } from '../backups/backup-schedule.js';
@@ -19,6 +18,7 @@ import {
   requireQuotaLevel,
   requireSplitLevel,
 } from '../cluster/keyspaces/node-keyspace-service.js';
+import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
@@ -37,7 +37,7 @@ import { clusterParts } from './cluster.js';
 import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
 import { type ServedShard, ServedShards } from './served-shard.js';
-import { NodeMembership } from './membership.js';
+import { NodeMembership, type NodeMembershipDeps } from './membership.js';
 import { isNeededByLeaders, nextToRejoin } from './next-to-rejoin.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
@@ -75,95 +75,193 @@ export interface RunningNode extends NodeParts {
   ending?: Promise<void>;
 }
 
-/** Opens no file and no port. The parts call `onRefusedBy`, `members` and `stats` only after the start. */
-export function createNode(
-  opened: Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe' | 'space'>,
-  tracer?: CallTracer,
-): RunningNode {
-  const { deps, env, lifecycle, options } = opened;
-  const { fail } = lifecycle;
+/** What the start has opened before. */
+type Opened = Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe' | 'space'>;
+
+/** With the parts that only other parts use. */
+interface WholeNode extends RunningNode {
+  readonly clusterParts: ClusterParts;
+  readonly faults: LastingFaults;
+  readonly recentHealth: RecentHealth;
+  readonly refusals: Refusals;
+  readonly repairWait: RepairWait;
+  readonly router: Router;
+  readonly spaceGuard: SpaceGuard;
+}
+
+type LaterCalls = ReturnType<typeof laterCalls>;
+
+/** Opens no file and no port. */
+export function createNode(opened: Opened, tracer?: CallTracer): RunningNode {
+  const later = laterCalls(() => node, new LogLimiter(opened.env.clock));
+  const withLoop = addLoop(opened, later);
+  const withCluster = addCluster(withLoop, later);
+  const withShards = addShards(withCluster, later);
+  const withRequests = addRequests(withShards, tracer);
+  const withUpkeep = addUpkeep(withRequests, later);
+  const node: WholeNode = addInfo(withUpkeep);
+  return node;
+}
+
+/** All calls from a part to one that is created after it. No constructor may make them: the node does not exist yet. */
+function laterCalls(node: () => WholeNode, limiter: LogLimiter) {
+  const members = async () => (await node().cluster.members()).members;
+  return {
+    ofLoop: {
+      onTick: () => tick(node(), limiter),
+      admitSnapshot: (snapshot, receive) => node().spaceGuard.copies.admit(snapshot, receive),
+      onRefusedBy: (peer, refusal) => node().refusals.handle(peer, refusal),
+    } satisfies Partial<ShardLoopDeps>,
+    ofBudget: { settings: () => node().membership.registry.local().cluster },
+    ofMembership: {
+      members,
+      askLinks: (nodeId, timeoutMs) => fetchLinks(node().clusterParts, nodeId, timeoutMs),
+      ownState: (row) => ({ ...node().spaceGuard.ownChange(row), ...node().repairWait.ownChange() }),
+      ownDisk: () => node().faults.diskState(),
+      knowsRights: () => node().rights.local().isKnown,
+      mayRejoin: (isOutvoted) => isFreeToRejoin(node(), isOutvoted),
+      rowsAtPeers: () =>
+        node().loop.shard(SYSTEM_SHARD)?.guard.corruption &&
+        rowsAtPeers(node().clusterParts.peers, node().data.clusterId, node().membership.registry.local()),
+    } satisfies Partial<NodeMembershipDeps>,
+    ofCluster: {
+      stats: (withReplicas?: boolean) => node().info.stats(withReplicas),
+      areRightsOn: () => node().rights.local().isEnabled,
+    },
+    ofShards: {
+      members,
+      getAfterDamage: (...get: Parameters<Router['getAfterDamage']>) => node().router.getAfterDamage(...get),
+    },
+    ofBackups: { isReady: () => node().info.hasCaughtUp() },
+  };
+}
+
+/** The order matters: the space guard acts on what the budget has just counted. */
+function tick(node: WholeNode, limiter: LogLimiter): void {
+  node.replicas.splitter.tick();
+  tickBudget(node);
+  lendMemory(node, node.served.watchTotals.memory, limiter);
+  node.repairWait.tick();
+  node.spaceGuard.tick();
+  node.faults.tick();
+  node.recentHealth.tick();
+}
+
+/** The loop that runs all replicas, and the budget that they share. */
+function addLoop(opened: Opened, later: LaterCalls): NodeParts {
+  const { deps, env, lifecycle, metrics, options, storage, telemetry } = opened;
   const probe = deps.probe ?? createProcessProbe();
   const ports: Ports = {};
-  const limiter = new LogLimiter(env.clock);
-  const loop = createLoop(opened, probe, {
-    onTick: () => {
-      replicas.splitter.tick();
-      tickBudget(parts);
-      lendMemory(parts, served.watchTotals.memory, limiter);
-      repairWait.tick();
-      spaceGuard.tick();
-      faults.tick();
-      recentHealth.tick();
+  const loop = new ShardLoop(
+    {
+      ...env,
+      ...later.ofLoop,
+      nodeLog: storage.nodeLog,
+      metrics: metrics.shard,
+      flushTransport: () => ports.transport?.flush(),
+      onLoopDelay: (ms) => {
+        probe.delayed(ms);
+        telemetry.delayed(ms);
+      },
+      onFailed: lifecycle.fail,
     },
-    admitSnapshot: (snapshot, receive) => spaceGuard.copies.admit(snapshot, receive),
-    flushTransport: () => ports.transport?.flush(),
-    onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
-  });
-  const budget = createBudget({ ...opened, settings: () => membership.registry.local().cluster });
-  const parts: NodeParts = { ...opened, budget, loop, ports, probe, space: opened.storage.space };
-  const members = async () => (await cluster.members()).members;
-  const ownState: SpaceGuard['ownChange'] = (row) => ({ ...spaceGuard.ownChange(row), ...repairWait.ownChange() });
-  const askLinks = (nodeId: number, timeoutMs: number): Promise<LinkReport | undefined> =>
-    fetchLinks(forCluster, nodeId, timeoutMs);
-  const knowsRights = (): boolean => rights.local().isKnown;
-  const mayRejoin = (isOutvoted: boolean): Promise<boolean> =>
-    isFreeToRejoin({ ...parts, replicas, cluster }, isOutvoted);
-  const atPeers = (): RowsAtPeers | undefined =>
-    loop.shard(SYSTEM_SHARD)?.guard.corruption && rowsAtPeers(peers, parts.data.clusterId, registry.local());
-  const forMembership = { members, askLinks, ownState, knowsRights, mayRejoin, rowsAtPeers: atPeers };
-  const membership = new NodeMembership({ ...parts, ...forMembership, ownDisk: () => faults.diskState() });
-  const { directory, registry, removalWatch } = membership;
-  const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
-  const stats = (withReplicas?: boolean) => info.stats(withReplicas);
-  const areRightsOn = (): boolean => rights.local().isEnabled;
-  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats, areRightsOn });
-  const faults: LastingFaults = new LastingFaults({ ...parts, directory });
-  const recentHealth: RecentHealth = new RecentHealth({ ...env, survey: () => cluster.survey() });
-  const spaceGuard: SpaceGuard = new SpaceGuard({ ...parts, registry, recentHealth, peers: forCluster.peers });
-  const cluster: NodeClusterService = new NodeClusterService(forCluster);
-  const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
-  const base = { ...parts, membership, rights, spaceGuard };
-  const getAfterDamage: Router['getAfterDamage'] = (...get) => router.getAfterDamage(...get);
-  const served = new ServedShards({ ...base, fail, cluster: forCluster, members, getAfterDamage });
+    { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
+  );
+  const budget = createBudget({ ...opened, ...later.ofBudget });
+  return { ...opened, budget, loop, ports, probe, space: storage.space };
+}
+
+/** What the node knows of its cluster: members, health and rights. */
+function addCluster(node: NodeParts, later: LaterCalls) {
+  const { env, lifecycle } = node;
+  const membership = new NodeMembership({ ...node, ...later.ofMembership });
+  const { directory, removalWatch } = membership;
+  const refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
+  const parts = clusterParts({ ...node, ...later.ofCluster, membership, defaultShard: DEFAULT_SHARD });
+  const faults = new LastingFaults({ ...node, directory });
+  const cluster = new NodeClusterService(parts);
+  const recentHealth = new RecentHealth({ ...env, survey: () => cluster.survey() });
+  const rights = createRights({ ...node, membership, cluster: parts });
+  return { ...node, membership, refusals, clusterParts: parts, faults, cluster, recentHealth, rights };
+}
+
+/** The shards on this node, and the room for them. */
+function addShards(node: ReturnType<typeof addCluster>, later: LaterCalls) {
+  const { directory, registry } = node.membership;
+  const { peers } = node.clusterParts;
+  const { fail } = node.lifecycle;
+  const spaceGuard = new SpaceGuard({ ...node, registry, peers });
+  const served = new ServedShards({ ...node, ...later.ofShards, spaceGuard, fail, cluster: node.clusterParts });
   const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
-  const { peers } = forCluster;
-  const replicas: ReplicaSet = new ReplicaSet({ ...parts, directory, served, registry, peers });
-  const repairWait: RepairWait = new RepairWait({ ...parts, registry });
-  const placed = (recent: Survey | undefined) => cluster.keyspaces.known(recent);
-  const forInfo = { placed, catchUp: replicas.catchUp, repairWait, faults, recentHealth };
-  const limits = limitsOf(parts);
+  const replicas = new ReplicaSet({ ...node, directory, served, registry, peers });
+  const repairWait = new RepairWait({ ...node, registry });
+  return { ...node, spaceGuard, served, defaultShard, replicas, repairWait };
+}
+
+/** The path of a request: audit, rights, then a shard here or on another node. */
+function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | undefined) {
+  const { defaultShard, env, membership, options, rights } = node;
+  const limits = limitsOf(node);
   const authorizer = new Authorizer({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
-  const { router, forwardHost } = createForwarding({ ...parts, served, registry, authorizer, limits });
+  const { router, forwardHost } = createForwarding({ ...node, registry: membership.registry, authorizer, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
   const unaudited = createExecute({ findService, route: router.execute, authorizer, limits, tracer });
   const audit = new Audit({ ...env, execute: unaudited, rights, authorizer, hostOf }, options);
-  const { execute } = audit;
-  const serving = { ...base, cluster, served, replicas, defaultShard, authorizer, execute, audit, forwardHost, tracer };
-  const upkeep = createUpkeep(serving, forCluster, () => info.hasCaughtUp());
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...serving, ...forInfo, ...upkeep, router });
-  return { ...serving, ...upkeep, info, limits, passwords: new Passwords(env) };
+  const passwords = new Passwords(env);
+  return { ...node, limits, authorizer, router, forwardHost, audit, execute: audit.execute, passwords, tracer };
 }
 
-function createLoop(
-  {
+/** The parts that back up and check the stored data, and save its index. */
+function addUpkeep(node: ReturnType<typeof addRequests>, later: LaterCalls) {
+  const { deps, env, execute, authorizer, lifecycle, loop, metrics, options, replicas } = node;
+  const { nodeId, clusterId, incarnation } = node.data;
+  const { gate, space } = node.storage;
+  const isFull = () => isNodeFull(node);
+  const { registry } = node.membership;
+  const { backupDir, dataDir } = options;
+  const requireLevel = () => requireKeyspaceLevel(node.clusterParts);
+  const requireQuota = (quota: Quota) => requireQuotaLevel(node.clusterParts, quota);
+  const forBackups = {
     env,
-    lifecycle,
-    metrics,
-    options,
-    storage,
-    telemetry,
-  }: Pick<NodeParts, 'env' | 'lifecycle' | 'metrics' | 'options' | 'storage' | 'telemetry'>,
-  probe: NodeParts['probe'],
-  hooks: Pick<ShardLoopDeps, 'onTick' | 'admitSnapshot' | 'flushTransport' | 'onRefusedBy'>,
-): ShardLoop {
-  const onLoopDelay = (ms: number): void => {
-    probe.delayed(ms);
-    telemetry.delayed(ms);
+    execute,
+    authorizer,
+    isFull,
+    space,
+    replicas,
+    nodeId,
+    clusterId,
+    registry,
+    requireLevel,
+    requireQuota,
+    clusterLevel: () => node.clusterParts.shards.featureLevel(SYSTEM_SHARD),
+    requireSplits: () => requireSplitLevel(node.clusterParts),
+    dataDir,
   };
-  return new ShardLoop(
-    { ...env, ...hooks, nodeLog: storage.nodeLog, metrics: metrics.shard, onLoopDelay, onFailed: lifecycle.fail },
-    { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
-  );
+  const backups = createBackupService({ ...forBackups, peers: node.clusterParts.peers }, options);
+  const forSchedule = {
+    ...env,
+    nodeId,
+    incarnation,
+    options,
+    space,
+    registry,
+    ...later.ofBackups,
+    open: () => backups.open({}, 'local'),
+  };
+  const forStores = { ...env, loop, fail: lifecycle.fail, gate, space, metrics: metrics.store };
+  return {
+    ...node,
+    backups,
+    backupSchedule: backupDir === undefined ? undefined : new BackupSchedule(forSchedule, backupDir),
+    storeChecker: new StoreChecker(forStores, deps.checkPace),
+    indexSaver: new IndexSaver(forStores, deps.savePace),
+  };
+}
+
+/** Status, readiness and metrics, which read all other parts. */
+function addInfo(node: ReturnType<typeof addUpkeep>): WholeNode {
+  const placed = (recent: Survey | undefined) => node.cluster.keyspaces.known(recent);
+  return { ...node, info: new RunningNodeInfo({ ...node, placed, catchUp: node.replicas.catchUp }) };
 }
 
 async function isFreeToRejoin(
@@ -182,54 +280,4 @@ async function isFreeToRejoin(
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {
   const isUpgraded = () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= RAISED_LIMITS_LEVEL;
   return { maxRequestBytes, maxTxnOps, isUpgraded };
-}
-
-/** The parts that back up and check the stored data, and save its index. */
-function createUpkeep(
-  node: NodeParts & Pick<RunningNode, 'execute' | 'authorizer' | 'membership' | 'replicas'>,
-  forCluster: ReturnType<typeof clusterParts>,
-  isReady: () => boolean,
-): Pick<RunningNode, 'backups' | 'backupSchedule' | 'storeChecker' | 'indexSaver'> {
-  const { deps, env, execute, authorizer, lifecycle, loop, metrics, options, replicas } = node;
-  const { nodeId, clusterId, incarnation } = node.data;
-  const { gate, space } = node.storage;
-  const isFull = () => isNodeFull(node);
-  const { registry } = node.membership;
-  const { backupDir, dataDir } = options;
-  const requireLevel = () => requireKeyspaceLevel(forCluster);
-  const requireQuota = (quota: Quota) => requireQuotaLevel(forCluster, quota);
-  const forBackups = {
-    env,
-    execute,
-    authorizer,
-    isFull,
-    space,
-    replicas,
-    nodeId,
-    clusterId,
-    registry,
-    requireLevel,
-    requireQuota,
-    clusterLevel: () => forCluster.shards.featureLevel(SYSTEM_SHARD),
-    requireSplits: () => requireSplitLevel(forCluster),
-    dataDir,
-  };
-  const backups = createBackupService({ ...forBackups, peers: forCluster.peers }, options);
-  const forSchedule = {
-    ...env,
-    nodeId,
-    incarnation,
-    options,
-    space,
-    registry,
-    isReady,
-    open: () => backups.open({}, 'local'),
-  };
-  const forStores = { ...env, loop, fail: lifecycle.fail, gate, space, metrics: metrics.store };
-  return {
-    backups,
-    backupSchedule: backupDir === undefined ? undefined : new BackupSchedule(forSchedule, backupDir),
-    storeChecker: new StoreChecker(forStores, deps.checkPace),
-    indexSaver: new IndexSaver(forStores, deps.savePace),
-  };
 }
