@@ -1,10 +1,9 @@
-// Files have at most 600 lines. A file with more than 400 must say why in its header, "Longer than 400 lines because
-// …", or that it is generated.
+// A file with more than 400 lines must say why in its header, "Longer than 400 lines because …", or that it is
+// generated. Above 600 lines it needs a new reason: "Longer than 600 lines because …".
 import { isCode, parse } from '../lib/source.mjs';
 
-const LINES_MAX = 600;
-const LINES_EXPLAINED = 400;
-const PHRASE = 'Longer than 400 lines because';
+const LINES_LONG = 400;
+const LINES_VERY_LONG = 600;
 const GENERATED = 'Generated from';
 
 export const title = 'file size';
@@ -26,11 +25,11 @@ export function check(files) {
     .filter((file) => isCode(file.path))
     .flatMap((file) => {
       const lines = file.text.split('\n').length - (file.text.endsWith('\n') ? 1 : 0);
-      if (lines > LINES_MAX)
-        return [{ path: file.path, line: lines, message: `${lines} lines, the maximum is ${LINES_MAX}` }];
-      if (lines <= LINES_EXPLAINED || [PHRASE, GENERATED].some((reason) => header(file).includes(reason))) return [];
+      if (lines <= LINES_LONG) return [];
+      const phrase = `Longer than ${lines > LINES_VERY_LONG ? LINES_VERY_LONG : LINES_LONG} lines because`;
+      if ([phrase, GENERATED].some((reason) => header(file).includes(reason))) return [];
       return [
-        { path: file.path, line: 1, message: `${lines} lines: the header must say "${PHRASE} …", or split the file` },
+        { path: file.path, line: 1, message: `${lines} lines: the header must say "${phrase} …", or split the file` },
       ];
     });
 }

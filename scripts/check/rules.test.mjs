@@ -91,7 +91,9 @@ test('file size', () => {
   assert.match(found(fileSize, lines(401))[0], /401 lines: the header must say/);
   assert.deepEqual(found(fileSize, lines(450, '/* Longer than 400\n * lines because it is a table. */\n')), []);
   assert.deepEqual(found(fileSize, lines(450, '// Generated from a.proto.\n')), []);
-  assert.match(found(fileSize, lines(600, '// Longer than 400 lines because.\n'))[0], /601 lines, the maximum is 600/);
+  assert.match(found(fileSize, lines(600, '// Longer than 400 lines because.\n'))[0], /601 lines: .*than 600 lines/);
+  assert.deepEqual(found(fileSize, lines(599, '// Longer than 400 lines because it is a table.\n')), []);
+  assert.deepEqual(found(fileSize, lines(600, '// Longer than 600 lines because it is a table.\n')), []);
 });
 
 test('exact numbers', () => {
