@@ -31,6 +31,8 @@ export const ENTRY_EVICTIONS_MAX = 2_000;
  * `lease`: a transaction that writes or deletes a key of a lease gets 1 %; the minimum is room for a large batch.
  * `claim`: the quota once more, because a dead letter with a short reason is less than twice as large as its job.
  * `worker`: both, so that the jobs of the last claim can still be ended.
+ *
+ * `claims/run-claim.ts` shows the keys that a claim adds.
  */
 export type Reserve = 'none' | 'lease' | 'claim' | 'worker';
 

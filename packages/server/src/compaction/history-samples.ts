@@ -1,7 +1,7 @@
 /**
- * Remembers which revision was the newest at which time, as a few samples timed by this replica's own clock. So clocks of
- * different nodes are never compared, and a new leader can use the samples that it made as a follower. After a restart,
- * history may be kept longer, never shorter. Pure.
+ * Remembers which revision was the newest at which time, as a few samples timed by this replica's own clock. So clocks
+ * of different nodes are never compared, and a new leader can use the samples that it made as a follower. After a
+ * restart, history may be kept longer, never shorter. Pure.
  */
 
 export interface Sample {

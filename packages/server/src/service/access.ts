@@ -1,6 +1,6 @@
 /**
- * What a caller needs for an HTTP route or a gRPC method. Every row of their tables says it, and the authorizer checks it
- * before the handler runs.
+ * What a caller needs for an HTTP route or a gRPC method. Every row of their tables says it, and the authorizer checks
+ * it before the handler runs.
  *
  * - `open`: nothing. `user`: any user; also a caller without credentials, if the role `anonymous` has any right.
  * - `read`, `write`: the same, and then what the operations need that the handler passes to `execute`. So `write` means

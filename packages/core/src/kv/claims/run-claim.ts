@@ -1,4 +1,21 @@
-/** Executes the `claim` step, after all other steps of its transaction. It writes the marks, the tries, then the names. */
+/**
+ * Executes the `claim` step, after all other steps of its transaction. Workers that list jobs and then mark them all
+ * want the same first jobs, and all but one fail. A claim chooses and marks in one entry of the log, so none competes.
+ *
+ * A worker with the token `T` claims the job `a`. Below its queue's prefix, the last three rows are written in order:
+ *
+ * | key | field of the claim | before | after |
+ * |---|---|---|---|
+ * | `jobs/a` | `prefix` | the job | the same |
+ * | `marks/a` | `marks` | missing | `T`, with the worker's lease |
+ * | `tries/a` | `tries` | missing, or version n | empty; version 1, or n + 1 |
+ * | `active/T` | `namesKey` | missing | `a`, with the worker's lease |
+ *
+ * If the worker dies, its lease ends and deletes the mark, so the job can be claimed again. `tries/a` stays, and counts.
+ *
+ * Invariant: a key is never chosen while it has a mark, and all replicas choose the same keys. So the choice depends
+ * only on the replicated state, never on a replica's cache or on where its work pauses.
+ */
 import { copyBytes, EMPTY_BYTES } from '../../base/bytes.js';
 import type { Execution } from '../execution.js';
 import { WORKERS_RESERVE_LEVEL } from '../feature-level.js';

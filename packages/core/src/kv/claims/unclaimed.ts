@@ -1,4 +1,7 @@
-/** Finds the unclaimed keys of a range in order. The cache only says where to look: the key index decides. */
+/**
+ * Finds the unclaimed keys of a range in order; `run-claim.ts` has an example. The cache only says where to look: the
+ * key index decides.
+ */
 import type { KeyBudget } from '../key-writer.js';
 import type { ShardState } from '../shard-state.js';
 import { CLAIMED_KEY_BYTES_MAX, type ClaimRange, endOfPrefix, movedKey, SLASH, successorOf } from './claim.js';

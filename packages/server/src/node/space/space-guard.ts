@@ -1,7 +1,23 @@
 /**
- * Keeps a node alive while its disk or memory fills up. It tells the registry, so that leaderships, votes and replicas go
- * to other nodes, and pauses the replicas that are left. The system shard never pauses: it is small, and all this depends
- * on it.
+ * Keeps a node alive while its disk or memory fills up. A follower cannot refuse what its leader has committed, and a
+ * shard without a majority cannot even delete. So puts must stop, or go past this node, while there is still room.
+ *
+ * | who | does what |
+ * |---|---|
+ * | `storage/wal/segments.ts` | measures whether the disk is full |
+ * | `storage/free-space.ts` | measures the disk for all other parts, and names the levels of the reserve |
+ * | `shard/node-budget.ts` | counts the memory, against the parts of `shard/memory-plan.ts` |
+ * | this file | decides which replicas pause, and whether the registry shows the node as full |
+ * | `cluster/health/voter-space.ts` | decides on a leader whether a majority has room |
+ * | `shard/proposals/room-gate.ts` | refuses commands on a leader |
+ * | `shard/intake.ts` | refuses entries on a follower |
+ * | `incoming-copies.ts` | refuses snapshots |
+ *
+ * For example, one of three disks falls below `diskReserveBytes`. Its node tells the registry, so that leaderships, votes
+ * and replicas go to other nodes. At half of the reserve it pauses the replicas that are left, and the other two go on.
+ *
+ * Invariant: a replica takes nothing only while its shard can do without it. The system shard never pauses: it is small,
+ * and all this depends on it.
  *
  * A paused replica resumes when its shard needs it for a working majority, and the leader then refuses puts. That is so
  * when another voter is disconnected, full or corrupt, but not when it is only slow. The replica catches up until an

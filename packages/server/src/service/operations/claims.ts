@@ -1,4 +1,7 @@
-/** The operation `waitUnclaimed`, and the ranges and the result of a transaction's `claim` step. */
+/**
+ * The operation `waitUnclaimed`, and the ranges and the result of a transaction's `claim` step.
+ * `core/src/kv/claims/run-claim.ts` explains claims.
+ */
 import { cloneBytes } from '@kvorum/core/base/bytes.js';
 import { type ClaimOperation, type ClaimRange, endOfPrefix, movedKey } from '@kvorum/core/kv/claims/claim.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';

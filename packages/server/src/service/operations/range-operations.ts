@@ -1,6 +1,20 @@
 /**
- * The operations whose reads are never cut short: `range`, and `wholeTxn`, which also returns previous values. Each
- * holds a pin while it reads, so a compaction can't take rows from it, not even one in the same log entry.
+ * The operations whose reads are never cut short, as etcd's API needs them: `range`, and `wholeTxn`, which also returns
+ * previous values. kvorum's own transactions are in `transactions.ts`.
+ *
+ * A large read takes many turns, and a compaction may come between them. Three things protect its rows:
+ *
+ * | name | what it keeps readable | for how long |
+ * |---|---|---|
+ * | `pin` | the request's revision, on this replica | while the request reads |
+ * | `kept` | every revision that was readable when it was taken, and all later ones, on this replica | the same; for a write, from before its proposal |
+ * | `held` | the revisions of pins and of unfinished lists, which the leader asks for before it compacts | also between two pages, up to `HELD_MS_MAX` |
+ *
+ * For example, a transaction overwrites a key at revision 8, and asks for the previous value. The same log entry
+ * compacts to 8. A pin of 7 would come too late, since the revision is known only afterwards. `kept` still has the row.
+ *
+ * Invariant: a compaction takes no row from a request that has begun, and no pin lets a later request read a compacted
+ * revision.
  */
 import { hasOperation, OWN_OPERATIONS_MAX, type Operation, keysWithUsedValues } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction, treeBytes } from '@kvorum/core/kv/transaction-codec.js';
