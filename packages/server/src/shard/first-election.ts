@@ -187,7 +187,7 @@ export class FirstElection {
   }
 
   #send(to: number, kind: LogEndMessage['kind']): void {
-    this.#replica.outbox.sendLogEnd(to, { kind, ...this.#ownEnd() });
+    this.#replica.outbox.notify(to, 'logEnd', { kind, ...this.#ownEnd() });
   }
 }
 

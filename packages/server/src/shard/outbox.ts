@@ -3,11 +3,8 @@
  * Transport}.
  */
 import type { Message } from '@kvorum/core/raft/message.js';
-import type { ComparisonMessage } from '../transport/comparison-codec.js';
-import type { FreshnessMessage } from '../transport/freshness-codec.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
-import type { LogEndMessage } from '../transport/log-end-codec.js';
-import type { TimeMessage } from '../transport/time-codec.js';
+import type { SideKind, SideMessages } from '../transport/side-messages.js';
 import type { ForwardAnswer, Transport } from '../transport/transport.js';
 
 /** One per shard of a node. */
@@ -48,24 +45,9 @@ export class Outbox {
     this.#transport()?.answer(to, this.#shard, requestId, answer);
   }
 
-  /** Sends state hashes, or a verdict on them. */
-  compare(to: number, message: ComparisonMessage): void {
-    this.#transport()?.compare(to, this.#shard, message);
-  }
-
-  /** Sends the age of states. */
-  sendFreshness(to: number, message: FreshnessMessage): void {
-    this.#transport()?.sendFreshness(to, this.#shard, message);
-  }
-
-  /** Sends the shard's time, or asks for it. */
-  sendTime(to: number, message: TimeMessage): void {
-    this.#transport()?.sendTime(to, this.#shard, message);
-  }
-
-  /** Sends the end of this replica's log. */
-  sendLogEnd(to: number, message: LogEndMessage): void {
-    this.#transport()?.sendLogEnd(to, this.#shard, message);
+  /** Sends one of the {@link SideMessages}. */
+  notify<Kind extends SideKind>(to: number, kind: Kind, message: SideMessages[Kind]): void {
+    this.#transport()?.notify(to, this.#shard, kind, message);
   }
 
   /** Whether the node's process is known to have ended. */

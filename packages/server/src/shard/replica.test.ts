@@ -97,10 +97,7 @@ class StuckTransport implements Transport {
   send = (): boolean => false;
   forward = (): boolean => false;
   answer = (): void => undefined;
-  compare = (): void => undefined;
-  sendFreshness = (): void => undefined;
-  sendTime = (): void => undefined;
-  sendLogEnd = (): void => undefined;
+  notify = (): void => undefined;
   isDown = (): boolean => false;
   flush = (): void => undefined;
   isConnected = (): boolean => false;

@@ -48,10 +48,10 @@ function sampleBatch(): Uint8Array {
   assert.ok(connection.forward(4, 5, [Uint8Array.of(1), Uint8Array.of(2)]));
   connection.answer(5, 6, { kind: 'accepted', index: 1, term: 1, offset: 0 });
   connection.answer(5, 7, { kind: 'refused', reason: 'stopping' });
-  connection.compare(6, sampleComparison);
+  connection.notify(6, 'comparison', sampleComparison);
   const proof = { echoRun: 1, echoMs: 2, ageMs: 3, commit: 4 };
-  connection.sendFreshness(7, { kind: 'round', term: 1, roundMs: 5, proof });
-  connection.sendFreshness(7, { kind: 'answer', term: 1, roundMs: 5, run: 6, sentMs: 7 });
+  connection.notify(7, 'freshness', { kind: 'round', term: 1, roundMs: 5, proof });
+  connection.notify(7, 'freshness', { kind: 'answer', term: 1, roundMs: 5, run: 6, sentMs: 7 });
   connection.flush();
   const [frame] = frames;
   assert.ok(frame !== undefined && frames.length === 1);

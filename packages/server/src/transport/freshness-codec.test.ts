@@ -45,7 +45,7 @@ test('a peer with version 1 gets no messages about ages, because it would close 
     const deps = { link, handler: new RecordingHandler(), isFormed: () => true, onClosed: () => undefined };
     const incarnations = { ownIncarnation: incarnationOf(1), peerIncarnation: incarnationOf(2) };
     const connection = new PeerConnection(deps, { ownId: 1, peerId: 2, ...incarnations, protocol }, 1 << 20);
-    connection.sendFreshness(1, { kind: 'round', term: 1, roundMs: 1, proof: undefined });
+    connection.notify(1, 'freshness', { kind: 'round', term: 1, roundMs: 1, proof: undefined });
     connection.flush();
     assert.equal(writes, protocol === 1 ? 0 : 1);
   }

@@ -1,17 +1,12 @@
 /** An established connection to one peer: encodes outgoing messages into its queue, decodes incoming ones. */
 import { isPriority } from '@kvorum/core/kv/command-table.js';
 import type { Message } from '@kvorum/core/raft/message.js';
-import { COMPARISON_BYTES, type ComparisonMessage, readComparison, writeComparison } from './comparison-codec.js';
+import { readComparison } from './comparison-codec.js';
 import { FrameType } from './frame.js';
-import {
-  FRESHNESS_PROTOCOL,
-  type FreshnessMessage,
-  freshnessBytes,
-  readFreshness,
-  writeFreshness,
-} from './freshness-codec.js';
-import { LOG_END_BYTES, LOG_END_PROTOCOL, type LogEndMessage, readLogEnd, writeLogEnd } from './log-end-codec.js';
-import { readTime, TIME_PROTOCOL, type TimeMessage, timeBytes, writeTime } from './time-codec.js';
+import { readFreshness } from './freshness-codec.js';
+import { readLogEnd } from './log-end-codec.js';
+import { type SideKind, type SideMessages, sideEncoders } from './side-messages.js';
+import { readTime } from './time-codec.js';
 import type { FrameLink, FrameLinkHandler } from './frame-link.js';
 import {
   HEARTBEAT_BYTES,
@@ -124,31 +119,12 @@ export class PeerConnection implements FrameLinkHandler {
     else this.link.destroy('the send queue is too full for a reply');
   }
 
-  /** Queues a comparison. If the queue is full it is dropped, and the next one has the same purpose. */
-  compare(shard: number, message: ComparisonMessage): void {
-    const at = this.#sendQueue.reserve(RecordKind.comparison, COMPARISON_BYTES, true);
-    if (at >= 0) writeComparison(this.#sendQueue.frame, at, shard, message);
-  }
-
-  /** Queues a message about ages. It is dropped if the queue is full, or if the peer's version does not know it. */
-  sendFreshness(shard: number, message: FreshnessMessage): void {
-    if (this.pair.protocol < FRESHNESS_PROTOCOL) return;
-    const at = this.#sendQueue.reserve(RecordKind.freshness, freshnessBytes(message), true);
-    if (at >= 0) writeFreshness(this.#sendQueue.frame, at, shard, message);
-  }
-
-  /** Queues a message about time. It is dropped if the queue is full, or if the peer's version does not know it. */
-  sendTime(shard: number, message: TimeMessage): void {
-    if (this.pair.protocol < TIME_PROTOCOL) return;
-    const at = this.#sendQueue.reserve(RecordKind.time, timeBytes(message), true);
-    if (at >= 0) writeTime(this.#sendQueue.frame, at, shard, message);
-  }
-
-  /** Queues the end of a log. It is dropped if the queue is full, or if the peer's version does not know it. */
-  sendLogEnd(shard: number, message: LogEndMessage): void {
-    if (this.pair.protocol < LOG_END_PROTOCOL) return;
-    const at = this.#sendQueue.reserve(RecordKind.logEnd, LOG_END_BYTES, true);
-    if (at >= 0) writeLogEnd(this.#sendQueue.frame, at, shard, message);
+  /** The message is dropped if the queue is full, or if the peer's version does not know it. */
+  notify<Kind extends SideKind>(shard: number, kind: Kind, message: SideMessages[Kind]): void {
+    const { protocol, bytes, write } = sideEncoders[kind];
+    if (this.pair.protocol < protocol) return;
+    const at = this.#sendQueue.reserve(RecordKind[kind], bytes(message), true);
+    if (at >= 0) write(this.#sendQueue.frame, at, shard, message);
   }
 
   flush(): void {

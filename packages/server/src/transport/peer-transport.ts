@@ -14,10 +14,7 @@ import type { Address, Connection } from '../env/network.js';
 import { parseAddress } from '../options/address.js';
 import { AdmittedRuns, type Run, type RunFinder } from './admitted-runs.js';
 import { CallHost, type CallHandler, CALLS_MAX } from './calls/call-host.js';
-import type { ComparisonMessage } from './comparison-codec.js';
-import type { FreshnessMessage } from './freshness-codec.js';
-import type { LogEndMessage } from './log-end-codec.js';
-import type { TimeMessage } from './time-codec.js';
+import type { SideKind, SideMessages } from './side-messages.js';
 import { ForwardingLinks, type OnForwardingLink } from './forwarding-links.js';
 import type { FrameLink } from './frame-link.js';
 import { PeerHandshakes } from './peer-handshakes.js';
@@ -231,31 +228,10 @@ export class PeerTransport implements Transport {
     this.#mark(peer);
   }
 
-  compare(to: number, shard: number, message: ComparisonMessage): void {
+  notify<Kind extends SideKind>(to: number, shard: number, kind: Kind, message: SideMessages[Kind]): void {
     const peer = this.#peers.get(to);
     if (peer?.connection === undefined || !this.isFormed) return;
-    peer.connection.compare(shard, message);
-    this.#mark(peer);
-  }
-
-  sendFreshness(to: number, shard: number, message: FreshnessMessage): void {
-    const peer = this.#peers.get(to);
-    if (peer?.connection === undefined || !this.isFormed) return;
-    peer.connection.sendFreshness(shard, message);
-    this.#mark(peer);
-  }
-
-  sendTime(to: number, shard: number, message: TimeMessage): void {
-    const peer = this.#peers.get(to);
-    if (peer?.connection === undefined || !this.isFormed) return;
-    peer.connection.sendTime(shard, message);
-    this.#mark(peer);
-  }
-
-  sendLogEnd(to: number, shard: number, message: LogEndMessage): void {
-    const peer = this.#peers.get(to);
-    if (peer?.connection === undefined || !this.isFormed) return;
-    peer.connection.sendLogEnd(shard, message);
+    peer.connection.notify(shard, kind, message);
     this.#mark(peer);
   }
 

@@ -9,6 +9,7 @@ import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
 import type { Refusal } from './handshake-codec.js';
 import type { LogEndMessage } from './log-end-codec.js';
+import type { SideKind, SideMessages } from './side-messages.js';
 import type { TimeMessage } from './time-codec.js';
 
 /** Sends without blocking or failing: what cannot be sent is dropped, and Raft or a timeout deals with it. */
@@ -27,14 +28,8 @@ export interface Transport {
   forward(to: number, shard: number, requestId: number, commands: readonly Uint8Array[]): boolean;
   /** Answers a forwarded request. Dropped if the peer has disconnected: then it knows from its own `onDisconnected`. */
   answer(to: number, shard: number, requestId: number, answer: ForwardAnswer): void;
-  /** Queues state hashes or a verdict on them. Dropped if the peer is not connected. */
-  compare(to: number, shard: number, message: ComparisonMessage): void;
-  /** Queues a message about the age of a replica's state. Dropped if the peer is not connected. */
-  sendFreshness(to: number, shard: number, message: FreshnessMessage): void;
-  /** Queues a message about the shard's time. Dropped if the peer is not connected. */
-  sendTime(to: number, shard: number, message: TimeMessage): void;
-  /** Queues a message about the end of a replica's log. Dropped if the peer is not connected. */
-  sendLogEnd(to: number, shard: number, message: LogEndMessage): void;
+  /** Queues one of the {@link SideMessages}. Dropped if the peer is not connected. */
+  notify<Kind extends SideKind>(to: number, shard: number, kind: Kind, message: SideMessages[Kind]): void;
   /**
    * Sends everything queued, with one write per peer. The host calls it at the end of its turn; the rest is sent
    * automatically at the end of the next loop turn.

@@ -230,7 +230,7 @@ export class ReplicaSet implements PlacedInbox {
   answerLogEnd(from: number, shard: number): void {
     const held = this.#held.get(shard);
     const end = held?.kind === 'stored' ? endOfLog(held.log).position : NO_LOG_END;
-    this.#deps.ports.transport?.sendLogEnd(from, shard, { kind: 'answer', ...end });
+    this.#deps.ports.transport?.notify(from, shard, 'logEnd', { kind: 'answer', ...end });
   }
 
   receive(incoming: IncomingSnapshot): Promise<boolean> | undefined {

@@ -29,7 +29,10 @@ class Node {
 
   /** A process starts, with another clock value than the previous one. */
   start(run: number): Freshness {
-    const outbox = { sendFreshness: (to: number, message: FreshnessMessage) => this.sent.push({ to, message }) };
+    const outbox = {
+      notify: (to: number, _kind: string, message: unknown) =>
+        this.sent.push({ to, message: message as FreshnessMessage }),
+    };
     this.freshness = new Freshness({
       clock: this.clock,
       raw: this.raw,

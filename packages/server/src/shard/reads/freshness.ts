@@ -32,7 +32,7 @@ export type FreshnessCore = Pick<
 export interface FreshnessDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly raw: FreshnessCore;
-  readonly outbox: Pick<Outbox, 'sendFreshness'>;
+  readonly outbox: Pick<Outbox, 'notify'>;
   /** Entries up to here are in the state. */
   readonly appliedIndex: () => number;
   /** In [0, 1). */
@@ -77,7 +77,7 @@ export class Freshness {
     for (const member of membersOf(confState)) {
       if (member === raw.id) continue;
       const proof = commit === undefined ? undefined : this.#rounds.proofFor(member, confirmedMs, commit);
-      outbox.sendFreshness(member, { kind: 'round', term: raw.term, roundMs: nowMs, proof });
+      outbox.notify(member, 'freshness', { kind: 'round', term: raw.term, roundMs: nowMs, proof });
     }
   }
 
@@ -116,7 +116,7 @@ export class Freshness {
     if (raw.leaderId !== from) return;
     const nowMs = this.#nowMs();
     if (proof !== undefined) this.#learn(proof, nowMs);
-    outbox.sendFreshness(from, { kind: 'answer', term, roundMs, run: this.#run, sentMs: nowMs });
+    outbox.notify(from, 'freshness', { kind: 'answer', term, roundMs, run: this.#run, sentMs: nowMs });
   }
 
   #learn({ echoRun, echoMs, ageMs, commit }: FreshnessProof, nowMs: number): void {

@@ -125,7 +125,7 @@ export class CorruptionGuard {
     for (const output of outputs) {
       switch (output.kind) {
         case 'send':
-          outbox.compare(output.to, output.message);
+          outbox.notify(output.to, 'comparison', output.message);
           break;
         case 'equal':
           metrics.stateComparisons += 1;

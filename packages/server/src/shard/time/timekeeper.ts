@@ -161,7 +161,7 @@ export class Timekeeper {
     const { raw, outbox } = this.#replica;
     const { term } = message;
     const nowMs = this.#deps.clock.nowMs();
-    if (message.kind === 'ask') outbox.sendTime(from, { kind: 'report', term, time: this.#report(nowMs) });
+    if (message.kind === 'ask') outbox.notify(from, 'time', { kind: 'report', term, time: this.#report(nowMs) });
     else if (message.kind === 'report') {
       if (this.#leadership?.term === term) this.#leadership.reports.set(from, new ShardClock(message.time, nowMs));
     } else if (term === raw.term && from === raw.leaderId) {
@@ -229,7 +229,7 @@ export class Timekeeper {
     const { raw, outbox } = this.#replica;
     const { voters, votersOutgoing } = raw.confState();
     for (const voter of new Set([...voters, ...votersOutgoing]))
-      if (voter !== raw.id && !reports.has(voter)) outbox.sendTime(voter, { kind: 'ask', term });
+      if (voter !== raw.id && !reports.has(voter)) outbox.notify(voter, 'time', { kind: 'ask', term });
   }
 
   #report(nowMs: number): KnownTime {
@@ -298,6 +298,6 @@ export class Timekeeper {
     const { raw, outbox } = this.#replica;
     const { voters, votersOutgoing, learners } = raw.confState();
     for (const member of new Set([...voters, ...votersOutgoing, ...learners]))
-      if (member !== raw.id) outbox.sendTime(member, { kind: 'tell', term, time, index });
+      if (member !== raw.id) outbox.notify(member, 'time', { kind: 'tell', term, time, index });
   }
 }
