@@ -97,10 +97,6 @@ export function isRecordHeader(record: Uint8Array): boolean {
   return isSafeU64(record, 8) && isSafeU64(record, 16) && isSafeU64(record, 40);
 }
 
-export function recordFlags(record: Uint8Array): number {
-  return byteAt(record, 1);
-}
-
 /** The deadline of the record at `at`, 0 for none. */
 export function recordDeadline(bytes: Uint8Array, at = 0): number {
   return readU64(bytes, at + 40);

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../base/clock.js';
 import { clearTimeout, performance, setImmediate, setTimeout } from './real-time.js';
 
 /** Longest delay for `setTimeout`; with a longer one it fires at once. */
-const TIMEOUT_MS_MAX = 0x7fffffff;
+export const TIMEOUT_MS_MAX = 0x7fffffff;
 
 /**
  * Uses Node's timers and `performance.now`. Node processes all input that is ready and then runs immediates, which is
@@ -37,7 +37,7 @@ export function createRealClock(): Clock {
 }
 
 /** Node's timers use the loop's cached, truncated time and may fire a fraction early. Then this waits for the rest. */
-function startTimer(delayMs: number, run: () => void): Timer {
+export function startTimer(delayMs: number, run: () => void): Timer {
   const dueMs = performance.now() + delayMs;
   let isHolding = true;
   let handle = setTimeout(fire, Math.min(delayMs, TIMEOUT_MS_MAX));

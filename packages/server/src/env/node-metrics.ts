@@ -1,7 +1,8 @@
 /**
  * The counters of a node: plain number fields, so that counting costs one addition. Every layer gets its group and adds
- * to it; `ops/metrics.ts` reads all groups for a scrape. This file knows nothing about Prometheus, and imports nothing.
+ * to it; `ops/metrics.ts` reads all groups for a scrape. This file knows nothing about Prometheus.
  */
+import { Status } from '@kvorum/grpc/internal/grpc/status.js';
 
 /** A histogram with fixed upper bounds (ascending). The last count is for values above all bounds. */
 export class HistogramCounts {
@@ -51,25 +52,7 @@ export interface HttpMetrics {
 }
 
 /** The names of gRPC's status codes, by number. */
-export const grpcStatusNames = [
-  'OK',
-  'CANCELLED',
-  'UNKNOWN',
-  'INVALID_ARGUMENT',
-  'DEADLINE_EXCEEDED',
-  'NOT_FOUND',
-  'ALREADY_EXISTS',
-  'PERMISSION_DENIED',
-  'RESOURCE_EXHAUSTED',
-  'FAILED_PRECONDITION',
-  'ABORTED',
-  'OUT_OF_RANGE',
-  'UNIMPLEMENTED',
-  'INTERNAL',
-  'UNAVAILABLE',
-  'DATA_LOSS',
-  'UNAUTHENTICATED',
-] as const;
+export const grpcStatusNames: readonly string[] = Object.keys(Status);
 
 /** One gRPC method: calls by status code, and time from the request until the last message was sent. */
 export interface GrpcMethodMetrics {

@@ -1,19 +1,10 @@
 /** Time of a real machine, and the end of its loop turns. */
 import { acceptedConnections } from '@kvorum/grpc/internal/node/listen.js';
-import {
-  clearInterval,
-  clearTimeout,
-  performance,
-  setImmediate,
-  setInterval,
-  setTimeout,
-  wallMs,
-} from '@kvorum/grpc/internal/node/real-time.js';
+import { startTimer, TIMEOUT_MS_MAX } from '@kvorum/grpc/internal/node/real-clock.js';
+import { clearInterval, performance, setImmediate, setInterval, wallMs } from '@kvorum/grpc/internal/node/real-time.js';
 import type { Clock, Timer } from './env.js';
 import { LooseIntervals } from './loose-intervals.js';
 
-/** Longest delay of `setTimeout`; longer ones would fire at once. */
-const TIMEOUT_MS_MAX = 0x7fffffff;
 /** The longest that work waits while new connections keep arriving. One with TLS takes several milliseconds. */
 export const ACCEPT_MS_MAX = 100;
 
@@ -42,18 +33,6 @@ export function createRealClock(turn: Turn): Clock {
     },
     defer: (run) => turn.defer(run),
   };
-}
-
-/** Node's timers use the loop's cached, rounded time and may fire slightly early: then the rest is waited for. */
-function startTimer(delayMs: number, run: () => void): Timer {
-  const dueMs = performance.now() + delayMs;
-  let handle = setTimeout(fire, Math.min(delayMs, TIMEOUT_MS_MAX));
-  function fire(): void {
-    const leftMs = dueMs - performance.now();
-    if (leftMs <= 0) run();
-    else handle = setTimeout(fire, Math.min(leftMs, TIMEOUT_MS_MAX));
-  }
-  return { cancel: () => clearTimeout(handle) };
 }
 
 /** For a library that starts its work with the global `setImmediate`. If that is fake, the work starts at once. */
