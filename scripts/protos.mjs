@@ -1,4 +1,4 @@
-// `npm run protos`: generates the TypeScript codecs and descriptors in packages/protocol from its .proto files. The
+// `npm run protos`: generates the TypeScript codecs and descriptors of protocol and grpc from their .proto files. The
 // results are committed, and protos.test.mjs fails if they are outdated. `--check` writes nothing and lists the files
 // that differ.
 import { mkdirSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { generated } from './lib/protos/generate.mjs';
 import { root } from './lib/root.mjs';
 
 const isCheck = process.argv.includes('--check');
-const folder = join(root, 'packages', 'protocol');
+const folder = join(root, 'packages');
 let differing = 0;
 
 for (const [path, text] of generated(folder)) {

@@ -12,11 +12,12 @@ const JS_TYPES = { JS_STRING: 1, JS_NUMBER: 2 };
 const LINE_CHARS = 110;
 
 /** The TypeScript file with the descriptors of all .proto files. */
-export function descriptorText(files) {
-  const rows = files.map((file) => {
-    const text = Buffer.from(descriptorOf(file)).toString('base64');
+export function descriptorText(descriptors) {
+  const rows = descriptors.map((bytes) => {
+    const { name } = FileDescriptorProto.decode(bytes);
+    const text = Buffer.from(bytes).toString('base64');
     const lines = text.match(new RegExp(`.{1,${LINE_CHARS}}`, 'g')) ?? [];
-    return `  {\n    name: '${file.name}',\n    base64: [\n${lines.map((line) => `      '${line}',\n`).join('')}    ].join(''),\n  },\n`;
+    return `  {\n    name: '${name}',\n    base64: [\n${lines.map((line) => `      '${line}',\n`).join('')}    ].join(''),\n  },\n`;
   });
   return `// Generated from the .proto files by \`npm run protos\`: edit those files, not this one.
 
@@ -46,6 +47,17 @@ export function descriptorOf(file) {
     syntax: 'proto3',
   };
   return FileDescriptorProto.encode(FileDescriptorProto.create(message)).finish();
+}
+
+/**
+ * The serialized descriptor of one of gRPC's own files, with `version` in place of `v1`. It has no JSON names, because
+ * clients that use protobufjs would then see other names of fields.
+ */
+export function ownDescriptorOf(file, version = 'v1') {
+  const withoutJsonNames = (key, value) => (key === 'jsonName' ? undefined : value);
+  const decoded = FileDescriptorProto.decode(descriptorOf(file));
+  const text = JSON.stringify(decoded, withoutJsonNames).replaceAll(/\bv1\b/g, version);
+  return FileDescriptorProto.encode(FileDescriptorProto.fromObject(JSON.parse(text))).finish();
 }
 
 function messageOf(type) {

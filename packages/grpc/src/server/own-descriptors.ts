@@ -1,148 +1,66 @@
-/** Descriptors of the health and reflection services, so that tools can list and call them, too. */
-import { bytesField, intField, message } from './protobuf.js';
+// Generated from the .proto files by `npm run protos`: edit those files, not this one.
 
-/** The numbers of `FieldDescriptorProto.Type`. */
-const INT32 = 5;
-const STRING = 9;
-const MESSAGE = 11;
-const BYTES = 12;
-const ENUM = 14;
-const OPTIONAL = 1;
-const REPEATED = 3;
-
-interface FieldOptions {
-  readonly isRepeated?: boolean;
-  /** Whether the field is in the message's only oneof. */
-  readonly isInOneof?: boolean;
-}
-
-function field(number: number, name: string, type: number | string, options: FieldOptions = {}): Uint8Array {
-  return message(
-    bytesField(1, name),
-    intField(3, number),
-    intField(4, options.isRepeated === true ? REPEATED : OPTIONAL),
-    intField(5, typeNumber(type)),
-    typeof type === 'string' ? bytesField(6, type) : new Uint8Array(0),
-    // Index 0 must be encoded, too; otherwise the field is in no oneof.
-    options.isInOneof === true ? Uint8Array.of(0x48, 0) : new Uint8Array(0),
-  );
-}
-
-/** Types are given by name. Here, all names of enums end in `Status`. */
-function typeNumber(type: number | string): number {
-  if (typeof type === 'number') return type;
-  return type.endsWith('Status') ? ENUM : MESSAGE;
-}
-
-function messageType(name: string, fields: readonly Uint8Array[], ...rest: readonly Uint8Array[]): Uint8Array {
-  return message(bytesField(1, name), ...fields.map((each) => bytesField(2, each)), ...rest);
-}
-
-function oneof(name: string): Uint8Array {
-  return bytesField(8, bytesField(1, name));
-}
-
-function enumType(name: string, values: Readonly<Record<string, number>>): Uint8Array {
-  const parts = Object.entries(values).map(([value, number]) =>
-    // proto3 requires the number of each value, even if it is 0.
-    bytesField(2, message(bytesField(1, value), Uint8Array.of(0x10, number))),
-  );
-  return message(bytesField(1, name), ...parts);
-}
-
-interface MethodOptions {
-  readonly isClientStreaming?: boolean;
-  readonly isServerStreaming?: boolean;
-}
-
-function method(name: string, input: string, output: string, options: MethodOptions = {}): Uint8Array {
-  return message(
-    bytesField(1, name),
-    bytesField(2, input),
-    bytesField(3, output),
-    intField(5, Number(options.isClientStreaming === true)),
-    intField(6, Number(options.isServerStreaming === true)),
-  );
-}
-
-interface File {
+/** One .proto file, for server reflection. */
+export interface FileDescriptor {
   readonly name: string;
-  readonly package: string;
-  readonly messages: readonly Uint8Array[];
-  readonly service: string;
-  readonly methods: readonly Uint8Array[];
+  /** A serialized `google.protobuf.FileDescriptorProto`. */
+  readonly base64: string;
 }
 
-function fileDescriptor(file: File): Uint8Array {
-  const methods = file.methods.map((each) => bytesField(2, each));
-  return message(
-    bytesField(1, file.name),
-    bytesField(2, file.package),
-    ...file.messages.map((each) => bytesField(4, each)),
-    bytesField(6, message(bytesField(1, file.service), ...methods)),
-    bytesField(12, 'proto3'),
-  );
-}
-
-/** The used part of `grpc/health/v1/health.proto`. */
-export function healthDescriptor(): Uint8Array {
-  const types = '.grpc.health.v1';
-  const statuses = { UNKNOWN: 0, SERVING: 1, NOT_SERVING: 2, SERVICE_UNKNOWN: 3 };
-  const status = field(1, 'status', `${types}.HealthCheckResponse.ServingStatus`);
-  const [request, response] = [`${types}.HealthCheckRequest`, `${types}.HealthCheckResponse`];
-  return fileDescriptor({
+/** All .proto files of this package. */
+export const fileDescriptors: readonly FileDescriptor[] = [
+  {
     name: 'grpc/health/v1/health.proto',
-    package: 'grpc.health.v1',
-    messages: [
-      messageType('HealthCheckRequest', [field(1, 'service', STRING)]),
-      messageType('HealthCheckResponse', [status], bytesField(4, enumType('ServingStatus', statuses))),
-    ],
-    service: 'Health',
-    methods: [method('Check', request, response), method('Watch', request, response, { isServerStreaming: true })],
-  });
-}
-
-/** `grpc/reflection/<version>/reflection.proto`. Both versions are equal except for their names. */
-export function reflectionDescriptor(version: 'v1' | 'v1alpha'): Uint8Array {
-  const types = `.grpc.reflection.${version}`;
-  const either: FieldOptions = { isInOneof: true };
-  const streams: MethodOptions = { isClientStreaming: true, isServerStreaming: true };
-  const request = [
-    field(1, 'host', STRING),
-    field(3, 'file_by_filename', STRING, either),
-    field(4, 'file_containing_symbol', STRING, either),
-    field(5, 'file_containing_extension', `${types}.ExtensionRequest`, either),
-    field(6, 'all_extension_numbers_of_type', STRING, either),
-    field(7, 'list_services', STRING, either),
-  ];
-  const response = [
-    field(1, 'valid_host', STRING),
-    field(2, 'original_request', `${types}.ServerReflectionRequest`),
-    field(4, 'file_descriptor_response', `${types}.FileDescriptorResponse`, either),
-    field(5, 'all_extension_numbers_response', `${types}.ExtensionNumberResponse`, either),
-    field(6, 'list_services_response', `${types}.ListServiceResponse`, either),
-    field(7, 'error_response', `${types}.ErrorResponse`, either),
-  ];
-  const many: FieldOptions = { isRepeated: true };
-  return fileDescriptor({
-    name: `grpc/reflection/${version}/reflection.proto`,
-    package: `grpc.reflection.${version}`,
-    messages: [
-      messageType('ServerReflectionRequest', request, oneof('message_request')),
-      messageType('ExtensionRequest', [field(1, 'containing_type', STRING), field(2, 'extension_number', INT32)]),
-      messageType('ServerReflectionResponse', response, oneof('message_response')),
-      messageType('FileDescriptorResponse', [field(1, 'file_descriptor_proto', BYTES, many)]),
-      messageType('ExtensionNumberResponse', [
-        field(1, 'base_type_name', STRING),
-        field(2, 'extension_number', INT32, many),
-      ]),
-      messageType('ListServiceResponse', [field(1, 'service', `${types}.ServiceResponse`, many)]),
-      messageType('ServiceResponse', [field(1, 'name', STRING)]),
-      messageType('ErrorResponse', [field(1, 'error_code', INT32), field(2, 'error_message', STRING)]),
-    ],
-    service: 'ServerReflection',
-    methods: [
-      method('ServerReflectionInfo', `${types}.ServerReflectionRequest`, `${types}.ServerReflectionResponse`, streams),
-    ],
-  });
-}
+    base64: [
+      'ChtncnBjL2hlYWx0aC92MS9oZWFsdGgucHJvdG8SDmdycGMuaGVhbHRoLnYxIiUKEkhlYWx0aENoZWNrUmVxdWVzdBIPCgdzZXJ2aWNlGAEgAS',
+      'gJIqkBChNIZWFsdGhDaGVja1Jlc3BvbnNlEkEKBnN0YXR1cxgBIAEoDjIxLmdycGMuaGVhbHRoLnYxLkhlYWx0aENoZWNrUmVzcG9uc2UuU2Vy',
+      'dmluZ1N0YXR1cyJPCg1TZXJ2aW5nU3RhdHVzEgsKB1VOS05PV04QABILCgdTRVJWSU5HEAESDwoLTk9UX1NFUlZJTkcQAhITCg9TRVJWSUNFX1',
+      'VOS05PV04QAzKuAQoGSGVhbHRoElAKBUNoZWNrEiIuZ3JwYy5oZWFsdGgudjEuSGVhbHRoQ2hlY2tSZXF1ZXN0GiMuZ3JwYy5oZWFsdGgudjEu',
+      'SGVhbHRoQ2hlY2tSZXNwb25zZRJSCgVXYXRjaBIiLmdycGMuaGVhbHRoLnYxLkhlYWx0aENoZWNrUmVxdWVzdBojLmdycGMuaGVhbHRoLnYxLk',
+      'hlYWx0aENoZWNrUmVzcG9uc2UwAWIGcHJvdG8z',
+    ].join(''),
+  },
+  {
+    name: 'grpc/reflection/v1/reflection.proto',
+    base64: [
+      'CiNncnBjL3JlZmxlY3Rpb24vdjEvcmVmbGVjdGlvbi5wcm90bxISZ3JwYy5yZWZsZWN0aW9uLnYxIoUCChdTZXJ2ZXJSZWZsZWN0aW9uUmVxdW',
+      'VzdBIMCgRob3N0GAEgASgJEhoKEGZpbGVfYnlfZmlsZW5hbWUYAyABKAlIABIgChZmaWxlX2NvbnRhaW5pbmdfc3ltYm9sGAQgASgJSAASSQoZ',
+      'ZmlsZV9jb250YWluaW5nX2V4dGVuc2lvbhgFIAEoCzIkLmdycGMucmVmbGVjdGlvbi52MS5FeHRlbnNpb25SZXF1ZXN0SAASJwodYWxsX2V4dG',
+      'Vuc2lvbl9udW1iZXJzX29mX3R5cGUYBiABKAlIABIXCg1saXN0X3NlcnZpY2VzGAcgASgJSABCEQoPbWVzc2FnZV9yZXF1ZXN0IkUKEEV4dGVu',
+      'c2lvblJlcXVlc3QSFwoPY29udGFpbmluZ190eXBlGAEgASgJEhgKEGV4dGVuc2lvbl9udW1iZXIYAiABKAUiuAMKGFNlcnZlclJlZmxlY3Rpb2',
+      '5SZXNwb25zZRISCgp2YWxpZF9ob3N0GAEgASgJEkUKEG9yaWdpbmFsX3JlcXVlc3QYAiABKAsyKy5ncnBjLnJlZmxlY3Rpb24udjEuU2VydmVy',
+      'UmVmbGVjdGlvblJlcXVlc3QSTgoYZmlsZV9kZXNjcmlwdG9yX3Jlc3BvbnNlGAQgASgLMiouZ3JwYy5yZWZsZWN0aW9uLnYxLkZpbGVEZXNjcm',
+      'lwdG9yUmVzcG9uc2VIABJVCh5hbGxfZXh0ZW5zaW9uX251bWJlcnNfcmVzcG9uc2UYBSABKAsyKy5ncnBjLnJlZmxlY3Rpb24udjEuRXh0ZW5z',
+      'aW9uTnVtYmVyUmVzcG9uc2VIABJJChZsaXN0X3NlcnZpY2VzX3Jlc3BvbnNlGAYgASgLMicuZ3JwYy5yZWZsZWN0aW9uLnYxLkxpc3RTZXJ2aW',
+      'NlUmVzcG9uc2VIABI7Cg5lcnJvcl9yZXNwb25zZRgHIAEoCzIhLmdycGMucmVmbGVjdGlvbi52MS5FcnJvclJlc3BvbnNlSABCEgoQbWVzc2Fn',
+      'ZV9yZXNwb25zZSI3ChZGaWxlRGVzY3JpcHRvclJlc3BvbnNlEh0KFWZpbGVfZGVzY3JpcHRvcl9wcm90bxgBIAMoDCJLChdFeHRlbnNpb25OdW',
+      '1iZXJSZXNwb25zZRIWCg5iYXNlX3R5cGVfbmFtZRgBIAEoCRIYChBleHRlbnNpb25fbnVtYmVyGAIgAygFIksKE0xpc3RTZXJ2aWNlUmVzcG9u',
+      'c2USNAoHc2VydmljZRgBIAMoCzIjLmdycGMucmVmbGVjdGlvbi52MS5TZXJ2aWNlUmVzcG9uc2UiHwoPU2VydmljZVJlc3BvbnNlEgwKBG5hbW',
+      'UYASABKAkiOgoNRXJyb3JSZXNwb25zZRISCgplcnJvcl9jb2RlGAEgASgFEhUKDWVycm9yX21lc3NhZ2UYAiABKAkyiQEKEFNlcnZlclJlZmxl',
+      'Y3Rpb24SdQoUU2VydmVyUmVmbGVjdGlvbkluZm8SKy5ncnBjLnJlZmxlY3Rpb24udjEuU2VydmVyUmVmbGVjdGlvblJlcXVlc3QaLC5ncnBjLn',
+      'JlZmxlY3Rpb24udjEuU2VydmVyUmVmbGVjdGlvblJlc3BvbnNlKAEwAWIGcHJvdG8z',
+    ].join(''),
+  },
+  {
+    name: 'grpc/reflection/v1alpha/reflection.proto',
+    base64: [
+      'CihncnBjL3JlZmxlY3Rpb24vdjFhbHBoYS9yZWZsZWN0aW9uLnByb3RvEhdncnBjLnJlZmxlY3Rpb24udjFhbHBoYSKKAgoXU2VydmVyUmVmbG',
+      'VjdGlvblJlcXVlc3QSDAoEaG9zdBgBIAEoCRIaChBmaWxlX2J5X2ZpbGVuYW1lGAMgASgJSAASIAoWZmlsZV9jb250YWluaW5nX3N5bWJvbBgE',
+      'IAEoCUgAEk4KGWZpbGVfY29udGFpbmluZ19leHRlbnNpb24YBSABKAsyKS5ncnBjLnJlZmxlY3Rpb24udjFhbHBoYS5FeHRlbnNpb25SZXF1ZX',
+      'N0SAASJwodYWxsX2V4dGVuc2lvbl9udW1iZXJzX29mX3R5cGUYBiABKAlIABIXCg1saXN0X3NlcnZpY2VzGAcgASgJSABCEQoPbWVzc2FnZV9y',
+      'ZXF1ZXN0IkUKEEV4dGVuc2lvblJlcXVlc3QSFwoPY29udGFpbmluZ190eXBlGAEgASgJEhgKEGV4dGVuc2lvbl9udW1iZXIYAiABKAUi0QMKGF',
+      'NlcnZlclJlZmxlY3Rpb25SZXNwb25zZRISCgp2YWxpZF9ob3N0GAEgASgJEkoKEG9yaWdpbmFsX3JlcXVlc3QYAiABKAsyMC5ncnBjLnJlZmxl',
+      'Y3Rpb24udjFhbHBoYS5TZXJ2ZXJSZWZsZWN0aW9uUmVxdWVzdBJTChhmaWxlX2Rlc2NyaXB0b3JfcmVzcG9uc2UYBCABKAsyLy5ncnBjLnJlZm',
+      'xlY3Rpb24udjFhbHBoYS5GaWxlRGVzY3JpcHRvclJlc3BvbnNlSAASWgoeYWxsX2V4dGVuc2lvbl9udW1iZXJzX3Jlc3BvbnNlGAUgASgLMjAu',
+      'Z3JwYy5yZWZsZWN0aW9uLnYxYWxwaGEuRXh0ZW5zaW9uTnVtYmVyUmVzcG9uc2VIABJOChZsaXN0X3NlcnZpY2VzX3Jlc3BvbnNlGAYgASgLMi',
+      'wuZ3JwYy5yZWZsZWN0aW9uLnYxYWxwaGEuTGlzdFNlcnZpY2VSZXNwb25zZUgAEkAKDmVycm9yX3Jlc3BvbnNlGAcgASgLMiYuZ3JwYy5yZWZs',
+      'ZWN0aW9uLnYxYWxwaGEuRXJyb3JSZXNwb25zZUgAQhIKEG1lc3NhZ2VfcmVzcG9uc2UiNwoWRmlsZURlc2NyaXB0b3JSZXNwb25zZRIdChVmaW',
+      'xlX2Rlc2NyaXB0b3JfcHJvdG8YASADKAwiSwoXRXh0ZW5zaW9uTnVtYmVyUmVzcG9uc2USFgoOYmFzZV90eXBlX25hbWUYASABKAkSGAoQZXh0',
+      'ZW5zaW9uX251bWJlchgCIAMoBSJQChNMaXN0U2VydmljZVJlc3BvbnNlEjkKB3NlcnZpY2UYASADKAsyKC5ncnBjLnJlZmxlY3Rpb24udjFhbH',
+      'BoYS5TZXJ2aWNlUmVzcG9uc2UiHwoPU2VydmljZVJlc3BvbnNlEgwKBG5hbWUYASABKAkiOgoNRXJyb3JSZXNwb25zZRISCgplcnJvcl9jb2Rl',
+      'GAEgASgFEhUKDWVycm9yX21lc3NhZ2UYAiABKAkykwEKEFNlcnZlclJlZmxlY3Rpb24SfwoUU2VydmVyUmVmbGVjdGlvbkluZm8SMC5ncnBjLn',
+      'JlZmxlY3Rpb24udjFhbHBoYS5TZXJ2ZXJSZWZsZWN0aW9uUmVxdWVzdBoxLmdycGMucmVmbGVjdGlvbi52MWFscGhhLlNlcnZlclJlZmxlY3Rp',
+      'b25SZXNwb25zZSgBMAFiBnByb3RvMw==',
+    ].join(''),
+  },
+];

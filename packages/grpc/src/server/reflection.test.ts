@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor/index.js';
 import { GrpcError, Status } from '../grpc/status.js';
-import { healthDescriptor, reflectionDescriptor } from './own-descriptors.js';
+import { fileDescriptors } from './own-descriptors.js';
 import { reflectionTable } from './reflection.js';
 import type { BidiMethod } from './service.js';
 import { fakeCall } from './testing/fake-call.js';
@@ -33,6 +33,10 @@ function chain(): Uint8Array[] {
   return [file('a', ['b']), file('b', ['c', 'missing']), file('c', ['a'])];
 }
 
+function ownDescriptor(path: string): Uint8Array {
+  return Buffer.from(fileDescriptors.find(({ name }) => name === path)?.base64 ?? assert.fail(path), 'base64');
+}
+
 interface Descriptors {
   toDescriptor(syntax: string): { file: protobuf.Message[] };
 }
@@ -51,7 +55,7 @@ function reflectionTypes(version: 'v1' | 'v1alpha'): {
   response: protobuf.Type;
   root: protobuf.Root;
 } {
-  const root = rootOf([reflectionDescriptor(version)]);
+  const root = rootOf([ownDescriptor(`grpc/reflection/${version}/reflection.proto`)]);
   const request = root.lookupType(`grpc.reflection.${version}.ServerReflectionRequest`);
   return { root, request, response: root.lookupType(`grpc.reflection.${version}.ServerReflectionResponse`) };
 }
@@ -144,7 +148,7 @@ test('nested types, enums and extensions are found', async () => {
 });
 
 test("the server's own descriptors equal reflection.proto and health.proto", () => {
-  const root = rootOf([healthDescriptor()]);
+  const root = rootOf([ownDescriptor('grpc/health/v1/health.proto')]);
   const status = root.lookupEnum('grpc.health.v1.HealthCheckResponse.ServingStatus');
   assert.deepEqual({ ...status.values }, { UNKNOWN: 0, SERVING: 1, NOT_SERVING: 2, SERVICE_UNKNOWN: 3 });
   const health = root.lookupService('grpc.health.v1.Health');

@@ -6,7 +6,7 @@ import type { Codec } from '../grpc/codec.js';
 import { bytesCodec } from '../grpc/codec.js';
 import { Status, type StatusCode } from '../grpc/status.js';
 import { DescriptorIndex, type IndexedFile } from './descriptor-index.js';
-import { healthDescriptor, reflectionDescriptor } from './own-descriptors.js';
+import { fileDescriptors } from './own-descriptors.js';
 import { bytesField, intField, message, readFields, textOf } from './protobuf.js';
 import { bidi, type ServiceTable, serviceTable } from './service.js';
 
@@ -39,7 +39,7 @@ const requestCodec: Codec<ReflectionRequest> = { encode: (request) => request.by
 
 /** The methods of both versions, for a server. Throws if a file is not a valid descriptor. */
 export function reflectionTable(options: ReflectionOptions): ServiceTable {
-  const own = [healthDescriptor(), ...reflectionVersions.map(reflectionDescriptor)];
+  const own = fileDescriptors.map(({ base64 }) => Buffer.from(base64, 'base64'));
   const index = new DescriptorIndex([...options.files, ...own]);
   const services = [...(options.services ?? index.services)].sort();
   const method = bidi(requestCodec, bytesCodec, (requests) => answers(requests, index, services));
