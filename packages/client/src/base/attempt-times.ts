@@ -25,6 +25,11 @@ const ATTEMPT_PART_MIN = 0.5;
 /** Servers work no longer on one request. */
 const ATTEMPT_MS_MAX = 60_000;
 
+interface AttemptLimit {
+  readonly attemptTimeoutMs: number;
+  readonly extendsAttempts?: boolean | undefined;
+}
+
 /** @param attemptTimeoutMs the limit of one attempt, if another can follow; undefined: all the time that is left */
 export function attemptTimes(leftMs: number, attemptTimeoutMs: number | undefined, isExtended = false): AttemptOptions {
   const untilEndMs = Math.max(1, Math.ceil(leftMs) - marginOf(leftMs));
@@ -32,9 +37,10 @@ export function attemptTimes(leftMs: number, attemptTimeoutMs: number | undefine
   return { timeoutMs, answerMarginMs: marginOf(timeoutMs), extraMs: isExtended ? untilEndMs - timeoutMs : 0 };
 }
 
-/** The limit of an attempt, after so many that were too short. */
-export function doubledLimit(attemptTimeoutMs: number, shortAttempts: number): number {
-  return Math.min(attemptTimeoutMs * 2 ** shortAttempts, ATTEMPT_MS_MAX);
+/** The limit of an attempt, after so many that were too short. A limit that the user has set stays. */
+export function doubledLimit(options: AttemptLimit, shortAttempts: number): number {
+  const { attemptTimeoutMs, extendsAttempts = false } = options;
+  return extendsAttempts ? Math.min(attemptTimeoutMs * 2 ** shortAttempts, ATTEMPT_MS_MAX) : attemptTimeoutMs;
 }
 
 /** @param timeoutMs the time limit of the whole call */

@@ -348,13 +348,12 @@ export class Dispatcher {
    */
   #attemptTimes(lane: LaneIndex, deadlineMs: number, shortAttempts: number): AttemptOptions {
     const leftMs = deadlineMs - this.#deps.clock.nowMs();
-    const { attemptTimeoutMs, extendsAttempts = false } = this.#options;
     if (isNumbered(lane) && this.#sessions === undefined) return attemptTimes(leftMs, undefined);
-    const limitMs = extendsAttempts ? doubledLimit(attemptTimeoutMs, shortAttempts) : attemptTimeoutMs;
+    const limitMs = doubledLimit(this.#options, shortAttempts);
     return attemptTimes(
       leftMs,
       lane === Lane.lease ? Math.min(limitMs, Math.ceil(leftMs / 3)) : limitMs,
-      extendsAttempts,
+      this.#options.extendsAttempts,
     );
   }
 

@@ -326,7 +326,7 @@ function stallTimer(list: ListDeps, listing: Listing, endpoint: Endpoint, onStal
   return new StallTimer({
     clock: list.deps.clock,
     // A server can be too slow even for the probe.
-    limitMs: doubledLimit(list.attemptTimeoutMs, list.extendsAttempts === true ? listing.stalls : 0),
+    limitMs: doubledLimit(list, listing.stalls),
     probe: mayProbe(list, listing, endpoint) ? probe : undefined,
     onStall: () => {
       listing.stalls += 1;

@@ -126,9 +126,9 @@ export class SessionKeeper {
     const { path, request, response } = kvMethods.openSession;
     const opening = request.encode({ keyspace: this.#keyspace, ...this.#place });
     const { history } = this.#servers;
-    const { attemptTimeoutMs, extendsAttempts } = this.#options;
+    const { extendsAttempts } = this.#options;
     // Calls wait for this attempt however long an outage has lasted, so its limit doubles only once.
-    const limitMs = doubledLimit(attemptTimeoutMs, extendsAttempts === true && this.#wasTooShort ? 1 : 0);
+    const limitMs = doubledLimit(this.#options, this.#wasTooShort ? 1 : 0);
     const { bytes, endpoint } = await this.#ask(path, opening, limitMs, extendsAttempts === true ? limitMs : 0);
     const { session, idleMs, window, historyId } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
