@@ -269,9 +269,6 @@ async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint, sh
   const { signal, history, failures, untilMs } = listing;
   const { limit, ...fields } = requestOf(list, listing);
   const leftMs = Math.max(1, Math.ceil(untilMs - list.deps.clock.nowMs()));
-  const isProbed = mayProbe(list, listing, endpoint);
-  // Each attempt gets more time, because a count at an old revision takes long after many changes.
-  const timeoutMs = isProbed ? leftMs : Math.min(list.attemptTimeoutMs * (failures + 1), leftMs);
   const attempt = new AbortController();
   endpoint.reads += 1;
   const answer = await new Promise<Uint8Array>((resolve, reject) => {
@@ -284,9 +281,11 @@ async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint, sh
     const timer = stallTimer(list, listing, endpoint, () =>
       giveUp(new Error(`${endpoint.address} did not answer in time`)),
     );
+    // Each attempt gets more time, because a count at an old revision takes long after many changes.
+    const timeoutMs = timer.hasProbe ? leftMs : Math.min(list.attemptTimeoutMs * (failures + 1), leftMs);
     const options = { timeoutMs, signal: attempt.signal, historyId: history.id };
     const asked = endpoint.channel.unary(path, request.encode({ ...fields, shallow }), options);
-    if (isProbed) timer.start(Number.POSITIVE_INFINITY);
+    if (timer.hasProbe) timer.start(Number.POSITIVE_INFINITY);
     const stopListening = list.aborts.listen(signal, () => giveUp(cancelled(list, listing)));
     void asked.then(resolve, reject).finally(() => {
       timer.stop();

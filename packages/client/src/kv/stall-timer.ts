@@ -29,6 +29,10 @@ export class StallTimer {
     this.#deps = deps;
   }
 
+  get hasProbe(): boolean {
+    return this.#deps.probe !== undefined;
+  }
+
   /** An answer is awaited from now on, and no longer than `untilMs`. */
   start(untilMs: number): void {
     const { clock, probe } = this.#deps;
