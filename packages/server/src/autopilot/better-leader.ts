@@ -4,7 +4,6 @@
  * shard. Only a strictly better voter gets it, so with the same links it never comes back.
  */
 import type { Clock, Log } from '../env/env.js';
-import { isFull } from '../placement/node-choice.js';
 import type { Registry } from '../registry/registry.js';
 import { isMajority, membersOf } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
@@ -12,6 +11,7 @@ import type { HungDisks } from './hung-disks.js';
 import { lacksSomething, type Links } from './links.js';
 import { memberViews } from './member-views.js';
 import type { RecentIndex } from './recent-index.js';
+import { isFit } from './unfit-leader.js';
 
 /** The pause after a transfer doubles up to this many periods, in case it fails or something else reverses it. */
 const PAUSE_PERIODS_MAX = 64;
@@ -48,9 +48,9 @@ export class BetterLeader {
         this.#terms.set(replica, { term: raw.term, sinceMs: clock.nowMs() });
       const confState = raw.confState();
       if (!lacksSomething(own, membersOf(confState))) continue;
-      // A node that is full, or whose disk hangs, would hand the leadership back.
-      const isFit = (id: number): boolean => !isFull(registry.nodes.get(id)) && disks.mayLead(id);
-      const voters = confState.voters.filter((id) => id !== raw.id && own.hears(id) && isFit(id));
+      const voters = confState.voters.filter(
+        (id) => id !== raw.id && own.hears(id) && isFit(id, registry.nodes, disks),
+      );
       rivals.push(...voters);
       if (this.#isDue(replica)) this.#handOver(replica, voters, registry);
     }

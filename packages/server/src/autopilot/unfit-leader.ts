@@ -21,7 +21,11 @@ export function handOverIfUnfit(
   const status = replica.membershipStatus();
   if (!raw.isLeader || status.transferringTo !== undefined) return;
   const members = memberViews({ ...status, leader: raw.id, lastIndex: raw.basicStatus().lastIndex, recentIndex });
-  const isFit = (id: number): boolean => !isFull(nodes.get(id)) && disks.mayLead(id);
-  const unfit = [...members].flatMap(([id, { isCaughtUp }]) => (isCaughtUp && isFit(id) ? [] : id));
+  const unfit = [...members].flatMap(([id, { isCaughtUp }]) => (isCaughtUp && isFit(id, nodes, disks) ? [] : id));
   replica.notifyCore(() => replica.membership.handOver(status.confState, unfit));
+}
+
+/** A node that is full, or whose disk hangs, would hand a leadership back. */
+export function isFit(id: number, nodes: Registry['nodes'], disks: Pick<HungDisks, 'mayLead'>): boolean {
+  return !isFull(nodes.get(id)) && disks.mayLead(id);
 }
