@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { startNode } from '@kvorum/server';
+import { requireConfig } from '../config/read-config.js';
 import { exitCodes } from '../exit-codes.js';
 import { runProgram } from '../program.js';
 import { run } from '../testing/run.js';
@@ -24,6 +25,40 @@ const commands = [
   ['config', 'check'],
   ['config', 'check', '--json'],
 ];
+
+for (const text of [
+  '',
+  'backupDir: saved',
+  'backupDir: saved\nbackupKeep: 7',
+  'backupDir: saved\nbackupKeep: all',
+  'backupDir: s3://saved',
+  'backupDir: s3://saved\nbackupRegion: us-east-1',
+  'backupDir: s3://saved\nbackupRegion: auto',
+  'bootstrap: true',
+  'join: a:7946\nbootstrapExpect: 3',
+  'nodeId: 2\npeers: 1=a:1,2=b:2',
+]) {
+  test(`a copy of all printed values never gives another configuration than ${JSON.stringify(text)}`, async () => {
+    const path = join(await temporaryDirectory(), 'kvorum.yaml');
+    const load = async (content: string) => {
+      await writeFile(path, content);
+      const { settings } = await requireConfig({ flags: {}, env: {}, path });
+      return [settings.node, settings.process];
+    };
+    const print = async (...flags: string[]) => (await run(['config', 'print', '--config', path, ...flags])).out;
+    const original = await load(text);
+    const [, ...table] = (await print()).trim().split('\n');
+    // Without gossip keys, their row has no value to copy.
+    const cells = table.map((row) => row.split(/ {2,}/));
+    const json = Object.entries<{ value: unknown }>(JSON.parse(await print('--json')));
+    const lines = cells.filter(({ length }) => length === 3).map(([name, value]) => `${name}: ${value}`);
+    assert.deepEqual(await load(lines.join('\n')), original);
+    const fromJson = load(json.map(([name, { value }]) => `${name}: ${JSON.stringify(value)}`).join('\n'));
+    // In JSON, a node without a fixed id has the id 0, as in earlier releases.
+    if (text.includes('bootstrap')) await assert.rejects(fromJson, /nodeId: 0 is invalid/);
+    else assert.deepEqual(await fromJson, original);
+  });
+}
 
 test('kvorum config shows that there are keys and where they come from, but not the keys', async () => {
   const path = join(await temporaryDirectory(), 'kvorum.yaml');

@@ -1,5 +1,6 @@
 /** `kvorum config check` and `kvorum config print`: show the configuration that `serve` would use. */
 import type { FilesCheck } from '@kvorum/server';
+import { showUnset } from '@kvorum/server/options/backup-options.js';
 import { isOptionName } from '@kvorum/server/options/option-table.js';
 import { optionWarnings } from '@kvorum/server/options/option-warnings.js';
 import { Command } from 'commander';
@@ -80,6 +81,8 @@ async function runPrint(terminal: Terminal, flags: ConfigFlags): Promise<void> {
 
 /** Numbers and booleans unchanged, other values formatted for people. */
 function jsonValue(settings: Settings, name: SettingName): unknown {
-  const value: unknown = isOptionName(name) ? settings.node[name] : settings.process[name];
+  const value: unknown = isOptionName(name)
+    ? (showUnset(settings.node, name) ?? settings.node[name])
+    : settings.process[name];
   return Number.isFinite(value) || typeof value === 'boolean' ? value : showSetting(settings, name);
 }

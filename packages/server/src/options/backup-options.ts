@@ -6,6 +6,7 @@ import {
   isBucketAddress,
   parseBucketAddress,
   REGION_DEFAULT,
+  REGION_NOT_SET,
   regionKind,
 } from './bucket-address.js';
 import { fileOrNone } from './file-content.js';
@@ -17,6 +18,7 @@ import { option } from './option-row.js';
 /** Leaves room for the name of a backup in the 1024 bytes of a key. */
 const PREFIX_BYTES_MAX = 800;
 const RECIPIENTS_MAX = 32;
+const KEEP_DEFAULT = 7;
 const HOUR_MS = 3_600_000;
 
 export const backupOptions = {
@@ -38,9 +40,9 @@ export const backupOptions = {
   /** Infinity: all. */
   backupKeep: option({
     group: 'Storage',
-    kind: countOrAll(10_000),
-    default: 7,
-    defaultWords: '7, and one for each of the last seven days',
+    kind: keptBackups(10_000),
+    default: KEEP_DEFAULT,
+    defaultWords: 'auto: 7, and one for each of the last seven days',
     description: 'how many of its backups this node keeps in backupDir',
   }),
   /** Empty: not encrypted. */
@@ -84,15 +86,15 @@ export const backupOptions = {
   }),
 };
 
-/** A number, or "all", which is stored as infinity. */
-function countOrAll(max: number): OptionKind<number> {
+/** A number, or "all", which is stored as infinity. "auto" is the same as no value. */
+function keptBackups(max: number): OptionKind<number> {
   const kind = integer(1, max, 'count');
   const all = Number.POSITIVE_INFINITY;
   return {
     ...kind,
-    allowed: `${kind.allowed}, or "all"`,
+    allowed: `${kind.allowed}, "all" or "auto"`,
     placeholder: `${kind.placeholder}|all`,
-    read: (given) => (given === 'all' ? { value: all } : kind.read(given)),
+    read: (given) => (given === 'all' ? { value: all } : kind.read(given === 'auto' ? KEEP_DEFAULT : given)),
     show: (value) => (value === all ? 'all' : kind.show(value)),
   };
 }
@@ -133,6 +135,24 @@ export interface BucketOptions {
 export function usesBucket(options: BucketOptions): boolean {
   const { backupEndpoint, isBackupRegionSet, backupCredentialsFile, backupCa, backupInstanceRole } = options;
   return (backupEndpoint ?? backupCredentialsFile ?? backupCa ?? isBackupRegionSet) !== undefined || backupInstanceRole;
+}
+
+/** Two options have an effect just by being given, even with the value of their default. */
+export function givenBackupOptions(input: Readonly<Record<string, unknown>>) {
+  const { backupKeep = 'auto', backupRegion = REGION_NOT_SET } = input;
+  return {
+    ...(backupKeep !== 'auto' && { isBackupKeepSet: true as const }),
+    ...(backupRegion !== REGION_NOT_SET && { isBackupRegionSet: true as const }),
+  };
+}
+
+/** What to show for those two, if a copy of the default value into a configuration would change what the node does. */
+export function showUnset(
+  options: BucketOptions & { readonly isBackupKeepSet?: true },
+  name: string,
+): string | undefined {
+  if (name === 'backupKeep' && options.isBackupKeepSet !== true) return 'auto';
+  return name === 'backupRegion' && !usesBucket(options) ? REGION_NOT_SET : undefined;
 }
 
 export const NOT_IN_BUCKET =

@@ -2,6 +2,8 @@
 import type { OptionKind } from './option-kinds.js';
 
 export const REGION_DEFAULT = 'us-east-1';
+/** The same as no value. It has a space, because "auto" and "default" are names of regions. */
+export const REGION_NOT_SET = 'not set';
 export const BUCKET_ADDRESS_ALLOWED =
   's3://BUCKET or s3://BUCKET/PREFIX, where the bucket has 3 to 63 letters, digits, dots, dashes or underscores, and the rest at most 1024 bytes, without empty parts, "." and ".."';
 
@@ -63,7 +65,10 @@ export function regionKind(): OptionKind<string> {
     name: 'text',
     allowed: 'the name of a region, such as eu-central-1',
     placeholder: 'name',
-    read: (given) => (typeof given === 'string' && /^[\w-]{1,63}$/.test(given) ? { value: given } : undefined),
+    read(given) {
+      if (given === REGION_NOT_SET) return { value: REGION_DEFAULT };
+      return typeof given === 'string' && /^[\w-]{1,63}$/.test(given) ? { value: given } : undefined;
+    },
     show: String,
   };
 }

@@ -14,7 +14,7 @@ import {
   requestBytesMax,
   txnOperationsMax,
 } from '@kvorum/protocol';
-import { backupOptions } from './backup-options.js';
+import { backupOptions, showUnset } from './backup-options.js';
 import { certificateNames, hostNames, joinTargets, keyPrefixes, secretKeys } from './list-kinds.js';
 import { fileOrNone } from './file-content.js';
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
@@ -527,7 +527,7 @@ export function isOptionName(name: string): name is OptionName {
 /** The option's value in the form that people write. */
 export function showOption(options: ResolvedNodeOptions, name: OptionName): string {
   const kind: OptionKind<unknown> = optionTable[name].kind;
-  return kind.show(options[name]);
+  return showUnset(options, name) ?? kind.show(options[name]);
 }
 
 /** The command line flag of an option: `heartbeatMs` → `--heartbeat-ms`. */

@@ -74,7 +74,7 @@ test('a value shown as text is read back as the same value', () => {
   });
   const shown = Object.fromEntries(optionNames.map((name) => [name, showOption(options, name)]));
   const { options: again } = checkOptions(shown);
-  assert.deepEqual(again, { ...options, isBackupKeepSet: true, isBackupRegionSet: true });
+  assert.deepEqual(again, options);
 });
 
 test('resolved options converted back resolve to the same', () => {

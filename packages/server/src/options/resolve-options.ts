@@ -4,7 +4,7 @@
  */
 import type { Address } from '../env/network.js';
 import { formatAddress } from './address.js';
-import { brokenBackupRules } from './backup-options.js';
+import { brokenBackupRules, givenBackupOptions } from './backup-options.js';
 import { closestName } from './closest-name.js';
 import { formatJoinTarget } from './join-target.js';
 import { brokenMembershipRules, defaultGossipAddress, growsByJoining } from './membership-rules.js';
@@ -146,13 +146,7 @@ function settle(
   }
   const gossipAddress = input['gossipAddress'] === undefined ? defaultGossipAddress(given) : given.gossipAddress;
   const peerTlsNames = given.peerTlsNames.length === 0 ? [defaultPeerName(given.clusterName)] : given.peerTlsNames;
-  const whole: ResolvedNodeOptions = {
-    ...given,
-    gossipAddress,
-    peerTlsNames,
-    ...(input['backupKeep'] !== undefined && { isBackupKeepSet: true }),
-    ...(input['backupRegion'] !== undefined && { isBackupRegionSet: true }),
-  };
+  const whole: ResolvedNodeOptions = { ...given, gossipAddress, peerTlsNames, ...givenBackupOptions(input) };
   const broken = [
     ...brokenMembershipRules(whole, (name) => isGiven(input[name])),
     ...brokenSecurityRules(whole),
