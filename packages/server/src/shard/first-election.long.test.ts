@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskCluster } from '../node/replicas/testing/disk-cluster.js';
-import { MemoryStoreDisk } from '../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
 import {
   assertNothingLost,
   ELECTION_MS,

@@ -12,7 +12,7 @@ import type { KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import { NodeFailedError } from '../node/errors.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import { MemoryStoreDisk } from '../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
 import { defaultShardOf, startCluster, type TestCluster, waitFor } from './cluster.js';
 
 const WINDOW_BYTES = 16 * 1024;

@@ -11,7 +11,7 @@ import type { KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import { NodeFailedError } from '../node/errors.js';
 import { PLACED_FORMAT } from '../storage/directory/member-files.js';
-import { MemoryStoreDisk } from '../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
 import { StoreError, type StoreKind } from '../storage/revision-store.js';
 import { encodeChecksummed } from '../storage/checksummed-file.js';
 import { defaultShardOf, fastTimings, startCluster, waitFor } from './cluster.js';

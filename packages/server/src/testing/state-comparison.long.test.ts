@@ -10,7 +10,7 @@ import { startNode } from '../node/start.js';
 import type { FirstMembers } from '../node/start-deps.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
-import { MemoryStoreDisk } from '../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
 import type { StoreKind } from '../storage/revision-store.js';
 import { defaultShardOf, startCluster, type TestCluster, waitFor } from './cluster.js';
 import { misreadPut } from './misread.js';

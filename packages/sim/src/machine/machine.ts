@@ -18,10 +18,8 @@ import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
-import {
-  MemoryStoreDisk,
-  type MemoryStoreSteps,
-} from '@kvorum/server/internal/storage/stores/memory-revision-store.js';
+import type { MemoryStoreSteps } from '@kvorum/server/internal/storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '@kvorum/server/internal/storage/testing/memory-store-disk.js';
 import type { StoreKind } from '@kvorum/server/internal/storage/revision-store.js';
 import { serveClients } from '../api-clients/client-port.js';
 import type { Knobs } from '../knobs.js';

@@ -5,7 +5,7 @@ import { silentLog } from '../../env/silent-log.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import type { KvorumNode } from '../kvorum-node.js';
 import { type StartOptions, startNode } from '../start.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { fastTimings } from '../../testing/cluster.js';
 
 export const KIB = 1024;

@@ -7,7 +7,7 @@ import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { readCorruption, writeCorruption } from './corruption-mark.js';
 import { FlushGate } from './flush-gate.js';
-import { MemoryStoreDisk } from './memory-revision-store.js';
+import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { encodeChecksummed, ChecksummedFileError } from '../checksummed-file.js';
 import { StoreGenerations } from './store-generations.js';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRevisionKey } from '@kvorum/core/kv/revision.js';
-import { MemoryRevisionStore, MemoryStoreDisk } from './memory-revision-store.js';
+import { MemoryRevisionStore } from './memory-revision-store.js';
+import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { StoreError } from '../revision-store.js';
 import { metaOf, putOf, revisionsOf, testRevisionStore } from '../testing/revision-store-suite.js';
 

@@ -10,7 +10,7 @@ import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { FlushGate } from './flush-gate.js';
 import { lmdbStoreKind } from './lmdb-revision-store.js';
-import { MemoryStoreDisk } from './memory-revision-store.js';
+import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { MemoryShardStores } from './memory-shard-stores.js';
 import { type RevisionStore, StoreError, type StoreKind } from '../revision-store.js';
 import { encodeChecksummed, ChecksummedFileError } from '../checksummed-file.js';

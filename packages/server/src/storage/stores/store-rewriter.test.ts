@@ -13,7 +13,7 @@ import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { FreeSpace } from '../free-space.js';
 import { FlushGate } from './flush-gate.js';
 import { lmdbStoreKind } from './lmdb-revision-store.js';
-import { MemoryStoreDisk } from './memory-revision-store.js';
+import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { type RevisionStore, StoreError, type StorePut } from '../revision-store.js';
 import { StoreGenerations, type StoreGenerationsDeps } from './store-generations.js';
 import { StoreRewriter } from './store-rewriter.js';

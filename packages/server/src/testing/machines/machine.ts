@@ -12,7 +12,7 @@ import type { RecoveryDeps } from '../../recovery/recover.js';
 import { restoreBackup, type RestoreOptions } from '../../recovery/restore.js';
 import type { RightsStore } from '../../rights/rights-store.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import type { StoreKind } from '../../storage/revision-store.js';
 import { ProcessEnv } from './process-env.js';
 import type { World } from './world.js';

@@ -14,7 +14,7 @@ import { below } from '../../env/testing/seeded-random.js';
 import type { FirstMembers } from '../../node/start-deps.js';
 import type { Replica } from '../../shard/replica.js';
 import { type ConfChangeResult, membersOf } from '../../shard/configuration/membership.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { smallRewrite } from '../machines/machine.js';
 import { PeerCluster } from '../machines/peer-cluster.js';
 import { hostOf } from '../machines/world.js';

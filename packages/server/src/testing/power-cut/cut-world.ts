@@ -10,7 +10,7 @@ import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
 import { logEvents } from '../../shard/log-events.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { defaultShardOf } from '../cluster.js';
 import { KeptWrites, Violation } from './kept-writes.js';
 import { type CutStores, type Machine, type ProcessLife, smallRewrite } from '../machines/machine.js';

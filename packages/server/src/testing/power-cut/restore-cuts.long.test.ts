@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import type { Failpoint } from '../../env/failpoints.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { restoreBackup } from '../../recovery/restore.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { cutNodeOptions } from './cut-world.js';
 import { backupOf, reading, type Rest, Scene, whatIsThere } from './restore-scene.js';
 

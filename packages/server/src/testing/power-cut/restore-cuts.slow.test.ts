@@ -5,7 +5,7 @@ import type { Failpoint } from '../../env/failpoints.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { startNode } from '../../node/start.js';
 import { restoreBackup } from '../../recovery/restore.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { cutNodeOptions } from './cut-world.js';
 import { backupOf, reading, type Rest, Scene, whatIsThere } from './restore-scene.js';
 

@@ -10,7 +10,7 @@ import type { KvorumNode } from '../../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../../node/start.js';
 import type { GetResult } from '../../service/kv-service.js';
 import { DataDirectoryError } from '../../storage/directory/data-directory.js';
-import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { ticks } from '../machines/world.js';
 import { cutNodeOptions } from './cut-world.js';
 import { ProcessEnv } from '../machines/process-env.js';
