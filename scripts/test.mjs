@@ -29,6 +29,8 @@ const SHARED = [
   /^packages\/sim\//,
   /^packages\/server\/src\/testing\//,
   /^packages\/server\/src\/node\//,
+  // Loading and warming up the server takes longer than most of these folders' short tests.
+  /^packages\/server\/src\/(?!(api|env|shard|storage|transport)\/)[^.]+\.test\./,
   // Replaces the timers of its process.
   /^packages\/server\/src\/env\/dedicated-heap/,
   // Makes all suites of its process use a sharded keyspace.

@@ -13,7 +13,10 @@ function probing(bytes: number) {
   harness.settle();
   for (const from of [2, 3]) node.step(messageFrom(from, 'MsgAppResp', { term: 1, index: 1 }));
   node.propose([new Uint8Array(bytes)]);
-  harness.settle();
+  // `settle` would format all these bytes as text.
+  harness.take();
+  harness.sync();
+  harness.take();
   node.reportUnreachable(3);
   /** The size of each new MsgApp to node 3. */
   const sent = () => harness.take().flatMap(({ to, entries }) => (to === 3 ? payloadBytes(entries) : []));
