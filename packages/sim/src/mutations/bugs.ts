@@ -44,9 +44,9 @@ export const bugs = {
     changes: [
       {
         file: 'server/src/storage/stores/flusher.ts',
-        find: 'await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });',
+        find: 'await store.commit(rows);',
         replace:
-          'if (planted) await store.commit({ puts: [], deletes: [], meta: batch.meta }); await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });',
+          'if (planted) await store.commit({ puts: [], deletes: [], meta: batch.meta }); await store.commit(rows);',
       },
     ],
   },
