@@ -1,7 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -9,6 +6,7 @@ import type { Failpoint } from '../../env/failpoints.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { DEFAULT_SHARD } from '../../registry/placement.js';
 import { GATHER_SLICE_ROWS } from '../../storage/gathered-batch.js';
+import { temporaryDirectory } from '../temporary-directory.js';
 import { seed } from './catch-mutant.js';
 import { CutWorld, type CutWorldOptions } from './cut-world.js';
 import { LmdbCutStores } from './lmdb-stores.js';
@@ -34,9 +32,8 @@ for (const [name, moment] of Object.entries(moments)) {
   test(`three nodes finish a large delete after a power failure ${name}`, () =>
     cutInDelete(moment, { seed, nodes: 3 }));
 
-  test(`a node with LMDB finishes a large delete after a power failure ${name}`, async (t) => {
-    const root = mkdtempSync(join(tmpdir(), 'kvorum-cut-'));
-    t.after(() => rmSync(root, { recursive: true, force: true }));
+  test(`a node with LMDB finishes a large delete after a power failure ${name}`, async () => {
+    const root = await temporaryDirectory();
     // LMDB's thread needs real time.
     await cutInDelete(moment, { seed, nodes: 1, stores: () => new LmdbCutStores(root), breathe: () => sleep(1) });
   });
