@@ -1,12 +1,12 @@
 /**
  * Deletes all jobs in a state, a page at a time. Each page is read at a new revision, because a full node compacts its
- * history early. The transactions only delete, so such a node takes them.
+ * history early. The transactions only delete, so such a node takes them. No value is read, because for HTTP this
+ * runs in a node.
  */
 import { ClientError, invalidArgument, partlyDone } from '../../base/errors.js';
 import { throwFirstError } from '../../kv/many.js';
 import { needsNewRead } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
-import { deletingLetters } from './dead-letter.js';
 import { type JobKeys, keysOf } from './job-keys.js';
 import { readerAt, revisionOf } from './job-lists.js';
 import { type Found, JobSearch } from './job-search.js';
@@ -15,7 +15,6 @@ import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 
 /** The states whose jobs `clear` can delete. */
 export type ClearState = 'waiting' | 'delayed' | 'dead';
-type LiveState = Exclude<ClearState, 'dead'>;
 
 export const clearStates: readonly ClearState[] = ['waiting', 'delayed', 'dead'];
 const PAGE_JOBS = 250;
@@ -29,7 +28,6 @@ export function checkClearState(state: unknown): ClearState {
 
 /** Resolves with the number of deleted jobs. */
 export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState): Promise<number> {
-  if (state === 'dead') return deletingLetters({})(call);
   const began = await revisionOf(call);
   const history = call.deps.history();
   let cleared = 0;
@@ -57,7 +55,7 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
   }
 }
 
-async function pageOf(call: QueueCall<ProducerDeps>, state: LiveState, from: string): Promise<Found[]> {
+async function pageOf(call: QueueCall<ProducerDeps>, state: ClearState, from: string): Promise<Found[]> {
   for (;;) {
     const search = new JobSearch(readerAt(call, await revisionOf(call)), call.prefix);
     try {
@@ -71,15 +69,16 @@ async function pageOf(call: QueueCall<ProducerDeps>, state: LiveState, from: str
 /** False, and nothing is deleted, if a worker has taken one of them, or one has otherwise left the state. */
 async function deleteJobs(
   { deps: { kv }, deadline }: QueueCall<ProducerDeps>,
-  state: LiveState,
+  state: ClearState,
   jobs: readonly JobKeys[],
   began: number,
 ): Promise<boolean> {
   const txn = kv.txn();
   for (const keys of jobs) {
-    txn.if(keys.job, 'version', '>', 0);
-    if (state === 'waiting') txn.if(keys.mark, 'version', '=', 0).if(keys.job, 'modRevision', '<', began + 1);
-    else txn.if(keys.mark, 'version', '>', 0).if(keys.mark, 'modRevision', '<', began + 1);
+    const found = { waiting: keys.job, delayed: keys.mark, dead: keys.dead }[state];
+    txn.if(found, 'version', '>', 0).if(found, 'modRevision', '<', began + 1);
+    if (state === 'waiting') txn.if(keys.mark, 'version', '=', 0);
+    if (state === 'delayed') txn.if(keys.job, 'version', '>', 0);
     for (const key of deletedKeys(keys, state)) txn.delete(key);
   }
   const { succeeded, cleanUp } = await commitRemoval(kv, txn, jobs, deadline);
@@ -87,11 +86,13 @@ async function deleteJobs(
   return succeeded;
 }
 
-function deletedKeys({ job, mark, tries, uncounted, options, pointer, result }: JobKeys, state: LiveState): string[] {
-  return [job, tries, uncounted, options, state === 'delayed' ? mark : [], pointer ? [pointer, result] : []].flat();
+function deletedKeys(keys: JobKeys, state: ClearState): string[] {
+  const { job, mark, tries, uncounted, options, dead, oversized, pointer, result } = keys;
+  const ofState = { waiting: [tries, uncounted], delayed: [tries, uncounted, mark], dead: [dead, oversized, mark] };
+  return [job, options, ...ofState[state], ...(pointer ? [pointer, result] : [])];
 }
 
-function sizeOf(keys: JobKeys, state: LiveState): Size {
+function sizeOf(keys: JobKeys, state: ClearState): Size {
   // One is for the `order` key.
   const operations = deletedKeys(keys, state).length + 1;
   return { operations, characters: 2 * operations * keys.uncounted.length };

@@ -23,7 +23,9 @@ export interface WaiterDeps extends ProducerDeps {
 }
 
 /** The keys of an id at one revision. */
-interface Look extends Record<'job' | 'dead' | 'result' | 'progress', KeyValue | undefined> {
+interface Look extends Record<'dead' | 'result' | 'progress', KeyValue | undefined> {
+  /** Not its value, which thousands of callers would keep in memory while they wait. */
+  readonly job: { readonly isLarge: boolean } | undefined;
   readonly revision: number;
   readonly keys: JobKeys | undefined;
 }
@@ -91,7 +93,7 @@ async function* looksAt(
       const { keys, job, dead, revision } = look;
       if (keys === undefined || job === undefined || dead !== undefined) return undefined;
       if (history !== deps.history()) continue;
-      const others = [job.value.length > LARGE_JOB_BYTES ? keys.dead : [], withProgress ? keys.progress : []];
+      const others = [job.isLarge ? keys.dead : [], withProgress ? keys.progress : []];
       const changed = await firstChange(call, [keys.job, ...others.flat()], revision);
       // A slow reader of the progress skips to the latest.
       if (!withProgress) changedAt = changed;
@@ -118,8 +120,11 @@ async function lookAt(
     key === undefined ? undefined : deps.kv.get(key, { revision, ...deadline.step() });
   // A large value is read only once.
   const known = last?.keys?.name === keys?.name ? last?.job : undefined;
-  const getJob = async (): Promise<KeyValue | undefined> => {
-    if (keys === undefined || known === undefined || known.value.length <= LARGE_JOB_BYTES) return get(keys?.job);
+  const getJob = async (): Promise<Look['job']> => {
+    if (keys === undefined || known?.isLarge !== true) {
+      const row = await get(keys?.job);
+      return row && { isLarge: row.value.length > LARGE_JOB_BYTES };
+    }
     const range = { prefix, start: keys.job, end: `${keys.job}\0`, revision };
     return (await deps.kv.count({ ...range, ...deadline.step() })) === 0 ? undefined : known;
   };
