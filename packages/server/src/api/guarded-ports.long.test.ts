@@ -81,7 +81,10 @@ test('every route refuses callers without its right, before it reads parameters 
       assert.match(`${early.headers['www-authenticate']}`, /^Basic /, name);
       if (row.access === 'user' || row.path === '/txn' || (row.selector === 'watch' && method === 'HEAD')) continue;
       const isForKeys = row.access === 'read' || row.access === 'write';
-      const keys = target.replace('?expire', '?expire=1s');
+      const keys = target
+        .replace('?expire', '?expire=1s')
+        .replace(/\/(job|result|run-now)$/, '$&?id=7')
+        .replace(/\/clear$/, '$&?state=dead');
       assert.equal(
         (await call(isForKeys ? 'ann' : `no-${row.access}`, method, isForKeys ? keys : bad)).status,
         403,

@@ -37,6 +37,7 @@ export interface HttpRequest
     readonly encrypted?: boolean;
     /** Only with HTTP/1. */
     setKeepAlive?(isOn: boolean, idleMs: number): unknown;
+    setTimeout?(idleMs: number): unknown;
     /** Of the client of an HTTP/2 connection, as DER. */
     readonly certificate?: Uint8Array | undefined;
   };
@@ -131,7 +132,10 @@ export class Exchange implements Receiver, Origin {
     this.query = mark < 0 ? undefined : target.slice(mark + 1);
     this.#startedMs = context.clock.nowMs();
     context.metrics.openRequests += 1;
-    response.on('close', () => this.#count());
+    response.on('close', () => {
+      this.#count();
+      this.#room?.close();
+    });
   }
 
   /** True if the client has disconnected. */
@@ -185,8 +189,13 @@ export class Exchange implements Receiver, Origin {
     if (this.#room !== undefined) return this.#room;
     this.#room = this.transfers?.openRoom(this, this.#timeoutMs);
     if (this.isGone) this.#room?.close();
-    else this.response.on('close', () => this.#room?.close());
     return this.#room;
+  }
+
+  /** For a request that has dropped what it has read, and now waits. */
+  freeRoom(): void {
+    this.#room?.close();
+    this.#room = undefined;
   }
 
   openItemRoom(): AnswerRoom | undefined {

@@ -14,6 +14,10 @@ export const LIST_LIMIT_MAX = 2_147_483_647;
 export const revisionMax = Number.MAX_SAFE_INTEGER;
 /** How long a write with such a precondition is retried while others change the key; `?timeout=` overrides it. */
 export const CONTENDED_WRITE_MS = 5_000;
+/** The same for a job that replaces another, including the wait for earlier ones with its id. */
+export const REPLACE_JOB_MS = 30_000;
+/** Default of `?wait=` for the result of a job. Many proxies give up after a minute. */
+export const RESULT_WAIT_MS = 30_000;
 /** Lists are sent in pieces of about this many characters. */
 export const LIST_CHUNK_CHARS = 64 * 1024;
 /** A list pauses after this time, so that other work can run. */

@@ -1,10 +1,12 @@
 /**
  * Lets the client's code for queues run in a node, for one HTTP request. Each read and write goes through the request's
- * `execute`, so it has the caller's rights. Requests share nothing, and nothing is repeated.
+ * `execute`, so it has the caller's rights. That code decides by `ClientError` what to repeat and what is partly done,
+ * so the node's errors are wrapped on their way in, and unwrapped for the answer.
  */
 import { AbortListeners } from '@kvorum/client/internal/base/abort-listeners.js';
 import type { Bytes } from '@kvorum/client/internal/base/bytes.js';
 import { Closer } from '@kvorum/client/internal/base/closer.js';
+import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import type { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { KeyValue, listedRow } from '@kvorum/client/internal/base/key-value.js';
 import { type CallOptions, type ReadOptions, timeoutOf } from '@kvorum/client/internal/kv/call-options.js';
@@ -14,24 +16,45 @@ import { TxnBuilder } from '@kvorum/client/internal/kv/txn.js';
 import type { VerbDeps } from '@kvorum/client/internal/kv/verb-deps.js';
 import type { ProducerDeps } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import { assert } from '@kvorum/core/base/assert.js';
+import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { clientClock } from '../../env/client-clock.js';
-import type { Env } from '../../env/env.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { operations } from '../../service/operations/operations.js';
 import { runTxn } from '../grpc/txn.js';
 import type { Exchange } from './exchange.js';
+import type { RouteDeps } from './route.js';
 
+/** A `ClientError` has neither all details of the node's error, nor that error as its cause. */
+const originals = new WeakMap<ClientError, KvorumError>();
 const noSession = { session: 0, sequence: 0, firstUnacknowledged: 0 };
 
-/** The calls know only the options that queues pass. They reject with the node's own errors. */
+export interface StepOptions {
+  /** Of each step that has no limit of its own. */
+  readonly timeoutMs: number | undefined;
+  /** No further step begins once the caller has left, or the node is stopping. */
+  readonly isLong?: boolean;
+  /** Whether an error must end the request, even if the client's code would try again. */
+  readonly isFinal?: (error: KvorumError) => boolean;
+}
+
+type Execute = Exchange['execute'];
+
+/** The calls know only the options that queues pass. */
 export async function producerDeps(
   exchange: Exchange,
-  { random }: Pick<Env, 'random'>,
+  node: Pick<RouteDeps, 'random' | 'isDraining'>,
   prefix: KeyPrefix,
-  call: CallOptions,
+  steps: StepOptions,
 ): Promise<ProducerDeps> {
-  const view = await exchange.execute(operations.findKeyspace, { skipsShards: true }, limitOf(call));
+  const execute: Execute = async (operation, request, timeoutMs = steps.timeoutMs) => {
+    if (steps.isLong === true && (node.isDraining || exchange.isGone))
+      throw new ClientError('STOPPED', 'the node is stopping; continue on another node');
+    return exchange.execute(operation, request, timeoutMs).catch((error: unknown) => {
+      throw clientError(error, steps);
+    });
+  };
+  const view = await exchange.execute(operations.findKeyspace, { skipsShards: true }, steps.timeoutMs);
   // A keyspace that is created again meanwhile may have its queues under other keys.
   if (view !== undefined) exchange.historyId = String(view.historyId);
   const history = { id: view?.historyId ?? 0 };
@@ -40,14 +63,14 @@ export async function producerDeps(
     prefix,
     isSharded: () => view?.isSharded === true,
   };
-  const txn: ProducerDeps['kv']['txn'] = () => new TxnBuilder(txnDeps(exchange, ofKeyspace));
+  const txn: ProducerDeps['kv']['txn'] = () => new TxnBuilder(txnDeps(exchange, execute, ofKeyspace));
   const get = async (key: Bytes, options: ReadOptions = {}): Promise<KeyValue | undefined> => {
     const request = { key: prefix.key(key), options: { revision: options.revision } };
-    const { kv, revision } = await exchange.execute(operations.get, request, limitOf(options));
+    const { kv, revision } = await execute(operations.get, request, limitOf(options));
     return kv && new KeyValue(prefix.strip(kv.key), kv.value, kv, revision);
   };
   const count = async (options: ListOptions, more = {}): Promise<number> =>
-    (await exchange.execute(operations.count, { ...rangeOf(prefix, options), ...more }, limitOf(options))).count;
+    (await execute(operations.count, { ...rangeOf(prefix, options), ...more }, limitOf(options))).count;
   return {
     ...ofKeyspace,
     kv: {
@@ -56,7 +79,7 @@ export async function producerDeps(
       getMany: (keys, options) => Promise.all(keys.map((key) => get(key, options))),
       list(options = {}) {
         const position = new Deferred<ListPosition>();
-        return new KeyList(pagesOf(exchange, prefix, options, position), position);
+        return new KeyList(pagesOf(execute, steps, prefix, options, position), position);
       },
       count: (options = {}) => count(options),
       async set(key, value, { ttl, timeoutMs } = {}) {
@@ -68,18 +91,39 @@ export async function producerDeps(
     countShallow: (options) => count(options, { shallow: true }),
     isCache: () => view?.isCache === true,
     clock: clientClock(exchange.clock),
-    random: { next: () => random.float() },
+    random: { next: () => node.random.float() },
     aborts: new AbortListeners(),
     history: () => history,
   };
 }
 
-function txnDeps(exchange: Exchange, ofKeyspace: Pick<VerbDeps, 'keyspace' | 'prefix' | 'isSharded'>): VerbDeps {
+/** A request stays in one history, so after HISTORY_CHANGED each further try would fail, too. */
+export function clientError(error: unknown, { isFinal }: Pick<StepOptions, 'isFinal'>): unknown {
+  if (!(error instanceof KvorumError) || error.code === 'HISTORY_CHANGED' || isFinal?.(error) === true) return error;
+  const wrapped = new ClientError(error.code, error.message, {
+    mayHaveHappened: error.details.mayHaveHappened === true,
+  });
+  originals.set(wrapped, error);
+  return wrapped;
+}
+
+export function nodeError(error: unknown): unknown {
+  // Only a request that needs no answer any more is cancelled.
+  if (!(error instanceof ClientError) || error.code === 'CANCELLED') return error;
+  const { code, message, field, mayHaveHappened } = error;
+  return originals.get(error) ?? new KvorumError(code, message, { field, mayHaveHappened }, error);
+}
+
+function txnDeps(
+  exchange: Exchange,
+  execute: Execute,
+  ofKeyspace: Pick<VerbDeps, 'keyspace' | 'prefix' | 'isSharded'>,
+): VerbDeps {
   const { request, response } = kvMethods.txn;
   const submit: VerbDeps['dispatcher']['submit'] = (call) => {
     assert(call.kind === 'single', 'a transaction is a call of its own');
     runTxn(request.decode(call.encode('', noSession)), {
-      execute: (operation, _keyspace, txn) => exchange.execute(operation, txn, call.timeoutMs || undefined),
+      execute: (operation, _keyspace, txn) => execute(operation, txn, call.timeoutMs || undefined),
     }).then((answer) => call.resolve(response.encode(answer)), call.reject);
   };
   const closer = new Closer({});
@@ -95,16 +139,21 @@ function txnDeps(exchange: Exchange, ofKeyspace: Pick<VerbDeps, 'keyspace' | 'pr
 }
 
 async function* pagesOf(
-  exchange: Exchange,
+  execute: Execute,
+  steps: StepOptions,
   prefix: KeyPrefix,
   options: ListOptions,
   position: Deferred<ListPosition>,
 ): AsyncGenerator<readonly KeyValue[], undefined> {
   const { limit, keysOnly, lifetimes } = options;
   const request = { ...rangeOf(prefix, options), limit, keysOnly, lifetimes };
-  const { revision, pages } = await exchange.execute(operations.list, request, limitOf(options));
+  const { revision, pages } = await execute(operations.list, request, limitOf(options));
   position.resolve(revision);
-  for await (const rows of pages) yield rows.map((row) => listedRow(prefix.strip(row.key), row, revision));
+  try {
+    for await (const rows of pages) yield rows.map((row) => listedRow(prefix.strip(row.key), row, revision));
+  } catch (error) {
+    throw clientError(error, steps);
+  }
   return undefined;
 }
 

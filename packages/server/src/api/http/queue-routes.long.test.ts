@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { type TestContext, test } from 'node:test';
+import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startNode } from '../../embedded/index.js';
 import { callerOf } from './testing/json-caller.js';
@@ -91,6 +92,11 @@ test('wrong requests are refused, and add nothing', async (t) => {
     ['/queues/q/jobs?id=%FF', '1', 400, 'id'],
     [`/queues/q/jobs?id=${'x'.repeat(513)}`, '1', 400, 'id'],
     ['/queues/q/jobs?jobId=1', '1', 400, 'jobId'],
+    ['/queues/q/jobs?replace', '1', 400, 'replace'],
+    ['/queues/q/clear', '', 400, 'state'],
+    ['/queues/q/clear?state=active', '', 400, 'state'],
+    ['/queues/q/run-now', '', 400, 'id'],
+    ['/queues/q/run-now?id=a', '', 404, 'id'],
     ['/queues/%FF/jobs', '1', 400, 'name'],
     ['/ks/sharded/queues/a%7Bb/jobs', '1', 400, 'name'],
     ['/ks/cache/queues/q/jobs', '1', 400, 'keyspace'],
@@ -155,6 +161,18 @@ test('a user reaches only the queues that they have rights for', async (t) => {
     );
     const { waiting, delayed } = await owner(`GET ${base}/queues/q`);
     assert.deepEqual([waiting, delayed], [3, 1]);
+    for (const [method, rest, expected] of [
+      ['GET', 'job?id=a', [401, 403, 200, 200]],
+      ['GET', 'result?id=a&wait=50ms', [401, 403, 202, 202]],
+      ['POST', 'run-now?id=a', [401, 403, 403, 200]],
+      ['POST', 'clear?state=dead', [401, 403, 403, 200]],
+      ['POST', 'clear?state=waiting', [401, 403, 403, 200]],
+    ] as const) {
+      const answers = [call, other, reader, owner].map(
+        async (caller) => (await caller(`${method} ${base}/queues/q/${rest}`)).status,
+      );
+      assert.deepEqual(await Promise.all(answers), expected, rest);
+    }
   }
   for (const [path, flags] of [
     ['/queues/q/jobs', '--prefix queues/q/'],
@@ -168,4 +186,84 @@ test('a user reaches only the queues that they have rights for', async (t) => {
   assert.equal((await producer('POST /queues/q/jobs', '1')).status, 200, 'narrower grants are enough');
   assert.equal((await owner('POST /ks/plain/queues/q/jobs', '1')).status, 403);
   assert.equal((await owner('POST /queues/q/jobs?prefix=app/', '1')).status, 403);
+});
+
+test('a job is replaced, run now, read with its progress, and gives its result with all digits', async (t) => {
+  const { node, call } = await start(t);
+  const json = '{"n": 18446744073709551615}';
+  for (const keyspace of ['default', 'plain', 'sharded']) {
+    const queue = node.keyspace(keyspace).prefix('app/').queue('q', { attempts: 1 });
+    const at = (route: string) => `/ks/${keyspace}/queues/q/${route}?prefix=app/&id=a%2Fb`;
+    const read = async (path: string) => (await fetch(`http://${node.clientAddress}${path}`)).text();
+    for (const route of ['job', 'result']) assert.equal((await call(`GET ${at(route)}`)).error.code, 'JOB_NOT_FOUND');
+    await call(`POST ${at('jobs')}`, '1');
+    const result = read(at('result'));
+    assert.deepEqual(await call(`GET ${at('result')}&wait=20ms`), { status: 202, id: 'a/b', done: false });
+    assert.deepEqual(await call(`POST ${at('jobs')}&replace&delay=1h`, json), { status: 200, id: 'a/b', added: true });
+    assert.equal((await call(`GET ${at('job')}`)).state, 'delayed');
+    assert.deepEqual(await call(`POST ${at('run-now')}`), { status: 200, id: 'a/b' });
+    const stop = new AbortController();
+    let active = '';
+    const working = queue.work(
+      async (job) => {
+        if (job.value === 'fail') throw new Error('no paper');
+        if (job.value === 'nothing') return undefined;
+        job.progress({ page: 2 });
+        for await (const _ of queue.progress(job.id)) break;
+        active = await read(at('job'));
+        return new JsonText(job.json);
+      },
+      { keep: '1h', signal: stop.signal, onError: () => undefined },
+    );
+    t.after(() => stop.abort());
+    assert.equal(await result, `{"id":"a/b","done":true,"result":${json}}\n`);
+    assert.equal(await read(`${at('result')}&wait=0`), await result);
+    assert.equal(
+      active.replace(/"dueAtMs":\d+,/, ''),
+      `{"id":"a/b","state":"active","priority":0,"attemptsMade":1,"progress":{"page":2},"value":${json}}\n`,
+    );
+    await call(`POST ${at('jobs')}`, '"nothing"');
+    assert.deepEqual(await call(`GET ${at('result')}`), { status: 200, id: 'a/b', done: true });
+    await call(`POST ${at('jobs')}`, '"fail"');
+    const { status, error } = await call(`GET ${at('result')}`);
+    assert.deepEqual([status, error.code, error.message], [409, 'JOB_FAILED', 'job a/b failed: no paper']);
+    stop.abort();
+    await working;
+  }
+});
+
+test('clear deletes one state, and leaves no key of its jobs', async (t) => {
+  const { node, call } = await start(t);
+  const queue = node.keyspace('sharded').queue('q');
+  await queue.addMany(['small', 'x'.repeat(1_400_000)], { id: (value) => String(value).slice(0, 5), attempts: 1 });
+  for (const reason of ['one', 'two']) await (await queue.take())?.bury(reason);
+  await queue.addMany(Array.from({ length: 600 }, () => 1));
+  await queue.add(1, { delay: '1h' });
+  for (const [state, deleted] of Object.entries({ dead: 2, waiting: 600, delayed: 1 }))
+    assert.deepEqual(await call(`POST /ks/sharded/queues/q/clear?state=${state}`), { status: 200, deleted });
+  assert.deepEqual(
+    (await node.keyspace('sharded').list().toArray()).map((row) => row.keyText()),
+    [],
+  );
+});
+
+test('a wait ends when its keyspace is dropped', async (t) => {
+  const { node, call } = await start(t);
+  await call('POST /ks/plain/queues/q/jobs?id=a', '1');
+  const waiting = call('GET /ks/plain/queues/q/result?id=a&wait=60s');
+  await call('GET /ks/plain/queues/q/result?id=a&wait=20ms');
+  await node.cluster.keyspaces.drop('plain');
+  await node.cluster.keyspaces.create('plain', { replicas: 1 });
+  assert.match((await waiting).error.code, /^(KEYSPACE_NOT_FOUND|HISTORY_CHANGED)$/);
+});
+
+test('a wait for a large job holds none of the memory for answers, and sees its dead letter', async (t) => {
+  const { node, call } = await start(t);
+  await node.queue('q').add('x'.repeat(1_400_000), { id: 'a' });
+  const waiting = call('GET /queues/q/result?id=a');
+  await call('GET /queues/q/result?id=a&wait=200ms');
+  const metrics = await (await fetch(`http://${node.clientAddress}/metrics`)).text();
+  assert.equal(/^kvorum_memory_used_bytes\{part="answers"\} (\d+)/m.exec(metrics)?.[1], '0');
+  await (await node.queue('q').take())?.bury('no');
+  assert.equal((await waiting).status, 409);
 });

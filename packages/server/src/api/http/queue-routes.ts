@@ -1,29 +1,44 @@
-/** `/queues`: adds and counts jobs, for programs without the JavaScript client. */
+/** `/queues`: adds, reads and manages jobs, for programs without the JavaScript client. */
 import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
-import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Adder } from '@kvorum/client/internal/recipes/queue/adder.js';
+import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
 import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { countJobs, getJob, oldestWaitingMs, storedTexts } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-job.js';
-import { type ProducerDeps, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
+import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
+import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
+import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
+import { pause } from '@kvorum/client/internal/recipes/recipe.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../../env/client-clock.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { refused, refusedWith } from '../../service/refused.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import { readBody } from './body.js';
 import type { Exchange } from './exchange.js';
-import { producerDeps } from './producer-deps.js';
-import { integerIn, parseBytes, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
-import { type Route, type RouteDeps, route } from './route.js';
+import { invalidValue } from './invalid.js';
+import { jobResult } from './job-result.js';
+import { REPLACE_JOB_MS, RESULT_WAIT_MS } from './limits.js';
+import { nodeError, producerDeps } from './producer-deps.js';
+import { integerIn, parseBytes, parseFlag, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
+import { type Route, type RouteDeps, type Row, route } from './route.js';
 
-const row = { group: 'queue', ports: 'client' } as const;
+type OpenQueue = QueueCall<ProducerDeps> & { readonly name: string };
+type QueueQuery = QueryOf<typeof queueParameters>;
+
+const reading = { group: 'queue', ports: 'client', methods: ['GET', 'HEAD'], access: 'read' } as const;
+const writing = { ...reading, methods: ['POST'], access: 'write' } as const;
 const queueParameters = { prefix: parseBytes, timeout: parseTimeout };
+const jobParameters = { id: parseExactText, ...queueParameters };
+const resultParameters = { ...jobParameters, wait: parseWait };
+const clearParameters = { state: parseText, ...queueParameters };
 const addParameters = {
   id: parseExactText,
+  replace: parseFlag,
   delay: parseDelay,
   priority: integerIn(0, PRIORITY_MAX),
   attempts: integerIn(1, Number.MAX_SAFE_INTEGER),
@@ -34,87 +49,162 @@ const addParameters = {
 /** Windows programs put it before the JSON in a file. As UTF-8, it has three bytes. */
 const BYTE_ORDER_MARK = '\uFEFF';
 
+/** For each node and job: resolves when the requests that replace it have ended. */
+const replacements = new WeakMap<RouteDeps, Map<string, Promise<void>>>();
+
 export const queueRoutes: readonly Route[] = [
-  route(
-    { ...row, methods: ['POST'], path: '/queues/{id}/jobs', parameters: addParameters, access: 'write' },
-    (exchange, query, deps) => answer(exchange, addJob(exchange, query, deps)),
-  ),
-  route(
-    {
-      ...row,
-      methods: ['GET', 'HEAD'],
-      path: '/queues/{id}',
-      parameters: queueParameters,
-      access: 'read',
-      hint: '/queues/{name}',
-    },
-    (exchange, query, deps) => answer(exchange, describeQueue(exchange, query, deps)),
-  ),
+  queueRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
+  queueRoute({ ...reading, path: '/queues/{id}', parameters: queueParameters, hint: '/queues/{name}' }, describeQueue),
+  queueRoute({ ...reading, path: '/queues/{id}/job', parameters: jobParameters }, describeJob),
+  queueRoute({ ...reading, path: '/queues/{id}/result', parameters: resultParameters }, sendResult),
+  queueRoute({ ...writing, path: '/queues/{id}/run-now', parameters: jobParameters }, runNow),
+  queueRoute({ ...writing, path: '/queues/{id}/clear', parameters: clearParameters }, clear),
 ];
 
-async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, routeDeps: RouteDeps): Promise<object> {
+async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, node: RouteDeps): Promise<void> {
   let added = true;
   const settings = settingsOf({ ...query, onDuplicate: () => (added = false) });
   const givenId = query.id === undefined ? undefined : checkId(query.id);
   const body = await readBody(exchange, requestBytesMax, tooLarge);
-  const requireRight = (prefix: string): Promise<void> => {
-    const start = KeyPrefix.none.nested(query.prefix ?? '').prefix(queueKey(prefix, 'jobs'));
-    return routeDeps.authorizer.requireWriter(exchange.caller, exchange.keyspace || DEFAULT_KEYSPACE, {
-      start,
-      end: prefixEnd(start),
-    });
+  const { timeout = settings.replaces ? REPLACE_JOB_MS : undefined } = query;
+  // First, because parsing a large job blocks the node.
+  const queue = await openToWrite(exchange, { ...query, ...(timeout && { timeout }) }, node, settings.replaces);
+  const jobs = [{ json: jsonOf(body), id: givenId }];
+  const add = (): Promise<string[]> => new Adder(queue.deps, queue.name).add(jobs, settings, queue.deadline);
+  const [id] = await (settings.replaces ? inTurn(node, queue, givenId, add) : add());
+  answer(exchange, { id, added });
+}
+
+/** Of the requests that replace a job at once, only one succeeds. So without turns, n of them would write n²/2 times. */
+function inTurn<T>(node: RouteDeps, queue: OpenQueue, id: string | undefined, replace: () => Promise<T>): Promise<T> {
+  const { deps, prefix, deadline } = queue;
+  const ends = replacements.get(node) ?? new Map<string, Promise<void>>();
+  replacements.set(node, ends);
+  const key = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${id}`;
+  const earlier = ends.get(key);
+  const afterEarlier = async (): Promise<T> => {
+    const isTurn = await Promise.race([earlier?.then(() => true), pause(deps, deadline.leftMs ?? 0, earlier)]);
+    if (isTurn !== true) throw deadline.error(false);
+    return replace();
   };
-  const { name, deps, deadline } = await openQueue(exchange, query, routeDeps).catch(async (error: unknown) => {
+  const own = earlier === undefined ? replace() : afterEarlier();
+  const end = Promise.allSettled([earlier, own]).then(() => {
+    if (ends.get(key) === end) ends.delete(key);
+  });
+  ends.set(key, end);
+  return own;
+}
+
+async function describeQueue(exchange: Exchange, query: QueueQuery, node: RouteDeps): Promise<void> {
+  const queue = await openQueue(exchange, query, node);
+  const { name, deps, prefix, deadline } = queue;
+  const counts = await countJobs(queue);
+  const paused = (await deps.kv.get(pauseKey(prefix), deadline.step())) !== undefined;
+  answer(exchange, { name, ...counts, oldestWaitingMs: await oldestWaitingMs(queue), paused });
+}
+
+async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+  const id = idIn(query);
+  const job = await getJob(await openQueue(exchange, query, node), id);
+  if (job === undefined) {
+    const message = `there is no job with the id ${JSON.stringify(id)}. A job that is done is deleted; ask /queues/{name}/result for it`;
+    throw new KvorumError('JOB_NOT_FOUND', message, { field: 'id' });
+  }
+  answer(exchange, withStored(job, 'value', storedTexts.get(job) ?? '', job.value));
+}
+
+async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParameters>, node: RouteDeps): Promise<void> {
+  const { wait: waitMs = RESULT_WAIT_MS, timeout: timeoutMs } = query;
+  const id = idIn(query);
+  const text = await jobResult(exchange, node, {
+    prefix: prefixIn(query),
+    name: nameIn(exchange),
+    id,
+    waitMs,
+    timeoutMs,
+  });
+  const fields = { id, done: text !== undefined };
+  answer(exchange, text ? withStored(fields, 'result', text, jsonOrText(text)) : fields, fields.done ? 200 : 202);
+}
+
+async function runNow(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+  const id = idIn(query);
+  if (!(await runJobNow(await openToWrite(exchange, query, node), id)))
+    throw new KvorumError('JOB_NOT_FOUND', `there is no delayed job with the id ${JSON.stringify(id)}`, {
+      field: 'id',
+    });
+  answer(exchange, { id });
+}
+
+async function clear(exchange: Exchange, query: QueryOf<typeof clearParameters>, node: RouteDeps): Promise<void> {
+  if (query.state === undefined) throw refused('state', 'the parameter state is missing', clearStates.join(', '));
+  const state = checkClearState(query.state);
+  const queue = await openToWrite(exchange, query, node, true);
+  // Millions of jobs take longer than a connection may be silent. Node.js sets the limit again after the answer.
+  exchange.request.socket.setTimeout?.(0);
+  answer(exchange, { deleted: await clearJobs(queue, state) });
+}
+
+async function openQueue(exchange: Exchange, query: QueueQuery, node: RouteDeps, isLong = false): Promise<OpenQueue> {
+  const [name, timeoutMs] = [nameIn(exchange), query.timeout];
+  const deadline = new Deadline({ clock: clientClock(exchange.clock) }, { timeoutMs });
+  const deps = await producerDeps(exchange, node, prefixIn(query), { timeoutMs, isLong });
+  return { name, deps, deadline, prefix: await queuePrefix(deps, name) };
+}
+
+/** Refuses a caller who may write no job, even if there turns out to be nothing to write. */
+async function openToWrite(exchange: Exchange, query: QueueQuery, node: RouteDeps, isLong = false): Promise<OpenQueue> {
+  const requireRight = (prefix: string): Promise<void> => {
+    const start = prefixIn(query).prefix(queueKey(prefix, 'jobs'));
+    const range = { start, end: prefixEnd(start) };
+    return node.authorizer.requireWriter(exchange.caller, exchange.keyspace || DEFAULT_KEYSPACE, range);
+  };
+  const queue = await openQueue(exchange, query, node, isLong).catch(async (error: unknown) => {
     // A caller without any grant in the keyspace may not learn whether it is sharded, so this name has no tag.
     if (error instanceof KvorumError && error.code === 'PERMISSION_DENIED')
-      await requireRight(recipePrefix('queue', parseExactText(exchange.pathPart, 'name')));
+      await requireRight(recipePrefix('queue', nameIn(exchange)));
     throw error;
   });
-  // First, because parsing a large job blocks the node.
-  await requireRight(await queuePrefix(deps, name));
-  const json = jsonOf(body);
-  const [id] = await new Adder(deps, name).add([{ json, id: givenId }], settings, deadline);
-  return { id, added };
+  await requireRight(queue.prefix);
+  return queue;
 }
 
-async function describeQueue(
-  exchange: Exchange,
-  query: QueryOf<typeof queueParameters>,
-  routeDeps: RouteDeps,
-): Promise<object> {
-  const { name, deps, deadline } = await openQueue(exchange, query, routeDeps);
-  const call = { deps, deadline, prefix: await queuePrefix(deps, name) };
-  const counts = await countJobs(call);
-  const pause = await deps.kv.get(pauseKey(call.prefix), deadline.step());
-  return { name, ...counts, oldestWaitingMs: await oldestWaitingMs(call), paused: pause !== undefined };
+/** A write begins with reads, whose errors do not say that nothing was written. */
+function queueRoute<Query>(
+  row: Row<Query>,
+  handle: (exchange: Exchange, query: Partial<Query>, node: RouteDeps) => Promise<void>,
+): Route {
+  return route(row, (exchange, query, node) =>
+    handle(exchange, query, node).catch((cause: unknown) => {
+      const error = nodeError(cause);
+      if (!(error instanceof KvorumError) || !exchange.isWrite) throw error;
+      throw new KvorumError(error.code, error.message, { mayHaveHappened: false, ...error.details }, error.cause);
+    }),
+  );
 }
 
-async function openQueue(
-  exchange: Exchange,
-  { prefix = new Uint8Array(0), timeout }: QueryOf<typeof queueParameters>,
-  routeDeps: RouteDeps,
-): Promise<{ readonly name: string; readonly deps: ProducerDeps; readonly deadline: Deadline }> {
-  const name = parseExactText(exchange.pathPart, 'name');
-  const deadline = new Deadline({ clock: clientClock(exchange.clock) }, { timeoutMs: timeout });
-  const deps = await producerDeps(exchange, routeDeps, KeyPrefix.none.nested(prefix), { timeoutMs: timeout });
-  return { name, deps, deadline };
+/** @param body an object, or its JSON */
+function answer(exchange: Exchange, body: object | string, status = 200): void {
+  exchange.sendJsonText(status, typeof body === 'string' ? body : JSON.stringify(body), ['Cache-Control', 'no-store']);
 }
 
-/** An `add` begins with reads, whose errors do not say that nothing was written. */
-async function answer(exchange: Exchange, result: Promise<object>): Promise<void> {
-  try {
-    exchange.sendJson(200, await result, ['Cache-Control', 'no-store']);
-  } catch (cause) {
-    const error = cause instanceof ClientError ? nodeError(cause) : cause;
-    if (!(error instanceof KvorumError) || !exchange.isWrite) throw error;
-    throw new KvorumError(error.code, error.message, { mayHaveHappened: false, ...error.details }, error.cause);
-  }
+/** JSON whose last field is the stored text, with all digits of its numbers. Text that is no JSON is its own `value`. */
+function withStored(fields: object, name: string, text: string, value: unknown): string {
+  const json = text === value ? JSON.stringify(text) : text;
+  return `${JSON.stringify({ ...fields, [name]: undefined }).slice(0, -1)},"${name}":${json}}`;
 }
 
-function nodeError(error: ClientError): Error {
-  const { code, message, field, mayHaveHappened } = error;
-  // Nothing cancels these calls, so that would be a bug.
-  return code === 'CANCELLED' ? error : new KvorumError(code, message, { field, mayHaveHappened }, error);
+function nameIn({ pathPart }: Exchange): string {
+  return parseExactText(pathPart, 'name');
+}
+
+function prefixIn({ prefix }: QueueQuery): KeyPrefix {
+  return KeyPrefix.none.nested(prefix ?? '');
+}
+
+function idIn({ id }: QueryOf<typeof jobParameters>): string {
+  if (id === undefined) throw refused('id', 'the parameter id is missing', 'the id of a job');
+  return checkId(id);
 }
 
 /** The job stays as it was sent, because parsing rounds numbers above 2^53. */
@@ -142,6 +232,12 @@ function parseExactText(encoded: string | undefined, field: string): string {
 function parseDelay(encoded: string | undefined, field: string): number {
   const text = parseText(encoded, field);
   return readMsWithUnit(text) === 0 ? 0 : parseTtl(text, field);
+}
+
+function parseWait(encoded: string | undefined, field: string): number {
+  const ms = readMsWithUnit(parseText(encoded, field));
+  if (ms !== undefined && ms <= REQUEST_TIMEOUT_MS_MAX) return ms;
+  throw invalidValue(field, encoded, '0 to 60s, with a unit; to wait longer, repeat the request');
 }
 
 function tooLarge(bytesMax: number): KvorumError {

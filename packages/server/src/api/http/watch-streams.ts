@@ -49,11 +49,14 @@ export interface WatchStreamsDeps {
   readonly metrics: Pick<HttpMetrics, 'openWatches'>;
 }
 
+/** A request that counts as a watch: a stream, or one that waits for the result of a job. */
+type Watcher = Pick<WatchStream, 'stop' | 'cut' | 'leave'> & Partial<Pick<WatchStream, 'beat'>>;
+
 /** All watches of an HTTP server. */
 export class HttpWatches {
   readonly shares: Shares;
   readonly #deps: WatchStreamsDeps;
-  readonly #open = new Set<WatchStream>();
+  readonly #open = new Set<Watcher>();
   #isStopping = false;
   #heartbeats: Timer | undefined;
   #cut: Timer | undefined;
@@ -75,6 +78,21 @@ export class HttpWatches {
     void stream.run();
   }
 
+  /** Counts a request that waits for one answer, or throws. The signal aborts when it is answered, or its client leaves. */
+  admit(exchange: Exchange): AbortSignal {
+    const owner = this.#deps.authorizer.ownerOf(exchange.caller);
+    const refusal = this.#refusal(owner);
+    if (refusal !== undefined) throw refusal;
+    const over = new AbortController();
+    const watcher: Watcher = {
+      stop: (failure) => exchange.fail(failure),
+      cut: () => exchange.response.destroy(),
+      leave: () => over.abort(),
+    };
+    this.#add(watcher, exchange, owner?.id);
+    return over.signal;
+  }
+
   /** Ends all watches with STOPPED. A client that does not read that event is disconnected after `WATCH_STOP_MS`. */
   stop(): void {
     this.#isStopping = true;
@@ -92,12 +110,12 @@ export class HttpWatches {
     return new KvorumError('TOO_MANY_REQUESTS', `too many HTTP watches on this node; allowed: ${allowed}`);
   }
 
-  #add(stream: WatchStream, { response }: Exchange, owner: number | undefined): void {
+  #add(stream: Watcher, { response }: Exchange, owner: number | undefined): void {
     this.shares.add(owner, 1);
     this.#open.add(stream);
     this.#deps.metrics.openWatches += 1;
     this.#heartbeats ??= this.#deps.clock.setInterval(WATCH_HEARTBEAT_MS, () => {
-      for (const each of this.#open) each.beat();
+      for (const each of this.#open) each.beat?.();
     });
     response.on('close', () => {
       if (!this.#open.delete(stream)) return;

@@ -27,6 +27,10 @@ export const bytes = (text: string) => Buffer.from(text);
 const queries: Record<string, string> = {
   expire: 'expire=1h',
   'POST /leases': 'ttl=1h',
+  'GET /queues/{id}/job': 'id=7',
+  'GET /queues/{id}/result': 'id=7',
+  'POST /queues/{id}/run-now': 'id=7',
+  'POST /queues/{id}/clear': 'state=waiting',
   'POST /compact': 'revision=1',
 };
 const bodies: Record<string, string> = {
