@@ -1,4 +1,4 @@
-/** Makes the user type the name of a keyspace before a step that cannot be undone. */
+/** Makes the user type the name of a keyspace or a queue before a step that cannot be undone. */
 import { createInterface } from 'node:readline';
 import { usageError } from './command-error.js';
 import type { Terminal } from './terminal.js';

@@ -24,6 +24,40 @@ describe('kvorum queue work', { skip, concurrency: 2 }, () => {
     assert.equal(await worker.code, 0);
   });
 
+  test('stdin is a private file without a name, and --keep stores stdout or says why not', async (t) => {
+    const rig = await setUp(t, 'eval "$KVORUM_JOB_ID"');
+    const worker = rig.work('--keep 1h --attempts 1 -- ./job');
+    const resultOf = async (script: string) => rig.queue.resultJson(await rig.queue.add(['ä'], { id: script }));
+    const digits = (count: number) => `head -c ${count} /dev/zero | tr -c 1 1`;
+    for (const [script, json] of [
+      ['cat /dev/stdin', '["ä"]'],
+      ['stat -L -c %a,%h /dev/stdin', '"600,0"'],
+      ['echo [ 18446744073709551615 ]', '[ 18446744073709551615 ]'],
+      ['echo 1; echo log >&2; echo 2', '"1\\n2"'],
+      ['echo', '""'],
+      ['true', ''],
+      [digits(1_048_576), '1'.repeat(1_048_576)],
+    ] as const)
+      assert.ok((await resultOf(script)) === json, script);
+    for (const [script, why] of [
+      [digits(1_048_577), 'has 1048577 bytes'],
+      ['echo /w== | base64 -d', 'is not UTF-8'],
+    ] as const) {
+      await assert.rejects(resultOf(script), { code: 'JOB_NOT_FOUND' });
+      await worker.printed(`kvorum: job ${script}: the job is done, but its result was not stored: the output ${why}`);
+    }
+    await assert.rejects(resultOf('echo 1; exit 3'), { code: 'JOB_FAILED' });
+    await rig.counted({ dead: 1 });
+  });
+
+  test('without a folder for files, jobs come through a socket, with one warning', async (t) => {
+    const rig = await setUp(t, 'cat >&2');
+    await rig.queue.addMany([1, 2, 3]);
+    const worker = rig.start('env', ...'TMPDIR=missing kvorum queue work q -- ./job'.split(' '));
+    await worker.printed('123');
+    assert.match(worker.output(), /^kvorum: cannot write a file in missing: .* set TMPDIR to a writable folder\n123$/);
+  });
+
   test('further signals end all processes, and the job keeps its attempt even after exit code 0', async (t) => {
     const rig = await setUp(t, FAMILY);
     const id = await rig.queue.add(1, { attempts: 1 });
@@ -68,7 +102,7 @@ test('commands that look at their processes together share one list', { skip }, 
   };
   const all = Array.from(
     { length: 10 },
-    () => new CommandProcesses(['cat'], process.env, { isBackground: true, list }),
+    () => new CommandProcesses(['cat'], process.env, { background: { stdin: 'pipe', stdout: 'inherit' }, list }),
   );
   const look = () => all.map((processes) => processes.look());
   assert.deepEqual(
@@ -92,6 +126,7 @@ test('kvorum queue work refuses wrong arguments before it connects', async () =>
     'q x -- ./job',
     'q --concurrency 0 -- a',
     'q --ttl 30 -- a',
+    'q --keep 10 -- a',
     'q --rate 10 -- a',
     'q --time-limit 30d -- a',
   ])

@@ -1,19 +1,25 @@
 /**
  * The worker of `kvorum queue work`. Each job's program is in a session of its own, so Ctrl-C reaches only the worker.
  * The worker never blocks on its output: it could neither keep its jobs nor stop their programs then.
+ *
+ * After SIGKILL of the worker, a guard kills the programs. A process group that they made in the last two seconds can
+ * survive that, and on Windows all can. An id with control characters is a JSON string in KVORUM_JOB_ID.
  */
-import { write } from 'node:fs';
+import { closeSync, write } from 'node:fs';
+import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ClientError, type Job, type WorkOptions } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { isDropped } from '@kvorum/client/internal/recipes/queue/job-json.js';
 import { explainFailure } from './client/client-failure.js';
 import { openClient } from './client/connection.js';
 import { CommandError, wordsOf } from './command-error.js';
 import type { ClientFlags } from './commands/client-flags.js';
 import { showText } from './commands/queue-text.js';
 import { createDeferred } from './deferred.js';
+import { KeptOutput, openUnlinked } from './job-streams.js';
 import { LockedCommand, suspendSignals } from './lock/locked-command.js';
 import { codeOf } from './lock/process-table.js';
 import type { Terminal } from './terminal.js';
@@ -24,6 +30,7 @@ export interface WorkFlags extends ClientFlags {
   readonly attempts?: number;
   readonly backoff?: number;
   readonly timeLimit?: number;
+  readonly keep?: number;
   readonly rate?: WorkOptions['rate'];
   readonly ttl: number;
 }
@@ -50,7 +57,7 @@ export async function runWorker(
   words: readonly string[],
   flags: WorkFlags,
 ): Promise<void> {
-  const { prefix = '', concurrency, rate, attempts, backoff, ttl } = flags;
+  const { prefix = '', concurrency, rate, keep, attempts, backoff, ttl } = flags;
   const client = await openClient(terminal, flags, {});
   const worker = new Worker(terminal, name, words, flags);
   const stopListening = terminal.control.onSignal((signal) => worker.onSignal(signal), suspendSignals);
@@ -59,6 +66,7 @@ export async function runWorker(
     const working = queue.work((job) => worker.run(job), {
       concurrency,
       rate,
+      keep,
       signal: worker.signal,
       onError: (error, job) => worker.report(error, job),
     });
@@ -86,6 +94,7 @@ class Worker {
   readonly #interrupted = createDeferred<void>();
   /** Each with the end of its processes. */
   readonly #running = new Map<LockedCommand, Promise<number>>();
+  #hasWarnedOfSocket = false;
   #signals = 0;
   #signalAtMs = Number.NEGATIVE_INFINITY;
 
@@ -126,10 +135,11 @@ class Worker {
       .then(() => this.#interrupted.resolve());
   }
 
-  async run(job: Job): Promise<void> {
+  /** Resolves with the job's result. */
+  async run(job: Job): Promise<unknown> {
     this.signal.throwIfAborted();
     job.signal.throwIfAborted();
-    const { code, how, stderr, isOverdue } = await this.#runProgram(job).catch((error: unknown) => {
+    const { code, how, stderr, output, isOverdue } = await this.#runProgram(job).catch((error: unknown) => {
       if (!(error instanceof CommandError)) throw error;
       this.failure ??= error;
       this.#stop.abort();
@@ -142,9 +152,11 @@ class Worker {
     // systemd signals all processes of a service at once.
     if (how === undefined || (this.signal.aborted && stoppedCodes.has(code))) throw this.signal.reason;
     if (code !== 0) throw programError(how, stderr);
+    return output?.result();
   }
 
   report(error: unknown, job: Job | undefined): void {
+    if (job !== undefined && isDropped(error)) return this.#say(`job ${showText(job.id)}: ${showText(error.message)}`);
     // The client's own errors can be about an earlier attempt.
     const when = error instanceof ClientError ? '' : ` in attempt ${job?.attempt}`;
     const what = job === undefined ? 'cannot take a job, trying again' : `job ${showText(job.id)} failed${when}`;
@@ -153,20 +165,12 @@ class Worker {
 
   /** `how` is undefined if a second signal has stopped the program. */
   async #runProgram(job: Job) {
-    const { ttl, timeLimit } = this.#flags;
-    // An id can have a null character, which no variable can.
-    const id = showText(job.id);
-    const command = new LockedCommand(this.#terminal, {
-      words: this.#words,
-      variables: { KVORUM_QUEUE: this.#name, KVORUM_JOB_ID: id, KVORUM_JOB_ATTEMPT: String(job.attempt) },
-      held: { name: `job ${id}`, signal: job.signal },
-      ttlMs: ttl,
-      waitsForAll: true,
-      isBackground: true,
-    });
+    const { timeLimit } = this.#flags;
+    const command = this.#start(job);
     const { first } = command;
     // The program need not read its input.
     first.stdin?.on('error', () => undefined).end(job.json);
+    const output = first.stdout ? new KeptOutput(first.stdout) : undefined;
     const tail = { bytes: Buffer.alloc(0) };
     const copied = this.#copy(first.stderr, tail);
     let isOverdue = false;
@@ -183,9 +187,39 @@ class Worker {
     });
     const how = first.signalCode === null ? `exit code ${code}` : `killed by ${first.signalCode}`;
     const isStopped = this.#signals > 1;
-    await Promise.race([copied, sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
+    await Promise.race([Promise.all([copied, output?.closed]), sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
     await this.printed;
-    return { code, how: isStopped ? undefined : how, stderr: tail.bytes.toString('utf8'), isOverdue };
+    return { code, how: isStopped ? undefined : how, stderr: tail.bytes.toString('utf8'), output, isOverdue };
+  }
+
+  #start(job: Job): LockedCommand {
+    const { ttl, keep } = this.#flags;
+    // An id can have a null character, which no variable can.
+    const id = showText(job.id);
+    const stdin = this.#stdinOf(job);
+    try {
+      return new LockedCommand(this.#terminal, {
+        words: this.#words,
+        variables: { KVORUM_QUEUE: this.#name, KVORUM_JOB_ID: id, KVORUM_JOB_ATTEMPT: String(job.attempt) },
+        held: { name: `job ${id}`, signal: job.signal },
+        ttlMs: ttl,
+        waitsForAll: true,
+        background: { stdin, stdout: keep === undefined ? 'inherit' : 'pipe' },
+      });
+    } finally {
+      if (stdin !== 'pipe') closeSync(stdin);
+    }
+  }
+
+  #stdinOf(job: Job): number | 'pipe' {
+    try {
+      return openUnlinked(job.json);
+    } catch (error) {
+      const warning = `cannot write a file in ${tmpdir()}: ${wordsOf(error)}. Programs get their job through a socket, which they cannot open as /dev/stdin; set TMPDIR to a writable folder`;
+      if (!this.#hasWarnedOfSocket) this.#say(warning);
+      this.#hasWarnedOfSocket = true;
+      return 'pipe';
+    }
   }
 
   async #copy(stderr: Readable | null, tail: { bytes: Buffer }): Promise<void> {

@@ -25,16 +25,26 @@ export function queueTable(queues: readonly QueueSummary[]): readonly string[] {
 
 /** The time is when a job is due, or when a dead letter failed. */
 export function jobTable(jobs: readonly JobInfo[]): readonly string[] {
+  const hasProgress = jobs.some(({ progress }) => progress !== undefined);
   const rows = jobs.map((job) => [
     showText(job.id),
     job.state,
     String(job.priority),
     showTime(job.state === 'dead' ? job.failedAtMs : job.dueAtMs) ?? '-',
     cut(showValue(job)),
+    ...(hasProgress ? [cut(showProgress(job) ?? '-')] : []),
     cut(showText((job.error ?? '').split('\n', 1).join(''))),
   ]);
   return formatTable(
-    ['JOB', 'STATE', 'PRIORITY', 'TIME', 'VALUE', jobs.some(({ error }) => error) ? 'ERROR' : ''],
+    [
+      'JOB',
+      'STATE',
+      'PRIORITY',
+      'TIME',
+      'VALUE',
+      ...(hasProgress ? ['PROGRESS'] : []),
+      jobs.some(({ error }) => error) ? 'ERROR' : '',
+    ],
     rows,
   );
 }
@@ -60,6 +70,7 @@ export function jobLines(job: JobInfo): readonly string[] {
     'attempts allowed': job.attempts,
     backoff: job.backoff && showQuantity(job.backoff, 'ms'),
     value: showValue(job),
+    progress: showProgress(job),
     error: job.error && showOnTerminal(Buffer.from(job.error)),
     stack: job.stack && showOnTerminal(Buffer.from(job.stack)),
   };
@@ -72,13 +83,23 @@ export function jobJson(job: JobInfo): string {
   return showJson({ ...job, value: null }).replace('"value":null', () => `"value":${showValue(job)}`);
 }
 
-/** Like `showJson`, but numbers stay as they are stored, so that a 64-bit id is not rounded. */
 function showValue(job: JobInfo): string {
-  const text = storedTexts.get(job);
-  // The value of a job that is not JSON is its text.
-  if (text === undefined || text === job.value) return showJson(job.value);
-  return text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, (_, string?: string) =>
-    string === undefined ? '' : showJson(JSON.parse(string)),
+  return showStored(storedTexts.get(job), job.value);
+}
+
+function showProgress({ progress }: JobInfo): string | undefined {
+  return progress === undefined ? undefined : showJson(progress);
+}
+
+/** Like `showJson`, but numbers stay as they are stored. Text that is not JSON is its own value. */
+export function showStored(text: string | undefined, value: unknown): string {
+  return text === undefined || text === value ? showJson(value) : compactJson(text, showJson);
+}
+
+/** Puts valid JSON on one line. Unlike parsing, this does not round a 64-bit id. */
+export function compactJson(json: string, quote: (text: string) => string = JSON.stringify): string {
+  return json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, (_, string?: string) =>
+    string === undefined ? '' : quote(JSON.parse(string)),
   );
 }
 

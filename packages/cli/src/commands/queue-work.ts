@@ -7,7 +7,7 @@ import type { Terminal } from '../terminal.js';
 import { limitOption, numberOption, readDelay, readTtl, sameKeyspace } from './client-flags.js';
 import { wordsAfterDashes } from './run-on-change.js';
 
-/** Each running job has two processes and three file descriptors. */
+/** Each running job has two processes and up to four file descriptors. */
 const CONCURRENCY_MAX = 1_000;
 const TIME_MS_MIN = 100;
 /** Timers of Node.js end at once above 24 days. */
@@ -21,14 +21,23 @@ Examples:
 The command gets the job's JSON on stdin, as it was added, and the variables
 KVORUM_QUEUE, KVORUM_JOB_ID and KVORUM_JOB_ATTEMPT. No shell runs it. With exit
 code 0 the job is done. Otherwise the attempt fails, and the end of stderr is
-the reason. If the command cannot start, the job keeps its attempt, and kvorum
-exits with code 2.
+the reason; a dead letter has the last 2,000 bytes as its stack. If the command
+cannot start, the job keeps its attempt, and kvorum exits with code 2.
 
-The job is held until all processes of the command have ended. If it is lost,
-they are stopped as in kvorum lock.
+With --keep, stdout is not printed, but stored for kvorum queue result: JSON as
+it is, other text as a JSON string, both without the last line break. Output
+above 1 MiB or not in UTF-8 is dropped with a warning; the job is still done.
+stderr and a kept stdout are sockets, which Linux cannot open as /dev/stderr
+and /dev/stdout.
+
+The job is held until all processes of the command have ended, except those
+started with setsid. If it is lost, they are stopped as in kvorum lock. At the
+time limit they get SIGTERM, and SIGKILL 10 s later. A command that kvorum has
+stopped never counts as done.
 
 After Ctrl-C or SIGTERM, running jobs finish. A second signal sends them
-SIGTERM, and SIGKILL 10 s later or at a third; those jobs keep their attempts.`;
+SIGTERM, and SIGKILL 10 s later or at a third; those jobs keep their attempts,
+and kvorum exits with code 130.`;
 
 export function workCommand(terminal: Terminal): Command {
   return new Command('work')
@@ -36,7 +45,11 @@ export function workCommand(terminal: Terminal): Command {
     .argument('<name>', 'name of the queue')
     .argument('[command...]', 'after --: the command to run')
     .addOption(
-      numberOption('--concurrency <n>', 'jobs at the same time (default: 1)', integer(1, CONCURRENCY_MAX, 'count')),
+      numberOption(
+        '--concurrency <n>',
+        `jobs at the same time, up to ${CONCURRENCY_MAX} (default: 1)`,
+        integer(1, CONCURRENCY_MAX, 'count'),
+      ),
     )
     .option(
       '--rate <n/duration>',
@@ -45,6 +58,7 @@ export function workCommand(terminal: Terminal): Command {
     )
     .addOption(limitOption('--attempts <n>', 'attempts until a job is a dead letter (default: 5)'))
     .option('--backoff <duration>', 'delay after a failed attempt (default: 1s, doubling up to 5m)', readDelay)
+    .option('--keep <duration>', "store stdout as the job's result for this time (default: print it)", readTtl)
     .option('--time-limit <duration>', 'stop an attempt after this time, and fail it (default: no limit)', readTime)
     .addOption(
       new Option('--ttl <duration>', 'if this machine dies, other workers get its jobs after this time')

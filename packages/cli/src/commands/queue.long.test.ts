@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { run } from '../testing/run.js';
 
@@ -106,6 +107,9 @@ test('no control character of a program reaches the terminal', async (t) => {
     `show ${text}`,
     `show ${text} ${text}`,
     `show ${text} x${text}`,
+    `result ${text} ${text}`,
+    `result ${text} x${text}`,
+    `run-now ${text} ${text}`,
     `add ${text} 1 --id ${text}`,
   ]) {
     for (const json of ['', ' --json']) {
@@ -117,7 +121,7 @@ test('no control character of a program reaches the terminal', async (t) => {
 
 test('wrong arguments change nothing', async (t) => {
   const { node, kvorum } = await start(t);
-  const adds = ['hello', '-', '[12345678901234567890]', '1 --delay 5', '1 --priority 10', '1 --id='].map(
+  const adds = ['hello', '-', '1 --replace', '1 --delay 5', '1 --priority 10', '1 --id='].map(
     (rest) => `add q ${rest}`,
   );
   const deletes = ['', ' --all --older-than 1d', ' --older-than 7', ' a --all'].map((rest) => `delete-dead q${rest}`);
@@ -125,6 +129,10 @@ test('wrong arguments change nothing', async (t) => {
     ...adds,
     ...deletes,
     'pause ',
+    'clear q --yes',
+    'clear q --state active --yes',
+    'result q a --wait 5',
+    'run-now q',
     'retry q',
     'retry q a --all',
     'show q a --limit 1',
@@ -146,4 +154,63 @@ test('show keeps the digits of numbers that another language has added', async (
     if (line.endsWith('--json')) for (const json of out.trim().split('\n')) JSON.parse(json);
   }
   assert.match(await ok('queue show q by-hand --json'), /"value":"not \\"json"/);
+});
+
+test('replaces a job, runs it now, shows its progress, and prints its result with all digits', async (t) => {
+  const { node, kvorum, ok } = await start(t);
+  const queue = node.queue('q');
+  const json = '{"n":18446744073709551615,"a b":1.10}';
+  await ok('queue add q 1 --id a');
+  assert.equal(await ok('queue add q - --id a --replace --delay 1h', `${json.replace(',', ',\n ')}\n`), 'a\n');
+  const err = 'kvorum: job a is still delayed\n  Wait again, or check that a worker is running.\n';
+  for (const wait of ['0', '1ms', '100ms'])
+    assert.deepEqual(await kvorum(`queue result q a --wait ${wait}`), { code: 1, out: '', err });
+  const result = ok('queue result q a');
+  assert.equal(await ok('queue run-now q a'), 'job a is due now\n');
+  assert.equal((await kvorum('queue run-now q a')).code, 1);
+  const stop = new AbortController();
+  let shown: string[] = [];
+  await queue.work(
+    async (job) => {
+      job.progress(0);
+      for await (const _ of queue.progress('a')) break;
+      stop.abort();
+      shown = await Promise.all(['queue show q', 'queue show q a', 'export'].map((line) => ok(line)));
+      return new JsonText(job.json);
+    },
+    { keep: '1h', signal: stop.signal },
+  );
+  const [table = '', lines = '', exportWhileActive = ''] = shown;
+  assert.match(table, / PROGRESS\na +active .*\} {2}0\n$/);
+  assert.match(lines, /\nprogress +0\n/);
+  assert.equal(await result, `${json}\n`);
+  assert.equal(await ok('queue result q a --wait 0 --json'), `{"id":"a","result":${json}}\n`);
+  assert.equal((await kvorum('queue result q b')).code, 1);
+  assert.match(await ok('queue list'), /PAUSED\nq +0 +0 +0 +0 +- +no\n$/);
+
+  for (const name of ['active', 'done']) await node.cluster.keyspaces.create(name);
+  await ok('import - --keyspace active', exportWhileActive);
+  assert.equal(await node.keyspace('active').count({ prefix: 'queues/q/progress/' }), 0);
+  assert.equal((await node.keyspace('active').queue('q').get('a'))?.state, 'waiting');
+  await ok('import - --keyspace done', (await kvorum('export')).out);
+  assert.equal(await ok('queue result q a --keyspace done'), `${json}\n`);
+  assert.match(await ok('export --keyspace done'), /results\/a".*"expiresAt"/);
+});
+
+test('clear deletes only after the name is typed, or with --yes', async (t) => {
+  const { node, kvorum, ok } = await start(t);
+  await node.queue('q').addMany([1, 2]);
+  await node.queue('q').add(3, { delay: '1h' });
+  for (const [flag, typed] of [
+    ['', ''],
+    ['', 'y\n'],
+    [' --json', 'q\n'],
+  ])
+    assert.equal((await kvorum(`queue clear q --state waiting${flag}`, typed)).code, 2);
+  assert.deepEqual(await kvorum('queue clear q --state waiting', 'q\n'), {
+    code: 0,
+    out: 'waiting jobs deleted: 2\n',
+    err: 'This deletes all waiting jobs (now 2) of the queue q for good.\nType its name to go on: \n',
+  });
+  assert.equal(await ok('queue clear q --state delayed --yes --json'), '{"deleted":1}\n');
 });

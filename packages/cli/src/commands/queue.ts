@@ -1,16 +1,20 @@
 /** `kvorum queue`: shows and manages job queues. */
-import type { AddOptions, JobState, Kv, Queue } from '@kvorum/client';
+import { type AddOneOptions, ClientError, type JobState, type Kv, type Queue } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
+import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
 import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import { keyAfter, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueNameIn, recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
-import { showJson } from '../bytes-text.js';
+import { showJson, showOnTerminal } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
 import { CommandError, usageError } from '../command-error.js';
+import { confirmName } from '../confirm-name.js';
 import { readInput } from '../input.js';
 import { printLine, printLines, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -23,7 +27,17 @@ import {
   readDelay,
   readTtl,
 } from './client-flags.js';
-import { jobJson, jobLines, jobTable, type QueueSummary, queueTable, repeatingTable, showText } from './queue-text.js';
+import {
+  compactJson,
+  jobJson,
+  jobLines,
+  jobTable,
+  type QueueSummary,
+  queueTable,
+  repeatingTable,
+  showStored,
+  showText,
+} from './queue-text.js';
 import { workCommand } from './queue-work.js';
 
 interface QueueFlags extends ClientFlags {
@@ -43,6 +57,8 @@ Examples:
   kvorum queue show emails --state dead
   kvorum queue retry emails --all`;
 
+/** The time for reading the result of a job that has ended. */
+const ENDED_JOB_MS = 10_000;
 const JOBS_SHOWN = 5;
 const KEYS_PER_REQUEST = 200;
 const QUEUES_AT_ONCE = 16;
@@ -52,9 +68,16 @@ export function queueCommand(terminal: Terminal): Command {
     .summary('show job queues; add, run, retry, delete and pause their jobs')
     .description('Manages the queues that programs use with kv.queue(NAME).')
     .addHelpText('after', EXAMPLES);
-  const commands = [listCommand, showCommand, addCommand, retryCommand, deleteDeadCommand].map((create) =>
-    create(terminal),
-  );
+  const commands = [
+    listCommand,
+    showCommand,
+    addCommand,
+    resultCommand,
+    runNowCommand,
+    retryCommand,
+    clearCommand,
+    deleteDeadCommand,
+  ].map((create) => create(terminal));
   for (const command of [...commands, ...pauseCommands(terminal), workCommand(terminal)]) {
     command.option('--prefix <text>', 'for queues that programs use below kv.prefix(TEXT)');
     parent.addCommand(addDataFlags(terminal, command, 'time limit for each answer (default: 10s)'));
@@ -120,6 +143,7 @@ function addCommand(terminal: Terminal): Command {
   return namedCommand('add', 'add a job and print its id')
     .argument('<value>', 'the job as JSON, or "-" to read it from stdin')
     .option('--id <id>', 'add nothing while a job or dead letter has this id')
+    .option('--replace', 'replace the job with this --id; if that is running, add one with a new id')
     .option('--delay <duration>', 'time until workers get the job, such as 10m', readDelay)
     .addOption(
       numberOption('--priority <n>', `0 (default) to ${PRIORITY_MAX} (first)`, integer(0, PRIORITY_MAX, 'count')),
@@ -127,15 +151,83 @@ function addCommand(terminal: Terminal): Command {
     .addOption(limitOption('--attempts <n>', 'attempts of this job (default: as the worker says)'))
     .option('--backoff <duration>', 'delay after a failed attempt (default: as the worker says)', readDelay)
     .addHelpText('after', `\nExample:\n  kvorum queue add emails '{"to":"ann@example.org"}' --id welcome-ann`)
-    .action(async (name: string, text: string, flags: QueueFlags & AddOptions) => {
+    .action(async (name: string, text: string, flags: QueueFlags & AddOneOptions) => {
       const value = readJob(text === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(text));
-      const { delay, priority, attempts, backoff } = flags;
+      const { delay, priority, attempts, backoff, replace } = flags;
       let added = true;
-      const options = { id: flags.id, delay, priority, attempts, backoff, onDuplicate: () => (added = false) };
+      const options = { id: flags.id, replace, delay, priority, attempts, backoff, onDuplicate: () => (added = false) };
       const id = await withKv(terminal, flags, (kv) => kv.queue(name).add(value, options));
       print(terminal, flags, { id, added }, [showText(id)]);
       if (!added && flags.json !== true) printLine(terminal.stderr, '(not added: a job or dead letter has this id)');
     });
+}
+
+function resultCommand(terminal: Terminal): Command {
+  return namedCommand('result', 'wait for the end of a job, and print its result as JSON')
+    .description(
+      'Waits for a job, and prints the result that a worker with --keep has stored, as JSON. Exit code 1 if the job is a dead letter, has no stored result, or has not ended in time.',
+    )
+    .argument('<id>', 'id of the job')
+    .option('--wait <duration>', 'give up after this time, such as 5m or 0 (default: no limit)', readDelay)
+    .addHelpText('after', '\nExample:\n  kvorum queue result emails welcome-ann --wait 5m')
+    .action(async (name: string, id: string, flags: QueueFlags & { readonly wait?: number }) => {
+      const text = await withKv(terminal, flags, (kv) => resultOf(kv.queue(name), id, flags.wait));
+      if (text === '') return print(terminal, flags, { id }, []);
+      const json = showStored(text, jsonOrText(text));
+      print(terminal, flags, `{"id":${showJson(id)},"result":${json}}`, [json]);
+    });
+}
+
+async function resultOf(queue: Queue, id: string, waitMs: number | undefined): Promise<string> {
+  for (let timeoutMs = waitMs; ; timeoutMs = ENDED_JOB_MS) {
+    try {
+      if (timeoutMs !== 0) return await queue.resultJson(id, { timeoutMs });
+    } catch (cause) {
+      if (!(cause instanceof ClientError)) throw cause;
+      const { code, message } = cause;
+      if (code.startsWith('JOB_')) throw new CommandError('failed', showOnTerminal(Buffer.from(message)), { code });
+      if (code !== 'TIMEOUT') throw cause;
+    }
+    // This read tells a slow job from an outage, and from a wait that was too short to read the result.
+    const state = (await queue.get(id))?.state;
+    if (state === undefined || state === 'dead') continue;
+    const hint = 'Wait again, or check that a worker is running.';
+    throw new CommandError('failed', `job ${showText(id)} is still ${state}`, { code: 'TIMEOUT', hint });
+  }
+}
+
+function runNowCommand(terminal: Terminal): Command {
+  return namedCommand('run-now', 'end the delay or backoff of a job')
+    .argument('<id>', 'id of the delayed job')
+    .addHelpText('after', '\nExample:\n  kvorum queue run-now emails welcome-ann')
+    .action(async (name: string, id: string, flags: QueueFlags) => {
+      if (!(await withKv(terminal, flags, (kv) => kv.queue(name).runNow(id))))
+        throw notFound('delayed job', name, id, flags);
+      print(terminal, flags, { id }, [`job ${showText(id)} is due now`]);
+    });
+}
+
+function clearCommand(terminal: Terminal): Command {
+  return namedCommand('clear', 'delete all jobs in one state')
+    .description(
+      'Deletes all jobs in one state, for good. Asks you to type the name of the queue first. Running jobs, jobs that are added meanwhile, and schedules stay.',
+    )
+    .addOption(new Option('--state <state>', 'which jobs').choices(clearStates).makeOptionMandatory())
+    .option('-y, --yes', 'do not ask; for scripts')
+    .addHelpText('after', '\nExample:\n  kvorum queue clear emails --state waiting')
+    .action((name: string, flags: QueueFlags & { readonly state: ClearState; readonly yes?: true }) =>
+      withKv(terminal, flags, async (kv) => {
+        const { state, yes, json } = flags;
+        const queue = kv.queue(name);
+        if (yes !== true) {
+          const [shown, hint] = [showText(name), 'In a script, add --yes.'];
+          const warning = `This deletes all ${state} jobs (now ${(await queue.counts())[state]}) of the queue ${shown}${inKeyspace(flags)} for good.`;
+          await confirmName(terminal, { name: shown, isJson: json === true, warning, undone: 'deleted', hint });
+        }
+        const deleted = await queue.clear(state);
+        print(terminal, flags, { deleted }, [`${state} jobs deleted: ${deleted}`]);
+      }),
+    );
 }
 
 function retryCommand(terminal: Terminal): Command {
@@ -273,15 +365,12 @@ function notFound(what: string, name: string, id: string, flags: QueueFlags): Co
   return new CommandError('failed', message, { code: 'NOT_FOUND' });
 }
 
-function readJob(bytes: Uint8Array): unknown {
-  const refuseRounded = (_key: string, value: unknown): unknown => {
-    if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
-    throw usageError('the job has a number beyond 2^53, which may lose digits', 'Put it in double quotes.');
-  };
+function readJob(bytes: Uint8Array): JsonText {
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes), refuseRounded);
-  } catch (error) {
-    if (error instanceof CommandError) throw error;
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    JSON.parse(text);
+    return new JsonText(compactJson(text));
+  } catch {
     throw usageError('the job is not valid JSON', `Write an object like '{"to":"ann"}', or text like '"hello"'.`);
   }
 }

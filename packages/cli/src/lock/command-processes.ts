@@ -30,9 +30,14 @@ const MARKS_VARIABLE = 'KVORUM_LOCK_MARKS';
 const GUARD_SCRIPT = 'while read -r line; do last=$line; done; [ -z "$last" ] || kill -s KILL -- $last';
 const TASKKILL_MS_MAX = 2_000;
 
+export interface BackgroundStreams {
+  readonly stdin: number | 'pipe';
+  readonly stdout: 'inherit' | 'pipe';
+}
+
 interface StartOptions {
-  /** One of several at once: it has a session of its own also in a terminal, and pipes as stdin and stderr. */
-  readonly isBackground?: boolean | undefined;
+  /** Makes it one of several at once: it has a session of its own also in a terminal, and a pipe as stderr. */
+  readonly background?: BackgroundStreams | undefined;
   readonly list?: typeof listProcesses;
 }
 
@@ -64,13 +69,13 @@ export class CommandProcesses {
   #pipeline: readonly ProcessRow[] = [];
 
   constructor([program = '', ...args]: readonly string[], env: Terminal['env'], options: StartOptions) {
-    const { isBackground = false, list = listProcesses } = options;
+    const { background, list = listProcesses } = options;
     this.#list = list;
     this.#nohupCalls = nohupCalls([program, ...args]);
     const outerMarks = env[MARKS_VARIABLE];
     // An outer `kvorum lock` would not follow this command into a new session.
     this.#hasOwnSession =
-      process.platform !== 'win32' && (isBackground || (outerMarks === undefined && !usesTerminal(env)));
+      process.platform !== 'win32' && (background !== undefined || (outerMarks === undefined && !usesTerminal(env)));
     const before = this.#hasOwnSession ? [] : (list() ?? []);
     this.#own = before.find(({ pid }) => pid === process.pid);
     this.#isGroupPrivate = before.filter(({ group }) => group === process.pid).length === 1;
@@ -80,7 +85,9 @@ export class CommandProcesses {
     this.#guard = startGuard();
     try {
       this.first = startProgram(program, args, {
-        stdio: isBackground ? ['pipe', 'inherit', 'pipe'] : ['inherit', 'inherit', 'inherit', ...marked],
+        stdio: background
+          ? [background.stdin, background.stdout, 'pipe']
+          : ['inherit', 'inherit', 'inherit', ...marked],
         detached: this.#hasOwnSession,
         // A `nohup` before kvorum does not make services of the command's processes.
         env: {

@@ -10,7 +10,7 @@ import { CommandError, wordsOf } from '../command-error.js';
 import { createDeferred } from '../deferred.js';
 import { exitCodes } from '../exit-codes.js';
 import type { Terminal } from '../terminal.js';
-import { CommandProcesses } from './command-processes.js';
+import { type BackgroundStreams, CommandProcesses } from './command-processes.js';
 import { isNohup } from './services.js';
 
 export interface LockedCommandOptions {
@@ -22,7 +22,7 @@ export interface LockedCommandOptions {
   /** Also waits for the services that the command has started. */
   readonly waitsForAll: boolean;
   /** As for {@link CommandProcesses}. */
-  readonly isBackground?: boolean;
+  readonly background?: BackgroundStreams;
 }
 
 /**
@@ -93,13 +93,13 @@ export class LockedCommand {
   #resumeTimer: NodeJS.Timeout | undefined;
 
   constructor({ env, control }: Terminal, options: LockedCommandOptions) {
-    const { words, variables, held, isBackground } = options;
+    const { words, variables, held, background } = options;
     this.#options = options;
     this.#report = (text) => control.printNotice(`kvorum: ${text}`);
     this.#program = words[0] ?? '';
     this.#name = showOnOneLine(Buffer.from(held.name));
     try {
-      this.#processes = new CommandProcesses(words, { ...env, ...variables }, { isBackground });
+      this.#processes = new CommandProcesses(words, { ...env, ...variables }, { background });
     } catch (cause) {
       throw this.#cannotRun(cause);
     }
@@ -107,7 +107,7 @@ export class LockedCommand {
     this.#processes.first.once('exit', (code, signal) => this.#onFirstExit(code, signal));
     held.signal.addEventListener('abort', this.#onLost);
     // In a session of its own, a process stays recognizable without its parent.
-    this.#lookAfter(isBackground === true ? LOOK_MS_MAX : LOOK_MS_MIN);
+    this.#lookAfter(background === undefined ? LOOK_MS_MIN : LOOK_MS_MAX);
   }
 
   get first(): ChildProcess {

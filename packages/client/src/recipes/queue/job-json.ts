@@ -12,10 +12,20 @@ export class JsonText {
   }
 }
 
+/** For the command: stands for a program's output that cannot be a result. */
+export class Unstorable {
+  readonly reason: ClientError;
+
+  constructor(reason: ClientError) {
+    this.reason = reason;
+  }
+}
+
 const notices = { progress: 'the job goes on, but its progress', result: 'the job is done, but its result' } as const;
 
 /** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE. */
 export function jsonBytes(value: unknown, isStrict: boolean, bytesMax = Number.POSITIVE_INFINITY): Uint8Array {
+  if (value instanceof Unstorable) throw value.reason;
   const json = toBytes('value', value instanceof JsonText ? value.text : encodeJson(value, isStrict));
   if (json.length <= bytesMax) return json;
   const message = `it has ${json.length} bytes as JSON; allowed: up to ${bytesMax} bytes. Store the data elsewhere, and refer to it`;
