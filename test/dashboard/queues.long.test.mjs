@@ -69,8 +69,8 @@ test('a queue in a sharded keyspace shows its jobs by state, with whole errors',
     'usual due TIME "<img src=x>"',
   ]);
   assert.deepEqual(await show(page, 'Delayed', 'again'), [
-    'again due TIME failed TIME attempts made: 1 {"to":"bob@example.org"} Last error: connect ETIMEDOUT',
-    'later due TIME 3',
+    'again due TIME failed TIME attempts made: 1 Run now {"to":"bob@example.org"} Last error: connect ETIMEDOUT',
+    'later due TIME Run now 3',
   ]);
   await checkLooks(page, 'queue-delayed');
   assert.deepEqual(await show(page, 'Active', 'running'), ['running due TIME attempt 1 {"to":"eve@example.org"}']);
@@ -141,6 +141,51 @@ test('pause, resume, retry and delete do what the client does, and a failure say
   await press(page, 'Retry all');
   await page.getByText('Retried 2 dead letters.').waitFor();
   assert.deepEqual(await queue.counts(), { waiting: 2, delayed: 0, active: 0, dead: 0 });
+});
+
+test('progress stays text, and Run now and Clear change only their jobs', { skip }, async (t) => {
+  const kv = await keyspace(t, 'steer', { shards: 2 });
+  const [queue, other] = [kv.prefix('é &?/').queue('up/loads?'), kv.queue('up/loads?')];
+  await other.add(1);
+  await queue.addMany(['broken.png', 'cat.png', 'dog.png'], { id: String });
+  await (await queue.take()).bury('no image');
+  const running = await queue.take();
+  await queue.addMany(['a&b+ #.png', 'later.png'], { id: String, delay: '1h' });
+  const page = await open(t, { path: '#queues?keyspace=steer' });
+  await link(page, 'é &?/').click();
+  await page
+    .getByRole('row', { name: /^up\/loads\? 1 2 1 1 / })
+    .getByRole('link')
+    .first()
+    .click();
+  await show(page, 'Active', 'cat.png');
+  for (const progress of [0, { percent: 40, step: '<img src=x>' }]) {
+    running.progress(progress);
+    await page.getByText(`Progress: ${JSON.stringify(progress)}`).waitFor();
+  }
+  assert.equal(await page.locator('main img, .panel button').count(), 0);
+  await checkLooks(page, 'queue-progress');
+  await show(page, 'Delayed', 'a&b+ #.png');
+  page.once('dialog', (dialog) => dialog.dismiss());
+  await press(page, 'Clear');
+  await jobs(page).first().getByRole('button', { name: 'Run now' }).click();
+  await page.getByText('The job a&b+ #.png is due now.').waitFor();
+  await untilFigure(page, 'Waiting', '2');
+  const questions = [];
+  page.on('dialog', (dialog) => questions.push(dialog.message()) && dialog.accept());
+  for (const [state, first, deleted] of [
+    ['Waiting', 'dog.png', '2 waiting jobs'],
+    ['Delayed', 'later.png', '1 delayed job'],
+    ['Dead letters', 'broken.png', '1 dead letter'],
+  ]) {
+    await show(page, state, first);
+    await press(page, 'Clear');
+    await page.getByText(`Deleted ${deleted}.`).waitFor();
+  }
+  assert.equal(questions[0], 'Delete all waiting jobs (now 2) of up/loads? for good?');
+  assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 1, dead: 0 });
+  assert.equal((await other.counts()).waiting, 1);
+  await running.done();
 });
 
 test('odd names, ids, values and errors stay text, and nested queues are apart', { skip }, async (t) => {

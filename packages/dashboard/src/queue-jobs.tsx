@@ -11,7 +11,7 @@ import { Pager } from './pager.js';
 import { hashOf, keysOf } from './place.js';
 import type { LargeRows, Queue } from './queue-calls.js';
 import { TEXT_CHARS, usePolled } from './section.js';
-import { changeLetter, type Job, type Page, readJobs, readRepeating } from './stored-queues.js';
+import { changeLetter, type Job, type Page, readJobs, readRepeating, runNow } from './stored-queues.js';
 
 /** Runs an action of the user. `run` may resolve with a sentence about its result. */
 export type Act = (title: string, run: () => Promise<string | undefined>) => void;
@@ -56,9 +56,21 @@ export function Jobs({ queue, state, version, act }: JobsProps): JSX.Element {
       {(job, rows) => (
         <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows}>
           {act && job.state === 'dead' && buttonsOf(job, rows)}
+          {act && job.state === 'delayed' && <RunNow queue={queue} id={job.id} act={act} />}
         </JobItem>
       )}
     </Paged>
+  );
+}
+
+function RunNow({ queue, id, act }: { readonly queue: Queue; readonly id: string; readonly act: Act }): JSX.Element {
+  const run = (): Promise<string> => runNow(queue, id).then(() => `The job ${showKey({ key: id })} is due now.`);
+  return (
+    <span class="buttons">
+      <button type="button" onClick={() => act('Run now', run)}>
+        Run now
+      </button>
+    </span>
   );
 }
 
@@ -117,7 +129,7 @@ interface JobItemProps {
 }
 
 function JobItem({ queue, job, rows, children }: JobItemProps): JSX.Element {
-  const { id, value, priority, dueAtMs, failedAtMs, attemptsMade, error, stack } = job;
+  const { id, value, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
   const { keys, json } = value;
   // The link leads to the key with the whole value.
   const selected = keyPath({ key: rows.has(keys.job) ? keys.job : keys.dead });
@@ -139,6 +151,11 @@ function JobItem({ queue, job, rows, children }: JobItemProps): JSX.Element {
         {children}
       </div>
       <Value json={json} />
+      {progress !== undefined && (
+        <p>
+          Progress: <Value json={JSON.stringify(progress)} />
+        </p>
+      )}
       {error !== undefined && (
         <p class="danger">
           {job.state !== 'dead' && 'Last error: '}

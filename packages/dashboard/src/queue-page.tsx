@@ -1,8 +1,9 @@
 /** The page of one queue: its counts, its actions, and its jobs by state. */
+import type { ClearState } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { retryAllLetters } from '@kvorum/client/internal/recipes/queue/dead-letter.js';
 import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
-import type { JSX } from 'preact';
+import type { JSX, RenderableProps } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { FigureList } from './figures.js';
 import { count, counted, duration } from './format.js';
@@ -14,7 +15,7 @@ import { type Act, Jobs, Repeating } from './queue-jobs.js';
 import { showName } from './recipes.js';
 import { messageOf } from './request.js';
 import { usePolled } from './section.js';
-import { readAgeMs, readSummary, setPaused } from './stored-queues.js';
+import { clearState, readAgeMs, readSummary, setPaused } from './stored-queues.js';
 
 export const stateTitles = {
   waiting: 'Waiting',
@@ -108,13 +109,11 @@ function ReadableQueue({ queue, state: wanted, onLateFailure }: Props): JSX.Elem
         {outcome?.text}
       </p>
       <section class="panel">
-        <nav class="tabs" aria-label="Jobs by state">
-          {Object.entries(stateTitles).map(([each, title]) => (
-            <a key={each} href={hashOfQueue(queue, each)} aria-current={each === state ? 'page' : undefined}>
-              {title}
-            </a>
-          ))}
-        </nav>
+        <Tabs queue={queue} state={state}>
+          {summary && mayChange && state !== 'active' && state !== 'repeating' && (
+            <Clear queue={queue} state={state} jobs={summary[state]} act={isBusy ? undefined : act} />
+          )}
+        </Tabs>
         {state === 'repeating' ? (
           <Repeating queue={queue} />
         ) : (
@@ -122,6 +121,45 @@ function ReadableQueue({ queue, state: wanted, onLateFailure }: Props): JSX.Elem
         )}
       </section>
     </>
+  );
+}
+
+function Tabs({ queue, state, children }: RenderableProps<Pick<Props, 'queue' | 'state'>>): JSX.Element {
+  return (
+    <div class="states">
+      <nav class="tabs" aria-label="Jobs by state">
+        {Object.entries(stateTitles).map(([each, title]) => (
+          <a key={each} href={hashOfQueue(queue, each)} aria-current={each === state ? 'page' : undefined}>
+            {title}
+          </a>
+        ))}
+      </nav>
+      {children}
+    </div>
+  );
+}
+
+interface ClearProps {
+  readonly queue: Queue;
+  readonly state: ClearState;
+  readonly jobs: number;
+  /** Undefined while another action runs. */
+  readonly act: Act | undefined;
+}
+
+function Clear({ queue, state, jobs, act }: ClearProps): JSX.Element {
+  const noun = state === 'dead' ? 'dead letter' : `${state} job`;
+  const question = `Delete all ${noun}s (now ${count(jobs)}) of ${showName(queue.keyspace, queue.name)} for good?`;
+  const clear = async (): Promise<string> => `Deleted ${counted(await clearState(queue, state), noun)}.`;
+  return (
+    <button
+      type="button"
+      class="destructive"
+      disabled={jobs === 0 || act === undefined}
+      onClick={() => confirm(question) && act?.('Clear', clear)}
+    >
+      Clear
+    </button>
   );
 }
 

@@ -1,4 +1,5 @@
 /** Finds, reads and changes queues. The meaning of their keys and values comes from the client. */
+import type { ClearState } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { type JobKeys, nameIn, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import {
   countJobs,
@@ -18,7 +19,7 @@ import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/proto
 import { baseOf, binaryOf, endOf, percent, type Row } from './key.js';
 import { callOf, type LargeRows, type Queue } from './queue-calls.js';
 import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
-import { requestJson, requestRows, sendTxn } from './request.js';
+import { requestJson, requestRows, send, sendTxn } from './request.js';
 
 /** Of queues, and of jobs. */
 export const PAGE_ITEMS = 20;
@@ -109,6 +110,21 @@ export async function readRepeating(queue: Queue, after: string, known?: LargeRo
 
 export async function setPaused({ keyspace, prefix }: Queue, isPaused: boolean): Promise<undefined> {
   await sendTxn(keyspace, [], [isPaused ? { set: pauseKey(prefix), value: '' } : { delete: pauseKey(prefix) }]);
+}
+
+/** Resolves with the number of deleted jobs. */
+export async function clearState(queue: Queue, state: ClearState): Promise<number> {
+  return (await (await send('POST', `${routeOf(queue, 'clear')}&state=${state}`)).json()).deleted;
+}
+
+export async function runNow(queue: Queue, id: string): Promise<void> {
+  await send('POST', `${routeOf(queue, 'run-now')}&id=${encodeURIComponent(id)}`);
+}
+
+function routeOf({ keyspace, below, name }: Queue, action: string): string {
+  if (name === '.' || name === '..')
+    throw new Error(`a browser cannot send the name "${name}"; use kvorum queue ${action}`);
+  return `${baseOf(keyspace)}/queues/${encodeURIComponent(name)}/${action}?prefix=${encodeURIComponent(below)}`;
 }
 
 /** False, and nothing happens, if the letter is no longer the one that was read into `rows`. */
