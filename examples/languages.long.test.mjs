@@ -26,14 +26,13 @@ function copyOf(t, name) {
   return join(folder, 'examples', name);
 }
 
-/** Runs the README's commands, the last of which is a worker, until `isDone`. Resolves with their stdout. */
+/** Runs the README's first block, which ends with a worker, until `isDone`, and then its second. Resolves with stdout. */
 async function play(t, name, isDone) {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const cwd = copyOf(t, name);
-  const lines = /```sh\n(.*?)```/s
-    .exec(readFileSync(join(cwd, 'README.md'), 'utf8'))[1]
-    .replaceAll('localhost:2379', node.clientAddress);
+  const readme = readFileSync(join(cwd, 'README.md'), 'utf8').replaceAll('localhost:2379', node.clientAddress);
+  const [lines, later = ''] = readme.match(/(?<=```sh\n).*?(?=```)/gs);
   const [before, worker] = lines.split('npx kvorum');
   const options = { cwd, env: { ...process.env, KVORUM_ENDPOINTS: node.clientAddress, CGO_ENABLED: '0' } };
   let output = await mustRun('sh', ['-ec', before], options);
@@ -46,12 +45,13 @@ async function play(t, name, isDone) {
     () => `the jobs; output: ${output}`,
     () => isDone(node),
   );
+  const laterOutput = await mustRun('sh', ['-ec', later], options);
   child.kill('SIGINT');
   assert.deepEqual(await closed, [0, null]);
-  return { node, output };
+  return { node, output: output + laterOutput };
 }
 
-test('python: a job keeps its 64-bit number, and an exception is the reason of a dead letter', {
+test('python: a job keeps its 64-bit number, has a result, or fails with its exception', {
   skip: skipWithout('python3'),
 }, async (t) => {
   const { node, output } = await play(t, 'python', async (kv) => (await kv.queue('emails').counts()).dead === 1);
@@ -59,9 +59,12 @@ test('python: a job keeps its 64-bit number, and an exception is the reason of a
     'added order-9007199254740993',
     'already there: order-9007199254740993',
     'added order-8',
-    'sent order 9007199254740993 to ann@example.org in attempt 1',
+    'added order-9',
+    'result: sent order 9 to bob@example.org in attempt 1',
     '',
   ]);
+  const result = await node.queue('emails').result('order-9007199254740993');
+  assert.equal(result, 'sent order 9007199254740993 to ann@example.org in attempt 1');
   const { error } = await node.queue('emails').get('order-8');
   assert.equal(error, 'exit code 1: ValueError: nobody is no e-mail address');
 });

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
@@ -81,6 +83,19 @@ test('work queue: a worker does the jobs that another program added', async (t) 
   assert.equal(await start(t, 'work-queue', 'add', 'one', 'broken', 'two').next(), undefined);
   assert.deepEqual([await next(), await next()], ['sent one', 'sent two']);
   assert.match(await nextError(), /^job \w+ failed: Error: attempt 1 failed$/);
+});
+
+test('upload: the caller prints the progress, and then the result or the error', async (t) => {
+  const stored = mkdtempSync(join(tmpdir(), 'kvorum-example-'));
+  t.after(() => rmSync(stored, { recursive: true, force: true }));
+  start(t, 'upload', 'work', stored);
+  const file = join(folder, 'README.md');
+  const [{ next }, { nextError }] = [file, 'missing.png'].map((path) => start(t, 'upload', 'upload', path));
+  let output = '';
+  for (let line = await next(); line !== undefined; line = await next()) output += `${line}\n`;
+  const [, location] = /^(?:\d+ %\n)+stored \d+ bytes as (.+)\n$/.exec(output) ?? assert.fail(output);
+  assert.deepEqual(readFileSync(location), readFileSync(file));
+  assert.match(await nextError(), /^job \w+ failed: ENOENT/);
 });
 
 test('orders: an order gets one e-mail job, and the report repeats', async (t) => {

@@ -1,4 +1,4 @@
-"""Adds a job over HTTP: python3 add_job.py ORDER EMAIL"""
+"""Adds a job over HTTP, and can wait for its result: python3 add_job.py ORDER EMAIL [--wait]"""
 import json
 import os
 import sys
@@ -10,13 +10,13 @@ import urllib.request
 NODES = os.environ.get("KVORUM_ENDPOINTS", "127.0.0.1:2379").split(",")
 
 
-def add(queue, value, job_id):
-    """Tries the nodes in turn. The id keeps a repeated request from adding the job twice."""
-    query = urllib.parse.urlencode({"id": job_id}, quote_via=urllib.parse.quote)
-    path = f"/queues/{urllib.parse.quote(queue, safe='')}/jobs?{query}"
+def call(queue, route, parameters, body=None):
+    """Tries the nodes in turn."""
+    query = urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)
+    path = f"/queues/{urllib.parse.quote(queue, safe='')}/{route}?{query}"
     for node in NODES * 5:
         url = (node if "://" in node else f"http://{node}") + path
-        request = urllib.request.Request(url, json.dumps(value).encode())
+        request = urllib.request.Request(url, body)
         if "KVORUM_AUTH_TOKEN" in os.environ:
             request.add_header("Authorization", f"Bearer {os.environ['KVORUM_AUTH_TOKEN']}")
         try:
@@ -29,9 +29,24 @@ def add(queue, value, job_id):
         except OSError as error:
             failure = error
         time.sleep(1)
-    raise RuntimeError(f"cannot add the job {job_id}: {failure}")
+    raise RuntimeError(f"{path}: {failure}")
+
+
+def add(queue, value, job_id):
+    """The id keeps a repeated request from adding the job twice."""
+    return call(queue, "jobs", {"id": job_id}, json.dumps(value).encode())
+
+
+def result(queue, job_id):
+    """Waits until the job is done. Raises if it becomes a dead letter."""
+    while True:
+        answer = call(queue, "result", {"id": job_id, "wait": "10s"})
+        if answer["done"]:
+            return answer.get("result")
 
 
 order, email = int(sys.argv[1]), sys.argv[2]
-result = add("emails", {"order": order, "to": email}, f"order-{order}")
-print("added" if result["added"] else "already there:", result["id"])
+job = add("emails", {"order": order, "to": email}, f"order-{order}")
+print("added" if job["added"] else "already there:", job["id"])
+if "--wait" in sys.argv[3:]:
+    print("result:", result("emails", job["id"]))
