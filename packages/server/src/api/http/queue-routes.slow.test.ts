@@ -64,7 +64,9 @@ test('through all nodes, 600 callers replace one job, 300 wait over a change of 
   await callAt(0)('PUT /keyspaces/far?replicas=1&shards=2');
   for (const keyspace of ['far', 'default']) {
     const path = `/ks/${keyspace}/queues/q`;
-    const posts = Array.from({ length: 600 }, (_, at) => callAt(at % 3)(`POST ${path}/jobs?id=a&replace`, '1'));
+    const posts = Array.from({ length: 600 }, (_, at) =>
+      callAt(at % 3)(`POST ${path}/jobs?id=a&replace&timeout=60s`, '1'),
+    );
     for (const answer of await timed('replace', Promise.all(posts)))
       assert.deepEqual(answer, { status: 200, id: 'a', added: true });
     assert.equal((await callAt(0)(`GET ${path}`)).waiting, 1);
