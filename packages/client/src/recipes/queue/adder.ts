@@ -118,15 +118,12 @@ export class Adder {
   }
 
   async #addAll(calls: readonly AddCall[]): Promise<void> {
-    const open = calls.filter(({ isOver }) => !isOver);
-    const priorities = new Set(open.map(({ settings }) => settings.priority));
-    if (priorities.size > 1 && open.some(({ settings }) => settings.replaces)) {
-      // The last call for an id must win, whatever its priority.
-      for (const call of open) if (!call.isOver) await this.#addWith(call.settings.priority, [call]);
-      return;
+    for (const part of partsInOrder(calls)) {
+      const open = part.filter(({ isOver }) => !isOver);
+      const priorities = new Set(open.map(({ settings }) => settings.priority));
+      const callsWith = (priority: number): AddCall[] => open.filter(({ settings }) => settings.priority === priority);
+      await Promise.all([...priorities].map((priority) => this.#addWith(priority, callsWith(priority))));
     }
-    const callsWith = (priority: number): AddCall[] => open.filter(({ settings }) => settings.priority === priority);
-    await Promise.all([...priorities].map((priority) => this.#addWith(priority, callsWith(priority))));
   }
 
   async #addWith(priority: number, calls: readonly AddCall[]): Promise<void> {
@@ -293,6 +290,23 @@ export class Adder {
     if (replaces || json.length <= SMALL_JOB_BYTES) return true;
     return json.length + this.#deps.prefix.key(keys.result).length <= this.#roomFor(call.settings, keys);
   }
+}
+
+/** Priorities are written side by side. So that the last replacement wins, an id has only one priority in each part. */
+function partsInOrder(calls: readonly AddCall[]): (readonly AddCall[])[] {
+  if (!calls.some(({ settings }) => settings.replaces)) return [calls];
+  const parts: AddCall[][] = [[]];
+  const priorities = new Map<string | undefined, number>();
+  for (const call of calls) {
+    const { priority } = call.settings;
+    if (call.jobs.some(({ id }) => (priorities.get(id) ?? priority) !== priority)) {
+      parts.push([]);
+      priorities.clear();
+    }
+    for (const { id } of call.jobs) if (id !== undefined) priorities.set(id, priority);
+    parts.at(-1)?.push(call);
+  }
+  return parts;
 }
 
 /** Delayed jobs have no `order` keys to compare, an id needs a read anyway, and a large job leaves no room to compare. */

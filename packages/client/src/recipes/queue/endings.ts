@@ -136,9 +136,9 @@ export class Endings {
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
       if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: change.result.ttl });
-      for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, hold, change);
-      if (change.deletesJob && state !== 'neighbours')
-        deleteKey(txn.delete(keys.job), keys.mark, hold, change).delete(keys.tries);
+      for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, keys, change);
+      if (!change.deletesJob || state === 'neighbours') continue;
+      for (const key of [keys.job, keys.mark, keys.tries]) deleteKey(txn, key, keys, change);
     }
     const gone = endings.filter(({ change }) => change.deletesJob).map(({ hold }) => hold.keys);
     if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
@@ -161,10 +161,13 @@ export function mayHaveHappened(error: unknown): boolean {
   return error instanceof ClientError && error.mayHaveHappened;
 }
 
-/** A transaction that deletes a key of a lease may exceed a quota, unless it deletes it as a range. Results must not. */
-function deleteKey(txn: TxnBuilder, key: string, { keys, claim }: Hold, { result }: Change): TxnBuilder {
-  const isRange = result !== undefined && (key === keys.mark || key === keys.progress || key === claim.key);
-  return isRange ? txn.deleteAll([key, key]) : txn.delete(key);
+/**
+ * At a quota, a transaction gets the room of the single keys that it deletes, and more if one has a lease. A result may
+ * only take the room of its job, so the keys from the workers' reserve are deleted as ranges.
+ */
+function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobKeys, { result }: Change): void {
+  if (result === undefined || key === job || key === pointer || key === options) txn.delete(key);
+  else txn.deleteAll([key, key]);
 }
 
 /** Whether it only deletes, and so cannot keep a claim from finding room. */

@@ -70,6 +70,12 @@ for (const when of ['before', 'during']) {
   });
 }
 
+test('a replacement shares its write with the other jobs of its priority', async (t) => {
+  const { kv, queue } = await setUp(t);
+  await Promise.all(numbers(100).map((at) => queue.add(at, { priority: at % 2, ...(at === 50 && replacing) })));
+  assert.equal(new Set((await kv.list().toArray()).map(({ modRevision }) => modRevision)).size, 2);
+});
+
 test('only add takes replace, and only with an id', async (t) => {
   const { kv, queue } = await setUp(t);
   const calls = [
@@ -141,6 +147,7 @@ test('views that are made for each request share their round trips, and close() 
   await first.queue('q').add(0);
   await view().queue('q').add(0);
   await first.close();
+  await assert.rejects(first.queue('q').addTo(view().txn(), 0), { code: 'CANCELLED' });
   tap.calls.length = 0;
   const refused = assert.rejects(first.queue('q').add(0), { code: 'CANCELLED', mayHaveHappened: false });
   await Promise.all([refused, ...numbers(10).map((value) => view().queue('q').add(value))]);

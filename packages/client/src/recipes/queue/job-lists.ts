@@ -142,8 +142,9 @@ export async function listJobs<T>(
   return { jobs: jobs.flatMap((job) => job ?? []), cursor: found.length > limit ? found[limit - 1]?.name : undefined };
 }
 
+/** A list waits until its expired keys are deleted. That matters for marks, but results expire all the time. */
 export async function revisionOf({ deps, prefix, deadline }: QueueCall<QueueStore>): Promise<number> {
-  const any = deps.kv.list({ prefix, limit: 1, keysOnly: true, ...deadline.step() });
+  const any = deps.kv.list({ prefix: queueKey(prefix, 'marks'), limit: 1, keysOnly: true, ...deadline.step() });
   await any.toArray();
   return any.revision();
 }

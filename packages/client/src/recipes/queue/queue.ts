@@ -128,7 +128,8 @@ export class Queue<T = unknown, Result = unknown> {
   async addTo(txn: Txn, value: T, options: AddOptions = {}): Promise<string> {
     checkOptions(options, addNames);
     const job = this.#newJob(value, options.id);
-    return this.#parts.adder.addTo(txn, job, settingsOf(options), new Deadline(this.#deps, options));
+    // Not the shared one, so that closing a view ends its reads.
+    return new Adder(this.#deps, this.#name).addTo(txn, job, settingsOf(options), new Deadline(this.#deps, options));
   }
 
   /**
@@ -176,7 +177,7 @@ export class Queue<T = unknown, Result = unknown> {
    */
   async work(run: (job: Job<T>) => Result | PromiseLike<Result>, options: WorkOptions = {}): Promise<void> {
     const [deps, name, rules] = [this.#deps, this.#name, this.#rules];
-    const ticker = new Ticker(deps, name, this.#parts.adder);
+    const ticker = new Ticker(deps, name, new Adder(deps, name));
     const rate = options?.rate === undefined ? undefined : checkRate(options.rate);
     const taker = rate === undefined ? this.#parts.taker : new Taker(deps, name, rules.timeoutMs, rate);
     return new Consumer<T>(deps, taker, rules).work(run, options, [(signal) => ticker.run(signal)]);

@@ -130,6 +130,19 @@ test('results and progress fill a quota, but never exceed it', async (t) => {
   );
 });
 
+test('in a full keyspace, a result gets the room of its job, and no more', async (t) => {
+  const { node } = await setUp(t);
+  await node.cluster.keyspaces.create('full', { maxBytes: '64KiB' });
+  const queue = node.keyspace('full').queue<string>('q');
+  const ids = await queue.addMany([text(100), text(100), '']);
+  for (const bytes of [5_000, 0]) while (await queue.add('x'.repeat(bytes), { delay: '1h' }).catch(() => false));
+  // A key from the reserve keeps it full after a job has ended.
+  await node.keyspace('full').txn().set('queues/other/marks/1', text(5_000)).commit();
+  void queue.work(({ id }) => text(id === ids[0] ? 140 : 90), { keep: KEEP, onError: () => undefined });
+  const results = await Promise.all(ids.map((id) => outcome(queue.result(id))));
+  assert.deepEqual(results, ['JOB_NOT_FOUND', text(90), 'JOB_NOT_FOUND']);
+});
+
 test('a tight loop of progress costs few writes, and others read and follow the latest value', async (t) => {
   const { node, kv, queue, keys } = await setUp(t);
   const id = await queue.add(1);
