@@ -56,6 +56,20 @@ for (const state of ['waiting', 'delayed'] as const) {
   });
 }
 
+test('clear ends while producers add more than it can list', async (t) => {
+  const { kv, queue } = await setUp(t);
+  await queue.addMany(numbers(250));
+  const list = kv.list.bind(kv);
+  let pages = 0;
+  t.mock.method(kv, 'list', (options: Parameters<typeof list>[0]) => {
+    const rows = list(options);
+    if (options?.limit !== 250) return rows;
+    assert.ok((pages += 1) <= 3, 'it follows the producers');
+    return { toArray: () => queue.addMany(numbers(250)).then(() => rows.toArray()) };
+  });
+  assert.deepEqual([await queue.clear('waiting'), pages], [250, 3]);
+});
+
 test('clear and runNow work beyond a quota', async (t) => {
   const { node } = await setUp(t);
   await node.cluster.keyspaces.create('full', { shards: 2, maxBytes: '128KiB' });

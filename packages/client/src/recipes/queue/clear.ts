@@ -41,11 +41,14 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
   const clearAll = async (chunks: Iterable<JobKeys[]>): Promise<void> =>
     throwFirstError(await Promise.allSettled(Array.from(chunks, clear)));
   try {
+    let readAt: number | undefined = began;
     for (let from: string | undefined = ''; from !== undefined; ) {
-      const page: Found[] = await pageOf(call, state, from);
+      const [page, revision] = await pageOf(call, state, from, readAt);
       const old = page.filter(({ modRevision = 0 }) => modRevision <= began);
       const jobs = old.map(({ name }) => keysOf(call.prefix, name));
       await clearAll(chunksOf(jobs, (keys) => sizeOf(keys, state)));
+      // Newer jobs are passed at one revision, or fast producers could keep this loop from ending.
+      readAt = old.length === 0 ? revision : undefined;
       from = page[PAGE_JOBS - 1]?.name.concat('\0');
     }
     return cleared;
@@ -55,11 +58,15 @@ export async function clearJobs(call: QueueCall<ProducerDeps>, state: ClearState
   }
 }
 
-async function pageOf(call: QueueCall<ProducerDeps>, state: ClearState, from: string): Promise<Found[]> {
-  for (;;) {
-    const search = new JobSearch(readerAt(call, await revisionOf(call)), call.prefix);
+async function pageOf(
+  call: QueueCall<ProducerDeps>,
+  state: ClearState,
+  from: string,
+  readAt: number | undefined,
+): Promise<[page: Found[], revision: number]> {
+  for (let revision = readAt ?? (await revisionOf(call)); ; revision = await revisionOf(call)) {
     try {
-      return await search[state](PAGE_JOBS, from);
+      return [await new JobSearch(readerAt(call, revision), call.prefix)[state](PAGE_JOBS, from), revision];
     } catch (error) {
       if (!needsNewRead(error)) throw error;
     }
