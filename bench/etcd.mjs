@@ -2,11 +2,13 @@
  * Three nodes of kvorum beside three of etcd, if Go can build that. Each gets the same calls at its leader, through its
  * own gRPC API: one call for each key, with keys of 16 bytes in random order and values of 256. Each round has a new
  * cluster of each, one after the other, and each figure is the median of the rounds.
+ * Pages are read through etcd's API in both, as Kubernetes lists: 500 keys, and the count of all from there on.
  * `npm run bench -- etcd [--rounds N] [--keys N] [--against FOLDER]`; the last adds the kvorum of another checkout.
  * Two checkouts take turns within each load, because a machine's speed varies more than theirs differs.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { kvMethods } from '../packages/protocol/dist/etcd/kv.js';
 import { bytesOnDisk } from '../test/cluster/lib/scratch.mjs';
 import { prepareEtcd } from '../test/oracles/etcd/server.mjs';
 import { measureCalls, shuffledKeys } from './lib/calls.mjs';
@@ -23,6 +25,7 @@ const CONNECTIONS_MAX = 20;
 /** Lets a new cluster finish its start. */
 const SETTLE_MS = 2_000;
 const SLICES = 20;
+const PAGE_KEYS = 500;
 const MEGABYTE = 1e6;
 const options = readCounts(
   {
@@ -43,6 +46,7 @@ const LOADS = {
   'gets, 1,000 in flight': { verb: 'get', inFlight: 1_000, count: calls(150_000), warmUp: calls(30_000) },
   'gets, 1 in flight': { verb: 'get', inFlight: 1, count: calls(5_000) },
 };
+const PAGES = { verb: 'page', inFlight: 1, count: calls(60), warmUp: calls(20) };
 const [MEMORY, RESTART] = ['memory of a node after the loads, MB', '`kill -9` of all nodes to the first read, s'];
 
 const keys = shuffledKeys(options.keys);
@@ -87,7 +91,7 @@ function printLeaders(results) {
   ];
   const rowOf = (load) => [load, ...columns.map(([, loads, field]) => loads[load][field].toFixed(1))];
   const headings = ['CPU of the leader per call, µs', ...columns.map(([heading]) => heading)];
-  console.log(`${table(headings, Object.keys(LOADS).map(rowOf))}\n`);
+  console.log(`${table(headings, Object.keys(results[0].loads).map(rowOf))}\n`);
 }
 
 /** Ratios within one run show when a change has made kvorum slower. Two sizes have targets. */
@@ -129,6 +133,7 @@ async function measure(kind, folder, slices) {
     const loads = {};
     for (const [name, load] of Object.entries(LOADS)) loads[name] = await measureLoad(kind, cluster, load, slices);
     costs[MEMORY] = memory();
+    loads['pages of 500 with count, 1 in flight'] = await measureLoad(kind, cluster, PAGES, slices);
     await cluster.kill();
     costs['disk of a node after the loads, MB'] = perNode(bytesOnDisk(folder));
     await inTurn(async () => {
@@ -149,6 +154,7 @@ function measureLoad(kind, cluster, { verb, inFlight, count, warmUp }, slices) {
     const call = {
       put: (n) => clients[n % clients.length].unary(put, { key: keyOf(n), value }),
       get: (n) => clients[n % clients.length].unary(get, { key: keyOf(n) }).then(requireValue),
+      page: (n) => readPage(clients[0], keyOf(n)),
     }[verb];
     const load = { call, inFlight, pids: cluster.pids };
     if (warmUp !== undefined) await inTurn(() => measureCalls({ ...load, count: warmUp }));
@@ -173,6 +179,14 @@ async function measureInTurns(load, count, slices) {
     if (share > 0) seconds += share / last.rate;
   }
   return { ...last, rate: count / seconds, cpu: (serverMicros() - before) / count };
+}
+
+/** From a random key, so it counts half of all on average, like the pages of a whole list. */
+async function readPage(client, key) {
+  const { kvs, count } = await client.unary(kvMethods.range, { key, rangeEnd: Buffer.from('key0'), limit: PAGE_KEYS });
+  const left = keys.length - Number(key.toString().slice('key/'.length));
+  if (count !== left || kvs.length !== Math.min(left, PAGE_KEYS))
+    throw new Error(`a page has ${kvs.length} keys and counts ${count}, but ${left} are left`);
 }
 
 function requireValue(answer) {
