@@ -21,7 +21,18 @@ const PROCESSES_SHOWN = 3;
 const BENCH_MS = 20 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';
-const WITH_OPTIONS = ['audit', 'etcd', 'footprint', 'hit-rate', 'many-keys', 'recipes', 'redis', 'shards', 'workloads'];
+const WITH_OPTIONS = [
+  'audit',
+  'costs',
+  'etcd',
+  'footprint',
+  'hit-rate',
+  'many-keys',
+  'recipes',
+  'redis',
+  'shards',
+  'workloads',
+];
 
 function describeMachine() {
   const gibibytes = (totalmem() / 2 ** 30).toFixed(1);

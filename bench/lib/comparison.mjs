@@ -76,10 +76,10 @@ export function loadTable(ours, theirs) {
   );
 }
 
-export function quotient(ours, theirs) {
+export function quotient(ours, theirs, ratioDigits = 2) {
   if (theirs === undefined) return rounded(ours, 3);
   if (ours === 0 || theirs === 0) return 'too small to measure';
-  return `${rounded(ours, 3)} / ${rounded(theirs, 3)} = **${rounded(ours / theirs, 2)}**`;
+  return `${rounded(ours, 3)} / ${rounded(theirs, 3)} = **${rounded(ours / theirs, ratioDigits)}**`;
 }
 
 export function table(headings, rows) {
