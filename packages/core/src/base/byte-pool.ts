@@ -9,18 +9,19 @@ const POOLED_BYTES_MAX = BLOCK_BYTES >>> 3;
 
 /** Not shared between threads. */
 export class BytePool {
-  #block = new Uint8Array(BLOCK_BYTES);
+  /** Not an array, whose `subarray` takes twice as long as a new view. */
+  #block = new ArrayBuffer(BLOCK_BYTES);
   #used = 0;
 
   /** `length` zero bytes. */
   allocate(length: number): Uint8Array {
     if (length > POOLED_BYTES_MAX) return new Uint8Array(length);
     if (this.#used + length > BLOCK_BYTES) {
-      this.#block = new Uint8Array(BLOCK_BYTES);
+      this.#block = new ArrayBuffer(BLOCK_BYTES);
       this.#used = 0;
     }
     const start = this.#used;
     this.#used += (length + 7) & ~7;
-    return this.#block.subarray(start, start + length);
+    return new Uint8Array(this.#block, start, length);
   }
 }

@@ -34,9 +34,17 @@ export function writeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
+/**
+ * The number with these 32-bit halves. For V8, a product with 2^32 is a float even if it is 0. Each field that such a
+ * number reaches then needs an allocation, and all code that uses the field is compiled again.
+ */
+export function joinHalves(low: number, high: number): number {
+  return high === 0 ? low : low + high * TWO_POW_32;
+}
+
 /** Reads a little-endian u64; the result is exact only below 2^53, see {@link isSafeU64}. */
 export function readU64(bytes: Uint8Array, at: number): number {
-  return readU32(bytes, at) + readU32(bytes, at + 4) * TWO_POW_32;
+  return joinHalves(readU32(bytes, at), readU32(bytes, at + 4));
 }
 
 /** Whether the little-endian u64 at `at` is below 2^53. */

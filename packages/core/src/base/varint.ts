@@ -1,5 +1,5 @@
 /** Protobuf varints (base 128). Numbers below 2^53 are `number`, full 64-bit ids are two unsigned halves. */
-import { byteAt, TWO_POW_32 } from './bytes.js';
+import { byteAt, joinHalves } from './bytes.js';
 
 /** Bytes of the varint of a number in [0, 2^53). */
 export function varintBytes(value: number): number {
@@ -55,7 +55,7 @@ export class VarintReader {
 
   /** The last varint as a number; exact below 2^53, see {@link isSafe}. */
   get value(): number {
-    return this.low + this.high * TWO_POW_32;
+    return joinHalves(this.low, this.high);
   }
 
   /** Whether the last varint is below 2^53. */

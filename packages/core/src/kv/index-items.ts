@@ -116,9 +116,8 @@ export function indexPart(state: ShardState, start: Uint8Array, revision: number
   for (let bytes = 0; isThere && bytes < bytesMax; isThere = index.next()) {
     index.load();
     const { main, sub, createRevision, version, leaseLow, leaseHigh, deadlineSlot, recordBytes } = index.state;
-    fields.keyBytes = index.copyKey();
-    fields.keyEnd = fields.keyBytes.length;
-    bytes += itemBytes(fields.keyEnd);
+    index.showKey(fields);
+    bytes += itemBytes(fields.keyEnd - fields.keyStart);
     if (main > revision) continue;
     fields.modRevision = main;
     fields.createRevision = createRevision;

@@ -11,8 +11,8 @@
  * Longer than 400 lines because all steps of the tree work on that one position.
  */
 import { assert } from '../base/assert.js';
-import { cloneBytes, commonPrefixBytes, EMPTY_BYTES, TWO_POW_32 } from '../base/bytes.js';
-import { KeyPages, PAGE_ROOM_BYTES, SEPARATOR_ROOM_BYTES, SLOT_BYTES } from './key-pages.js';
+import { cloneBytes, commonPrefixBytes, EMPTY_BYTES, joinHalves, TWO_POW_32 } from '../base/bytes.js';
+import { KeyPages, type KeyPlace, PAGE_ROOM_BYTES, SEPARATOR_ROOM_BYTES, SLOT_BYTES } from './key-pages.js';
 import { SIZE_CLASS_SHIFT, sizeClassOf, sizeOfClass } from './size-class.js';
 
 const LEVELS_MAX = 16;
@@ -162,10 +162,10 @@ export class KeyIndex {
     const at = this.#pages.entryWord(page, this.#slot(0));
     const mainHigh = words[at + 1] ?? 0;
     const state = this.state;
-    state.main = (words[at] ?? 0) + (mainHigh & MAIN_HIGH_MASK) * TWO_POW_32;
+    state.main = joinHalves(words[at] ?? 0, mainHigh & MAIN_HIGH_MASK);
     state.sub = words[at + 2] ?? 0;
-    state.createRevision = (words[at + 3] ?? 0) + (words[at + 4] ?? 0) * TWO_POW_32;
-    state.version = (words[at + 5] ?? 0) + ((words[at + 6] ?? 0) & VERSION_HIGH_MASK) * TWO_POW_32;
+    state.createRevision = joinHalves(words[at + 3] ?? 0, words[at + 4] ?? 0);
+    state.version = joinHalves(words[at + 5] ?? 0, (words[at + 6] ?? 0) & VERSION_HIGH_MASK);
     const hasDeadline = (mainHigh & DEADLINE_BIT) !== 0;
     state.deadlineSlot = hasDeadline ? (words[at + 7] ?? 0) : 0;
     state.leaseLow = hasDeadline ? 0 : (words[at + 7] ?? 0);
@@ -177,6 +177,11 @@ export class KeyIndex {
   /** A copy of the key at the position. */
   copyKey(): Uint8Array {
     return this.#pages.copyKey(this.#page(0), this.#slot(0));
+  }
+
+  /** Points `place` at the key at the position, without a copy. It is valid until the index changes. */
+  showKey(place: KeyPlace): void {
+    this.#pages.showKey(this.#page(0), this.#slot(0), place);
   }
 
   /** Whether the key at the position is below `end`; always true without an `end`. */
@@ -565,10 +570,10 @@ export class KeyIndex {
  * of a removed tombstone, which is harmless: no read is older than a compacted revision.
  */
 function changedAtOf(words: Uint32Array, at: number, isLeaf: boolean): number {
-  if (!isLeaf) return (words[at + 2] ?? 0) + (words[at + 3] ?? 0) * TWO_POW_32;
+  if (!isLeaf) return joinHalves(words[at + 2] ?? 0, words[at + 3] ?? 0);
   const mainHigh = words[at + 1] ?? 0;
-  if (mainHigh >= TOMBSTONE_BIT) return (words[at] ?? 0) + (mainHigh & MAIN_HIGH_MASK) * TWO_POW_32;
-  return (words[at + 3] ?? 0) + (words[at + 4] ?? 0) * TWO_POW_32;
+  if (mainHigh >= TOMBSTONE_BIT) return joinHalves(words[at] ?? 0, mainHigh & MAIN_HIGH_MASK);
+  return joinHalves(words[at + 3] ?? 0, words[at + 4] ?? 0);
 }
 
 function setChangedAt(words: Uint32Array, at: number, revision: number): void {

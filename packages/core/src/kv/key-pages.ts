@@ -53,6 +53,12 @@ const alignedWords = new Uint32Array(alignedKey.buffer);
 /** A shorter key is not worth the copy. */
 const ALIGNED_BYTES_MIN = 25;
 
+export interface KeyPlace {
+  keyBytes: Uint8Array;
+  keyStart: number;
+  keyEnd: number;
+}
+
 /** The page store. It does not check `page` and `slot` arguments, since only the index calls it. */
 export class KeyPages {
   readonly heap = new KeyHeap();
@@ -249,6 +255,13 @@ export class KeyPages {
   copyKey(page: number, slot: number): Uint8Array {
     this.#findKey(page, slot);
     return cloneBytes(this.#keyBytes, this.#keyStart, this.#keyEnd);
+  }
+
+  showKey(page: number, slot: number, place: KeyPlace): void {
+    this.#findKey(page, slot);
+    place.keyBytes = this.#keyBytes;
+    place.keyStart = this.#keyStart;
+    place.keyEnd = this.#keyEnd;
   }
 
   /** Whether an entry's key is below `key`. */

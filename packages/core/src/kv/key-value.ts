@@ -56,8 +56,12 @@ export function keyValueBytes(source: KeyValueSource): number {
   if (source.createRevision !== 0) length += 1 + varintBytes(source.createRevision);
   if (source.version !== 0) length += 1 + varintBytes(source.version);
   if (value !== 0) length += 1 + varintBytes(value) + value;
-  if ((source.leaseLow | source.leaseHigh) !== 0) length += 1 + varintBytes64(source.leaseLow, source.leaseHigh);
-  return length;
+  return length + bytesAfterValue(source);
+}
+
+/** Length of the end of the encoding, which is the lease. */
+export function bytesAfterValue({ leaseLow, leaseHigh }: KeyValueSource | KeyValueReader): number {
+  return (leaseLow | leaseHigh) === 0 ? 0 : 1 + varintBytes64(leaseLow, leaseHigh);
 }
 
 /** Writes the encoding of `source` at `at`; returns the offset after it. */

@@ -188,6 +188,6 @@ export class KeyWriter {
     const end = writeKeyValue(ring.bytes, ring.start + RECORD_HEADER_BYTES, this.source);
     assert(end === ring.end, 'record length was computed wrongly');
     const hash = content.add(main, sub, ring.bytes, ring.start, ring.end);
-    if (this.#state.featureLevel >= CHECKSUMS_LEVEL) writeChecksums(sub, hash, ring.bytes, ring.start, ring.end);
+    if (this.#state.featureLevel >= CHECKSUMS_LEVEL) writeChecksums(sub, hash, ring, this.source);
   }
 }

@@ -45,11 +45,18 @@ export class Reader {
 
   /** The key at a revision, or at a point within that revision. */
   get(key: Uint8Array, revision: number | undefined, subEnd = SUB_END): Row | undefined {
-    const at = this.#readable(revision, subEnd);
-    const { index } = this.#state;
-    if (!index.locate(key)) return undefined;
-    const record = this.#recordAt(at, subEnd);
+    const record = this.#recordOf(key, revision, subEnd);
     return record === undefined ? undefined : this.#rows.read(record);
+  }
+
+  getValue(key: Uint8Array, revision: number | undefined): Row | undefined {
+    const record = this.#recordOf(key, revision, SUB_END);
+    return record === undefined ? undefined : this.#rows.read(record, key);
+  }
+
+  #recordOf(key: Uint8Array, revision: number | undefined, subEnd: number): Uint8Array | undefined {
+    const at = this.#readable(revision, subEnd);
+    return this.#state.index.locate(key) ? this.#recordAt(at, subEnd) : undefined;
   }
 
   /** One slice of rows. */

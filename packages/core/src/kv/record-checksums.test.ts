@@ -3,8 +3,10 @@ import { test } from 'node:test';
 import { encodeCompact, encodeExpire, encodeIncrement, encodePut, encodeSetFeatureLevel } from './command.js';
 import { buildBatch } from './entry-codec.js';
 import { CorruptError, DamagedValueError } from './errors.js';
-import { addChecksums, hasChecksums, verifyContent, verifyOutline } from './record-checksums.js';
-import { isRecordHeader, SIDE_ROW_FORMAT } from './record.js';
+import { keyValueBytes, KeyValueReader, KeyValueSource, writeKeyValue } from './key-value.js';
+import { addChecksums, hasChecksums, verifyContent, verifyOutline, writeChecksums } from './record-checksums.js';
+import { isRecordHeader, RECORD_FORMAT, RECORD_HEADER_BYTES, SIDE_ROW_FORMAT } from './record.js';
+import { Mixer } from './state-hash.js';
 import type { StateMachine } from './state-machine.js';
 import { MemoryStore } from './testing/memory-store.js';
 import { encodeTransaction } from './transaction-codec.js';
@@ -48,6 +50,28 @@ test('checksums that are added later equal those of a new record, and hide no da
   }
   addChecksums(2, 0, record);
   assert.deepEqual(record, stored(5).record);
+});
+
+test('the outline leaves out the bytes that a reader takes for the value, with a lease of any length', () => {
+  for (const valueBytes of [0, 1, 127, 128]) {
+    for (let leaseBits = 0n; leaseBits <= 64n; leaseBits += 1n) {
+      const lease = (1n << leaseBits) - 1n;
+      const source = Object.assign(new KeyValueSource(), { modRevision: 2 });
+      source.setKey(key, 0, key.length);
+      source.setValue(Buffer.alloc(200, 7), 3, 3 + valueBytes);
+      source.setLease(Number(lease & 0xffff_ffffn), Number(lease >> 32n));
+      const bytes = Buffer.alloc(RECORD_HEADER_BYTES + keyValueBytes(source)).fill(RECORD_FORMAT, 0, 1);
+      const end = writeKeyValue(bytes, RECORD_HEADER_BYTES, source);
+      writeChecksums(0, { low: 1, high: 2 }, { bytes, start: 0, end }, source);
+      const [fields, mixer] = [new KeyValueReader(), new Mixer()];
+      assert.ok(fields.read(bytes, RECORD_HEADER_BYTES, end));
+      mixer.bytes(bytes, 4, fields.valueStart);
+      mixer.bytes(bytes, fields.valueEnd, end);
+      mixer.finish();
+      assert.equal(bytes.readUInt16LE(2), mixer.low >>> 16, `${valueBytes} bytes, lease ${lease}`);
+      verifyOutline(2, 0, bytes);
+    }
+  }
 });
 
 test('each changed bit is found, and only those of the value leave the outline intact', () => {

@@ -9,7 +9,7 @@
  */
 import { byteAt, readU32, writeU32 } from '../base/bytes.js';
 import { CorruptError, DamagedValueError } from './errors.js';
-import { KeyValueReader } from './key-value.js';
+import { bytesAfterValue, KeyValueReader, type KeyValueSource } from './key-value.js';
 import type { Hash64 } from './meta.js';
 import {
   CONTENT_CHECKSUM_AT,
@@ -26,11 +26,24 @@ const fields = new KeyValueReader();
 /** Hears of a damaged value that is kept. */
 export type OnDamagedValue = (error: DamagedValueError) => void;
 
-/** Completes the record at `bytes[start, end)`, which has added `hash` to the content hash. */
-export function writeChecksums(sub: number, hash: Hash64, bytes: Uint8Array, start: number, end: number): void {
+/** A record at `bytes[start, end)`. */
+interface RecordPlace {
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Completes a record with the fields of `source`, which has added `hash` to the content hash. */
+export function writeChecksums(
+  sub: number,
+  hash: Hash64,
+  record: RecordPlace,
+  source: KeyValueSource | KeyValueReader,
+): void {
+  const { bytes, start, end } = record;
   writeU32(bytes, start + CONTENT_CHECKSUM_AT, hash.low);
   writeU32(bytes, start + CONTENT_CHECKSUM_AT + 4, hash.high);
-  const outline = outlineOf(sub, bytes, start, end);
+  const outline = outlineOf(sub, bytes, start, end, source);
   bytes[start + OUTLINE_CHECKSUM_AT] = outline;
   bytes[start + OUTLINE_CHECKSUM_AT + 1] = outline >>> 8;
 }
@@ -40,7 +53,7 @@ export function addChecksums(main: number, sub: number, row: Uint8Array): void {
   if (!isRecordHeader(row) || hasChecksums(row)) return;
   if (!fields.read(row, RECORD_HEADER_BYTES, row.length) || fields.modRevision !== main) return;
   mixer.record(main, sub, row, 0, row.length);
-  writeChecksums(sub, { low: mixer.low, high: mixer.high }, row, 0, row.length);
+  writeChecksums(sub, { low: mixer.low, high: mixer.high }, { bytes: row, start: 0, end: row.length }, fields);
 }
 
 /** False also for rows of side tables. */
@@ -63,7 +76,8 @@ export function verifyContent(main: number, sub: number, record: Uint8Array): vo
 /** Call it before the links are used, or the key without the value. @throws CorruptError */
 export function verifyOutline(main: number, sub: number, record: Uint8Array): void {
   if (!hasChecksums(record)) return;
-  if (outlineOf(sub, record, 0, record.length) !== storedOutline(record) || fields.modRevision !== main)
+  const isReadable = fields.read(record, RECORD_HEADER_BYTES, record.length) && fields.modRevision === main;
+  if (!isReadable || outlineOf(sub, record, 0, record.length, fields) !== storedOutline(record))
     throw new CorruptError(`record ${main}.${sub} does not match its checksum`);
 }
 
@@ -92,12 +106,18 @@ export function removeStored(sum: ContentHash, main: number, sub: number, record
   else sum.remove(main, sub, record);
 }
 
-/** From 1 to 65535; -1 for a malformed record. */
-function outlineOf(sub: number, bytes: Uint8Array, start: number, end: number): number {
-  if (!fields.read(bytes, start + RECORD_HEADER_BYTES, end)) return -1;
+/** From 1 to 65535. */
+function outlineOf(
+  sub: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  source: KeyValueSource | KeyValueReader,
+): number {
+  const valueEnd = end - bytesAfterValue(source);
   mixer.start(sub, byteAt(bytes, start + 1));
-  mixer.bytes(bytes, start + OUTLINE_CHECKSUM_AT + 2, fields.valueStart);
-  mixer.bytes(bytes, fields.valueEnd, end);
+  mixer.bytes(bytes, start + OUTLINE_CHECKSUM_AT + 2, valueEnd - (source.valueEnd - source.valueStart));
+  mixer.bytes(bytes, valueEnd, end);
   mixer.finish();
   return mixer.low >>> 16 || 1;
 }

@@ -2,7 +2,7 @@
  * Revisions, and the 12-byte store key of a record: main u64, sub u32, both big-endian, so that byte order is revision
  * order.
  */
-import { byteAt, TWO_POW_32 } from '../base/bytes.js';
+import { byteAt, joinHalves, TWO_POW_32 } from '../base/bytes.js';
 import { assert } from '../base/assert.js';
 
 /** A position in a shard's history: `main` counts commands that changed something, `sub` the records of one command. */
@@ -32,7 +32,7 @@ export function encodeRevisionKey(main: number, sub: number): Uint8Array {
 }
 
 export function revisionKeyMain(key: Uint8Array, at = 0): number {
-  return readU32BigEndian(key, at) * TWO_POW_32 + readU32BigEndian(key, at + 4);
+  return joinHalves(readU32BigEndian(key, at + 4), readU32BigEndian(key, at));
 }
 
 export function revisionKeySub(key: Uint8Array, at = 0): number {

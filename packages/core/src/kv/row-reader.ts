@@ -1,4 +1,5 @@
 /** Converts records to rows. */
+import { EMPTY_BYTES } from '../base/bytes.js';
 import { CorruptError } from './errors.js';
 import { KeyValueReader } from './key-value.js';
 import type { Row } from './read-types.js';
@@ -8,14 +9,17 @@ import { RECORD_HEADER_BYTES, recordDeadline } from './record.js';
 export class RowReader {
   readonly #keyValue = new KeyValueReader();
 
-  /** The row of a record. @throws CorruptError */
-  read(record: Uint8Array): Row {
+  /**
+   * The row of a record. With `knownKey` it has that key and an empty `keyValue`, which saves two views.
+   * @throws CorruptError
+   */
+  read(record: Uint8Array, knownKey?: Uint8Array): Row {
     const fields = this.#keyValue;
     if (!fields.read(record, RECORD_HEADER_BYTES, record.length))
       throw new CorruptError('a record has no valid KeyValue');
     return {
-      keyValue: record.subarray(RECORD_HEADER_BYTES),
-      key: record.subarray(fields.keyStart, fields.keyEnd),
+      keyValue: knownKey === undefined ? record.subarray(RECORD_HEADER_BYTES) : EMPTY_BYTES,
+      key: knownKey ?? record.subarray(fields.keyStart, fields.keyEnd),
       value: record.subarray(fields.valueStart, fields.valueEnd),
       createRevision: fields.createRevision,
       modRevision: fields.modRevision,

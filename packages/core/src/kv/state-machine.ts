@@ -395,6 +395,11 @@ export class StateMachine {
     return this.#reader.get(key, revision, subEnd);
   }
 
+  /** Like {@link get}, but cheaper: the row has the caller's `key`, and an empty `keyValue`. */
+  getValue(key: Uint8Array, revision?: number): Row | undefined {
+    return this.#reader.getValue(key, revision);
+  }
+
   /** One slice of a range in key order. @throws CompactedError, FutureRevisionError, CorruptError */
   range(range: KeyRange, options: RangeOptions = {}): RangeSlice {
     return this.#reader.range(range, options);
