@@ -14,6 +14,8 @@ export function frameMessage(payload: Uint8Array, isCompressed: boolean): Uint8A
 }
 
 const scratch = new Uint8Array(COPY_BYTES_MAX);
+/** Views of its start by their length. For a short message, a new view costs more than the copy. */
+const views = Array.from<Uint8Array | undefined>({ length: 1024 });
 
 /** Like {@link frameMessage}, for `sendData` only: a message that it copies is overwritten by the next call. */
 export function frameForSending(payload: Uint8Array, isCompressed: boolean): Uint8Array {
@@ -21,7 +23,9 @@ export function frameForSending(payload: Uint8Array, isCompressed: boolean): Uin
   if (byteCount > scratch.length) return frameMessage(payload, isCompressed);
   writePrefix(scratch, payload.length, isCompressed);
   scratch.set(payload, MESSAGE_PREFIX_BYTES);
-  return scratch.subarray(0, byteCount);
+  if (byteCount >= views.length) return scratch.subarray(0, byteCount);
+  views[byteCount] ??= scratch.subarray(0, byteCount);
+  return views[byteCount];
 }
 
 /** Only the prefix, for large payloads, which are not copied. */

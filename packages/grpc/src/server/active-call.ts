@@ -37,6 +37,9 @@ function cancelledBy(cause: StreamClosed | undefined): GrpcError {
   return error;
 }
 
+/** A handler returns this if it will call `respond` or `onError` itself. That saves a promise. */
+export const RESPONDS_ITSELF = Symbol('responds itself');
+
 /** The client of the call. */
 export interface ClientEnd {
   /** The client's address. */
@@ -264,6 +267,13 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     return hasRoom;
   }
 
+  /** Sends the only response, and ends the call. */
+  respond(response: unknown): void {
+    if (this.#isOver) return;
+    this.send(response);
+    this.#finish(undefined);
+  }
+
   onAllSent(): void {
     this.#finish(undefined);
   }
@@ -344,7 +354,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
 
   #answer(response: unknown): void {
     if (!(response instanceof Promise)) {
-      this.#respond(response);
+      if (response !== RESPONDS_ITSELF) this.respond(response);
       return;
     }
     response.then(
@@ -356,16 +366,10 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   /** Like a `catch` after `then`, which would cost each call another promise. */
   #respondLater(response: unknown): void {
     try {
-      this.#respond(response);
+      this.respond(response);
     } catch (error) {
       this.onError(error);
     }
-  }
-
-  #respond(response: unknown): void {
-    if (this.#isOver) return;
-    this.send(response);
-    this.#finish(undefined);
   }
 
   #pumpOut(responses: Messages<unknown>): void {

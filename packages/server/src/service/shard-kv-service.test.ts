@@ -192,8 +192,8 @@ test('a list has the keys from `from` to before `end`, within its prefix, and a 
 test('a value read under a lease is returned if the lease is still held afterwards; otherwise a round of heartbeats confirms it', async () => {
   const rig = new Rig();
   let reads = 0;
-  const get = rig.machine.get.bind(rig.machine);
-  rig.machine.get = (...args) => {
+  const get = rig.machine.getValue.bind(rig.machine);
+  rig.machine.getValue = (...args) => {
     reads += 1;
     return get(...args);
   };

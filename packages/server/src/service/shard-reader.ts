@@ -23,6 +23,18 @@ const LOOK_MS = 5;
 /** A new cluster may stay without a history id, if a member is away or old. */
 const BEGINNING_MS_MAX = 500;
 
+/** The steps of a read. */
+export interface Reading<Found, Result> {
+  /** When the request began. */
+  readonly sinceMs: number;
+  /** Runs again if a lease has expired meanwhile. */
+  look(machine: StateMachine): Found;
+  /** Releases what was found, but is not used. */
+  readonly drop?: ((found: Found) => void) | undefined;
+  /** Runs once, with what counts. */
+  finish(found: Found): Result | Promise<Result>;
+}
+
 /** One per service. */
 export class ShardReader {
   readonly #shard: ShardAccess;
@@ -55,15 +67,23 @@ export class ShardReader {
     look: (machine: StateMachine) => T,
     drop?: (found: T) => void,
   ): Promise<T> {
+    return this.run(options, timeoutMs, { sinceMs: this.#clock.nowMs(), look, drop, finish: (found) => found });
+  }
+
+  /** Like {@link read}, with a last step that needs no promise of its own. */
+  run<Found, Result>(
+    options: ReadOptions,
+    timeoutMs: number | undefined,
+    reading: Reading<Found, Result>,
+  ): Promise<Result> {
     const refusal = this.#refusal?.();
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (options.consistency === 'serializable') return this.#readAtOnce(undefined, look);
-    if (options.maxStalenessMs !== undefined) return this.#readAtOnce(options.maxStalenessMs, look);
+    if (options.consistency === 'serializable') return this.#readAtOnce(undefined, reading);
+    if (options.maxStalenessMs !== undefined) return this.#readAtOnce(options.maxStalenessMs, reading);
     const limitMs = timeoutMs ?? this.#requestTimeoutMs;
-    const untilMs = this.#clock.nowMs() + limitMs;
     // Not an async function, whose frame would be a large part of the garbage of a get.
     return this.#allowed(limitMs, true).then((hold) =>
-      hold === undefined ? look(this.machine()) : this.#readUnderLease(hold, untilMs, look, drop),
+      hold === undefined ? readFrom(this.machine(), reading) : this.#readUnderLease(hold, limitMs, reading),
     );
   }
 
@@ -157,10 +177,15 @@ export class ShardReader {
     try {
       return read();
     } catch (error) {
-      if (!(error instanceof CorruptError)) throw readError(error);
-      this.#shard.foundCorrupt(error);
-      throw damageError(error, this.#shard.keepsDamagedValues());
+      throw this.failed(error);
     }
+  }
+
+  /** What {@link now} does with an error of the state. Returns the error to throw. */
+  failed(error: unknown): unknown {
+    if (!(error instanceof CorruptError)) return readError(error);
+    this.#shard.foundCorrupt(error);
+    return damageError(error, this.#shard.keepsDamagedValues());
   }
 
   /**
@@ -201,27 +226,27 @@ export class ShardReader {
     return new Promise((resolve) => this.#clock.defer(resolve));
   }
 
-  #readAtOnce<T>(maxStalenessMs: number | undefined, look: (machine: StateMachine) => T): Promise<T> {
+  #readAtOnce<Found, Result>(maxStalenessMs: number | undefined, reading: Reading<Found, Result>): Promise<Result> {
     return new Promise((resolve) =>
-      resolve(look(maxStalenessMs === undefined ? this.machine() : this.#freshMachine(maxStalenessMs))),
+      resolve(readFrom(maxStalenessMs === undefined ? this.machine() : this.#freshMachine(maxStalenessMs), reading)),
     );
   }
 
-  #readUnderLease<T>(
+  #readUnderLease<Found, Result>(
     hold: LeaseHold,
-    untilMs: number,
-    look: (machine: StateMachine) => T,
-    drop: ((found: T) => void) | undefined,
-  ): T | Promise<T> {
+    limitMs: number,
+    reading: Reading<Found, Result>,
+  ): Result | Promise<Result> {
     try {
-      const found = look(this.machine());
-      if (hold.isHeld()) return found;
-      drop?.(found);
+      const found = reading.look(this.machine());
+      if (hold.isHeld()) return reading.finish(found);
+      reading.drop?.(found);
     } catch (error) {
       // A failure is a result of the read, too.
       if (hold.isHeld()) throw error;
     }
-    return this.#allowed(Math.max(1, untilMs - this.#clock.nowMs()), false).then(() => look(this.machine()));
+    const leftMs = Math.max(1, reading.sinceMs + limitMs - this.#clock.nowMs());
+    return this.#allowed(leftMs, false).then(() => readFrom(this.machine(), reading));
   }
 
   /** The state, if it is known to be fresh enough. Does not wait. */
@@ -242,6 +267,10 @@ export class ShardReader {
       this.#shard.readBarrier(timeoutMs, onReady, mayUseLease, isCheck);
     });
   }
+}
+
+function readFrom<Found, Result>(machine: StateMachine, reading: Reading<Found, Result>): Result | Promise<Result> {
+  return reading.finish(reading.look(machine));
 }
 
 /** Whether the shard is new, restored or recovered, and has no history id yet. */

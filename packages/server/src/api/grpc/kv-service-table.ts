@@ -26,7 +26,7 @@ import type { SessionPlace } from '../../service/operations/session-operations.j
 import { getLease, listLeases } from './leases.js';
 import { BATCH_ANSWER_BYTES_MAX, BATCH_PART_MS } from './limits.js';
 import { countKeys, listKeys } from './list.js';
-import { type MethodCall, serviceRows } from './method-row.js';
+import { Converted, type MethodCall, serviceRows } from './method-row.js';
 import { lifetimeOf, readOptions, sessionOf, writeOptions } from './requests.js';
 import { getServers, getShards } from './servers.js';
 import { runTxn } from './txn.js';
@@ -96,20 +96,21 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
 });
 
 /** Without `allow_missing`, a missing key fails with KEY_NOT_FOUND; the error has the revision of the read. */
-function getKey(request: GetRequest, call: MethodCall, budget?: GetOptions['budget']): Promise<Init<GetResponse>> {
+function getKey(request: GetRequest, call: MethodCall, budget?: GetOptions['budget']): Converted<Init<GetResponse>> {
   const { consistency = 'linearizable', maxStalenessMs, revision } = readOptions(request);
   const options = { consistency, maxStalenessMs, revision, budget };
   const respond = request.allowMissing ? getResponse : foundResponse;
-  return call.execute(operations.get, request.keyspace, { key: request.key.slice(), options }).then(respond);
+  const key = request.key.slice();
+  return Converted.of(call.execute(operations.get, request.keyspace, { key, options }), respond);
 }
 
-function setKey(request: write.SetRequest, call: MethodCall): Promise<Init<write.SetResponse>> {
+function setKey(request: write.SetRequest, call: MethodCall): Converted<Init<write.SetResponse>> {
   const { keyspace, key, value } = request;
   const { ifModRevision, ifAbsent, session } = writeOptions(request);
   const { ttlMs, lease } = lifetimeOf(request);
   // Copied field by field, because an object spread would take half the time of the whole call.
   const options = { ifModRevision, ifAbsent, session, ttlMs, lease };
-  return call.execute(operations.put, keyspace, { key, value, options }).then(setResponse);
+  return Converted.of(call.execute(operations.put, keyspace, { key, value, options }), setResponse);
 }
 
 function deleteKey(request: write.DeleteRequest, call: MethodCall): Promise<Init<write.DeleteResponse>> {
@@ -163,8 +164,8 @@ function startItems({ operations: items }: BatchRequest, call: MethodCall): Prom
 }
 
 function startItem(item: BatchOperation, call: MethodCall, budget: GetOptions['budget']): Promise<Init<BatchResult>> {
-  if (item.set !== undefined) return setKey(item.set, call).then((set) => ({ set }));
-  if (item.get !== undefined) return getKey(item.get, call, budget).then((get) => ({ get }));
+  if (item.set !== undefined) return setKey(item.set, call).map((set) => ({ set }));
+  if (item.get !== undefined) return getKey(item.get, call, budget).map((get) => ({ get }));
   if (item.delete !== undefined) return deleteKey(item.delete, call).then((deleted) => ({ delete: deleted }));
   if (item.increment !== undefined) return incrementKey(item.increment, call).then((increment) => ({ increment }));
   if (item.expire !== undefined) return expireKey(item.expire, call).then((expire) => ({ expire }));

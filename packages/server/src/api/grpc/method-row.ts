@@ -71,10 +71,32 @@ export type ErrorMapping = (error: KvorumError, info: ServedInfo, server?: Serve
 /** A message, or its encoded bytes. A list of their parts is emptied, so that an idle stream does not keep them. */
 type Reply<Response> = Init<Response> | Uint8Array | Uint8Array[];
 
+/** Like `result.then(convert)`, for the most frequent methods: the next step converts, which saves a promise. */
+export class Converted<Response> {
+  readonly result: Promise<unknown>;
+  readonly convert: (result: unknown) => Response;
+
+  static of<Result, Response>(result: Promise<Result>, convert: (result: Result) => Response): Converted<Response> {
+    return new Converted(result, convert as (result: unknown) => Response);
+  }
+
+  constructor(result: Promise<unknown>, convert: (result: unknown) => Response) {
+    this.result = result;
+    this.convert = convert;
+  }
+
+  map<Wrapped>(wrap: (response: Response) => Wrapped): Promise<Wrapped> {
+    return this.result.then((result) => wrap(this.convert(result)));
+  }
+}
+
 /** A method's function, by its kind. Streams are read only as fast as the other end takes their messages. */
 interface Answers<Request, Response> {
   /** The request's byte fields are only valid until the first `await`. */
-  unary: (request: Request, call: MethodCall) => Reply<Response> | Promise<Reply<Response>>;
+  unary: (
+    request: Request,
+    call: MethodCall,
+  ) => Reply<Response> | Promise<Reply<Response>> | Converted<Reply<Response>>;
   serverStream: (request: Request, call: MethodCall) => AsyncIterable<Reply<Response>>;
   /** `requests` ends when the client has sent everything, or the node stops. */
   bidi: (requests: AsyncIterable<Request>, call: MethodCall) => AsyncIterable<Reply<Response>>;

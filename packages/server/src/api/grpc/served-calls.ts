@@ -1,6 +1,11 @@
-/** Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans. */
+/**
+ * Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans.
+ *
+ * Longer than 400 lines because these steps share the state of one call.
+ */
 import { assert } from '@kvorum/core/base/assert.js';
 import { bidi, GrpcError, type Method, type ServerCall, serverStream, Status, unary } from '@kvorum/grpc';
+import { ActiveCall, RESPONDS_ITSELF } from '@kvorum/grpc/internal/server/active-call.js';
 import { historyIdHeader, type Init, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
@@ -23,7 +28,14 @@ import { endSpan, startSpan } from '../tracing/traced-methods.js';
 import type { Transfers } from '../transfers.js';
 import { codecsOf } from './call-codecs.js';
 import { kvStatus } from './kv-errors.js';
-import { auditRowOf, type MethodCall, type MethodRow, type PortServices, type ServedInfo } from './method-row.js';
+import {
+  auditRowOf,
+  Converted,
+  type MethodCall,
+  type MethodRow,
+  type PortServices,
+  type ServedInfo,
+} from './method-row.js';
 import { keyspaceOf } from './requests.js';
 
 export interface ServedCallsDeps {
@@ -114,6 +126,12 @@ export function publicError(cause: unknown, log: Log): KvorumError {
 const miss = new GrpcError(Status.NOT_FOUND, '', { cause: new KvorumError('KEY_NOT_FOUND', 'key not found') });
 
 type UnaryAnswer = (request: unknown, call: MethodCall) => unknown;
+
+type Convert = (result: unknown) => unknown;
+const same: Convert = (result) => result;
+const rethrow: Convert = (cause) => {
+  throw cause;
+};
 
 /** One call, from its start until it is counted. */
 class ServedCall implements MethodCall, Receiver, Origin {
@@ -249,13 +267,8 @@ class ServedCall implements MethodCall, Receiver, Origin {
     try {
       const waiting = this.#begin(request);
       const response = waiting === undefined ? answer(request, this) : this.#answerAfter(waiting, answer, request);
-      if (!(response instanceof Promise)) return this.#answered(response);
-      return response.then(
-        (value) => this.#answered(value),
-        (cause: unknown) => {
-          throw this.#failed(cause);
-        },
-      );
+      if (response instanceof Converted) return this.#answerWith(response.result, response.convert);
+      return response instanceof Promise ? this.#answerWith(response, same) : this.#answered(response);
     } catch (cause) {
       throw this.#failed(cause);
     }
@@ -290,7 +303,42 @@ class ServedCall implements MethodCall, Receiver, Origin {
     const codec = this.#row.request;
     const copy = codec.decode(new Uint8Array(codec.encode(request as Init<unknown>)));
     await waiting;
-    return answer(copy, this);
+    const response = answer(copy, this);
+    return response instanceof Converted ? response.map(same) : response;
+  }
+
+  /** On a connection, all that follows the result is one step. */
+  #answerWith(result: Promise<unknown>, convert: Convert): unknown {
+    const { server } = this;
+    if (!(server instanceof ActiveCall))
+      return result.then(
+        (value) => this.#conclude(value, convert),
+        (cause: unknown) => this.#conclude(cause, rethrow),
+      );
+    result.then(
+      (value) => this.#respond(server, value, convert),
+      (cause: unknown) => this.#respond(server, cause, rethrow),
+    );
+    return RESPONDS_ITSELF;
+  }
+
+  #respond(server: ActiveCall, result: unknown, convert: Convert): void {
+    try {
+      server.respond(this.#conclude(result, convert));
+    } catch (error) {
+      server.onError(error);
+    }
+  }
+
+  /** Counts the call. Returns its response, or throws its status. */
+  #conclude(result: unknown, convert: Convert): unknown {
+    let response: unknown;
+    try {
+      response = convert(result);
+    } catch (cause) {
+      throw this.#failed(cause);
+    }
+    return this.#answered(response);
   }
 
   /** Finds the caller, and throws or rejects unless they may call the method. Returns a promise only if it has to wait. */

@@ -2,6 +2,7 @@
 import { cloneBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeDelete, encodeExpire, encodeIncrement, encodePut, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -9,7 +10,6 @@ import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import { type Receiver, roomFor } from '../answer-room.js';
 import type * as Kv from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
-import type { Owner } from '../owner.js';
 import { answerFull, outcomeError, tooOldNodes, lostValueError } from '../public-errors.js';
 import {
   checkIncrement,
@@ -21,7 +21,7 @@ import {
   checkWriteOptions,
 } from '../request-checks.js';
 import { type ShardKvService, stampOf } from '../shard-kv-service.js';
-import { isLinearizable, keyValueOf } from '../shard-reader.js';
+import { isLinearizable, keyValueOf, type Reading } from '../shard-reader.js';
 
 export interface KeyRequest<Options> {
   readonly key: Uint8Array;
@@ -50,7 +50,8 @@ export const keyOperations = {
       checkKey(key);
       checkReadOptions(options);
     },
-    run: readKey,
+    run: (service, request, timeoutMs, _owner, receiver) =>
+      service.reader.run(request.options, timeoutMs, new KeyReading(service, request, timeoutMs, receiver)),
   }),
 
   put: defineOperation<PutRequest, Kv.PutResult>({
@@ -66,10 +67,13 @@ export const keyOperations = {
       checkValue(key, value, limits);
       checkPutOptions(options);
     },
-    async run(service, request, timeoutMs, owner) {
-      const outcome = await service.propose(putCommand(service, request), timeoutMs, owner);
-      if (outcome.kind !== 'put') throw outcomeError(outcome, 'put');
-      return { revision: outcome.revision, createRevision: outcome.createRevision, version: outcome.version };
+    // Not an async function, whose frame is large, and would keep the request until the answer.
+    run(service, request, timeoutMs, owner) {
+      try {
+        return service.propose(putCommand(service, request), timeoutMs, owner).then(putResult);
+      } catch (error) {
+        return Promise.reject(error instanceof Error ? error : new Error(String(error)));
+      }
     },
   }),
 
@@ -150,32 +154,60 @@ function hasCondition({ ifAbsent, ifModRevision }: Kv.WriteOptions): boolean {
   return ifAbsent === true || ifModRevision !== undefined;
 }
 
-/** The result has the request's key, and a value in shared memory: copy it to keep it for long. */
-function readKey(
-  service: ShardKvService,
-  request: KeyRequest<Kv.GetOptions>,
-  timeoutMs: number | undefined,
-  _owner?: Owner,
-  receiver?: Receiver,
-): Promise<Kv.GetResult> {
-  const { reader, clock } = service;
-  const sinceMs = clock.nowMs();
-  return reader
-    .read(request.options, timeoutMs, (machine) => findKey(service, request, machine, receiver))
-    .then(
-      ({ result, isExpired, whole }) => {
-        service.countRead(result.kv !== undefined && !isExpired);
-        return isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : (whole ?? result);
-      },
-      async (error: unknown) => {
-        const isDamaged = error instanceof KvorumError && error.cause instanceof DamagedValueError;
-        if (!isDamaged || request.isAfterDamage === true) throw error;
-        const result = await service.getAfterDamage(request, sinceMs, timeoutMs);
-        if (result === undefined) throw error;
-        if (result === 'lost') throw lostValueError(error);
-        return result;
-      },
-    );
+function putResult(outcome: Outcome): Kv.PutResult {
+  if (outcome.kind !== 'put') throw outcomeError(outcome, 'put');
+  return { revision: outcome.revision, createRevision: outcome.createRevision, version: outcome.version };
+}
+
+/**
+ * A get: one object instead of a closure for each step. The result has the request's key, and a value in shared memory:
+ * copy it to keep it for long.
+ */
+class KeyReading implements Reading<Found | KvorumError, Kv.GetResult> {
+  readonly sinceMs: number;
+  readonly #service: ShardKvService;
+  readonly #request: KeyRequest<Kv.GetOptions>;
+  readonly #timeoutMs: number | undefined;
+  readonly #receiver: Receiver | undefined;
+
+  constructor(
+    service: ShardKvService,
+    request: KeyRequest<Kv.GetOptions>,
+    timeoutMs: number | undefined,
+    receiver: Receiver | undefined,
+  ) {
+    this.sinceMs = service.clock.nowMs();
+    this.#service = service;
+    this.#request = request;
+    this.#timeoutMs = timeoutMs;
+    this.#receiver = receiver;
+  }
+
+  /** Returns the error of a damaged value that another replica may have intact. */
+  look(machine: StateMachine): Found | KvorumError {
+    try {
+      return findKey(this.#service, this.#request, machine, this.#receiver);
+    } catch (error) {
+      const isDamaged = error instanceof KvorumError && error.cause instanceof DamagedValueError;
+      if (!isDamaged || this.#request.isAfterDamage === true) throw error;
+      return error;
+    }
+  }
+
+  finish(found: Found | KvorumError): Kv.GetResult | Promise<Kv.GetResult> {
+    if (!('result' in found)) return this.#askOthers(found);
+    const { result, isExpired, whole } = found;
+    this.#service.countRead(result.kv !== undefined && !isExpired);
+    if (isExpired) return readAfterDelete(this.#service, this.#request, result, this.#timeoutMs, this.sinceMs);
+    return whole ?? result;
+  }
+
+  async #askOthers(damage: KvorumError): Promise<Kv.GetResult> {
+    const result = await this.#service.getAfterDamage(this.#request, this.sinceMs, this.#timeoutMs);
+    if (result === undefined) throw damage;
+    if (result === 'lost') throw lostValueError(damage);
+    return result;
+  }
 }
 
 interface Found {
@@ -195,7 +227,12 @@ function findKey(
   const { key, options } = request;
   const { revision, budget } = options;
   if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
-  const row = reader.now(() => machine.get(key, revision));
+  let row: Row | undefined;
+  try {
+    row = machine.getValue(key, revision);
+  } catch (error) {
+    throw reader.failed(error);
+  }
   if (row === undefined) return { result: { kv: undefined, revision: machine.currentRevision }, isExpired: false };
   if (budget !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
   const { length } = row.value;
