@@ -5,12 +5,13 @@
  * `jobs` is deleted, it reads the queue at that revision. So it gets the result even if that has expired since, or if the id
  * was added again. If the id then belongs to another job, as after `replace`, it goes on with that one.
  */
+import type { Scheduled } from '../../base/deps.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
 import type { Deadline } from './deadline.js';
 import { isTransient } from './endings.js';
-import { type JobKeys, resultOf } from './job-keys.js';
+import { type JobKeys, keysOf, pointerOf, resultOf } from './job-keys.js';
 import { revisionOf } from './job-lists.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from './queue-prefix.js';
 import { findJob } from './stored-jobs.js';
@@ -86,7 +87,7 @@ async function* looksAt(
     try {
       const call = { deps, deadline, prefix: await queuePrefix(deps, name, deadline) };
       if (history !== deps.history()) [history, last, changedAt] = [deps.history(), undefined, undefined];
-      const look = await lookAt(call, id, changedAt ?? (await revisionOf(call)), last, withProgress);
+      const look = await lookAt(call, id, changedAt ?? (await currentRevision(call, id)), last, withProgress);
       if (history !== deps.history()) continue;
       [last, changedAt] = [look, undefined];
       yield look;
@@ -94,7 +95,7 @@ async function* looksAt(
       if (keys === undefined || job === undefined || dead !== undefined) return undefined;
       if (history !== deps.history()) continue;
       const others = [job.isLarge ? keys.dead : [], withProgress ? keys.progress : []];
-      const changed = await firstChange(call, [keys.job, ...others.flat()], revision);
+      const changed = await firstChange(call, [keys.job, ...others.flat()], keys.dead, revision);
       // A slow reader of the progress skips to the latest.
       if (!withProgress) changedAt = changed;
     } catch (error) {
@@ -139,15 +140,36 @@ async function lookAt(
   return { revision, keys, job, dead, progress, result: isOld ? undefined : result };
 }
 
-/** Undefined if it is time to look again, or the call's time is over. */
+/** Any small key that exists tells it. Unlike lists, the reads of many callers share requests. */
+async function currentRevision(call: QueueCall<WaiterDeps>, id: string): Promise<number> {
+  const { deps, prefix, deadline } = call;
+  const { order, mark } = keysOf(prefix, id);
+  const keys = order === undefined ? [pointerOf(prefix, id)] : [order, mark];
+  const rows = await Promise.all(keys.map((key) => deps.kv.get(key, deadline.step())));
+  return rows.find(Boolean)?.revision ?? revisionOf(call);
+}
+
+/** Undefined if the key `dead` was found, or the call's time is over. */
 async function firstChange(
   { deps, deadline }: QueueCall<WaiterDeps>,
   keys: readonly string[],
+  dead: string,
   revision: number,
 ): Promise<number | undefined> {
   const stop = new AbortController();
   const stopListening = deadline.signal && deps.aborts.listen(deadline.signal, () => stop.abort());
-  const timer = deps.clock.schedule(Math.min(LOOK_EVERY_MS, deadline.leftMs ?? LOOK_EVERY_MS), () => stop.abort());
+  // The watches stay open: thousands of callers that began together would all open theirs again at once.
+  const lookLater = (): Scheduled =>
+    deps.clock.schedule(Math.min(LOOK_EVERY_MS, deadline.leftMs ?? LOOK_EVERY_MS), () => {
+      if (deadline.leftMs === 0) return stop.abort();
+      timer = lookLater();
+      // The next full look meets any lasting error again, and throws it.
+      void deps.kv.get(dead, { signal: stop.signal }).then(
+        (letter) => letter && stop.abort(),
+        (error: unknown) => isTransient(error) || stop.abort(),
+      );
+    });
+  let timer = lookLater();
   try {
     return await Promise.race(keys.map((key) => deps.nextChange(key, revision, stop.signal)));
   } catch (error) {
