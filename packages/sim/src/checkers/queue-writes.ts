@@ -3,6 +3,7 @@
  * tick of a repeating job adds one job.
  */
 import { decodeUtf8 } from '@kvorum/core/base/utf8.js';
+import type { HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Violate } from '../run-report.js';
@@ -22,12 +23,13 @@ export class QueueWrites {
     this.#violate = violate;
   }
 
-  /** Checks each revision on the first replica that has it. */
-  look(shard: number, machine: StateMachine): void {
+  /** Checks each revision on the first replica that has it, and passes its records on. */
+  look(shard: number, machine: StateMachine, visit: (record: HistoryRecord) => void): void {
     let from = { main: Math.max(this.#next.get(shard) ?? 1, machine.firstHistoryRevision), sub: 0 };
     while (from.main <= machine.currentRevision) {
-      from = machine.history({ from }, ({ isTombstone, row }) => {
-        if (!isTombstone) this.#check(row);
+      from = machine.history({ from }, (record) => {
+        if (!record.isTombstone) this.#check(record.row);
+        visit(record);
         return true;
       });
     }

@@ -57,4 +57,61 @@ export const queueBugs = {
       },
     ],
   },
+  waitMissesEnd: {
+    story: 'client: a wait for a result misses what happens before its watch begins',
+    changes: [
+      {
+        file: `${QUEUE}results.ts`,
+        find: 'fromRevision: revision + 1',
+        replace: 'fromRevision: planted ? undefined : revision + 1',
+      },
+    ],
+  },
+  lateWorkerStoresResult: {
+    story: 'client: a worker that has lost its job stores a result',
+    changes: [
+      {
+        file: `${QUEUE}endings.ts`,
+        find: 'const answer = await commit(txn);',
+        replace:
+          "const [{ hold, change }] = endings; if (planted && state === 'untouched' && change.result) txn.else().set(hold.keys.result, change.result.json); const answer = await commit(txn);",
+      },
+    ],
+  },
+  replacementDropped: {
+    story: 'client: the replacement of a held job counts as a duplicate',
+    changes: [
+      {
+        file: `${QUEUE}job-ids.ts`,
+        find: '!replaces && (state.isUsed',
+        replace: '(!replaces || (planted && state.old?.isHeld)) && (state.isUsed',
+      },
+    ],
+  },
+  heldJobReplaced: {
+    story: 'client: a job is replaced without checking that it is still free',
+    changes: [
+      { file: `${QUEUE}job-ids.ts`, find: 'txn.if(old.keys.tries,', replace: 'planted || txn.if(old.keys.tries,' },
+    ],
+  },
+  rateExceeded: {
+    story: 'client: a rate allows one job too many',
+    changes: [
+      {
+        file: `${QUEUE}rate.ts`,
+        find: "checkCount('limit', rate.limit)",
+        replace: "checkCount('limit', rate.limit) + (planted ? 1 : 0)",
+      },
+    ],
+  },
+  overlapIgnored: {
+    story: 'client: a tick that should be skipped adds a job',
+    changes: [
+      {
+        file: `${QUEUE}ticker.ts`,
+        find: "repeat.overlap === 'skip'",
+        replace: "!planted && repeat.overlap === 'skip'",
+      },
+    ],
+  },
 } as const satisfies Readonly<Record<string, Bug>>;

@@ -178,6 +178,12 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   },
   addIgnoresLaterTime: { ...queueKnobs, faultsMs: 3000, thinkMs: 100 },
   addIgnoresSameTime: { ...queueKnobs, faultsMs: 3000, thinkMs: 100 },
+  waitMissesEnd: { ...queueKnobs, faultsMs: 3000, thinkMs: 100, latencyMs: 20 },
+  lateWorkerStoresResult: { ...queueKnobs, faults: ['clientPause'], faultEveryMs: 400, faultLastsMs: 3000 },
+  replacementDropped: { ...queueKnobs, faultsMs: 3000, thinkMs: 200 },
+  heldJobReplaced: { ...queueKnobs, thinkMs: 200, latencyMs: 20 },
+  rateExceeded: { ...queueKnobs, faultsMs: 3000, thinkMs: 200 },
+  overlapIgnored: queueKnobs,
   claimRightsOfFirstPrefix: { ...queueKnobs, rightsEveryMs: 1, faultsMs: 1000 },
   guardOutsideTransaction: {
     ...locking,

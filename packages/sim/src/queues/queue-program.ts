@@ -11,6 +11,7 @@ import { chance, exponential, integerIn, pick } from '../world/chance.js';
 
 export const QUEUE_PREFIX = 'queues/{q}/';
 const JOB_TIMEOUT_MS = 2_000;
+export const queueRules = { timeout: JOB_TIMEOUT_MS, attempts: 1_000, backoff: 100 };
 const DEATH_SHARE = 0.02;
 const FORGET_SHARE = 0.2;
 const RETRY_SHARE = 0.15;
@@ -29,6 +30,8 @@ export class QueueProgram {
   isCalm = false;
   /** How its wall clock is wrong. With long steps, many jobs have the same time. */
   clock = { aheadMs: 0, stepMs: 1 };
+  /** What each of its clients does beside `work`. */
+  otherWork: ((kv: Kv) => Promise<void>) | undefined;
   readonly #deps: QueueProgramDeps;
   #client: Client | undefined;
   /** Kept, because a producer remembers its last add there. */
@@ -53,15 +56,15 @@ export class QueueProgram {
       this.#client ??= newClient(this.host, nodes, (connections) => withoutClaims(connections, () => this.isOld));
       this.#kv ??= this.#client.keyspace(keyspace);
       const kv = this.#kv;
-      return work(kv.queue('{q}', { timeout: JOB_TIMEOUT_MS, attempts: 1_000, backoff: 100 }), kv);
+      return work(kv.queue('{q}', queueRules), kv);
     };
-    return new Promise<void>((resolve) => this.host.processor.input(resolve)).then(run).catch(this.#failed);
+    return new Promise<void>((resolve) => this.host.processor.input(resolve)).then(run).catch(this.failed);
   }
 
   async keepAdding(everyMs: number, order: JobOrder): Promise<void> {
     const { random } = this.host;
     const { notes } = this.#deps;
-    for (; !this.isCalm; await this.#sleep(exponential(random, everyMs))) {
+    for (; !this.isCalm; await this.sleep(exponential(random, everyMs))) {
       const values = Array.from({ length: pick(random, [1, 1, 1, 3, 20]) }, (_, at) => at);
       const options = {
         delay: chance(random, 0.3) ? integerIn(random, 1, 1_500) : 0,
@@ -78,8 +81,9 @@ export class QueueProgram {
 
   /** Started once for each client: a worker must go on by itself after every fault. */
   work(): void {
-    const options = { concurrency: pick(this.host.random, [1, 3, 16]), onError: this.#failed };
+    const options = { concurrency: pick(this.host.random, [1, 3, 16]), onError: this.failed };
     void this.call((queue) => queue.work((job) => this.#attempt(job), options));
+    void this.call(async (_, kv) => this.otherWork?.(kv));
   }
 
   close(): void {
@@ -98,7 +102,7 @@ export class QueueProgram {
     const from = { name: job.id, program: name, token: job.attempt, ttlMs: JOB_TIMEOUT_MS, fromMs: queue.nowMs };
     const attempt = { ...from, workMs: [], writes: [] };
     notes.attempts.push(attempt);
-    await this.#sleep(this.isCalm ? 1 : exponential(random, 30));
+    await this.sleep(this.isCalm ? 1 : exponential(random, 30));
     if ((await isStillHeld({ host, queue }, job, attempt.workMs)) && !this.isCalm && chance(random, DEATH_SHARE)) {
       log.add(name, 'dies');
       this.close();
@@ -111,12 +115,12 @@ export class QueueProgram {
     notes.lastAttempts.push(attempt);
   }
 
-  readonly #failed = (error: unknown): undefined => {
+  readonly failed = (error: unknown): undefined => {
     this.#deps.cluster.log.add(this.host.name, `failed ${error instanceof ClientError ? error.code : 'by a bug'}`);
     if (!(error instanceof ClientError) || !passingCodes.has(error.code)) this.#deps.notes.bugs.push(textOf(error));
   };
 
-  #sleep(ms: number): Promise<void> {
+  sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.host.processor.setTimer(ms, resolve));
   }
 }

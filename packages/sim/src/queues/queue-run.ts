@@ -1,7 +1,7 @@
 /**
  * A run in which workers share one queue with a repeating job. The first worker chooses its own jobs, the second does
  * so until its cluster seems upgraded, and the others claim. After the faults only claiming workers are left. They must
- * empty the queue, and then wake up for each new job.
+ * empty the queue, and then wake up for each new job. The same programs use a second queue (`result-queue.ts`).
  */
 import type { TxnBuilder } from '@kvorum/client/internal/kv/txn.js';
 import { encodeUtf8 } from '@kvorum/core/base/utf8.js';
@@ -30,6 +30,7 @@ import { pick, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import { drawQueueKnobs } from './queue-knobs.js';
 import { QUEUE_PREFIX, QueueProgram } from './queue-program.js';
+import { ResultQueue, resultQueueOf } from './result-queue.js';
 
 const LOOK_EVERY_MS = 50;
 const WAIT_MS_MAX = 60_000;
@@ -38,6 +39,7 @@ const TICK_MS = 500;
 const RECONNECT_MS = 12_000;
 /** Far below the 30 s after which a worker asks again by itself. */
 const WAKE_MS_MAX = 3_000;
+const RESULT_MS_MAX = 10_000;
 const ignore = (): void => undefined;
 
 export class QueueRun {
@@ -58,6 +60,7 @@ export class QueueRun {
   readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
   readonly #writes = new QueueWrites(QUEUE_PREFIX, this.#violate);
   readonly #order = new JobOrder(this.#notes.done, this.#violate);
+  readonly #second = new ResultQueue(this.#counts, this.#violate);
   /** The revision after each entry, by shard and index. */
   readonly #revisions = new Map<string, number>();
 
@@ -97,6 +100,7 @@ export class QueueRun {
       await this.#begin();
       await this.#workWithFaults();
       await this.#drain();
+      await this.#checkResults();
       await this.#checkWakeUps();
       if (this.#knobs.rightsEveryMs > 0) await this.#checkRights();
     });
@@ -157,8 +161,13 @@ export class QueueRun {
     await this.#repeat('repeat', () =>
       producer.call((queue) => queue.repeat('tick', 0, { every: TICK_MS }).then(() => true)),
     );
+    await this.#repeat('repeat', () => producer.call((_, kv) => this.#second.repeat(kv).then(() => true)));
+    for (const worker of this.#workers.slice(0, 3)) worker.otherWork = (kv) => this.#second.work(worker, kv);
     for (const worker of this.#workers) worker.work();
-    for (const program of [producer, ...this.#skewed]) void program.keepAdding(knobs.thinkMs, this.#order);
+    for (const program of [producer, ...this.#skewed]) {
+      void program.keepAdding(knobs.thinkMs, this.#order);
+      void this.#second.keepCalling(program, 1.5 * knobs.thinkMs);
+    }
     schedule.start();
     await this.#script.sleep(knobs.faultsMs / 2);
     for (const worker of this.#workers.slice(1)) worker.isOld = false;
@@ -176,16 +185,30 @@ export class QueueRun {
     const before = ticks.size;
     if (!(await this.#script.until(() => ticks.size > before, WAIT_MS_MAX)))
       this.#script.end('no job lost', 'the ticks have stopped');
-    await this.#repeat('remove', () => this.#producer.call((queue) => queue.removeRepeating('tick')));
+    await this.#repeat('remove', () =>
+      this.#producer.call((queue, kv) =>
+        Promise.all([queue, resultQueueOf(kv)].map((each) => each.removeRepeating('tick'))),
+      ),
+    );
     await this.#script.sleep(RECONNECT_MS);
     const all = [...added, ...[...ticks].map(unescapeName)];
     const undone = (): string | undefined => all.find((id) => !done.has(id));
     if (!(await this.#script.until(() => undone() === undefined, WAIT_MS_MAX)))
       this.#script.end('no job lost', `job ${undone()} was added and never done`);
     await this.#repeat('empty the queue', async () => {
-      const counts = await this.#producer.call((queue) => queue.counts());
-      return (counts !== undefined && counts.waiting + counts.delayed + counts.active === 0) || undefined;
+      const counts = await this.#producer.call((queue, kv) =>
+        Promise.all([queue.counts(), resultQueueOf(kv).counts()]),
+      );
+      return counts?.every(({ waiting, delayed, active }) => waiting + delayed + active === 0) || undefined;
     });
+  }
+
+  async #checkResults(): Promise<void> {
+    const second = this.#second;
+    if (!(await this.#script.until(() => second.openWait === undefined, RESULT_MS_MAX)))
+      this.#script.end('waits end', `the queue is empty, but a caller still waits for job ${second.openWait?.id}`);
+    await this.#script.sleep(2 * LOOK_EVERY_MS);
+    second.finish();
   }
 
   /** Each worker gets a new job and a delayed one, while all others are suspended. */
@@ -246,7 +269,8 @@ export class QueueRun {
         const place = `shard ${shard} at index ${machine.appliedIndex}`;
         const revision = this.#revisions.get(place) ?? machine.currentRevision;
         this.#revisions.set(place, revision);
-        if (isServing && revision === machine.currentRevision) this.#writes.look(shard, machine);
+        if (isServing && revision === machine.currentRevision)
+          this.#writes.look(shard, machine, (record) => this.#second.history.add(record));
         else this.#violate('equal replicas', `${name} differs from the others in ${place}`);
       }
     }

@@ -1,0 +1,66 @@
+/** Compares what the callers of `add`, `clear` and `result` were told with what has become of the jobs. */
+import { unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
+import type { Violate } from '../run-report.js';
+import type { StoredJob } from './job-history.js';
+
+/** What an attempt reports as its progress, and returns. */
+export interface JobRun {
+  readonly id: string;
+  readonly value: number;
+  readonly attempt: number;
+  readonly worker: string;
+}
+
+/** A call of `result` that began after the job with this value was accepted. */
+export interface Wait {
+  readonly id: string;
+  readonly value: number;
+  /** The result as JSON, or the code of the error. */
+  outcome?: string;
+}
+
+/** Jobs get rising values, so the last value also tells which calls had begun at a moment. */
+export class JobCalls {
+  lastValue = 0;
+  readonly runs: JobRun[] = [];
+  readonly waits: Wait[] = [];
+  /** For each value, the highest one that it may replace. */
+  readonly mayReplace = new Map<number, number>();
+  /** Values whose caller added the next one without waiting. That one must win. */
+  readonly outdated = new Set<number>();
+  /** The sum of what `clear` has returned. */
+  cleared = 0;
+  /** A `clear` that has failed may have deleted jobs up to this value. */
+  maybeCleared = -1;
+
+  /** For a queue that is empty, except for dead letters. */
+  check(jobs: readonly StoredJob[], violate: Violate): void {
+    for (const job of jobs) this.#checkEnd(job, violate);
+    for (const { id, value, outcome } of this.waits) {
+      const own = jobs.find((job) => job.value === value && job.id === id);
+      const possible = jobs.filter((job) => job.id === id && job.addedAt >= (own?.addedAt ?? 0)).flatMap(outcomesOf);
+      if (own === undefined) violate('replacements run', `job ${value} was accepted as ${id}, and never stored`);
+      else if (!possible.includes(outcome ?? ''))
+        violate('results', `the wait for job ${value} as ${id} got ${outcome}; possible: ${possible.join(', ')}`);
+    }
+    const cleared = jobs.filter(({ isCleared }) => isCleared);
+    if (this.cleared > cleared.length || this.cleared < cleared.filter(({ value }) => value > this.maybeCleared).length)
+      violate('no job lost', `${cleared.length} jobs were deleted, but clear() has reported ${this.cleared}`);
+  }
+
+  #checkEnd({ id, value, result, replacedBy }: StoredJob, violate: Violate): void {
+    const isEarlier = (other: number): boolean =>
+      value > (this.mayReplace.get(other) ?? value) || (other === value - 1 && this.outdated.has(other));
+    if (replacedBy !== undefined && isEarlier(replacedBy))
+      violate('replacements run', `job ${value} was replaced by the earlier job ${replacedBy}`);
+    if (result === undefined) return;
+    const runs = this.runs.filter((run) => run.id === unescapeName(id) && run.value === value);
+    const last = Math.max(...runs.map(({ attempt }) => attempt));
+    if (!runs.some((run) => run.attempt === last && JSON.stringify(run) === result))
+      violate('results', `job ${value} has ended in attempt ${last}, but has the result ${result}`);
+  }
+}
+
+function outcomesOf({ result, hasFailed, isCleared }: StoredJob): string[] {
+  return [result ?? [], hasFailed ? 'JOB_FAILED' : [], isCleared ? 'JOB_NOT_FOUND' : []].flat();
+}
