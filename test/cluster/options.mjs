@@ -24,7 +24,8 @@ ${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${a
   --seed N        victims and pauses (default: random, and printed)
   --megabytes N   the data of the scenarios with keyspaces (default: ${MEGABYTES})
   --minutes N     the length of the soak after its upgrade (default: ${MINUTES})
-  --jobs N        shared-queue also does this many jobs while leaders and workers are killed (default: 0)
+  --jobs N        shared-queue also does this many jobs while leaders and workers are killed (default: 0);
+                  queue-results has this many callers
   --kills N       how often failover kills the leader (default: ${KILLS})
   --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)
   --phase NAME    dull runs only this phase; can be repeated:

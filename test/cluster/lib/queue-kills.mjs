@@ -19,17 +19,11 @@ const CONCURRENCY = 20;
 const ROUNDS = 8;
 const RATE = { limit: 100, per: 200 };
 const TICK_MS = 1_000;
-const PREFIX = 'queues/{jobs}/';
+export const PREFIX = 'queues/{jobs}/';
 
 /** Resolves with a summary. */
 export async function requireQueueUnderKills(lab, { old, last }, jobs) {
-  const places = await lab.startManaged();
-  const addresses = places.map(({ host, ports }) => `${host}:${ports.client}`).join();
-  const { token } = await closeCluster(lab, {
-    keyspace: 'work --shards 4',
-    grants: [`readwrite --keyspace work --prefix ${PREFIX}`],
-  });
-  const kv = (await lab.client(undefined, { token, timeoutMs: 60_000 })).keyspace('work');
+  const { addresses, token, kv } = await startQueueCluster(lab);
   const queue = kv.queue('jobs');
   const all = [];
   const startWorker = (at) => {
@@ -80,8 +74,20 @@ export async function requireQueueUnderKills(lab, { old, last }, jobs) {
   }
 }
 
+/** Three nodes with the sharded keyspace `work`, and a user who has only the keys of its queue `jobs`. */
+export async function startQueueCluster(lab) {
+  const places = await lab.startManaged();
+  const addresses = places.map(({ host, ports }) => `${host}:${ports.client}`).join();
+  const { token } = await closeCluster(lab, {
+    keyspace: 'work --shards 4',
+    grants: [`readwrite --keyspace work --prefix ${PREFIX}`],
+  });
+  const kv = (await lab.client(undefined, { token, timeoutMs: 60_000 })).keyspace('work');
+  return { addresses, token, kv };
+}
+
 /** Only the queue's shard has data. */
-async function killLeader(lab) {
+export async function killLeader(lab) {
   for (;;) {
     const [shard] = (await placedShards(lab))?.toSorted((a, b) => b.bytes - a.bytes) ?? [];
     const [id] = [...(await lab.nodeIds())].find(([, nodeId]) => nodeId === shard?.leader) ?? [];

@@ -5,6 +5,7 @@ import { dull } from './dull.mjs';
 import { etcdMutex } from './etcd-mutex.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
+import { queueClear, queueResults } from './large-queue.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { offSite } from './off-site.mjs';
 import { overwrite } from './overwrite.mjs';
@@ -50,6 +51,8 @@ export const scenarios = [
   lastStreamId,
   sharedLocks,
   sharedQueue,
+  queueResults,
+  queueClear,
   partition,
   muteLeader,
   deafLeader,

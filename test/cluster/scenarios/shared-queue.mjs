@@ -2,8 +2,16 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
-import { KEYSPACES_COMMIT, LAST_RELEASE, QUOTAS_COMMIT, RECIPES_COMMIT, releasesFrom } from '../lib/old-version.mjs';
+import {
+  ENCRYPTION_COMMIT,
+  KEYSPACES_COMMIT,
+  LAST_RELEASE,
+  QUOTAS_COMMIT,
+  RECIPES_COMMIT,
+  releasesFrom,
+} from '../lib/old-version.mjs';
 import { requireQueueUnderKills } from '../lib/queue-kills.mjs';
+import { requireResultsBeside } from '../lib/queue-results.mjs';
 
 const SHARING = releasesFrom(RECIPES_COMMIT);
 /** How many of these have workers that compete for jobs. */
@@ -17,10 +25,10 @@ export const sharedQueue = {
   name: 'shared-queue',
   about: `producers and workers of ${SHARING.join(', ')} and this version share a queue, while the node is upgraded`,
   needs: SHARING,
-  limitMs: ({ jobs }) => (jobs === 0 ? 180_000 : 360_000 + 5 * jobs),
+  limitMs: ({ jobs }) => (jobs === 0 ? 240_000 : 420_000 + 5 * jobs),
   async run(lab, versions, { jobs }) {
     const old = versions[RECIPES_COMMIT];
-    const [place] = await lab.places(1);
+    const [place, otherPlace] = await lab.places(2);
     const node = lab.addNode({ id: 1, place, flags: [], script: old.script });
     assert.ok(await node.start(), 'the node starts');
     await requireSharing(lab, versions, 'old-node');
@@ -33,9 +41,17 @@ export const sharedQueue = {
     const takenOver = [];
     for (const commit of releasesFrom(QUOTAS_COMMIT))
       takenOver.push(await requireWorkersOfBoth(lab, commit, versions[commit]));
-    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}`;
-    if (jobs === 0) return summary;
+    const withoutResults = versions[ENCRYPTION_COMMIT];
+    const onNewNode = await requireResultsBeside(lab, withoutResults, 'results');
     await lab.destroy(1);
+    assert.ok(
+      await lab.addNode({ id: 2, place: otherPlace, flags: [], script: withoutResults.script }).start(),
+      'the node starts',
+    );
+    const onOldNode = await requireResultsBeside(lab, withoutResults, 'results');
+    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}; with results: ${onNewNode}; on a node of ${ENCRYPTION_COMMIT}: ${onOldNode}`;
+    if (jobs === 0) return summary;
+    await lab.destroy(2);
     const releases = { old: versions[KEYSPACES_COMMIT], last: versions[LAST_RELEASE] };
     return `${summary}; ${await requireQueueUnderKills(lab, releases, jobs)}`;
   },
