@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { connect } from '@kvorum/client';
 
-const SAMPLE_EVERY_MS = 100;
+const SAMPLE_PAUSE_MS_MIN = 100;
+/** A full collection is slow, so each is followed by a pause of this many times its length. */
+const SAMPLE_PAUSE_FACTOR = 5;
 const { addresses, token, waiters, state } = JSON.parse(process.argv[2]);
 const client = await connect(addresses, { token });
 const queue = client.keyspace('work').queue('jobs');
@@ -17,14 +19,16 @@ async function wait() {
 
 async function clear() {
   let peakBytes = 0;
-  const sampler = setInterval(() => {
+  const sample = () => {
+    const fromMs = performance.now();
     globalThis.gc();
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     peakBytes = Math.max(peakBytes, heapUsed + arrayBuffers);
-    sampler.refresh();
-  }, SAMPLE_EVERY_MS);
+    sampler = setTimeout(sample, Math.max(SAMPLE_PAUSE_MS_MIN, SAMPLE_PAUSE_FACTOR * (performance.now() - fromMs)));
+  };
+  let sampler = setTimeout(sample, SAMPLE_PAUSE_MS_MIN);
   const beganMs = performance.now();
   const cleared = await queue.clear(state);
-  clearInterval(sampler);
+  clearTimeout(sampler);
   return { cleared, peakBytes, ms: performance.now() - beganMs };
 }
