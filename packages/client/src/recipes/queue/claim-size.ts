@@ -15,7 +15,8 @@ export class ClaimSize {
   readonly #hasRate: boolean;
   #jobs: number;
   #claimMs = 0;
-  #emptyClaims = 0;
+  /** How many claims in a row have got nothing, since the worker was idle. */
+  emptyClaims = 0;
 
   constructor(hasRate: boolean) {
     this.#hasRate = hasRate;
@@ -26,20 +27,15 @@ export class ClaimSize {
     return this.#hasRate || this.#jobs < BUSY_JOBS ? Math.max(1, this.#jobs) : Number.POSITIVE_INFINITY;
   }
 
-  /** How many claims in a row have got nothing, since the worker was idle. */
-  get emptyClaims(): number {
-    return this.#emptyClaims;
-  }
-
   claimed(jobs: number, isShort: boolean, tookMs: number): void {
     this.#jobs = this.#hasRate && isShort ? jobs : this.#jobs + jobs;
-    this.#emptyClaims = jobs === 0 ? this.#emptyClaims + 1 : 0;
+    this.emptyClaims = jobs === 0 ? this.emptyClaims + 1 : 0;
     this.#claimMs = tookMs;
   }
 
   waited(ms: number): void {
     if (ms < IDLE_MS + 2 * this.#claimMs) return;
     this.#jobs = 0;
-    this.#emptyClaims = 0;
+    this.emptyClaims = 0;
   }
 }

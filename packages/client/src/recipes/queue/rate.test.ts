@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
+import { ClientError } from '../../base/errors.js';
 import { Deferred } from '../../kv/key-list.js';
 import { TxnBuilder } from '../../kv/txn.js';
 import type { Job } from './job.js';
@@ -155,6 +156,29 @@ for (const [meanwhile, expected] of [
     else if (meanwhile !== 'nothing') await kv.increment(key, { by: 3, ttl: '1s' });
     answer.resolve();
     assert.deepEqual([await runsWithin(0), (await kv.get(key))?.text()], [[], expected]);
+  });
+}
+
+for (const [fate, expected] of [
+  ['is lost', undefined],
+  ['loses its answer', '3'],
+  ['arrives in the next window', '3'],
+] as const) {
+  test(`an empty claim is given back at most once, and only to its window, if that write ${fate}`, async (t) => {
+    const { kv, queue, start, runsWithin } = await setUp(t, {});
+    const [key, id] = ['queues/q/rate/60000', await queue.add(0)];
+    onNextClaim(t, async (commit) => {
+      await queue.remove(id);
+      const { mock } = t.mock.method(TxnBuilder.prototype, 'commit', async function (this: TxnBuilder) {
+        mock.restore();
+        if (fate === 'arrives in the next window') return kv.set(key, '3', { ttl: '2m' }).then(() => this.commit());
+        if (fate === 'loses its answer') await this.commit().then(() => kv.increment(key, { by: 3 }));
+        throw new ClientError('TIMEOUT', 'no answer', { mayHaveHappened: true });
+      });
+      return commit();
+    });
+    start({ rate: { limit: 5, per: '1m' } });
+    assert.deepEqual([await runsWithin('5s'), (await kv.get(key))?.text()], [[], expected]);
   });
 }
 

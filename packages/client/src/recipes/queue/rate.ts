@@ -2,8 +2,8 @@
  * The `rate` of workers: a counter of the jobs that were taken, which expires at the end of its window. The transaction
  * that takes jobs also counts them, so a job is either taken and counted, or untouched.
  *
- * A claim counts as many jobs as it asks for, and its worker gives back those that it did not get. If that fails, the
- * window allows fewer jobs.
+ * A claim counts as many jobs as it asks for, and its worker gives back those that it did not get. If it dies first,
+ * the window allows fewer jobs. Workers with the same `per` share a counter, and each applies its own `limit`.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';
@@ -11,6 +11,7 @@ import { invalidArgument } from '../../base/errors.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkCount, pause, type RecipeDeps } from '../recipe.js';
+import { isTransient, mayHaveHappened } from './endings.js';
 
 /** How many attempts may begin in a time. */
 export interface WorkRate {
@@ -44,7 +45,9 @@ export interface Blocked {
 
 /** Jobs wait this long for the rest of their claim to be given back, because they may end the program. */
 const GIVE_BACK_WAIT_MS = 250;
-const GIVE_BACK_MS_MAX = 30_000;
+/** A worker gives nothing back if others change the counter this often meanwhile. */
+const LOSSES_MAX = 32;
+const RETRY_MS = 1_000;
 const rateNames: ReadonlySet<string> = new Set(['limit', 'per']);
 
 export function checkRate(rate: WorkRate): Rate {
@@ -93,28 +96,38 @@ export class RateCounter {
     if (counted.unused > 0) await pause(this.#deps, GIVE_BACK_WAIT_MS, this.#giveBack(this.#key(prefix), counted));
   }
 
-  /**
-   * The next window must get nothing. It has the same `createRevision` if it begins before the expired counter is
-   * deleted. So windows are told apart by their ends, and the write is only tried for half of the time that is left.
-   */
-  async #giveBack(key: string, { revision, unused }: Counted): Promise<void> {
-    const { kv, clock, history } = this.#deps;
-    const [askedMs, countedIn] = [clock.nowMs(), history()];
-    const counter = await kv.get(key);
-    if (counter?.ttlMs === undefined) return;
-    if (counter.modRevision !== revision) {
-      const [thenMs, nowMs] = await Promise.all([this.#endAt(key, revision), this.#endAt(key, counter.modRevision)]);
-      if (nowMs - thenMs >= this.#rate.perMs / 2) return;
-    }
-    const leftMs = Math.floor(askedMs + counter.ttlMs / 2 - clock.nowMs());
-    if (leftMs < 1 || countedIn !== history()) return;
-    const { succeeded, results } = await kv
-      .txn()
-      .if(key, 'createRevision', '=', counter.createRevision)
-      .increment(key, { by: -unused, min: 0 })
-      .commit({ timeoutMs: Math.min(leftMs, GIVE_BACK_MS_MAX) });
+  async #giveBack(key: string, counted: Counted): Promise<void> {
     // A window begins with its first job.
-    if (succeeded && results[0].value === 0) await kv.txn().if(key, 'value', '=', '0').delete(key).commit();
+    if ((await this.#subtract(key, counted)) === 0)
+      await this.#deps.kv.txn().if(key, 'value', '=', '0').delete(key).commit();
+  }
+
+  /**
+   * Resolves with the new value, if it has one. The next window must get nothing, however late the write arrives. That
+   * window has the same `createRevision` if it begins before the expired counter is deleted. So windows are told apart by
+   * their ends, and the write compares the revision whose end was checked.
+   */
+  async #subtract(key: string, { revision, unused }: Counted): Promise<number | undefined> {
+    const { kv, clock, history } = this.#deps;
+    const [endMs, countedIn] = [clock.nowMs() + this.#rate.perMs, history()];
+    let [checked, losses, isInDoubt] = [revision, 0, false];
+    while (losses < LOSSES_MAX && clock.nowMs() < endMs && countedIn === history()) {
+      try {
+        const txn = kv.txn().if(key, 'modRevision', '=', checked).increment(key, { by: -unused, min: 0 });
+        const { succeeded, results } = await txn.else().get(key).commit();
+        if (succeeded) return results[0].value;
+        const [counter] = results;
+        if (counter === undefined || isInDoubt) return undefined;
+        const [thenMs, nowMs] = await Promise.all([this.#endAt(key, checked), this.#endAt(key, counter.modRevision)]);
+        if (nowMs - thenMs >= this.#rate.perMs / 2) return undefined;
+        [checked, losses] = [counter.modRevision, losses + 1];
+      } catch (error) {
+        if (!isTransient(error)) throw error;
+        isInDoubt ||= mayHaveHappened(error);
+        await pause(this.#deps, RETRY_MS);
+      }
+    }
+    return undefined;
   }
 
   async #endAt(key: string, revision: number): Promise<number> {

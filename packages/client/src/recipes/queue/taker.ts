@@ -386,7 +386,9 @@ export class Taker {
     if (!this.#isClaiming) return this.#send(lease, Math.min(room, CLAIM_KEYS_MAX))?.done;
     if (this.#lostJobs().length > 0) return;
     await this.#send(lease, Math.min(room, this.#size.max, CLAIM_KEYS_MAX))?.done;
-    if (this.#size.emptyClaims >= EMPTY_CLAIMS_MAX) this.#noClaimsUntilMs = this.#deps.clock.nowMs() + NO_CLAIMS_MS;
+    if (this.#size.emptyClaims < EMPTY_CLAIMS_MAX) return;
+    this.#size.emptyClaims = 0;
+    this.#noClaimsUntilMs = this.#deps.clock.nowMs() + NO_CLAIMS_MS;
   }
 
   /** Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or none should follow. */

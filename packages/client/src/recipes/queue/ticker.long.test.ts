@@ -42,3 +42,16 @@ for (const [schedule, periodMs] of [
     }
   });
 }
+
+test('a frequent tick behind many rare ones is not missed when its worker dies', async (t) => {
+  const { node, queue, start } = await setUp(t);
+  await queue.pause();
+  const [winner] = numbers(2).map(() => start(() => undefined));
+  for (const at of numbers(40)) await queue.repeat(`rare${at}`, 0, { every: '1s' });
+  await node.advance(10);
+  await queue.repeat('frequent', 0, { every: 100 });
+  await node.advance(950);
+  void winner?.crash();
+  await node.advance(650);
+  assert.equal((await queue.counts()).waiting, 40 + 16);
+});

@@ -35,7 +35,7 @@ interface Tick {
 /** Timers don't notice when the wall clock is set, or the machine is suspended. */
 const SLEEP_MS_MAX = 3_600_000;
 const TICKS_AT_ONCE = 32;
-/** A tick is overdue after this time, or half its interval. Both end before the next tick, so none is missed. */
+/** A tick is overdue after this time, or half the shortest interval. Both end before the next tick, so none is missed. */
 const OVERDUE_MS = 500;
 /** How many ids that begin like those of ticks are read, to find one that is. */
 const IDS_READ = 8;
@@ -142,13 +142,13 @@ export class Ticker {
 
   /** The time until the next round. Undefined if there are no repeating jobs. */
   #sleepMs(table: Timetable, nowMs: number): number | undefined {
-    const lostAgoMs = this.#lostAtMs === undefined ? undefined : this.#deps.clock.nowMs() - this.#lostAtMs;
-    const times = table.first(TICKS_AT_ONCE).map(({ dueAtMs, everyMs = Number.POSITIVE_INFINITY }) => {
-      if (lostAgoMs === undefined) return dueAtMs - nowMs;
-      // In a backlog, all ticks are overdue, so the time also counts from the lost round.
-      return Math.max(dueAtMs - nowMs, -lostAgoMs) + Math.max(0, Math.min(OVERDUE_MS, everyMs / 2));
-    });
-    return times.length === 0 ? undefined : Math.max(0, Math.ceil(Math.min(SLEEP_MS_MAX, ...times)));
+    const [first] = table.first(1);
+    if (first === undefined) return undefined;
+    let ms = first.dueAtMs - nowMs;
+    // In a backlog, all ticks are overdue, so the time also counts from the lost round.
+    if (this.#lostAtMs !== undefined)
+      ms = Math.max(ms, this.#lostAtMs - this.#deps.clock.nowMs()) + Math.min(OVERDUE_MS, table.everyMsMin / 2);
+    return Math.max(0, Math.ceil(Math.min(SLEEP_MS_MAX, ms)));
   }
 
   /** Missed ticks become one job, with the time of the first. */

@@ -6,11 +6,11 @@ export interface Entry {
   readonly key: string;
   readonly row: KeyValue;
   readonly dueAtMs: number;
-  /** Undefined for a cron pattern. */
-  readonly everyMs: number | undefined;
 }
 
 export class Timetable {
+  /** The shortest `every` that it has seen. */
+  everyMsMin = Number.POSITIVE_INFINITY;
   readonly #entries = new Map<string, Entry>();
   /** The earliest is last, where an array is cheap to change. Undefined until it is needed, so a list is sorted once. */
   #sorted: Entry[] | undefined = undefined;
@@ -34,9 +34,10 @@ export class Timetable {
     }
     if (row === undefined) return void this.#entries.delete(key);
     const repeat = repeatOf(row.text());
-    const everyMs = typeof repeat?.every === 'number' ? repeat.every : undefined;
+    if (typeof repeat?.every === 'number' && repeat.every > 0)
+      this.everyMsMin = Math.min(this.everyMsMin, repeat.every);
     // An invalid value is due at once, which reports it.
-    const entry = { key, row, dueAtMs: repeat?.nextAtMs ?? 0, everyMs };
+    const entry = { key, row, dueAtMs: repeat?.nextAtMs ?? 0 };
     this.#entries.set(key, entry);
     this.#sorted?.splice(placeOf(entry, this.#sorted), 0, entry);
   }
