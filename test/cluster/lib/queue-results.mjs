@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
 
 const ROUNDS = 40;
-const RATE = { limit: 8, per: 200 };
+const RATE = { limit: 4, per: 400 };
 const WAIT_MS = 45_000;
 
 /** Resolves with a summary. */
