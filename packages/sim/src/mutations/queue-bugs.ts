@@ -94,6 +94,16 @@ export const queueBugs = {
       { file: `${QUEUE}job-ids.ts`, find: 'txn.if(old.keys.tries,', replace: 'planted || txn.if(old.keys.tries,' },
     ],
   },
+  heldJobCleared: {
+    story: 'client: a job is cleared without checking that it is still free',
+    changes: [
+      {
+        file: `${QUEUE}clear.ts`,
+        find: "txn.if(keys.mark, 'version', '=', 0)",
+        replace: "(planted ? txn : txn.if(keys.mark, 'version', '=', 0))",
+      },
+    ],
+  },
   rateExceeded: {
     story: 'client: a rate allows one job too many',
     changes: [
