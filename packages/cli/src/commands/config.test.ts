@@ -38,12 +38,12 @@ for (const text of [
   'join: a:7946\nbootstrapExpect: 3',
   'nodeId: 2\npeers: 1=a:1,2=b:2',
 ]) {
-  test(`a copy of all printed values never gives another configuration than ${JSON.stringify(text)}`, async () => {
+  test(`a copy of the table gives the same configuration as ${JSON.stringify(text)}, and of JSON the same values`, async () => {
     const path = join(await temporaryDirectory(), 'kvorum.yaml');
     const load = async (content: string) => {
       await writeFile(path, content);
       const { settings } = await requireConfig({ flags: {}, env: {}, path });
-      return [settings.node, settings.process];
+      return [settings.node, settings.process] as const;
     };
     const print = async (...flags: string[]) => (await run(['config', 'print', '--config', path, ...flags])).out;
     const original = await load(text);
@@ -56,9 +56,25 @@ for (const text of [
     const fromJson = load(json.map(([name, { value }]) => `${name}: ${JSON.stringify(value)}`).join('\n'));
     // In JSON, a node without a fixed id has the id 0, as in earlier releases.
     if (text.includes('bootstrap')) await assert.rejects(fromJson, /nodeId: 0 is invalid/);
-    else assert.deepEqual(await fromJson, original);
+    else
+      assert.deepEqual(await fromJson, [
+        { ...original[0], isBackupKeepSet: true, isBackupRegionSet: true },
+        original[1],
+      ]);
   });
 }
+
+test('JSON has the values and types of 0.3.0 for backupKeep and backupRegion', async () => {
+  for (const [flags, ...values] of [
+    [[], 7, 'us-east-1'],
+    [['--backup-keep', 'auto', '--backup-region', 'not set'], 7, 'us-east-1'],
+    [['--backup-keep', '3', '--backup-region', 'auto'], 3, 'auto'],
+    [['--backup-keep', 'all'], 'all', 'us-east-1'],
+  ] as const) {
+    const { backupKeep, backupRegion } = JSON.parse((await run(['config', 'print', '--json', ...flags])).out);
+    assert.deepEqual([backupKeep.value, backupRegion.value], values);
+  }
+});
 
 test('kvorum config shows that there are keys and where they come from, but not the keys', async () => {
   const path = join(await temporaryDirectory(), 'kvorum.yaml');

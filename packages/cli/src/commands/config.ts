@@ -81,8 +81,8 @@ async function runPrint(terminal: Terminal, flags: ConfigFlags): Promise<void> {
 
 /** Numbers and booleans unchanged, other values formatted for people. */
 function jsonValue(settings: Settings, name: SettingName): unknown {
-  const value: unknown = isOptionName(name)
-    ? (showUnset(settings.node, name) ?? settings.node[name])
-    : settings.process[name];
+  const value: unknown = isOptionName(name) ? settings.node[name] : settings.process[name];
+  // Scripts expect the default value, where the table has a word such as "auto".
+  if (showUnset(settings.node, name) !== undefined) return value;
   return Number.isFinite(value) || typeof value === 'boolean' ? value : showSetting(settings, name);
 }
