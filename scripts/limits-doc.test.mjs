@@ -43,6 +43,10 @@ const ROWS = {
     'READ_AHEAD_BYTES_MAX',
   ],
   'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
+  'HTTP requests that wait at a node to `replace` a job': [
+    'server/src/api/http/limits.ts',
+    'REPLACE_WAITING_BYTES_MAX',
+  ],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'gRPC calls on one connection, watches included': ['server/src/api/grpc/limits.ts', 'concurrentStreamsMax'],
   'gRPC calls on one connection cancelled before any answer': ['server/src/api/grpc/limits.ts', 'resetBurstMax'],

@@ -16,6 +16,8 @@ export const revisionMax = Number.MAX_SAFE_INTEGER;
 export const CONTENDED_WRITE_MS = 5_000;
 /** The same for a job that replaces another, including the wait for earlier ones with its id. */
 export const REPLACE_JOB_MS = 30_000;
+/** All requests of a node that wait for such earlier ones. */
+export const REPLACE_WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Default of `?wait=` for the result of a job. Many proxies give up after a minute. */
 export const RESULT_WAIT_MS = 30_000;
 /** Lists are sent in pieces of about this many characters. */

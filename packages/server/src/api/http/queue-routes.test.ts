@@ -112,3 +112,38 @@ test('requests that replace one job at once write once each, and keep their own 
   for (const { text } of await Promise.all(answers)) assert.equal(text, '{"id":"a","added":true}\n');
   assert.equal(writes, 40);
 });
+
+test('replacements wait up to a limit, and one whose caller hangs up frees its share and is not written', async (t) => {
+  const api = await start(t, 0);
+  const path = '/queues/q/jobs?replace&id=';
+  // 44 of these fit.
+  const body = '1'.padEnd(1_500_000);
+  const probe = async () => (await api.call('POST', `${path}a&timeout=20`, { body })).error;
+  let writes = 0;
+  let unblock: (() => void) | undefined;
+  api.node.gate = (step) => {
+    if (step !== 'txn') return undefined;
+    writes += 1;
+    return writes === 1 ? new Promise<void>((resolve) => (unblock = resolve)) : undefined;
+  };
+  const first = api.call('POST', `${path}a`, { body: '1' });
+  await until(() => writes === 1);
+  const sockets = await Promise.all(Array.from({ length: 45 }, () => api.open()));
+  const request = `POST ${path}a HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+  const refusals = () => [...api.metrics.http.routes.values()].reduce((sum, { answers }) => sum + (answers[4] ?? 0), 0);
+  for (const socket of sockets) socket.write(request);
+  await until(() => refusals() > 0);
+  assert.equal(api.metrics.http.openRequests, 1 + 44);
+  assert.deepEqual(await probe(), {
+    code: 'TOO_MANY_REQUESTS',
+    message: 'too many requests wait to replace a job; try again later',
+    mayHaveHappened: false,
+  });
+  assert.equal((await api.call('POST', `${path}other`, { body })).status, 200);
+  for (const socket of sockets) socket.destroy();
+  await until(() => api.metrics.http.openRequests === 1);
+  assert.equal((await probe())['code'], 'TIMEOUT');
+  const last = api.call('POST', `${path}a`, { body: '2' });
+  unblock?.();
+  assert.deepEqual([(await first).status, (await last).status, writes], [200, 200, 3]);
+});

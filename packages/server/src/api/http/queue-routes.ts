@@ -11,7 +11,6 @@ import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-j
 import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
-import { pause } from '@kvorum/client/internal/recipes/recipe.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../../env/client-clock.js';
@@ -25,6 +24,7 @@ import { jobResult } from './job-result.js';
 import { REPLACE_JOB_MS, RESULT_WAIT_MS } from './limits.js';
 import { nodeError, producerDeps } from './producer-deps.js';
 import { integerIn, parseBytes, parseFlag, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
+import { ReplaceTurns } from './replace-turns.js';
 import { type Route, type RouteDeps, type Row, route } from './route.js';
 
 type OpenQueue = QueueCall<ProducerDeps> & { readonly name: string };
@@ -49,8 +49,7 @@ const addParameters = {
 /** Windows programs put it before the JSON in a file. As UTF-8, it has three bytes. */
 const BYTE_ORDER_MARK = '\uFEFF';
 
-/** For each node and job: resolves when the requests that replace it have ended. */
-const replacements = new WeakMap<RouteDeps, Map<string, Promise<void>>>();
+const replaceTurns = new WeakMap<RouteDeps, ReplaceTurns>();
 
 export const queueRoutes: readonly Route[] = [
   queueRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
@@ -70,29 +69,16 @@ async function addJob(exchange: Exchange, query: QueryOf<typeof addParameters>, 
   // First, because parsing a large job blocks the node.
   const queue = await openToWrite(exchange, { ...query, ...(timeout && { timeout }) }, node, settings.replaces);
   const jobs = [{ json: jsonOf(body), id: givenId }];
-  const add = (): Promise<string[]> => new Adder(queue.deps, queue.name).add(jobs, settings, queue.deadline);
-  const [id] = await (settings.replaces ? inTurn(node, queue, givenId, add) : add());
-  answer(exchange, { id, added });
-}
-
-/** Of the requests that replace a job at once, only one succeeds. So without turns, n of them would write n²/2 times. */
-function inTurn<T>(node: RouteDeps, queue: OpenQueue, id: string | undefined, replace: () => Promise<T>): Promise<T> {
-  const { deps, prefix, deadline } = queue;
-  const ends = replacements.get(node) ?? new Map<string, Promise<void>>();
-  replacements.set(node, ends);
-  const key = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${id}`;
-  const earlier = ends.get(key);
-  const afterEarlier = async (): Promise<T> => {
-    const isTurn = await Promise.race([earlier?.then(() => true), pause(deps, deadline.leftMs ?? 0, earlier)]);
-    if (isTurn !== true) throw deadline.error(false);
-    return replace();
+  const { deps, name, prefix, deadline } = queue;
+  const add = (): Promise<string[]> => new Adder(deps, name).add(jobs, settings, deadline);
+  const addInTurn = (): Promise<string[]> => {
+    const turns = replaceTurns.get(node) ?? new ReplaceTurns();
+    replaceTurns.set(node, turns);
+    const job = `${deps.keyspace}/${deps.prefix.prefix(prefix).join()}/${givenId}`;
+    return turns.run(job, { exchange, deadline, bodyBytes: body.length }, add);
   };
-  const own = earlier === undefined ? replace() : afterEarlier();
-  const end = Promise.allSettled([earlier, own]).then(() => {
-    if (ends.get(key) === end) ends.delete(key);
-  });
-  ends.set(key, end);
-  return own;
+  const [id] = await (settings.replaces ? addInTurn() : add());
+  answer(exchange, { id, added });
 }
 
 async function describeQueue(exchange: Exchange, query: QueueQuery, node: RouteDeps): Promise<void> {
