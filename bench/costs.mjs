@@ -5,7 +5,8 @@
  *
  * Each count is the sum for three nodes and the client, with a little for the bench itself. Bytes are those of V8's
  * heap with its optimizer off, without the contents of buffers. System calls are those that Linux counts as reads and
- * writes: no syncs, polls or datagrams. Frames are those between nodes.
+ * writes: no syncs, polls or datagrams. Frames are those between nodes. Work that a node puts off beyond the end of
+ * a load is left out, such as the flush of lone sets to the store.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +18,7 @@ import { AGAINST, quotient, readCounts, table } from './lib/comparison.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
-const COUNTS = { bytes: 'bytes allocated', promises: 'promises', systemCalls: 'system calls', frames: 'frames' };
+const COUNTS = { bytes: 'heap bytes', promises: 'promises', systemCalls: 'system calls', frames: 'frames' };
 /** Two runs of the same code differ by less. */
 const RATIO_MAX = 1.02;
 /** Which objects the optimizer saves changes from run to run. A collection in a task would add system calls. */
@@ -61,7 +62,7 @@ function print(ours, theirs, name) {
   ]);
   console.log(`\nkvorum / ${name}:\n\n${table(['work', ...Object.values(COUNTS)], rows)}\n`);
   for (const load of loads) {
-    const ratio = (field) => ours[load][field] / theirs[load][field];
+    const ratio = (field) => (ours[load][field] === theirs[load][field] ? 1 : ours[load][field] / theirs[load][field]);
     const [worst] = fields.toSorted((a, b) => ratio(b) - ratio(a));
     figure(`${load}: the highest ratio, ${COUNTS[worst]}`, ratio(worst), '×', { most: RATIO_MAX });
   }

@@ -133,7 +133,7 @@ async function measure(kind, folder, slices) {
     const loads = {};
     for (const [name, load] of Object.entries(LOADS)) loads[name] = await measureLoad(kind, cluster, load, slices);
     costs[MEMORY] = memory();
-    loads['pages of 500 with count, 1 in flight'] = await measureLoad(kind, cluster, PAGES, slices);
+    loads['pages of 500 with count, no writes'] = await measureLoad(kind, cluster, PAGES, slices);
     await cluster.kill();
     costs['disk of a node after the loads, MB'] = perNode(bytesOnDisk(folder));
     await inTurn(async () => {
