@@ -1,5 +1,5 @@
 /**
- * Deletes all jobs in a state, a page at a time. Each page is read at a new revision, because a full node compacts its
+ * Deletes all jobs in a state, a page at a time. It does not rely on one revision, because a full node compacts its
  * history early. The transactions only delete, so such a node takes them. No value is read, because for HTTP this
  * runs in a node.
  */

@@ -2,12 +2,13 @@
  * The `rate` of workers: a counter of the jobs that were taken, which expires at the end of its window. The transaction
  * that takes jobs also counts them, so a job is either taken and counted, or untouched.
  *
- * A claim counts as many jobs as it asks for, and its worker gives back those that it did not get. If it dies first,
+ * A claim counts as many jobs as it asks for, and its worker gives back those that it did not get. If it cannot,
  * the window allows fewer jobs. Workers with the same `per` share a counter, and each applies its own `limit`.
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';
+import type { KeyValue } from '../../base/key-value.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkCount, pause, type RecipeDeps } from '../recipe.js';
@@ -47,7 +48,12 @@ export interface Blocked {
 const GIVE_BACK_WAIT_MS = 250;
 /** A worker gives nothing back if others change the counter this often meanwhile. */
 const LOSSES_MAX = 32;
+/** The first losses are usual. After more, a worker waits for a random time, up to this much longer for each. */
+const QUICK_LOSSES = 3;
+const BACKOFF_MS = 50;
 const RETRY_MS = 1_000;
+/** So that a worker that was stopped in an outage does not try for all of a long window. */
+const GIVE_BACK_MS_MAX = 120_000;
 const rateNames: ReadonlySet<string> = new Set(['limit', 'per']);
 
 export function checkRate(rate: WorkRate): Rate {
@@ -108,18 +114,21 @@ export class RateCounter {
    * their ends, and the write compares the revision whose end was checked.
    */
   async #subtract(key: string, { revision, unused }: Counted): Promise<number | undefined> {
-    const { kv, clock, history } = this.#deps;
-    const [endMs, countedIn] = [clock.nowMs() + this.#rate.perMs, history()];
+    const { kv, clock, history, random } = this.#deps;
+    const [endMs, countedIn] = [clock.nowMs() + Math.min(this.#rate.perMs, GIVE_BACK_MS_MAX), history()];
     let [checked, losses, isInDoubt] = [revision, 0, false];
+    let windowEndMs: number | undefined;
     while (losses < LOSSES_MAX && clock.nowMs() < endMs && countedIn === history()) {
       try {
         const txn = kv.txn().if(key, 'modRevision', '=', checked).increment(key, { by: -unused, min: 0 });
-        const { succeeded, results } = await txn.else().get(key).commit();
+        const { succeeded, results } = await txn.commit();
         if (succeeded) return results[0].value;
-        const [counter] = results;
-        if (counter === undefined || isInDoubt) return undefined;
-        const [thenMs, nowMs] = await Promise.all([this.#endAt(key, checked), this.#endAt(key, counter.modRevision)]);
-        if (nowMs - thenMs >= this.#rate.perMs / 2) return undefined;
+        if (isInDoubt) return undefined;
+        windowEndMs ??= (await this.#read(key, revision))?.expiresAtMs ?? 0;
+        if (losses >= QUICK_LOSSES) await pause(this.#deps, random.next() * losses * BACKOFF_MS);
+        const counter = await this.#read(key);
+        if (counter?.expiresAtMs === undefined || counter.expiresAtMs - windowEndMs >= this.#rate.perMs / 2)
+          return undefined;
         [checked, losses] = [counter.modRevision, losses + 1];
       } catch (error) {
         if (!isTransient(error)) throw error;
@@ -130,9 +139,9 @@ export class RateCounter {
     return undefined;
   }
 
-  async #endAt(key: string, revision: number): Promise<number> {
+  async #read(key: string, revision?: number): Promise<KeyValue | undefined> {
     const [counter] = await this.#deps.kv.list({ start: key, end: `${key}\0`, revision, lifetimes: true }).toArray();
-    return counter?.expiresAtMs ?? 0;
+    return counter;
   }
 
   /** Each length of a window has its own counter. */

@@ -6,14 +6,22 @@ export interface Entry {
   readonly key: string;
   readonly row: KeyValue;
   readonly dueAtMs: number;
+  readonly everyMs: number | undefined;
 }
 
+const SECOND_MS = 1_000;
+
 export class Timetable {
-  /** The shortest `every` that it has seen. */
-  everyMsMin = Number.POSITIVE_INFINITY;
+  /** How many entries have each `every` below a second. */
+  readonly #short = new Map<number, number>();
   readonly #entries = new Map<string, Entry>();
   /** The earliest is last, where an array is cheap to change. Undefined until it is needed, so a list is sorted once. */
   #sorted: Entry[] | undefined = undefined;
+
+  /** The shortest time between two ticks of one entry, up to a second. A cron pattern has no shorter one. */
+  get everyMsMin(): number {
+    return Math.min(SECOND_MS, ...this.#short.keys());
+  }
 
   get(key: string): Entry | undefined {
     return this.#entries.get(key);
@@ -31,15 +39,22 @@ export class Timetable {
     if (old !== undefined) {
       if (row !== undefined && row.modRevision <= old.row.modRevision) return;
       this.#sorted?.splice(placeOf(old, this.#sorted), 1);
+      this.#count(old, -1);
     }
     if (row === undefined) return void this.#entries.delete(key);
     const repeat = repeatOf(row.text());
-    if (typeof repeat?.every === 'number' && repeat.every > 0)
-      this.everyMsMin = Math.min(this.everyMsMin, repeat.every);
     // An invalid value is due at once, which reports it.
-    const entry = { key, row, dueAtMs: repeat?.nextAtMs ?? 0 };
+    const entry = { key, row, dueAtMs: repeat?.nextAtMs ?? 0, everyMs: repeat?.every };
     this.#entries.set(key, entry);
     this.#sorted?.splice(placeOf(entry, this.#sorted), 0, entry);
+    this.#count(entry, 1);
+  }
+
+  #count({ everyMs = 0 }: Entry, change: number): void {
+    if (!Number.isInteger(everyMs) || everyMs <= 0 || everyMs >= SECOND_MS) return;
+    const count = (this.#short.get(everyMs) ?? 0) + change;
+    if (count === 0) this.#short.delete(everyMs);
+    else this.#short.set(everyMs, count);
   }
 }
 
