@@ -38,12 +38,14 @@ export function openUnlinked(text: string): number {
 /** Reads all of a program's stdout, so that it never blocks, but keeps no more than a result can have. */
 export class KeptOutput {
   readonly closed: Promise<void>;
+  readonly #stdout: Readable;
   /** One character for each byte. A Buffer for each small write would take many times its size. */
   #binary = '';
   #bytes = 0;
   #failure: Error | undefined;
 
   constructor(stdout: Readable) {
+    this.#stdout = stdout;
     this.closed = new Promise((resolve) => stdout.once('close', resolve));
     stdout.on('error', (error) => (this.#failure = error));
     stdout.on('data', (chunk: Buffer) => {
@@ -52,8 +54,16 @@ export class KeptOutput {
     });
   }
 
+  /** Later output is read and dropped. Closing the stream could kill a detached process with SIGPIPE. */
+  stop(): { readonly result: unknown; readonly isOpen: boolean } {
+    const result = this.#result();
+    this.#binary = '';
+    this.#stdout.removeAllListeners('data').resume();
+    return { result, isOpen: this.#stdout.readable };
+  }
+
   /** JSON stays as it is, and other text becomes a string. Both lose their last line break. */
-  result(): JsonText | Unstorable | string | undefined {
+  #result(): JsonText | Unstorable | string | undefined {
     if (this.#failure !== undefined) return unstorable(`cannot be read: ${wordsOf(this.#failure)}`);
     if (this.#bytes > RESULT_BYTES_MAX)
       return unstorable(`has ${this.#bytes} bytes; allowed: up to ${RESULT_BYTES_MAX} bytes. Print logs to stderr`);

@@ -50,6 +50,24 @@ describe('kvorum queue work', { skip, concurrency: 2 }, () => {
     await rig.counted({ dead: 1 });
   });
 
+  test('--keep warns only if a detached process holds stdout, and lets that process write on', async (t) => {
+    const rig = await setUp(
+      t,
+      `echo 1; [ $KVORUM_JOB_ID = held ] || exec >/dev/null
+setsid -f ./late; until [ -e $KVORUM_JOB_ID ]; do sleep .1; done`,
+    );
+    rig.write('late', '#!/bin/sh\n./wait $KVORUM_JOB_ID; head -c 3000000 /dev/zero && ./wait $KVORUM_JOB_ID-wrote');
+    const worker = rig.work('--keep 1h -- ./job');
+    for (const id of ['redirected', 'held']) {
+      assert.equal(await rig.queue.resultJson(await rig.queue.add(1, { id })), '1');
+      await rig.pidOf(id);
+    }
+    await worker.printed('redirect its stdout\n');
+    assert.match(worker.output(), /^kvorum: job held: a detached process still has stdout open, .*\n$/);
+    rig.write('end');
+    await Promise.all(['redirected-wrote', 'held-wrote'].map(rig.pidOf));
+  });
+
   test('without a folder for files, jobs come through a socket, with one warning', async (t) => {
     const rig = await setUp(t, 'cat >&2');
     await rig.queue.addMany([1, 2, 3]);

@@ -37,8 +37,10 @@ export interface WorkFlags extends ClientFlags {
 
 /** How much of the end of a program's stderr is kept for its job. */
 const TAIL_BYTES = 2_000;
-/** How long stderr may stay open after the program. A process that has detached keeps it for ever. */
+/** How long stderr and stdout may stay open after the program. A process that has detached keeps them for ever. */
 const LAST_OUTPUT_MS = 500;
+const STILL_OPEN =
+  'a detached process still has stdout open, so the result may be incomplete; wait for that process, or redirect its stdout';
 const FULL_PIPE_MS = 20;
 /** A program such as npx passes on the Ctrl-C that the worker has got from the terminal, too. */
 const SAME_SIGNAL_MS = 200;
@@ -152,7 +154,8 @@ class Worker {
     // systemd signals all processes of a service at once.
     if (how === undefined || (this.signal.aborted && stoppedCodes.has(code))) throw this.signal.reason;
     if (code !== 0) throw programError(how, stderr);
-    return output?.result();
+    if (output?.isOpen === true) this.#say(`job ${showText(job.id)}: ${STILL_OPEN}`);
+    return output?.result;
   }
 
   report(error: unknown, job: Job | undefined): void {
@@ -170,7 +173,7 @@ class Worker {
     const { first } = command;
     // The program need not read its input.
     first.stdin?.on('error', () => undefined).end(job.json);
-    const output = first.stdout ? new KeptOutput(first.stdout) : undefined;
+    const kept = first.stdout ? new KeptOutput(first.stdout) : undefined;
     const tail = { bytes: Buffer.alloc(0) };
     const copied = this.#copy(first.stderr, tail);
     let isOverdue = false;
@@ -187,8 +190,9 @@ class Worker {
     });
     const how = first.signalCode === null ? `exit code ${code}` : `killed by ${first.signalCode}`;
     const isStopped = this.#signals > 1;
-    await Promise.race([Promise.all([copied, output?.closed]), sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
+    await Promise.race([Promise.all([copied, kept?.closed]), sleep(LAST_OUTPUT_MS, undefined, { ref: false })]);
     await this.printed;
+    const output = kept?.stop();
     return { code, how: isStopped ? undefined : how, stderr: tail.bytes.toString('utf8'), output, isOverdue };
   }
 
