@@ -185,6 +185,7 @@ test('replaces a job, runs it now, shows its progress, and prints its result wit
   assert.match(lines, /\nprogress +0\n/);
   assert.equal(await result, `${json}\n`);
   assert.equal(await ok('queue result q a --wait 0 --json'), `{"id":"a","result":${json}}\n`);
+  assert.equal(await ok('queue result q a --wait 2d'), `${json}\n`);
   assert.equal((await kvorum('queue result q b')).code, 1);
   assert.match(await ok('queue list'), /PAUSED\nq +0 +0 +0 +0 +- +no\n$/);
 

@@ -1,5 +1,6 @@
 /** `kvorum queue`: shows and manages job queues. */
 import { type AddOneOptions, ClientError, type JobState, type Kv, type Queue } from '@kvorum/client';
+import { HOUR_MS } from '@kvorum/client/internal/base/integer-options.js';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
@@ -159,6 +160,8 @@ function addCommand(terminal: Terminal): Command {
       const id = await withKv(terminal, flags, (kv) => kv.queue(name).add(value, options));
       print(terminal, flags, { id, added }, [showText(id)]);
       if (!added && flags.json !== true) printLine(terminal.stderr, '(not added: a job or dead letter has this id)');
+      if (replace === true && id !== flags.id && flags.json !== true)
+        printLine(terminal.stderr, '(added as another job: a worker holds the one with this id)');
     });
 }
 
@@ -179,7 +182,10 @@ function resultCommand(terminal: Terminal): Command {
 }
 
 async function resultOf(queue: Queue, id: string, waitMs: number | undefined): Promise<string> {
-  for (let timeoutMs = waitMs; ; timeoutMs = ENDED_JOB_MS) {
+  for (let leftMs = waitMs ?? Number.POSITIVE_INFINITY; ; leftMs ||= ENDED_JOB_MS) {
+    // One call can wait no longer.
+    const timeoutMs = Math.min(leftMs, HOUR_MS);
+    leftMs -= timeoutMs;
     try {
       if (timeoutMs !== 0) return await queue.resultJson(id, { timeoutMs });
     } catch (cause) {
@@ -188,6 +194,7 @@ async function resultOf(queue: Queue, id: string, waitMs: number | undefined): P
       if (code.startsWith('JOB_')) throw new CommandError('failed', showOnTerminal(Buffer.from(message)), { code });
       if (code !== 'TIMEOUT') throw cause;
     }
+    if (leftMs > 0) continue;
     // This read tells a slow job from an outage, and from a wait that was too short to read the result.
     const state = (await queue.get(id))?.state;
     if (state === undefined || state === 'dead') continue;

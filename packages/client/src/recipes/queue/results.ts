@@ -52,7 +52,7 @@ export async function waitForResult(deps: WaiterDeps, name: string, id: string, 
     if (dead !== undefined) throw failed(id, dead);
     if (job === undefined && result !== undefined) return result.text();
   }
-  const message = `there is no job or result with the id ${JSON.stringify(id)}. The job was never added or was removed, or its result was dropped or has expired. Workers store results only with the option keep`;
+  const message = `there is no job or result with the id ${JSON.stringify(id)}. Workers store results only with the option keep. If they have it, the result was dropped or has expired, or the job was removed or never added`;
   throw new ClientError('JOB_NOT_FOUND', message, { field: 'id' });
 }
 
