@@ -14,7 +14,7 @@ import { optionTable } from '../options/option-table.js';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** For Node.js, the program and garbage; its four buffers come on top. docs/performance.md has the measurements. */
+/** For Node.js, the program and garbage; its four buffers come on top. `npm run memory-test` measures it. */
 const PROCESS_BYTES_MIN = 128 * MIB;
 const PROCESS_BYTES_MAX = 256 * MIB;
 const EMPTY_HEAP_BYTES = 24 * MIB;
