@@ -37,7 +37,7 @@ const WRITERS = 8;
  */
 export const cutNodeOptions: StartOptions = {
   ...machineNodeOptions,
-  logRetainBytes: 24 * 1024,
+  logRetainBytes: 6 * 1024,
   logRetainBytesNode: 32 * 1024,
   requestTimeoutMs: 1500,
 };
