@@ -200,7 +200,7 @@ test('a read that finds its local replica corrupt is answered by another one, an
     const watch = await cluster.drive(kv.watch({ key }));
     const first = await cluster.drive(kv.increment(key));
     const before = cluster.replica(id, shard);
-    t.mock.method(before?.machine ?? assert.fail(), 'get', () => {
+    t.mock.method(before?.machine ?? assert.fail(), 'getValue', () => {
       throw new CorruptError('a record is missing');
     });
     assert.equal((await cluster.drive(kv.get(key))).kv?.modRevision, first.revision);
