@@ -63,6 +63,10 @@ export class AddCall {
     return new Deadline(deps, { timeoutMs, signal: stop.signal });
   }
 
+  get hasStored(): boolean {
+    return this.#ids.length > 0;
+  }
+
   /** Reports the next of its jobs. */
   stored(id: string, isDuplicate: boolean): void {
     if (isDuplicate) this.#duplicates.push(id);

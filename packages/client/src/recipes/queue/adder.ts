@@ -136,7 +136,24 @@ export class Adder {
       for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, 1))
         await this.#store(end.prefix, chunk, deadline);
     } catch (error) {
-      for (const call of calls) call.fail(error);
+      if (calls.length > 1 && isFull(error)) await this.#addEach(priority, calls, error);
+      else for (const call of calls) call.fail(error);
+    }
+  }
+
+  /**
+   * There may be room for some calls of a batch that has found none. So that the others are refused quickly, a call is only
+   * tried if it is smaller than those refused before it, or may free room by replacing a job.
+   */
+  async #addEach(priority: number, calls: readonly AddCall[], noRoom: unknown): Promise<void> {
+    let refusedBytes = Number.POSITIVE_INFINITY;
+    for (const call of calls) call.isWriting = false;
+    for (const call of calls) {
+      const bytes = call.jobs.reduce((sum, { json }) => sum + json.length, 0);
+      if (call.hasStored || (bytes >= refusedBytes && !call.settings.replaces)) call.fail(noRoom);
+      if (call.isOver) continue;
+      await this.#addWith(priority, [call]);
+      if (!call.hasStored) refusedBytes = Math.min(refusedBytes, bytes);
     }
   }
 
@@ -290,6 +307,10 @@ export class Adder {
     if (replaces || json.length <= SMALL_JOB_BYTES) return true;
     return json.length + this.#deps.prefix.key(keys.result).length <= this.#roomFor(call.settings, keys);
   }
+}
+
+function isFull(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'NO_SPACE' && !error.mayHaveHappened;
 }
 
 /** Priorities are written side by side. So that the last replacement wins, an id has only one priority in each part. */

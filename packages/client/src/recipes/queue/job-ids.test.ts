@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
+import { TxnBuilder } from '../../kv/txn.js';
 import { memoryNode } from '../../testing/suite-node.js';
 import { numbers, setUp } from '../../testing/queue-workers.js';
 import { tappedClient } from '../../testing/tapped-client.js';
@@ -162,4 +163,23 @@ test('views that are made for each request share their round trips, and close() 
     counts.map(({ waiting }) => waiting),
     [13, 1],
   );
+});
+
+test('of calls that share a write without room, those that fit are added, and the others cost few writes', async (t) => {
+  const { node } = await setUp(t);
+  await node.cluster.keyspaces.create('full', { maxBytes: '64KiB' });
+  const add = (bytes: number) =>
+    node
+      .keyspace('full')
+      .queue('q')
+      .add('x'.repeat(bytes))
+      .then(
+        () => 'added',
+        ({ code }) => code,
+      );
+  await add(0);
+  const { mock } = t.mock.method(TxnBuilder.prototype, 'commit');
+  const outcomes = await Promise.all([70_000, ...numbers(10).map(() => 25_000), 10].map(add));
+  assert.deepEqual(outcomes, ['NO_SPACE', 'added', 'added', ...numbers(8).map(() => 'NO_SPACE'), 'added']);
+  assert.deepEqual([mock.callCount(), (await node.keyspace('full').queue('q').counts()).waiting], [6, 4]);
 });
