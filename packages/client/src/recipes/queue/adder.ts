@@ -30,6 +30,7 @@ import type { Deadline } from './deadline.js';
 import { type NamedJob, planJobs, readId, readIds, REPLACE_OPERATIONS } from './job-ids.js';
 import {
   CHANCE_STEP,
+  endOf,
   type JobKeys,
   keysOf,
   nameAt,
@@ -143,17 +144,32 @@ export class Adder {
 
   /**
    * There may be room for some calls of a batch that has found none. So that the others are refused quickly, a call is only
-   * tried if it is smaller than those refused before it, or may free room by replacing a job.
+   * tried if it is smaller than those refused before it, or may free room by replacing a job. Duplicates need no room.
    */
   async #addEach(priority: number, calls: readonly AddCall[], noRoom: unknown): Promise<void> {
     let refusedBytes = Number.POSITIVE_INFINITY;
     for (const call of calls) call.isWriting = false;
+    const used = await this.#usedIds(calls.filter(({ isOver }) => !isOver));
     for (const call of calls) {
-      const bytes = call.jobs.reduce((sum, { json }) => sum + json.length, 0);
+      const bytes = call.jobs.reduce((sum, { json, id }) => sum + (used.has(id) ? 0 : json.length), 0);
       if (call.hasStored || (bytes >= refusedBytes && !call.settings.replaces)) call.fail(noRoom);
       if (call.isOver) continue;
       await this.#addWith(priority, [call]);
-      if (!call.hasStored) refusedBytes = Math.min(refusedBytes, bytes);
+      if (!call.hasStored && bytes > 0) refusedBytes = Math.min(refusedBytes, bytes);
+      for (const { id } of call.jobs) if (call.hasStored && id !== undefined) used.add(id);
+    }
+  }
+
+  /** Those of their ids that a stored job has. If these cannot be read, the calls fail. */
+  async #usedIds(calls: readonly AddCall[]): Promise<Set<string | undefined>> {
+    try {
+      const jobs = calls.flatMap((call) => call.jobs.map(({ id }) => ({ id, replaces: false })));
+      const deadline = AddCall.sharedDeadline(this.#deps, calls);
+      const states = await withPrefix(this.#deps, this.#name, deadline, (call) => readIds(call, jobs));
+      return new Set([...states].filter(([, { isUsed }]) => isUsed).map(([id]) => id));
+    } catch (error) {
+      for (const call of calls) call.fail(error);
+      return new Set();
     }
   }
 
@@ -161,7 +177,7 @@ export class Adder {
     const parts = [...chunksOf(chunk, (job) => sizeOf(job, true), 1)];
     if (parts.length > 1 && this.#splitsLeft === 0) {
       const results = queueKey(prefix, 'results');
-      const txn = (this.#deps.kv.txn() as TxnBuilder).ifAll([results, `${results.slice(0, -1)}0`], 'version', '=', 0);
+      const txn = (this.#deps.kv.txn() as TxnBuilder).ifAll([results, endOf(results)], 'version', '=', 0);
       if (await this.#write(prefix, chunk, deadline, txn)) return;
       this.#splitsLeft = READS_AFTER_WRONG_GUESS;
     } else if (parts.length > 1) this.#splitsLeft -= 1;

@@ -12,7 +12,7 @@ import type { TxnRows } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
 import type { WatchBatch } from '../../watch/watch-types.js';
 import { needsNewRead, type RecipeDeps } from '../recipe.js';
-import { nameIn } from './job-keys.js';
+import { endOf, nameIn } from './job-keys.js';
 
 const PAGE_ROWS_MIN = 16;
 const PAGE_ROWS_MAX = 1_000;
@@ -245,9 +245,4 @@ export class FreeJobs {
 function between(prefix: string, from: Uint8Array | string, to: Uint8Array | 'end') {
   const after = (name: Uint8Array): Uint8Array => Uint8Array.from([...toBytes('name', prefix), ...name, 0]);
   return { start: typeof from === 'string' ? prefix : after(from), end: to === 'end' ? endOf(prefix) : after(to) };
-}
-
-/** The first key after all with a prefix that ends in a slash. */
-export function endOf(prefix: string): string {
-  return `${prefix.slice(0, -1)}0`;
 }

@@ -12,9 +12,18 @@ import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { chunksOf } from './batches.js';
 import { Endings, isTransient, mayHaveHappened, RUN_JOBS_MIN, spanOf, type TakerState } from './endings.js';
-import { endOf, type QueueHead } from './free-jobs.js';
+import type { QueueHead } from './free-jobs.js';
 import { type Change, type Claim, Hold, type SharedLease } from './hold.js';
-import { type JobKeys, keysOf, type OwnOptions, ownOptionsOf, pauseKey, type Tries, triesOf } from './job-keys.js';
+import {
+  endOf,
+  type JobKeys,
+  keysOf,
+  type OwnOptions,
+  ownOptionsOf,
+  pauseKey,
+  type Tries,
+  triesOf,
+} from './job-keys.js';
 import type { Blocked, RateCounter } from './rate.js';
 
 /** A transaction that is taking jobs. */

@@ -183,3 +183,24 @@ test('of calls that share a write without room, those that fit are added, and th
   assert.deepEqual(outcomes, ['NO_SPACE', 'added', 'added', ...numbers(8).map(() => 'NO_SPACE'), 'added']);
   assert.deepEqual([mock.callCount(), (await node.keyspace('full').queue('q').counts()).waiting], [6, 4]);
 });
+
+test('a duplicate needs no room, also beside calls that are refused', async (t) => {
+  const { node } = await setUp(t);
+  await node.cluster.keyspaces.create('full', { maxBytes: '64KiB' });
+  const queue = node.keyspace('full').queue('q');
+  await queue.add('', { id: 'old' });
+  const calls: [id: string, bytes: number, outcome: string][] = [
+    ['a', 70_000, 'NO_SPACE'],
+    ['old', 70_000, 'old'],
+    ['b', 70_000, 'NO_SPACE'],
+    ['c', 10, 'c'],
+    ['c', 70_000, 'c'],
+    ['a', 70_000, 'NO_SPACE'],
+  ];
+  const { mock } = t.mock.method(TxnBuilder.prototype, 'commit');
+  assert.deepEqual(
+    await Promise.all(calls.map(([id, bytes]) => queue.add('x'.repeat(bytes), { id }).catch(({ code }) => code))),
+    calls.map(([, , outcome]) => outcome),
+  );
+  assert.deepEqual([mock.callCount(), (await queue.counts()).waiting], [3, 2]);
+});

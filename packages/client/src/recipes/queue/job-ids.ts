@@ -34,7 +34,10 @@ export interface Plan<Job> {
 /** The keys of the old job, and its `order` key. */
 export const REPLACE_OPERATIONS = 8;
 
-export async function readIds(call: QueueCall<ProducerDeps>, jobs: readonly NamedJob[]): Promise<Map<string, IdState>> {
+export async function readIds(
+  call: QueueCall<ProducerDeps>,
+  jobs: readonly Omit<NamedJob, 'keys'>[],
+): Promise<Map<string, IdState>> {
   const replaces = new Map<string, boolean>();
   for (const job of jobs) if (job.id !== undefined) replaces.set(job.id, replaces.get(job.id) === true || job.replaces);
   const reads = [...replaces].map(async ([id, readsOld]) => [id, await readId(call, id, readsOld)] as const);

@@ -1,6 +1,6 @@
 /** Finds the jobs in a state, without reading the whole queue. The dashboard uses this file, too. */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
-import { digits, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeName } from './job-keys.js';
+import { digits, endOf, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeName } from './job-keys.js';
 
 export interface KeyRange {
   readonly start: string;
@@ -135,6 +135,6 @@ export class JobSearch {
 
   #range(part: QueuePart, from: string, to: string | undefined): KeyRange {
     const folder = queueKey(this.#prefix, part);
-    return { start: folder + from, end: to === undefined ? `${folder.slice(0, -1)}0` : folder + to };
+    return { start: folder + from, end: to === undefined ? endOf(folder) : folder + to };
   }
 }
