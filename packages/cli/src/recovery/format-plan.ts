@@ -60,7 +60,7 @@ export function formatRecovered(recovered: RecoveredNode, commandName: string, b
   const addresses =
     join === undefined ? 'Add the addresses that it had, and' : 'These are the addresses that it had. Add';
   return [
-    `${done}: the recovered cluster begins with node ${nodeId}, which has ${held} at revision ${revision}`,
+    `${done}: the recovered cluster begins with node ${nodeId}, which has ${held} at revision ${revision} in the keyspace "default"`,
     ...(oldData === undefined ? [] : [`The old data is in ${oldData}.`]),
     '',
     'Start this node first:',

@@ -38,7 +38,7 @@ test('recover: shows a damaged single node, recovers it, and shows it again', as
   assert.equal(applied.code, 0, applied.err);
   assert.match(
     applied.out,
-    /^ok: the recovered cluster begins with node 1, which has 10 keys at revision 1011\nThe old data is in /,
+    /^ok: the recovered cluster begins with node 1, which has 10 keys at revision 1011 in the keyspace "default"\nThe old data is in /,
   );
   const again = await run(['recover', '--apply', '--data-dir', dataDir, '--json']);
   const reported: Record<string, unknown> = JSON.parse(again.out);
