@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { startNode } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect } from './connect.js';
@@ -36,7 +37,8 @@ test('nodes at localhost find each other, and can be reached at each of its addr
   for (const host of hosts) assert.equal((await fetch(`http://${host}:${ops}/livez`)).status, 200);
 });
 
-test('if nothing listens at localhost, the error says so', async () => {
+test('if nothing listens at localhost, the error says so', async (t) => {
+  ignorePauses(t);
   const [port] = await freePorts(1);
   const refused = connect(`localhost:${port}`, { connectTimeoutMs: 300 });
   await assert.rejects(refused, {

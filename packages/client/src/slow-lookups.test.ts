@@ -1,6 +1,7 @@
 /** A name server that is slow, silent, or does not know the name. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { startNode } from '@kvorum/server';
@@ -19,6 +20,7 @@ async function start(t: TestContext) {
 }
 
 test('all attempts share one lookup, their errors name it, and its late answer is used', async (t) => {
+  ignorePauses(t);
   const { named, lookups } = await start(t);
   const client = createClient(named, { dialTimeoutMs: 200, connectionsPerServer: 3 });
   t.after(() => client.close());
@@ -77,6 +79,7 @@ test('a lookup that hangs does not keep a client from its other addresses', asyn
 });
 
 test('an error tells an unknown name from a refused connection', async (t) => {
+  ignorePauses(t);
   const lookups = holdLookups(t);
   const [port] = await freePorts(1);
   for (const [code, message] of [

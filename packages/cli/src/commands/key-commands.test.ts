@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { KvorumError, keyBytesMax } from '@kvorum/protocol';
 import { exitCodes } from '../exit-codes.js';
@@ -154,6 +155,7 @@ test('exit 1: key not found, condition not met, with the code in JSON', async (c
 });
 
 test('exit 7: no endpoint answers; one is enough, however it is set', async (context) => {
+  ignorePauses(context);
   const [port = 0] = await freePorts(2);
   const dead = ['--endpoint', `127.0.0.1:${port}`, '--endpoint', `http://127.0.0.1:${port + 1}`, '--timeout', '300'];
   const none = await run(['put', 'k', 'v', ...dead]);
@@ -171,6 +173,7 @@ test('exit 7: no endpoint answers; one is enough, however it is set', async (con
 });
 
 test('exit 7: the endpoint is not a node', async (context) => {
+  ignorePauses(context);
   const web = createServer((_request, response) => void response.writeHead(502).end('<h1>no such luck</h1>'));
   await new Promise<void>((resolve) => web.listen(0, '127.0.0.1', resolve));
   context.after(() => web.close());
@@ -185,6 +188,7 @@ test('exit 7: the endpoint is not a node', async (context) => {
 });
 
 test('exit 7: no leader in time, and the write did not happen', async (context) => {
+  ignorePauses(context);
   const endpoint = await startFakeKv(context, {
     set: new KvorumError('UNAVAILABLE', 'there is no leader', { mayHaveHappened: false }),
   });
@@ -194,10 +198,10 @@ test('exit 7: no leader in time, and the write did not happen', async (context) 
   assert.deepEqual([error.code, error.mayHaveHappened], ['TIMEOUT', false]);
   assert.match(error.message, /within 200 ms; last error: there is no leader/);
   assert.equal(error.hint, 'To see the state of the cluster: kvorum health');
-  assert.equal(error.hint, 'To see the state of the cluster: kvorum health');
 });
 
 test('exit 8: a write that may have happened is reported as such, and not repeated', async (context) => {
+  ignorePauses(context);
   const unclear = new KvorumError('UNAVAILABLE', 'the leader was lost', { mayHaveHappened: true });
   for (const set of [unclear, 'silent', 'cut'] as const) {
     const endpoint = await startFakeKv(context, { set });
@@ -208,6 +212,7 @@ test('exit 8: a write that may have happened is reported as such, and not repeat
 });
 
 test('exit 7: a read without an answer, because reads change nothing', async (context) => {
+  ignorePauses(context);
   for (const get of ['silent', 'cut'] as const) {
     const endpoint = await startFakeKv(context, { get });
     const { code } = await run(['get', 'k', '--endpoint', endpoint, '--timeout', '300']);

@@ -1,6 +1,7 @@
 /** Expiring keys, counters, leases and transactions, against a real node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run, start } from '../testing/run.js';
 import { createTestTerminal } from '../testing/test-terminal.js';
@@ -178,6 +179,7 @@ test('lease: grant, list, show, keep-alive and revoke', async (context) => {
 });
 
 test('lease keep-alive: keys live until it ends, and it ends with exit code 1 when the lease does', async (context) => {
+  ignorePauses(context);
   const at = ['-e', await startMemoryNode(context)];
   await run(['lease', 'grant', '1s', '--id', '7', ...at]);
   const terminal = createTestTerminal();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { KvorumError } from '@kvorum/protocol';
 import { fakeMember } from '@kvorum/server/internal/membership/testing/fake-cluster-service.js';
 import { startTestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
@@ -31,6 +32,7 @@ test('scale: lowers the number of voters first, then replaces voters; learners a
 });
 
 test('scale with keyspaces pins all surplus nodes first, then waits for as long as replicas move', async (t) => {
+  ignorePauses(t);
   const { scale, asked, cluster } = await fivePods(t, {}, 3);
   const size = { keys: 0, bytes: 0, historyBytes: 0, movesLeft: 0, toleratedFailures: 1, isSharded: false, shards: [] };
   cluster.keyspaces.list = async () => [{ name: 'a', state: 'active', wantedReplicas: 3, ...size }];

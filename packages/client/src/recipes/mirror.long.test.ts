@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { rightsOf } from '../testing/guarded-node.js';
 import { memoryNode, shardedKeyspace } from '../testing/suite-node.js';
 import { entries, setUp, until } from '../testing/mirror-rig.js';
@@ -58,6 +59,7 @@ for (const keyspace of ['default', 'sharded']) {
 }
 
 test('a mirror is cut off while its keyspace is dropped, and follows its restore', async (t) => {
+  ignorePauses(t);
   const node = await memoryNode(t);
   const kv = await shardedKeyspace(node);
   await kv.set('kept', '1');

@@ -1,6 +1,7 @@
 /** A client's calls to a slow service in its own process. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { createClient } from '@kvorum/client';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -10,6 +11,7 @@ import { ADDRESS, ownClientDeps } from './own-client.js';
 const member = { nodeId: 1, isSelf: true, isLeader: true, clientAddress: ADDRESS };
 
 test('a list that does not open in time is given up, and releases its revision afterwards', async (t) => {
+  ignorePauses(t);
   const node = await startGatedNode();
   t.after(() => node.close());
   const status = (): never => Object({ members: [member] }) as never;

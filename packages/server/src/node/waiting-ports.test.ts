@@ -1,6 +1,7 @@
 /** A node reports that it looks for its cluster, and gets its ports when it has joined. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { ClientError, connect } from '@kvorum/client';
 import { type StartOptions, startNode } from './start.js';
 import { silentLog } from '../env/silent-log.js';
@@ -28,6 +29,7 @@ async function joining(seed: number, client: number, ops: number): Promise<Start
 }
 
 test('until a node is in a cluster, its ports say why it is not ready, and other requests can be retried', async (context) => {
+  ignorePauses(context);
   const [seed = 0, client = 0, ops = 0] = await freePorts(3);
   const ended = new AbortController();
   let say: () => void = () => undefined;

@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { connect as connectTls } from 'node:tls';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { TestAuthority } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { startNode } from '../../node/start.js';
@@ -88,6 +89,7 @@ test('many requests share a connection without waiting for each other', async (t
 });
 
 test('an aborted response does not look complete, and an endless request is ended', async (t) => {
+  ignorePauses(t);
   const api = await startTestApi(t, { headersTimeoutMs: 100, receiveTimeoutMs: 200 });
   const session = openSession(api.port);
   t.after(() => session.destroy());

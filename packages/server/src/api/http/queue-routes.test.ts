@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { HttpApiOptions } from './options.js';
 import { startTestApi, type TestApi } from './testing/test-api.js';
@@ -32,6 +33,7 @@ function failOnce(api: TestApi, step: string, nth: number, code: ErrorCode): voi
 }
 
 test('a wait counts as a watch until its time is over, its caller leaves, or the node stops', async (t) => {
+  ignorePauses(t);
   const api = await start(t, 1, { watchStreamsMax: 1 });
   const watches = (count: number) =>
     until(() => api.node.openWatches === count && api.metrics.http.openWatches === count);

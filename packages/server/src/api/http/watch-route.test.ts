@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
+import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { KvorumError } from '@kvorum/protocol';
 import { WATCH_HEARTBEAT_MS, WATCH_STOP_MS } from './limits.js';
 import { TestEventSource } from './testing/event-source.js';
@@ -244,6 +245,7 @@ test('a watch from before the compaction returns 410, or an event for an EventSo
 });
 
 test('a stopping node informs its watches, and ends their responses completely', async (t) => {
+  ignorePauses(t);
   const api = await startTestApi(t);
   const socket = await api.open();
   const all = readToEnd(socket);
@@ -279,6 +281,7 @@ test('a watch without a reader delays a stop by a second at most', async (t) => 
 });
 
 test('a node that stops while a watch is being opened refuses it at once', async (t) => {
+  ignorePauses(t);
   const api = await startTestApi(t);
   api.node.gate = () => new Promise(() => undefined);
   const answer = api.call('GET', '/kv/?watch');
