@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { measureCalls, shuffledKeys } from './calls.mjs';
 import { loadTable, medians, quotient } from './comparison.mjs';
 
@@ -18,15 +16,6 @@ test('a table has the median of each figure, and the ratio of the medians', () =
 test('a figure of zero gives no ratio', () => {
   assert.deepEqual([quotient(0, 5), quotient(5, 0)], ['too small to measure', 'too small to measure']);
 });
-
-for (const name of ['etcd', 'footprint', 'hit-rate', 'many-keys', 'recipes', 'redis', 'shards', 'workloads']) {
-  test(`${name} lists its options after an unknown one`, () => {
-    const path = fileURLToPath(new URL(`../${name}.mjs`, import.meta.url));
-    const { status, stderr } = spawnSync(process.execPath, [path, '--help'], { encoding: 'utf8' });
-    assert.match(stderr, /^Unknown option '--help'.* This bench takes:\n {2}--/);
-    assert.equal(status, 2);
-  });
-}
 
 test('a load makes each call once, with the given number in flight', async () => {
   const [made, open] = [[], new Set()];

@@ -217,6 +217,7 @@ export const parts = {
       ...'README.md docs/ examples/ scripts/ test/docs/ test/deploy/lib/ test/cluster/lib/ deploy/npm/ .github/'.split(
         ' ',
       ),
+      'bench/',
       ...inPackages('cli/ client/ server/src/embedded/'),
     ],
   },

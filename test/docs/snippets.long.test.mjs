@@ -1,7 +1,7 @@
 /**
  * The snippets of the pages for applications run as pasted: each on an empty node, without environment variables.
- * examples/adapters.long.test.mjs runs those of the adapters, scripts/docs-examples.test.mjs the tests, and a scene
- * the one for TLS.
+ * examples/adapters.long.test.mjs runs those of the adapters, scripts/docs-examples.long.test.mjs the tests, and a
+ * scene the one for TLS.
  */
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';

@@ -1,22 +1,10 @@
 /** The client against one real node. */
 import assert from 'node:assert/strict';
-import { test, type TestContext } from 'node:test';
-import { type KvorumNode, startNode } from '@kvorum/server';
+import { test } from 'node:test';
 import type { Client } from './client.js';
-import type { ClientOptions } from './base/options.js';
 import { connect } from './connect.js';
 import { failure } from './testing/client-error.js';
-
-async function start(
-  t: TestContext,
-  options: ClientOptions = {},
-): Promise<{ readonly node: KvorumNode; readonly client: Client }> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  t.after(() => node.close());
-  const client = await connect(node.status().clientAddress ?? '', options);
-  t.after(() => client.close());
-  return { node, client };
-}
+import { start } from './testing/client-rig.js';
 
 for (const session of [true, false]) {
   for (const maxBatchOperations of [1, 256]) {
@@ -94,33 +82,6 @@ test('a list has one revision, and respects its range and limit', async (t) => {
   assert.deepEqual(await keys({ start: 'a/3', keysOnly: true }), ['a/3=@5', 'b=@5']);
   assert.deepEqual(await keys({ end: 'a/2', revision: 3 }), ['a/1=value of a/1@3']);
   assert.equal((await keys({})).length, 4);
-});
-
-test('many keys are read, counted, and deleted by prefix', async (t) => {
-  const { client } = await start(t);
-  const keys = Array.from({ length: 2_500 }, (_, at) => `p/${at}`);
-  await Promise.all([...keys, 'q'].map((key) => client.set(key, key)));
-  assert.deepEqual(
-    (await client.getMany(['p/7', 'nothing', 'q'])).map((found) => found?.text()),
-    ['p/7', undefined, 'q'],
-  );
-  assert.deepEqual([await client.count(), await client.count({ prefix: 'p/1', limit: 9 })], [2_501, 9]);
-  const { deleted, revision } = await client.deletePrefix('p/');
-  assert.deepEqual([deleted, await client.count()], [2_500, 1]);
-  assert.equal((await client.get('q'))?.revision, revision);
-  assert.deepEqual(await client.deletePrefix('p/'), { deleted: 0, revision: 0 });
-});
-
-test('a batch whose answer would be too large is split', async (t) => {
-  const { client } = await start(t, { timeoutMs: 60_000, attemptTimeoutMs: 60_000 });
-  const value = new Uint8Array(1024 * 1024).fill(7);
-  const keys = Array.from({ length: 18 }, (_, at) => `large/${at}`);
-  await Promise.all(keys.map((key) => client.set(key, value)));
-  const found = await Promise.all(keys.map((key) => client.get(key)));
-  assert.deepEqual(
-    found.map((each) => each?.value.length),
-    keys.map(() => value.length),
-  );
 });
 
 test('JSON values are read as written, and concurrent updates are never lost', async (t) => {

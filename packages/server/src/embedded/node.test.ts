@@ -5,9 +5,7 @@
 import assert from 'node:assert/strict';
 import { rename } from 'node:fs/promises';
 import { test } from 'node:test';
-import { type KvorumNode, startNode } from './node.js';
-import { fastTimings } from '../testing/cluster.js';
-import { freePorts } from '../testing/free-ports.js';
+import { startNode } from './node.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
 test('calls to a node that stopped by itself return the reason, and to a closed one that it is closed', async () => {
@@ -36,32 +34,6 @@ test('calls to a node that stopped by itself return the reason, and to a closed 
     code: 'CANCELLED',
     message: 'close() was called on this embedded node',
   });
-});
-
-test('when the leader leaves, calls to other nodes continue, and each update happens once', async (t) => {
-  const ports = await freePorts(3);
-  const peers = Object.fromEntries(ports.map((port, at) => [at + 1, `127.0.0.1:${port}`]));
-  const options = { peers, storage: 'memory', clientAddress: 'off', ...fastTimings } as const;
-  const nodes = await Promise.all([1, 2, 3].map((nodeId) => startNode({ nodeId, ...options })));
-  t.after(() => Promise.all(nodes.map((node) => node.close())));
-  await Promise.all(nodes.map((node) => node.ready(30_000)));
-  const leader = nodes.find((node) => node.status().members.some(({ isSelf, isLeader }) => isSelf && isLeader));
-  const rest = nodes.filter((node) => node !== leader);
-  const updates = 100;
-  const count = async (node: KvorumNode, name: string): Promise<void> => {
-    for (let at = 0; at < updates; at += 1) {
-      if (at === updates / 2 && node === rest[0]) await leader?.close();
-      await node.json.update(name, (n = 0) => n + 1);
-    }
-  };
-  await Promise.all(rest.map((node, at) => count(node, `n${at}`)));
-  const bounded = { consistency: { maxStalenessMs: 1 } } as const;
-  for (const node of rest) {
-    assert.deepEqual(
-      (await node.getMany(['n0', 'n1'], bounded)).map((found) => found?.json()),
-      [updates, updates],
-    );
-  }
 });
 
 test('every timeoutMs of a node may be text', async (t) => {

@@ -1,35 +1,13 @@
 /** The S3 client with storage that fails in many ways. test/off-site has real servers. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
-import { type TestContext, test } from 'node:test';
-import { temporaryDirectory } from '../testing/temporary-directory.js';
+import { test } from 'node:test';
 import type { BucketError } from './bucket.js';
 import { RealBucket } from './real-bucket.js';
 import { parseCredentials } from './s3-credentials.js';
-import { PATIENCE } from './s3-requests.js';
-import { type Answer, type Fault, MockS3, s3Error } from './testing/mock-s3.js';
-
-const MIB = 2 ** 20;
-const small = randomBytes(1000);
-
-async function setUp(t: TestContext, silenceMs = PATIENCE.silenceMs) {
-  const s3 = await MockS3.start(t, await temporaryDirectory());
-  const patience = { ...PATIENCE, silenceMs, pausesMs: [0, 0] };
-  const bucket = new RealBucket(s3.place, patience);
-  const upload = (key: string, chunks: Iterable<Uint8Array> = [small], bytes = 0, signal?: AbortSignal) =>
-    bucket.upload(key, Readable.from(chunks), { bytesExpected: () => bytes, signal });
-  const read = async (key: string) => buffer(Readable.from((await bucket.download(key)).chunks));
-  return { s3, bucket, patience, upload, read };
-}
-
-const loseAnswer: Fault = (work, response) => {
-  work();
-  response.destroy();
-  return undefined;
-};
+import { type Answer, type Fault, s3Error } from './testing/mock-s3.js';
+import { MIB, setUp, small } from './testing/bucket-rig.js';
 
 test('files with any name are uploaded, listed over pages, read and deleted', async (t) => {
   const { s3, bucket, upload, read } = await setUp(t);
@@ -44,37 +22,6 @@ test('files with any name are uploaded, listed over pages, read and deleted', as
   for (const key of keys) assert.deepEqual(await read(key), small);
   for (const key of [...keys, 'missing']) await bucket.remove(key);
   assert.deepEqual(await bucket.list('p &+/'), []);
-});
-
-test('parts are equal, and larger for a file that would need too many', async (t) => {
-  const { s3, upload } = await setUp(t);
-  const file = randomBytes(16 * MIB);
-  for (const [expected, sizes] of [
-    [0, [8, 8]],
-    [90_000 * MIB, [9, 7]],
-  ] as const) {
-    const seen: number[] = [];
-    s3.faults.part = (work, _response, { headers }) => {
-      seen.push(Number(headers['content-length']) / MIB);
-      return work();
-    };
-    await upload('large', [file.subarray(0, 5), file.subarray(5)], expected);
-    assert.deepEqual(seen, sizes);
-    assert.ok(s3.files.get('large')?.equals(file));
-  }
-});
-
-test('an upload outlasts a lost answer, a failure or a 200 with an error, at every step', async (t) => {
-  const { s3, upload } = await setUp(t);
-  const faults: Fault[] = [loseAnswer, () => s3Error(503, 'SlowDown'), () => s3Error(200, 'InternalError')];
-  for (const step of ['begin', 'part', 'complete', 'list'] as const) {
-    for (const fault of faults) {
-      s3.files.clear();
-      s3.once(step, fault);
-      await upload('a');
-      assert.deepEqual([s3.files.get('a'), s3.faults], [small, {}]);
-    }
-  }
 });
 
 test('an upload that fails is aborted, and leaves no file', async (t) => {
@@ -131,22 +78,6 @@ test('storage that stalls before or within an answer fails the call, and a signa
   };
   await assert.rejects(patient.upload('a', [small], 0, stop.signal));
   assert.deepEqual(patient.s3.steps, ['begin', 'part', 'abort']);
-});
-
-test('storage may be silent while it puts the parts together, before or after it sends the status', async (t) => {
-  const { s3, patience } = await setUp(t);
-  const bucket = new RealBucket(s3.place, { ...patience, silenceMs: 300, joinedBytesPerSecond: 10 });
-  for (const sendsStatus of [false, true]) {
-    s3.files.clear();
-    s3.steps.length = 0;
-    s3.faults.complete = (work, response) => {
-      if (sendsStatus) response.writeHead(200).write(' ');
-      setTimeout(() => response.end(work().body), 400);
-      return undefined;
-    };
-    await bucket.upload('a', Readable.from([small]), { bytesExpected: () => 0 });
-    assert.deepEqual([s3.files.get('a'), s3.steps.filter((step) => step === 'complete')], [small, ['complete']]);
-  }
 });
 
 test('a download goes on after a broken connection, but only at the right byte', async (t) => {

@@ -2,38 +2,18 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { startNode } from '@kvorum/server';
-import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { connect } from '../../connect.js';
 import { failure } from '../../testing/client-error.js';
 import { tappedClient } from '../../testing/tapped-client.js';
 import { type JobState, jobStates } from './job-lists.js';
 import type { Queue } from './queue.js';
-
-async function start(t: TestContext) {
-  const kv = await testNode();
-  t.after(() => kv.close());
-  return { kv, queue: kv.queue('q') };
-}
+import { next, start, valuesIn } from '../../testing/queue-rig.js';
 
 async function tapped(t: TestContext) {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const tap = tappedClient(node.clientAddress ?? '');
   t.after(() => tap.client.close().then(() => node.close()));
   return { node, tap, queue: tap.client.queue('q') };
-}
-
-const next = async (queue: Queue) => (await queue.take({ wait: 0 })) ?? assert.fail('no job is free');
-
-async function valuesIn(queue: Queue, state: JobState = 'waiting', limit = 2): Promise<unknown[]> {
-  const values: unknown[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = await queue.list(state, { limit, cursor });
-    assert.ok(page.jobs.length === limit || page.cursor === undefined);
-    values.push(...page.jobs.map(({ value }) => value));
-    cursor = page.cursor;
-  } while (cursor !== undefined);
-  return values;
 }
 
 test('higher priorities come first, and each keeps its order while the clock runs backwards', async (t) => {
@@ -150,27 +130,6 @@ test('a job shows its last error during a backoff, and a dead letter also the st
   assert.equal((await queue.get(id))?.value, 'v');
   await (await next(queue)).done();
   assert.equal(await kv.count(), 0);
-});
-
-test('deleteDeadLetters deletes the older ones or all, frees their ids, and leaves everything else', async (t) => {
-  const { kv, queue } = await start(t);
-  const bury = async (into: Queue, ...ids: string[]) => {
-    await into.addMany(ids, { id: String, attempts: 2 });
-    for (const _ of ids) await (await next(into)).bury('why');
-  };
-  await bury(queue, ...Array.from({ length: 300 }, (_, at) => `old ${at}`));
-  await queue.add('x'.repeat(1_200_000));
-  await (await next(queue)).bury('too large for its letter');
-  await bury(kv.queue('q/dead'), 'nested');
-  await kv.json.set('queues/q/dead/0', { value: 'of an earlier version', error: 'why' });
-  await kv.advance('1h');
-  await bury(queue, 'new');
-  await queue.add('waiting', { id: 'waiting' });
-  assert.equal(await queue.deleteDeadLetters({ olderThan: '61m' }), 0);
-  const [one, other] = await Promise.all([1, 2].map(() => queue.deleteDeadLetters({ olderThan: '1h' })));
-  assert.deepEqual([(one ?? 0) + (other ?? 0), await valuesIn(queue, 'dead')], [301, ['of an earlier version', 'new']]);
-  assert.deepEqual([await queue.deleteDeadLetters(), await queue.remove('waiting')], [2, true]);
-  assert.deepEqual([await kv.queue('q/dead').deleteDeadLetters(), await kv.count()], [1, 0]);
 });
 
 test('deleteDeadLetters leaves a letter whose job has died again in the meantime', async (t) => {

@@ -1,54 +1,11 @@
 /** Workers with a rate. In virtual time. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { ClientError } from '../../base/errors.js';
 import { Deferred } from '../../kv/key-list.js';
 import { TxnBuilder } from '../../kv/txn.js';
 import type { Job } from './job.js';
-import type { QueueOptions, WorkOptions } from './worker.js';
-
-const failure = new Error('no');
-const numbers = (length: number, from = 0): number[] => Array.from({ length }, (_, at) => from + at);
-
-async function setUp(t: TestContext, rules: QueueOptions, keyspace?: { shards: number; maxBytes?: string }) {
-  const node = await testNode();
-  const errors: unknown[] = [];
-  t.after(() => node.close().then(() => assert.deepEqual(errors, [])));
-  if (keyspace !== undefined) await node.cluster.keyspaces.create('own', keyspace);
-  const open = () => node.keyspace(keyspace === undefined ? 'default' : 'own').prefix('app/');
-  const runs: number[] = [];
-  const start = (options: WorkOptions, run: (job: Job<number>) => unknown = () => undefined) => {
-    const own = open();
-    const onError = (error: unknown): unknown => error === failure || errors.push(error);
-    void own.queue<number>('q', rules).work((job) => runs.push(job.value) && run(job), { onError, ...options });
-    return own;
-  };
-  const runsWithin = async (time: number | string): Promise<number[]> => {
-    await node.advance(time);
-    return runs.splice(0).sort((a, b) => a - b);
-  };
-  return { kv: open(), queue: open().queue<number>('q', rules), start, runsWithin };
-}
-
-for (const [limit, concurrencies, keyspace] of [
-  [1, [1], undefined],
-  [5, [1, 3, 50, 50], undefined],
-  [150, [200, 7], { shards: 2 }],
-] as const) {
-  test(`workers with concurrencies of ${concurrencies.join(', ')} share ${limit} jobs per window, in order`, async (t) => {
-    const { kv, queue, start, runsWithin } = await setUp(t, { attempts: 1 }, keyspace);
-    await queue.addMany(numbers(4 * limit));
-    for (const concurrency of concurrencies) start({ concurrency, rate: { limit, per: '10s' } });
-    for (const window of numbers(4)) {
-      assert.deepEqual(await runsWithin(window === 0 ? 0 : 1), numbers(limit, window * limit));
-      assert.deepEqual(await runsWithin(9_999), []);
-      assert.deepEqual(await queue.counts(), { waiting: (3 - window) * limit, delayed: 0, active: 0, dead: 0 });
-    }
-    await runsWithin(1);
-    assert.equal(await kv.count(), 0);
-  });
-}
+import { failure, numbers, setUp } from '../../testing/rate-rig.js';
 
 test('idle and paused workers spend nothing, and a window begins with its first job', async (t) => {
   const { kv, queue, start, runsWithin } = await setUp(t, {});
@@ -122,18 +79,6 @@ function onNextClaim(t: TestContext, around: (commit: TxnBuilder['commit']) => R
   );
 }
 
-test('the counter has exactly the jobs that were taken, however many the claims have asked for', async (t) => {
-  const { kv, queue, start, runsWithin } = await setUp(t, {});
-  for (const concurrency of [1, 7, 50, 50]) start({ concurrency, rate: { limit: 200, per: '1h' } });
-  let added = 0;
-  for (const [at, burst] of [1, 5, 37, 3, 90, 2, 61, 9].entries()) {
-    await queue.addMany(numbers(burst, added));
-    assert.deepEqual(await runsWithin((at % 2) * 1_000), numbers(Math.min(burst, 200 - added), added));
-    added += burst;
-    assert.equal((await kv.get('queues/q/rate/3600000'))?.text(), String(Math.min(added, 200)));
-  }
-});
-
 for (const [meanwhile, expected] of [
   ['nothing', undefined],
   ['three jobs', '3'],
@@ -181,13 +126,3 @@ for (const [fate, expected] of [
     assert.deepEqual([await runsWithin('5s'), (await kv.get(key))?.text()], [[], expected]);
   });
 }
-
-test('a rate works when the quota has room for its counter, but none for a claim', async (t) => {
-  const { kv, queue, start, runsWithin } = await setUp(t, {}, { shards: 1, maxBytes: '1MiB' });
-  await queue.addMany(numbers(4));
-  for (const at of numbers(130)) await kv.txn().set(`queues/{q}/other/dead/${at}`, 'x'.repeat(16_200)).commit();
-  const { mock } = t.mock.method(TxnBuilder.prototype, 'claim');
-  start({ concurrency: 9, rate: { limit: 2, per: '1s' } });
-  assert.deepEqual([await runsWithin(999), mock.callCount()], [[0, 1], 8]);
-  assert.deepEqual(await runsWithin(999), [2, 3]);
-});
