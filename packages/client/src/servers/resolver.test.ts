@@ -197,3 +197,15 @@ test('a list of a silent server names it, and a failed list of leases is not cal
   assert.deepEqual([leases.message, leases.mayHaveHappened], ['no answer within 500 ms', false]);
   await clock.until(client.close());
 });
+
+test('an attempt that the time limit cuts short does not hide the error of earlier ones', async () => {
+  for (const silentFromMs of [1, 50, 100]) {
+    const cluster = new FakeCluster(['a:1']);
+    const { clock } = cluster;
+    cluster.fate = () => (clock.nowMs() < silentFromMs ? 'notSent' : 'silent');
+    const client = createClient('a:1', {}, cluster.deps);
+    const { message } = await clock.until(failure(client.servers({ timeoutMs: 300 })));
+    assert.equal(message, 'no server answered within 300 ms; last error: refused');
+    await clock.until(client.close());
+  }
+});

@@ -111,7 +111,9 @@ export class Resolver {
     for (let attempt = 1; !this.#isClosed; attempt += 1) {
       const outcome = await this.#ask(untilMs, true);
       if (outcome === 'answered' && !this.#isClosed) return;
-      if (outcome !== 'answered' && outcome !== tooLate) reason = moreTelling(reason, outcome);
+      // The last attempt may get only a millisecond. Its timeout must not replace the error of the others.
+      const isNews = outcome !== 'answered' && outcome !== tooLate && (reason === undefined || !isSilence(outcome));
+      if (isNews) reason = moreTelling(reason, outcome);
       if (reason !== undefined) throwIfFinal(reason);
       const waitMs = backoffMs(attempt, this.#deps.random);
       if (this.#isClosed || this.#deps.clock.nowMs() + waitMs >= untilMs) break;
@@ -175,7 +177,7 @@ export class Resolver {
     const dns = server === undefined ? this.#servers.dnsProblem : undefined;
     if (dns !== undefined) return new ClientError(code, `${lead}${what} within ${timeoutMs} ms; ${dns}`);
     const addresses = this.#servers.endpoints.map(({ address }) => address).join(', ');
-    const isSilent = reason === undefined || (!reason.isAnswer && reason.error.code === 'TIMEOUT');
+    const isSilent = reason === undefined || isSilence(reason);
     const why = isSilent ? `addresses: ${addresses}` : `last error: ${reason.error.message}`;
     return new ClientError(code, `${lead}${what} within ${timeoutMs} ms; ${why}`, { server }, reason?.error);
   }
@@ -378,4 +380,8 @@ function isFinal(failure: Failure): boolean {
 /** All servers of a cluster would answer the same. */
 function isNoKeyspace({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'KEYSPACE_NOT_FOUND';
+}
+
+function isSilence({ error, isAnswer }: Failure): boolean {
+  return !isAnswer && error.code === 'TIMEOUT';
 }
