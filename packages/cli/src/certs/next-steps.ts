@@ -39,7 +39,7 @@ export function nextSteps(made: readonly Made[], options: NextStepsOptions): rea
     lines.push('', 'Connect to the cluster with:', '', `  ${commandName} health -e ${endpoint} --ca ${ca} ${own}`);
   } else {
     const out = folder === FOLDER_DEFAULT ? '' : ` --out ${shellWord(folder)}`;
-    lines.push('', `Clients also need certificates: ${commandName} certs client NAME${out}`);
+    lines.push('', `With --tls-client-ca, clients also need certificates: ${commandName} certs client NAME${out}`);
   }
   return lines;
 }

@@ -145,7 +145,12 @@ Connect to the cluster with:
 `,
   );
   const node = await run(['certs', 'node', 'm', '--out', folder]);
-  assert.ok(node.out.endsWith(`Clients also need certificates: kvorum certs client NAME --out ${folder}\n`), node.out);
+  assert.ok(
+    node.out.endsWith(
+      `With --tls-client-ca, clients also need certificates: kvorum certs client NAME --out ${folder}\n`,
+    ),
+    node.out,
+  );
 });
 
 test('no certificate outlives its CA, and an expired CA signs nothing', async () => {

@@ -138,7 +138,7 @@ export class BackupFolder implements BackupPlace {
     for (const path of [options.dataDir, this.#path])
       if ((await space.roomAbove('backup', path)) >= bytes + fileBytes) return;
     const problem = `it would leave the data less than ${inMiB(space.bytesAt('backup') + fileBytes)} of free disk space`;
-    throw new KvorumError('NO_SPACE', `${problem}; free some space, or move backupDir to another disk`);
+    throw new KvorumError('NO_SPACE', `${problem}; free some space, or move backupDir to a disk with more than that`);
   }
 }
 
