@@ -21,7 +21,8 @@ const SERVICE = 'kvorum.default.svc:2379';
 const KEYSPACE_BYTES = 4_000_000;
 const DOCS = join(root, 'docs/kubernetes.md');
 /** Commands that need Docker, the one that the docs warn about, and those for other keyspaces in a recovery. */
-const NOT_TYPED = /^(docker|kind|minikube) |^kubectl scale --replicas 0$| recover --save |^kvorum keyspace restore FILE /;
+const NOT_TYPED =
+  /^(docker|kind|minikube) |^kubectl scale --replicas 0$| recover --save |^kvorum keyspace restore FILE /;
 
 export class Story {
   typed = new TypedCommands(DOCS, { without: NOT_TYPED });

@@ -30,7 +30,6 @@ import type { Deadline } from './deadline.js';
 import { type NamedJob, planJobs, readId, readIds, REPLACE_OPERATIONS } from './job-ids.js';
 import {
   CHANCE_STEP,
-  endOf,
   type JobKeys,
   keysOf,
   nameAt,
@@ -45,7 +44,7 @@ import {
 } from './job-keys.js';
 import type { JobSettings, NewJob } from './new-job.js';
 import { removeOrderKeys } from './order-keys.js';
-import { type ProducerDeps, type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
+import { endOf, type ProducerDeps, type QueueCall, queuePrefix, withPrefix } from './queue-prefix.js';
 
 interface PlacedJob extends NewJob, NamedJob {
   readonly call: AddCall;

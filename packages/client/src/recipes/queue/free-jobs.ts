@@ -12,7 +12,8 @@ import type { TxnRows } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
 import type { WatchBatch } from '../../watch/watch-types.js';
 import { needsNewRead, type RecipeDeps } from '../recipe.js';
-import { endOf, nameIn } from './job-keys.js';
+import { nameIn } from './job-keys.js';
+import { endOf } from './queue-prefix.js';
 
 const PAGE_ROWS_MIN = 16;
 const PAGE_ROWS_MAX = 1_000;

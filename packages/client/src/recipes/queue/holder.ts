@@ -14,16 +14,8 @@ import { chunksOf } from './batches.js';
 import { Endings, isTransient, mayHaveHappened, RUN_JOBS_MIN, spanOf, type TakerState } from './endings.js';
 import type { QueueHead } from './free-jobs.js';
 import { type Change, type Claim, Hold, type SharedLease } from './hold.js';
-import {
-  endOf,
-  type JobKeys,
-  keysOf,
-  type OwnOptions,
-  ownOptionsOf,
-  pauseKey,
-  type Tries,
-  triesOf,
-} from './job-keys.js';
+import { type JobKeys, keysOf, type OwnOptions, ownOptionsOf, pauseKey, type Tries, triesOf } from './job-keys.js';
+import { endOf } from './queue-prefix.js';
 import type { Blocked, RateCounter } from './rate.js';
 
 /** A transaction that is taking jobs. */

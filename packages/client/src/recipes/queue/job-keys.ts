@@ -224,8 +224,3 @@ function randomDigits(chance: number, length: number): string {
 export function digits(number: number | bigint, length: number): string {
   return number.toString(36).padStart(length, '0');
 }
-
-/** The first key after all with a prefix that ends in a slash. */
-export function endOf(prefix: string): string {
-  return `${prefix.slice(0, -1)}0`;
-}

@@ -1,6 +1,7 @@
 /** Finds the jobs in a state, without reading the whole queue. The dashboard uses this file, too. */
 import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
-import { digits, endOf, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeName } from './job-keys.js';
+import { digits, nameIn, placeOf, POSITION_DIGITS, priorityEndMs, timeName } from './job-keys.js';
+import { endOf } from './queue-prefix.js';
 
 export interface KeyRange {
   readonly start: string;

@@ -41,3 +41,8 @@ export async function withPrefix<T, Deps extends ProducerDeps>(
     if (history === deps.history() || prefix === (await queuePrefix(deps, name, deadline))) return outcome;
   }
 }
+
+/** The first key after all with a prefix that ends in a slash. */
+export function endOf(prefix: string): string {
+  return `${prefix.slice(0, -1)}0`;
+}
