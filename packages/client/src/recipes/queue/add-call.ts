@@ -67,6 +67,11 @@ export class AddCall {
     return this.#ids.length > 0;
   }
 
+  /** Its jobs that are not stored yet. */
+  get rest(): readonly NewJob[] {
+    return this.jobs.slice(this.#ids.length);
+  }
+
   /** Reports the next of its jobs. */
   stored(id: string, isDuplicate: boolean): void {
     if (isDuplicate) this.#duplicates.push(id);

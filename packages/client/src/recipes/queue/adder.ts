@@ -148,21 +148,25 @@ export class Adder {
   async #addEach(priority: number, calls: readonly AddCall[], noRoom: unknown): Promise<void> {
     let refusedBytes = Number.POSITIVE_INFINITY;
     for (const call of calls) call.isWriting = false;
-    const used = await this.#usedIds(calls.filter(({ isOver }) => !isOver));
+    const used = await this.#usedIds(
+      calls.filter((call) => !call.isOver && call.rest.some(({ id }) => id !== undefined)),
+    );
     for (const call of calls) {
-      const bytes = call.jobs.reduce((sum, { json, id }) => sum + (used.has(id) ? 0 : json.length), 0);
+      const fresh = call.rest.filter(({ id }) => !used.has(id));
+      const bytes = fresh.reduce((sum, { json }) => sum + json.length, 0);
+      if (fresh.length === 0 && !call.settings.replaces) for (const { id = '' } of call.rest) call.stored(id, true);
       if (call.hasStored || (bytes >= refusedBytes && !call.settings.replaces)) call.fail(noRoom);
       if (call.isOver) continue;
       await this.#addWith(priority, [call]);
       if (!call.hasStored && bytes > 0) refusedBytes = Math.min(refusedBytes, bytes);
-      for (const { id } of call.jobs) if (call.hasStored && id !== undefined) used.add(id);
+      if (call.rest.length === 0) for (const { id } of call.jobs) if (id !== undefined) used.add(id);
     }
   }
 
   /** Those of their ids that a stored job has. If these cannot be read, the calls fail. */
   async #usedIds(calls: readonly AddCall[]): Promise<Set<string | undefined>> {
     try {
-      const jobs = calls.flatMap((call) => call.jobs.map(({ id }) => ({ id, replaces: false })));
+      const jobs = calls.flatMap((call) => call.rest.map(({ id }) => ({ id, replaces: false })));
       const deadline = AddCall.sharedDeadline(this.#deps, calls);
       const states = await withPrefix(this.#deps, this.#name, deadline, (call) => readIds(call, jobs));
       return new Set([...states].filter(([, { isUsed }]) => isUsed).map(([id]) => id));

@@ -204,3 +204,13 @@ test('a duplicate needs no room, also beside calls that are refused', async (t) 
   );
   assert.deepEqual([mock.callCount(), (await queue.counts()).waiting], [3, 2]);
 });
+
+test('duplicates that span several writes are not refused with the job behind them', async (t) => {
+  const { node } = await setUp(t);
+  await node.cluster.keyspaces.create('full', { maxBytes: '128KiB' });
+  const queue = node.keyspace('full').queue('q');
+  const ids = await queue.addMany(numbers(100), { id: String });
+  const again = queue.addMany(numbers(100), { id: String });
+  await assert.rejects(queue.add('x'.repeat(130_000)), { code: 'NO_SPACE' });
+  assert.deepEqual(await again, ids);
+});
