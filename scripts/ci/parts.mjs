@@ -56,9 +56,9 @@ export const parts = {
     scripts: () => ['test --no-skips'],
   },
   long: {
-    about: 'the long tests of packages, with the data of every release',
+    about: 'the long tests of packages, benchmarks and the runner, with the data of every release',
     needs: ['curl', 'strace', 'procps', 'fish', 'zsh'],
-    tests: ['packages/'],
+    tests: ['packages/', 'scripts/lib/test-file.', 'bench/'],
   },
   // Ten seeds have each kind of run twice.
   sim: {
@@ -87,7 +87,13 @@ export const parts = {
   readme: {
     about: "npm start, the README's commands, the manual's programs, and one visit of the dashboard in Chromium",
     needs: [...SHELLS, 'etcd-client', 'chromium'],
-    tests: ['scripts/start.', 'test/docs/readme.', 'test/docs/snippets.', 'test/dashboard/two-people.'],
+    tests: [
+      'scripts/start.',
+      'scripts/docs-examples.',
+      'test/docs/readme.',
+      'test/docs/snippets.',
+      'test/dashboard/two-people.',
+    ],
   },
   pack: {
     about: "the packed file: install, publint, and the README's program",
@@ -217,7 +223,6 @@ export const parts = {
       ...'README.md docs/ examples/ scripts/ test/docs/ test/deploy/lib/ test/cluster/lib/ deploy/npm/ .github/'.split(
         ' ',
       ),
-      'bench/',
       ...inPackages('cli/ client/ server/src/embedded/'),
     ],
   },

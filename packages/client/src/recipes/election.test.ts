@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { Deferred } from '../kv/key-list.js';
 import { failure } from '../testing/client-error.js';
 import { programsOnNode, untilCount } from '../testing/programs.js';
@@ -39,7 +38,6 @@ const endings: Readonly<Record<string, (leadership: Leadership) => Promise<unkno
 
 for (const [ending, work] of Object.entries(endings)) {
   test(`withLeadership outlasts an outage and ends quietly, if the work ${ending}`, async (t) => {
-    ignorePauses(t);
     const { start } = await programsOnNode(t);
     let isCut = false;
     let refusals = 0;

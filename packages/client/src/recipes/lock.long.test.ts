@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once, setMaxListeners } from 'node:events';
 import { test } from 'node:test';
-import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import type { Client } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { type Programs, programsOnNode, untilCount } from '../testing/programs.js';
@@ -187,7 +186,6 @@ test('a call that fails beside a holder of the same program leaves it the lock',
 });
 
 test('when the shared lease runs out, the holder learns it and the waiters queue again in order', async (t) => {
-  ignorePauses(t);
   const { start } = await programsOnNode(t);
   let isCut = false;
   const kv = start({}, () => isCut);

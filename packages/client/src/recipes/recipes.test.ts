@@ -1,7 +1,6 @@
 /** What recipes guarantee when programs die, are slow, or compete. Runs on real nodes. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { startNode } from '@kvorum/server';
 import type { Client } from '../client.js';
 import { connect } from '../connect.js';
@@ -48,8 +47,7 @@ test('a lock is granted in order of arrival, with increasing tokens', async () =
   assert.equal(await kv.count({ prefix: 'locks/' }), 0);
 });
 
-test('a lock moves on when its holder has died, and late writes by the old holder are refused', async (t) => {
-  ignorePauses(t);
+test('a lock moves on when its holder has died, and late writes by the old holder are refused', async () => {
   const dying = await program();
   const lost = await dying.lock('dead', { ttl: 300 });
   const startMs = performance.now();
@@ -85,8 +83,7 @@ test('a lock and its release take three round trips, and names that share a pref
   await using __ = await kv.lock('a/b', { wait: 0 });
 });
 
-test('a job whose worker died goes to another one, and becomes a dead letter after the last attempt', async (t) => {
-  ignorePauses(t);
+test('a job whose worker died goes to another one, and becomes a dead letter after the last attempt', async () => {
   const options = { timeout: 200, attempts: 2 };
   const jobs = kv.queue<string>('crashes', options);
   const id = await jobs.add('dangerous');

@@ -1,7 +1,7 @@
 /**
  * For tests on real sockets in which something must happen within a short time limit. Clients and nodes check their
  * timers against `performance.now`, so a limit does not end while that stands still. Node's own timers and other
- * processes are not affected.
+ * processes are not affected. Do not use it with a client's short lease: that also ends by the wall clock.
  */
 import type { TestContext } from 'node:test';
 import { clearInterval, performance, setInterval } from '../real-time.js';
