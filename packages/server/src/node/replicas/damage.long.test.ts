@@ -70,6 +70,22 @@ for (const keyspace of ['default', 'orders']) {
   });
 }
 
+for (const mend of ['put', 'delete'] as const) {
+  test(`new replicas that wait for the only copy get it after a ${mend} of its damaged value`, async (t) => {
+    const { cluster, shard, holder, replica, kv, read, damage } = await setUp(t, 'orders', 3, 1);
+    damage(holder);
+    await assert.rejects(read(holder), { code: 'CORRUPT' });
+    await cluster.alter('orders', 3);
+    await cluster.until(() => replica(holder).guard.blocksSnapshot, 'a refused snapshot');
+    const { revision } = await cluster.drive<{ revision: number }>(
+      mend === 'put' ? kv(holder).put(key, value) : kv(holder).delete(key),
+    );
+    await cluster.drive(kv(holder).compact(revision));
+    await cluster.settle(shard, 3);
+    assert.deepEqual(cluster.keyCounts(shard), mend === 'put' ? [2, 2, 2] : [1, 1, 1]);
+  });
+}
+
 test('one of two replicas goes on, and asks the other; a value that both have lost fails at once', async (t) => {
   const { cluster, shard, read, damage } = await setUp(t, 'orders', 2);
   damage(1);

@@ -24,7 +24,10 @@ import type { ReplicaDeps } from '../replica-deps.js';
 import type { ComparisonOutput } from './comparer.js';
 
 /** The replica to protect. */
-export type GuardedReplica = Pick<Replica, 'shard' | 'machine' | 'outbox' | 'raw' | 'isRemoved' | 'stopServing'>;
+export type GuardedReplica = Pick<
+  Replica,
+  'shard' | 'machine' | 'outbox' | 'raw' | 'isRemoved' | 'stopServing' | 'notifyCore'
+>;
 
 /** Log and metrics, and the storage of the mark. */
 export type CorruptionGuardDeps = Pick<ReplicaDeps, 'log' | 'metrics' | 'store' | 'fail' | 'isRepairHarmful'>;
@@ -107,7 +110,7 @@ export class CorruptionGuard {
     const [first] = this.#damagedValues;
     if (first === undefined || this.#found !== undefined || this.#replica.machine === undefined) return;
     const record = this.#deps.store.store.get(first.main, first.sub);
-    if (record === undefined || isContentIntact(first.main, first.sub, record)) this.#damagedValues.shift();
+    if (record === undefined || isContentIntact(first.main, first.sub, record)) this.#forgetFirst();
     else this.contradicted(first);
   }
 
@@ -191,6 +194,14 @@ export class CorruptionGuard {
   /** Waits until the mark is on disk. */
   settled(): Promise<void> {
     return this.#marking;
+  }
+
+  #forgetFirst(): void {
+    this.#damagedValues.shift();
+    if (this.#damagedValues.length > 0 || this.#refused === undefined) return;
+    this.#refused = undefined;
+    // The core still waits for the refused snapshot, and asks again only after this.
+    this.#replica.notifyCore((raw) => raw.storageReady());
   }
 
   #condemn(corruption: Corruption, suspects: readonly number[]): void {
