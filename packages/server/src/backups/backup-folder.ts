@@ -137,8 +137,10 @@ export class BackupFolder implements BackupPlace {
     if (options.storage === 'memory') return;
     for (const path of [options.dataDir, this.#path])
       if ((await space.roomAbove('backup', path)) >= bytes + fileBytes) return;
-    const problem = `it would leave the data less than ${inMiB(space.bytesAt('backup') + fileBytes)} of free disk space`;
-    throw new KvorumError('NO_SPACE', `${problem}; free some space, or move backupDir to a disk with more than that`);
+    const reserve = space.bytesAt('backup');
+    const problem = `it would leave the data less than ${inMiB(reserve + fileBytes)} of free disk space`;
+    const advice = `the disk of dataDir or backupDir needs ${inMiB(reserve)} and twice a backup's size`;
+    throw new KvorumError('NO_SPACE', `${problem}; free some space, or move backupDir: ${advice}`);
   }
 }
 

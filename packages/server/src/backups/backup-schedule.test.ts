@@ -126,7 +126,7 @@ test('a failed backup deletes nothing, leaves nothing, is reported, and is tried
   const faults: Record<string, (rig: Rig) => void> = {
     'the end is missing': (rig) => (rig.rest = () => whole.subarray(100, -1)),
     [down]: (rig) => (rig.rest = () => assert.fail(`${down}. To save the others without it, add --skip-unavailable`)),
-    'it would leave the data less than 513 MiB of free disk space; free some space, or move backupDir to a disk with more than that':
+    "it would leave the data less than 513 MiB of free disk space; free some space, or move backupDir: the disk of dataDir or backupDir needs 512 MiB and twice a backup's size":
       ({ disk }) => (disk.capacityBytes = 512 * MIB + 3 * whole.length - 1),
   };
   for (const operation of ['open', 'write', 'sync', 'read', 'rename'] as const) {
