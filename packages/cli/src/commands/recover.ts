@@ -67,7 +67,10 @@ export function recoverCommand(terminal: Terminal): Command {
       'skip this many revisions, so that none is used twice; keep the default unless more writes than that may be lost (default: 1000000000)',
       parseCount,
     )
-    .option('--accept-corrupt', 'use a copy of the data that is marked as corrupt, if there is no better copy');
+    .option(
+      '--accept-corrupt',
+      'use a copy that is marked as corrupt or has damaged values, if there is no better one; outside default, the keys with damaged values are lost',
+    );
   return addClientFlags(command, 'with --keyspace: give up if the cluster does not answer for this time (default: 30s)')
     .addHelpText('after', EXAMPLES)
     .action((flags: RecoverFlags) =>
@@ -94,7 +97,7 @@ async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): 
   const { applyRecovery, planRecovery, saveRecoverable } = await import('@kvorum/server');
   try {
     if (flags.plan === true) {
-      const plan = await planRecovery(dataDirs);
+      const plan = await planRecovery({ dataDirs, acceptCorrupt });
       if (flags.json === true) printJson(stdout, plan);
       else printLines(stdout, formatPlan(plan, commandName));
     } else if (file !== undefined) {

@@ -43,7 +43,10 @@ export function formatPlan(plan: RecoveryPlan, commandName: string): readonly st
     const isCorrupt = sources.some(({ shard, path }) =>
       directories.some((one) => one.path === path && one.shards.some((copy) => copy.shard === shard && copy.isCorrupt)),
     );
-    const corrupt = isCorrupt ? ' --accept-corrupt' : '';
+    const corruptShards = plan.keyspaces.filter((one) => one.isCorrupt);
+    const corrupt = isCorrupt || corruptShards.some(({ copy }) => copy !== undefined) ? ' --accept-corrupt' : '';
+    if (corruptShards.some(({ copy }) => copy === undefined))
+      lines.push('', 'This plan leaves out damaged or corrupt shards. To take them, plan again with --accept-corrupt.');
     lines.push('', `To recover: ${commandName} recover --apply ${flags}${corrupt}`);
   }
   return lines;

@@ -109,10 +109,15 @@ const keyspaces = new Map([
 /**
  * Reads the data directories of stopped nodes, including their folders with older or newer data. Changes nothing. Fails
  * with a {@link DataDirectoryError} if one is in use or has no data of kvorum.
+ * @param given the directories, or the options that `applyRecovery` will get
  */
-export async function planRecovery(given: readonly string[], deps: RecoveryDeps = {}): Promise<RecoveryPlan> {
+export async function planRecovery(
+  given: readonly string[] | RecoveryOptions,
+  deps: RecoveryDeps = {},
+): Promise<RecoveryPlan> {
   const complete = completeDeps(deps);
-  const dataDirs = given.map(withoutSlash);
+  const options: RecoveryOptions = 'dataDirs' in given ? given : { dataDirs: given };
+  const dataDirs = options.dataDirs.map(withoutSlash);
   return whileLocked(complete.env, dataDirs, async () => {
     const { directories, unreadable } = await surveyWithFolders(complete, dataDirs);
     const epoch = Math.max(...directories.map((survey) => survey.epoch));
@@ -121,7 +126,8 @@ export async function planRecovery(given: readonly string[], deps: RecoveryDeps 
     const nodes = directories.filter(
       ({ path, shards }) => !isKeptFolder(path) || shards.some(({ shard }) => !isPlaced(shard)),
     );
-    return { ...advise(nodes, keyspaces), directories, keyspaces: placedIn(current, false), unreadable };
+    const placed = placedIn(current, options.acceptCorrupt === true);
+    return { ...advise(nodes, keyspaces), directories, keyspaces: placed, unreadable };
   });
 }
 
