@@ -171,6 +171,21 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    what: 'learners that wait for a copy with damaged values',
+    view: view([fakeMember(1), learner(2), learner(3)]),
+    answers: [
+      well({ role: 'leader', warnings: ['damage'], problems: [{ code: 'VALUES_DAMAGED', message: 'damage' }] }),
+      well(),
+      well(),
+    ],
+    status: 'degraded',
+    tolerated: 0,
+    warnings: [
+      'the cluster should have 3 voters, but has 1: 2 learners will become voters after catching up; damaged values can prevent that, so mend those first',
+      'node 1 (10.0.0.1:2380): damage',
+    ],
+  },
+  {
     what: 'a new cluster that wants more nodes',
     view: view([fakeMember(1), learner(2)], 5),
     answers: [leads, well()],

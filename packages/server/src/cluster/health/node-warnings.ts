@@ -196,7 +196,10 @@ const rules: readonly Rule[] = [
       const what = `the cluster should have ${wantedVoters} voters, but has ${count}`;
       if (missing <= 0) {
         const who = candidates === 1 ? '1 learner will become a voter' : `${candidates} learners will become voters`;
-        return warn('TOO_FEW_VOTERS', `${what}: ${who} after catching up; there is nothing to do`);
+        // A copy with a damaged value sends no snapshot.
+        const isDamaged = voters.some(({ health }) => health.problems.some(({ code }) => code === 'VALUES_DAMAGED'));
+        const advice = isDamaged ? 'damaged values can prevent that, so mend those first' : 'there is nothing to do';
+        return warn('TOO_FEW_VOTERS', `${what}: ${who} after catching up; ${advice}`);
       }
       return warn(
         'TOO_FEW_VOTERS',
