@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { applyRecovery, planRecovery } from '@kvorum/server';
+import { applyRecovery, planRecovery, saveRecoverable } from '@kvorum/server';
 import { setUp } from '@kvorum/server/internal/node/replicas/testing/damage-rig.js';
-import { formatPlan } from './format-plan.js';
+import { formatPlan, formatRecovered } from './format-plan.js';
 
 const LEFT_OUT = 'This plan leaves out damaged or corrupt shards. To take them, plan again with --accept-corrupt.';
 
@@ -27,6 +27,15 @@ for (const [isDamaged, acceptCorrupt, flag, saved] of [
     assert.deepEqual(
       plan.keyspaces.flatMap(({ name, copy }) => (copy === undefined ? [] : name)),
       saved,
+    );
+    const save = '  kvorum recover --save damaged.backup --accept-corrupt --data-dir data';
+    assert.equal(formatRecovered(recovered, 'kvorum').includes(save), saved.length === 0);
+    if (saved.length > 0) return;
+    const late = { dataDirs: ['data'], acceptCorrupt: true, file: 'damaged.backup' };
+    const { keyspaces } = await cluster.drive(saveRecoverable(late, machine.offline()));
+    assert.deepEqual(
+      keyspaces.map(({ name, problem }) => [name, problem]),
+      [['orders', '']],
     );
   });
 }

@@ -172,7 +172,7 @@ function copyTable(keyspaces: RecoveryPlan['keyspaces']): readonly string[] {
 }
 
 function loadLines(
-  { saved, addresses }: RecoveredNode,
+  { saved, addresses, dataDir }: RecoveredNode,
   commandName: string,
   bump: number | undefined,
 ): readonly string[] {
@@ -200,11 +200,23 @@ function loadLines(
     ...(keyspaces.length === 0 ? [] : held),
     ...missing.map(({ name, problem }) => `The keyspace ${name} waits for a restore: ${problem}.`),
     ...partial,
+    ...corruptLines(saved, dataDir, commandName),
     'A surviving node whose directory was not given may have a missing keyspace or shard, or a newer copy of one. Do not empty its directory. Before you load any keyspace, type this there, while that node is stopped:',
     saveLine(commandName),
     ...load,
     ...(partial.length === 0 ? [] : [MISSING_SLOTS_ADVICE]),
     ...(missing.length === 0 ? [] : [withoutCopy]),
+  ];
+}
+
+/** A second `--apply` changes nothing, but the old data still has the shards that the first has left out. */
+function corruptLines(saved: NonNullable<RecoveredNode['saved']>, dataDir: string, commandName: string): string[] {
+  const gaps = [...saved.missing, ...saved.keyspaces.flatMap(({ missingSlots }) => missingSlots)];
+  // The backup keeps only the text of the reason.
+  if (!gaps.some(({ problem }) => problem.includes('--accept-corrupt'))) return [];
+  return [
+    'To take the damaged or corrupt shards after all, type this before you start the node, and add --with damaged.backup to keyspace restore. Add the other directories that you gave:',
+    `  ${commandName} recover --save damaged.backup --accept-corrupt ${dataDirFlags([dataDir])}`,
   ];
 }
 

@@ -22,7 +22,7 @@ export interface KeyspacePlan extends KeyspaceSettings {
   readonly copy: (ShardSurvey & { readonly path: string }) | undefined;
   /** Why there is no copy, in words; else empty. */
   readonly problem: string;
-  /** There is a copy, but it is marked as corrupt. */
+  /** The best copy is marked as corrupt, or has keys with damaged values. */
   readonly isCorrupt: boolean;
   /** Nodes that held it, and whose directories were not given: they may have a copy, or a newer one. */
   readonly otherNodes: readonly number[];
