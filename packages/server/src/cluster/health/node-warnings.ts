@@ -2,7 +2,7 @@
  * Health warnings about the nodes. Pure. Every sentence says what to do, and no problem is reported twice: consequences
  * of a missing quorum are left out.
  */
-import { type Warning, warn } from '../../env/warnings.js';
+import { hasWarning, type Warning, warn } from '../../env/warnings.js';
 import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
 import type { ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
@@ -197,7 +197,7 @@ const rules: readonly Rule[] = [
       if (missing <= 0) {
         const who = candidates === 1 ? '1 learner will become a voter' : `${candidates} learners will become voters`;
         // A copy with a damaged value sends no snapshot.
-        const isDamaged = voters.some(({ health }) => health.problems.some(({ code }) => code === 'VALUES_DAMAGED'));
+        const isDamaged = voters.some(({ health }) => hasWarning(health, 'VALUES_DAMAGED'));
         const advice = isDamaged ? 'damaged values can prevent that, so mend those first' : 'there is nothing to do';
         return warn('TOO_FEW_VOTERS', `${what}: ${who} after catching up; ${advice}`);
       }
