@@ -10,3 +10,8 @@ for (const incident of incidentNames) {
     assert.deepEqual(faults, [[`incident: ${incident}`, 1]]);
   });
 }
+
+test('a true warning of a slow disk is no violation, neither in an incident nor when the cluster settles', async () => {
+  const { violations } = await runSeed(4, { fixed: { incidents: 3, incident: 'no fault', diskMs: 30 } });
+  assert.deepEqual(violations, []);
+});

@@ -23,7 +23,7 @@ export async function leaveAlone(incident: Incident): Promise<void> {
     await incident.sleep(spread(random, 500, 20_000));
     const at = pick(random, members);
     const health = await signals.health(at);
-    const [warning] = health === undefined ? ['no answer'] : warningsOf(health);
+    const [warning] = health === undefined ? ['no answer'] : warningsOf(health, members);
     if (warning !== undefined) script.end('no false warning', `health at ${at.name}: ${warning}`);
   }
   writes.isPaused = false;

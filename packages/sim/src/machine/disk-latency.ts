@@ -10,6 +10,9 @@ import type { Processor } from './processor.js';
 /** Share of calls that take ten times as long. */
 const SPIKE_PROBABILITY = 0.01;
 
+/** `health` may count a longer sync as slow, because it estimates the percentile from a histogram. */
+const SLOW_APPEND_MS = 50;
+
 /** Longer than any run. */
 const HUNG_MS = 1e9;
 
@@ -34,6 +37,8 @@ export class DiskLatency {
   /** A persistent host problem: the system error code, and the calls that fail until it is cleared. */
   trouble: { readonly code: string; readonly calls: readonly string[] } | undefined;
   spikes = 0;
+  /** Appends to the log that were slow, because of a spike or a fault. */
+  slowAppends = 0;
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #meanMs: number;
@@ -78,9 +83,11 @@ export class DiskLatency {
 
   /** Resolves or rejects when a disk call of this process ends. */
   pass(processor: Processor, operation: string, path: string, log: (what: string) => void): Promise<void> {
+    const begunMs = this.#queue.nowMs;
     return new Promise((resolve, reject) => {
       const end = (): void =>
         processor.input(() => {
+          if (operation === 'append' && this.#queue.nowMs - begunMs > SLOW_APPEND_MS) this.slowAppends += 1;
           const code = this.#takeFailure(operation);
           log(`disk ${operation} ${path} ${code ?? ''}`);
           if (processor.isDead) return;

@@ -165,8 +165,9 @@ export class OperatorRun {
     const fewest = Math.min(...keyspaces.map(({ replicas }) => replicas), voters === 'auto' ? members.length : voters);
     const due = Math.floor((fewest - 1) / 2);
     if (health === undefined) return 'health gives no answer';
-    if (warningsOf(health).length === 0 && health.toleratedFailures === due) return undefined;
-    return `health should be ok and tolerate ${due} failures: ${health.summary} ${warningsOf(health).join('; ')}`;
+    const warnings = warningsOf(health, members);
+    if (warnings.length === 0 && health.toleratedFailures === due) return undefined;
+    return `health should be ok and tolerate ${due} failures: ${health.summary} ${warnings.join('; ')}`;
   }
 
   #repeat(checker: string, name: string, work: (at: AtNode) => Promise<unknown>): Promise<void> {

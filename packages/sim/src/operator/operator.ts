@@ -54,7 +54,8 @@ export class Operator {
       if (chance(random, 0.4)) this.#freeDisk();
       if (!this.#trustsReady && this.#full === undefined) {
         const health = await signals.health();
-        this.#trustsReady = health !== undefined && warningsOf(health).length === 0 && health.toleratedFailures > 0;
+        this.#trustsReady =
+          health !== undefined && warningsOf(health, this.members).length === 0 && health.toleratedFailures > 0;
       }
       const action = pick(random, MENU);
       if (!(await this.#try(action))) continue;
