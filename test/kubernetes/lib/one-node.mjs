@@ -179,6 +179,9 @@ conf_dir = "${networks}"
       ...['--kubeconfig', this.kubeconfig, '--config', this.#file('kubelet.json', JSON.stringify(kubelet))],
       ...['--root-dir', this.#folder('kubelet'), '--cert-dir', this.#folder('kubelet-certs')],
       ...['--node-ip', NODE_ADDRESS, '--hostname-override', 'here'],
+      // A container that is starting counts as dead. With the default of 1, the clean-up of each minute can then
+      // remove the one before it, whose log `kubectl logs --previous` reads.
+      ...['--maximum-dead-containers-per-container', '2'],
     ]);
     this.startProgram('kube-proxy', [
       ...['--kubeconfig', this.kubeconfig, '--cluster-cidr', PODS, '--hostname-override', 'here'],
