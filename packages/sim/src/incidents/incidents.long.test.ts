@@ -12,6 +12,7 @@ for (const incident of incidentNames) {
 }
 
 test('a true warning of a slow disk is no violation, neither in an incident nor when the cluster settles', async () => {
-  const { violations } = await runSeed(4, { fixed: { incidents: 3, incident: 'no fault', diskMs: 30 } });
+  const { violations, counts } = await runSeed(4, { fixed: { incidents: 3, incident: 'no fault', diskMs: 30 } });
   assert.deepEqual(violations, []);
+  assert.ok(new Map(counts).has('true warnings of a slow disk'));
 });

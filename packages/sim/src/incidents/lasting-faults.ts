@@ -1,4 +1,5 @@
 /** Faults that nobody mends for minutes. Meanwhile the shards must serve, and the signals must be true. */
+import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import { SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Machine } from '../machine/machine.js';
 import { warningsOf } from '../operator/signals.js';
@@ -17,7 +18,7 @@ export const REPAIRS_WITHIN_MS = 60_000;
 /** No node may warn, neither under load nor in an idle cluster. */
 export async function leaveAlone(incident: Incident): Promise<void> {
   const { members, deps } = incident;
-  const { random, script, signals, writes } = deps;
+  const { counts, random, script, signals, writes } = deps;
   for (let round = 0; round < 2 * ROUNDS; round += 1) {
     writes.isPaused = chance(random, 0.5);
     await incident.sleep(spread(random, 500, 20_000));
@@ -25,6 +26,7 @@ export async function leaveAlone(incident: Incident): Promise<void> {
     const health = await signals.health(at);
     const [warning] = health === undefined ? ['no answer'] : warningsOf(health, members);
     if (warning !== undefined) script.end('no false warning', `health at ${at.name}: ${warning}`);
+    if (hasWarning(health, 'SLOW_DISK')) counts.add('true warnings of a slow disk');
   }
   writes.isPaused = false;
   await expectTrueSignals(incident);

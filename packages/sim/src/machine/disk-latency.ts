@@ -6,12 +6,10 @@ import type { Random } from '@kvorum/server/internal/env/env.js';
 import { chance, exponential } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
 import type { Processor } from './processor.js';
+import { SyncTimes } from './sync-times.js';
 
 /** Share of calls that take ten times as long. */
 const SPIKE_PROBABILITY = 0.01;
-
-/** `health` may count a longer sync as slow, because it estimates the percentile from a histogram. */
-const SLOW_APPEND_MS = 50;
 
 /** Longer than any run. */
 const HUNG_MS = 1e9;
@@ -37,12 +35,11 @@ export class DiskLatency {
   /** A persistent host problem: the system error code, and the calls that fail until it is cleared. */
   trouble: { readonly code: string; readonly calls: readonly string[] } | undefined;
   spikes = 0;
-  /** Appends to the log that were slow, because of a spike or a fault. */
-  slowAppends = 0;
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #meanMs: number;
   #failures: PlannedFailure[] = [];
+  #syncTimes = new SyncTimes();
   /** Active calls. */
   readonly #waiting = new Set<{ end: () => void }>();
 
@@ -70,6 +67,16 @@ export class DiskLatency {
     return this.stalledUntilMs === HUNG_MS;
   }
 
+  /** Because of spikes, or of a recent fault. */
+  get hasSlowSyncs(): boolean {
+    return this.#syncTimes.areSlow(this.#queue.nowMs);
+  }
+
+  /** A new process knows nothing of earlier syncs. */
+  forgetSyncs(): void {
+    this.#syncTimes = new SyncTimes();
+  }
+
   /** No more problems from now on. */
   clear(): void {
     this.#failures = [];
@@ -87,10 +94,10 @@ export class DiskLatency {
     return new Promise((resolve, reject) => {
       const end = (): void =>
         processor.input(() => {
-          if (operation === 'append' && this.#queue.nowMs - begunMs > SLOW_APPEND_MS) this.slowAppends += 1;
           const code = this.#takeFailure(operation);
           log(`disk ${operation} ${path} ${code ?? ''}`);
           if (processor.isDead) return;
+          if (operation === 'append') this.#syncTimes.add(begunMs, this.#queue.nowMs);
           if (code === undefined) resolve();
           else reject(new DiskError(operation, path, code));
         });

@@ -193,6 +193,7 @@ export class Machine {
     // A crash between setting `next/` aside and creating another one leaves only the old data, which is opened again.
     if (this.#textOf('/data/next/FORMAT') === undefined) this.#oldFaults.get(this.#textOf('/data/IDENTITY') ?? '')?.();
     const { processor, random } = this.#startProcess();
+    this.diskLatency.forgetSyncs();
     const whenMine = (run: () => void): void => {
       if (this.processor === processor) run();
     };

@@ -5,14 +5,13 @@ import type { Machine } from '../machine/machine.js';
 import { warningsOf } from './signals.js';
 
 test('a warning counts as false unless the simulator knows that it is true', () => {
-  const machines = [0, 2, 3].map((slowAppends, at) => ({ nodeId: at + 1, diskLatency: { slowAppends } }) as Machine);
+  const machines = [1, 2].map((nodeId) => ({ nodeId, diskLatency: { hasSlowSyncs: nodeId === 2 } }) as Machine);
   const rows = [
     ['NO_TLS', undefined, []],
     ['SLOW_DISK', 1, ['text']],
-    ['SLOW_DISK', 2, ['text']],
-    ['SLOW_DISK', 3, []],
+    ['SLOW_DISK', 2, []],
     ['SLOW_DISK', undefined, ['text']],
-    ['DISK_HUNG', 3, ['text']],
+    ['DISK_HUNG', 2, ['text']],
   ] as const;
   for (const [code, nodeId, expected] of rows) {
     const health = { problems: [{ code, nodeId, message: 'text' }] } as unknown as ClusterHealth;

@@ -9,19 +9,17 @@ import { WAIT_MS_MAX } from './operator-knobs.js';
 
 const ASK_EVERY_MS = 300;
 const PROBE_TIMEOUT_MS = 1_000;
-/** More than 1% of the 200 syncs that `health` needs before it judges a disk. */
-const SLOW_APPENDS_MIN = 3;
 
 /** Why a state is not reached; undefined if it is. */
 type Missing = () => Promise<string | undefined> | string | undefined;
 
 /**
- * Without those that are true of a cluster without a fault. The simulated network has no TLS, of which a cluster with
- * rights warns. Spikes, and a hang of a few minutes ago, can make 1% of a node's syncs slow.
+ * The warnings, except those that a healthy simulated cluster can have. Its network has no TLS, of which a cluster with
+ * rights warns. Spikes, and a hang a few minutes ago, can make 1% of a node's syncs slow.
  */
 export function warningsOf({ problems }: ClusterHealth, machines: readonly Machine[]): readonly string[] {
   const isSlow = (id: number | undefined): boolean =>
-    machines.some(({ nodeId, diskLatency }) => nodeId === id && diskLatency.slowAppends >= SLOW_APPENDS_MIN);
+    machines.some(({ nodeId, diskLatency }) => nodeId === id && diskLatency.hasSlowSyncs);
   return problems
     .filter(({ code, nodeId }) => code !== 'NO_TLS' && !(code === 'SLOW_DISK' && isSlow(nodeId)))
     .map(({ message }) => message);
