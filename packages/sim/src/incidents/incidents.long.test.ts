@@ -16,3 +16,8 @@ test('a true warning of a slow disk is no violation, neither in an incident nor 
   assert.deepEqual(violations, []);
   assert.ok(new Map(counts).has('true warnings of a slow disk'));
 });
+
+test('an incident that begins right after the first election of a shard knows its voters', async () => {
+  const { violations } = await runSeed(134513009, { fixed: { incidents: 1, incident: 'all disks pause' } });
+  assert.deepEqual(violations, []);
+});
