@@ -56,7 +56,7 @@ export class OperatorChecks {
     this.#memory.isVoid = true;
   }
 
-  /** Ends a pause, if there is one. The checkers begin anew. */
+  /** Ends a pause, if there is one. The checkers begin anew with the next `look`. */
   resume(): void {
     if (!this.#memory.isVoid) return;
     const { registry } = this;
@@ -64,7 +64,6 @@ export class OperatorChecks {
     this.#memory.observer.registry = registry;
     for (const machine of this.#cluster.machines)
       for (const replica of machine.shards?.all ?? []) this.onReplica(machine, replica, true);
-    this.look();
   }
 
   leads(machine: Machine, shard: number, term: number): void {
