@@ -43,8 +43,13 @@ export class OperatorChecks {
     return state === undefined ? observer.registry : registryIn(state).registry;
   }
 
+  /** Reads the voters anew, because a change of them can begin and end between two looks. */
   get majorities(): Majorities {
-    return this.#memory.majorities;
+    const { majorities } = this.#memory;
+    for (const { shards } of this.#cluster.machines)
+      for (const { shard, raw, machine: state } of shards?.all ?? [])
+        majorities.applied(shard, state?.appliedIndex ?? 0, raw.confState());
+    return majorities;
   }
 
   get isPaused(): boolean {
@@ -56,7 +61,7 @@ export class OperatorChecks {
     this.#memory.isVoid = true;
   }
 
-  /** Ends a pause, if there is one. The checkers begin anew with the next `look`. */
+  /** Ends a pause, if there is one. The checkers begin anew. */
   resume(): void {
     if (!this.#memory.isVoid) return;
     const { registry } = this;
@@ -64,6 +69,7 @@ export class OperatorChecks {
     this.#memory.observer.registry = registry;
     for (const machine of this.#cluster.machines)
       for (const replica of machine.shards?.all ?? []) this.onReplica(machine, replica, true);
+    this.look();
   }
 
   leads(machine: Machine, shard: number, term: number): void {
@@ -75,13 +81,9 @@ export class OperatorChecks {
   }
 
   look(): void {
-    const { isVoid, inside, observer, majorities } = this.#memory;
+    const { isVoid, inside, observer } = this.#memory;
     const { machines } = this.#cluster;
-    for (const machine of machines) {
-      inside.look(machine);
-      for (const { shard, raw, machine: state } of machine.shards?.all ?? [])
-        majorities.applied(shard, state?.appliedIndex ?? 0, raw.confState());
-    }
+    for (const machine of machines) inside.look(machine);
     observer.look();
     const lost = this.lostMajority(machines.filter(({ shards }) => shards).map(({ nodeId }) => nodeId));
     if (lost !== undefined && this.isMajorityDue && !isVoid) this.#violate('majorities', lost);
@@ -89,8 +91,8 @@ export class OperatorChecks {
 
   /** Undefined if these nodes are a majority of every shard that is not sealed. */
   lostMajority(nodes: readonly number[], reaches?: Reaches): string | undefined {
-    const { majorities, observer } = this.#memory;
-    return majorities.lost(nodes, (shard) => observer.shards.newest(shard)?.isSealed === true, reaches);
+    const { observer } = this.#memory;
+    return this.majorities.lost(nodes, (shard) => observer.shards.newest(shard)?.isSealed === true, reaches);
   }
 
   #newMemory(): Memory {

@@ -134,8 +134,6 @@ export class OperatorRun {
       return (await missing?.()) ?? why;
     });
     this.#checks.resume();
-    // What follows asks the checkers for voters, and a shard may be newer than their last look.
-    this.#checks.look();
   }
 
   /** Doubles the shards now and then, whatever the operator does. */
