@@ -241,7 +241,7 @@ export const parts = {
   },
   chart: {
     about: 'the files of deploy in containers, and in the parsers of Helm, Prometheus, Grafana and Docker',
-    needs: [...NETWORK, 'deploy-parsers'],
+    needs: [...NETWORK, 'prometheus', 'deploy-parsers'],
     tests: ['test/oracles/kubernetes.', 'test/deploy/'],
     after: [...DEPLOY, ...START, 'test/deploy/', 'test/oracles/kubernetes/'],
   },
