@@ -45,6 +45,7 @@ export {
   healthServiceName,
   ServingStatus,
 } from './server/health.js';
+export type { GatePlace, MethodGate } from './server/method-gate.js';
 export type { GrpcServerOptions } from './server/options.js';
 export { type ReflectionOptions, reflectionTable } from './server/reflection.js';
 export type { CountedCall } from './server/call-deps.js';

@@ -5,6 +5,37 @@
  */
 import { ClientError } from './errors.js';
 
+/** So many timeouts get a stack in each second. */
+export const STACKS_PER_SECOND_MAX = 100;
+
+/** The errors that have no stack, and get none. */
+const plainErrors = new WeakSet<object>();
+
+/** A stack costs several times as much as a call that succeeds. Under overload, that would keep a program too busy. */
+export class StackLimit {
+  #sinceMs = Number.NEGATIVE_INFINITY;
+  #count = 0;
+
+  errorAt(nowMs: number, create: () => ClientError): ClientError {
+    if (nowMs - this.#sinceMs >= 1_000) {
+      this.#sinceMs = nowMs;
+      this.#count = 0;
+    }
+    this.#count += 1;
+    if (this.#count <= STACKS_PER_SECOND_MAX) return create();
+    const { stackTraceLimit } = Error;
+    // Unlike an assignment, this does not throw if `Error` is frozen.
+    Reflect.set(Error, 'stackTraceLimit', 0);
+    try {
+      const error = create();
+      plainErrors.add(error);
+      return error;
+    } finally {
+      Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+    }
+  }
+}
+
 /** Creates the promise for a call. It rejects with the error that `begin` throws or passes to `reject`. */
 export function newCall<T>(begin: (resolve: (value: T) => void, reject: (error: unknown) => void) => void): Promise<T> {
   return new Promise((resolve) => {
@@ -43,7 +74,7 @@ export function toCaller<T>(promise: Promise<T>): Promise<T> {
 
 /** @param handler is left out of the stack */
 function takeStack(error: unknown, handler: (error: unknown) => never): void {
-  if (!(error instanceof ClientError)) return;
+  if (!(error instanceof ClientError) || plainErrors.has(error)) return;
   const { stack } = error;
   Error.captureStackTrace(error, handler);
   // Nobody awaits the call, so the new stack is empty. Keep the old one.

@@ -12,6 +12,7 @@ import { AbortListeners } from '../base/abort-listeners.js';
 import { attemptTimes, doubledLimit, hasTimeForAnother } from '../base/attempt-times.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
+import { StackLimit } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientError } from '../base/errors.js';
 import { type Endpoint, isNumbered, Lane, type LaneIndex } from '../servers/endpoint.js';
@@ -75,6 +76,7 @@ export class Dispatcher {
   readonly #inFlightMax: number;
   readonly #deadlines: Deadlines;
   readonly #aborts = new AbortListeners();
+  readonly #stacks = new StackLimit();
   readonly #sessions: SessionKeeper | undefined;
   readonly #queues: LaneQueues;
   readonly #shardQueues: ShardQueues;
@@ -332,7 +334,9 @@ export class Dispatcher {
       if (operation.shortAttempts > shortAttempts) shortAttempts = operation.shortAttempts;
     }
     endpoint.sent(lane, operations.length);
-    const { timeoutMs, answerMarginMs, extraMs } = this.#attemptTimes(lane, deadlineMs, shortAttempts);
+    const limitMs = this.#limitOf(lane, operations[0]?.timeoutMs ?? 0, shortAttempts);
+    const leftMs = deadlineMs - this.#deps.clock.nowMs();
+    const { timeoutMs, answerMarginMs, extraMs } = attemptTimes(leftMs, limitMs, this.#options.extendsAttempts);
     return {
       timeoutMs,
       answerMarginMs,
@@ -343,18 +347,14 @@ export class Dispatcher {
   }
 
   /**
-   * A write that can't be retried gets all the time for its only attempt. A lease keep-alive leaves time to try another
-   * server.
+   * The limit of an attempt. A write that can't be retried has none: it gets all the time. A lease keep-alive begins
+   * with a third of its time, so that it can leave a silent server.
    */
-  #attemptTimes(lane: LaneIndex, deadlineMs: number, shortAttempts: number): AttemptOptions {
-    const leftMs = deadlineMs - this.#deps.clock.nowMs();
-    if (isNumbered(lane) && this.#sessions === undefined) return attemptTimes(leftMs, undefined);
-    const limitMs = doubledLimit(this.#options, shortAttempts);
-    return attemptTimes(
-      leftMs,
-      lane === Lane.lease ? Math.min(limitMs, Math.ceil(leftMs / 3)) : limitMs,
-      this.#options.extendsAttempts,
-    );
+  #limitOf(lane: LaneIndex, timeoutMs: number, shortAttempts: number): number | undefined {
+    if (isNumbered(lane) && this.#sessions === undefined) return undefined;
+    if (lane !== Lane.lease) return doubledLimit(this.#options, shortAttempts);
+    const attemptTimeoutMs = Math.min(this.#options.attemptTimeoutMs, Math.ceil(timeoutMs / 3));
+    return doubledLimit({ ...this.#options, attemptTimeoutMs }, shortAttempts);
   }
 
   #answered(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[], response: Uint8Array): void {
@@ -492,10 +492,8 @@ export class Dispatcher {
 
   #expire(operation: Operation): void {
     const waitedFor = isNumbered(operation.lane) ? this.#sessionsOf(operation)?.lastFailure : undefined;
-    this.#reject(
-      operation,
-      timeoutError(operation, (operation.lastFailure ?? waitedFor)?.error, this.#servers.dnsProblem),
-    );
+    const create = () => timeoutError(operation, (operation.lastFailure ?? waitedFor)?.error, this.#servers.dnsProblem);
+    this.#reject(operation, this.#stacks.errorAt(operation.deadlineMs, create));
     this.#flushSoon();
   }
 

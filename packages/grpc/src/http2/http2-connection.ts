@@ -255,6 +255,7 @@ export class Http2Connection {
     const limits = this.#limits;
     const getNext = (): number => this.#nextStreamId;
     const getLastTaken = (): number => this.#lastStreamIdTaken;
+    const getReceivedMs = (): number => this.#lastReceivedMs;
     return new Inbound({
       role,
       limits,
@@ -272,6 +273,9 @@ export class Http2Connection {
         onPeerGoAway: (lastStreamId, code, debug) => this.#onPeerGoAway(lastStreamId, code, debug),
         get nextStreamId() {
           return getNext();
+        },
+        get receivedMs() {
+          return getReceivedMs();
         },
         get lastStreamIdTaken() {
           return getLastTaken();

@@ -45,8 +45,8 @@ export interface Http2Limits {
    */
   readonly controlBytesMax: number;
   /**
-   * How many resets a peer can cause at once: its RST_STREAM frames for streams that have no response yet, and those
-   * of this side for its errors. See `resetsPerSecond`.
+   * How many resets a peer can cause at once: its RST_STREAM frames for streams that it has only just opened, and
+   * those of this side for its errors. See `resetsPerSecond`.
    */
   readonly resetBurstMax: number;
   /** How many resets a peer can cause per second in the long run. More end the connection with ENHANCE_YOUR_CALM. */

@@ -26,6 +26,8 @@ import type { StreamTable } from './stream-table.js';
 const TOKENS_PER_FRAME_IN = 1;
 /** Lower status codes are interim responses. */
 const STATUS_FINAL_MIN = 200;
+/** A peer that resets a stream after this time has waited for its response. */
+const WAITED_MS = 50;
 
 export interface InboundDeps {
   readonly role: Http2Options['role'];
@@ -50,6 +52,8 @@ export interface InboundOwner {
   onPeerGoAway(lastStreamId: number, code: ErrorCode, debug: string): void;
   /** Client: the id of the next stream. Lower ones were used. */
   readonly nextStreamId: number;
+  /** When the bytes that are being handled were read. */
+  readonly receivedMs: number;
   /** Server: later streams are ignored. */
   readonly lastStreamIdTaken: number;
 }
@@ -65,6 +69,8 @@ export class Inbound implements FrameHandler {
   readonly #facts: HeaderFacts = { contentLength: -1, status: 0, isHead: false };
   /** The last stream that the peer has opened. */
   #lastStreamId = 0;
+  /** Server: how many of its streams the peer has not reset. It may still do so, because frames can cross. */
+  #resetsLeft = 0;
   /** For the current DATA frame: its stream, if that accepts data, and the bytes that are not passed on. */
   #dataStream: Stream | undefined;
   #dataOverheadBytes = 0;
@@ -309,6 +315,8 @@ export class Inbound implements FrameHandler {
       return;
     }
     const stream = streams.open(streamId, undefined);
+    this.#resetsLeft = Math.min(this.#resetsLeft + 1, 2 * limits.concurrentStreamsMax);
+    stream.openedMs = owner.receivedMs;
     stream.hasHeaders = true;
     stream.contentLength = facts.contentLength;
     stream.isRemoteEnded = isEnd;
@@ -375,16 +383,16 @@ export class Inbound implements FrameHandler {
   }
 
   #onResetStream(streamId: number, code: ErrorCode): void {
-    const { streams } = this.#deps;
+    const { streams, owner } = this.#deps;
     if (this.#isIdle(streamId)) throw protocolError('RST_STREAM on an idle stream');
     const stream = streams.get(streamId);
-    if (stream === undefined) {
-      this.#spendControl();
-      return;
-    }
+    if (this.#resetsLeft > 0) this.#resetsLeft -= 1;
+    else if (stream === undefined) this.#spendControl();
+    if (stream === undefined) return;
     // A rapid reset (CVE-2023-44487) starts work without waiting for it. A client that waits for the response is slowed
     // down by the limit of open streams, like any other.
-    if (this.#isServer && !streams.hasSentHeaders(stream)) this.#spendReset();
+    const hasWaited = streams.hasSentHeaders(stream) || owner.receivedMs - stream.openedMs >= WAITED_MS;
+    if (this.#isServer && !hasWaited) this.#spendReset();
     const isComplete = !this.#isServer && stream.isRemoteEnded && code === ErrorCode.noError;
     if (!isComplete && this.#lastReset?.code !== code) {
       this.#lastReset = new StreamClosed(code, `the other side reset the HTTP/2 stream (${errorCodeName(code)})`, {

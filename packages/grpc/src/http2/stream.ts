@@ -32,6 +32,8 @@ export class Stream implements Http2Stream {
   /** The argument for `onClose`. */
   closeError: StreamClosed | undefined = undefined;
 
+  /** Server: when its headers were read. */
+  openedMs = 0;
   /** Headers have arrived, other than 1xx and trailers. */
   hasHeaders = false;
   /** The number of the connection's write with this side's first headers; 0 while there are none. */

@@ -3,7 +3,7 @@
  * response or error, at the deadline, by the client's reset, or when the connection is lost.
  *
  * If the handler of a unary call returns a value, it is answered during `onData`, without a promise or a copy of the
- * request.
+ * request. A call that waits at its method's gate keeps a copy, and decodes it when it starts.
  *
  * Longer than 400 lines because all ends of a call share its state.
  */
@@ -19,12 +19,16 @@ import { GrpcError, Status, type StatusCode } from '../grpc/status.js';
 import { ErrorCode, type StreamClosed } from '../http2/error-code.js';
 import type { Http2Stream, StreamHandler } from '../http2/http2-stream.js';
 import type { CallDeps } from './call-deps.js';
+import type { GatePlace, MethodGate } from './method-gate.js';
 import type { RequestHead } from './request-head.js';
-import { responseHeaders, trailers } from './response-headers.js';
+import { refusalHeaders, responseHeaders, trailers } from './response-headers.js';
 import type { ServerCall } from './server-call.js';
 
 const NOTHING = new Uint8Array(0);
 const cancellations = new WeakMap<StreamClosed, GrpcError>();
+
+/** Made once, because a stack costs more than a call. */
+const deadlinePassed = new GrpcError(Status.DEADLINE_EXCEEDED, 'the deadline of the call has passed');
 
 /** The calls of a lost connection share one error: there can be thousands, and a stack is slow to capture. */
 function cancelledBy(cause: StreamClosed | undefined): GrpcError {
@@ -53,6 +57,8 @@ type Owned = MessageInputOwner & MessageOutputOwner & PumpSink<unknown>;
 export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   readonly #client: ClientEnd;
   deadlineMs: number | undefined = undefined;
+  /** Set once the call has entered the gate of its method. */
+  place: GatePlace | undefined = undefined;
   readonly #deps: CallDeps;
   readonly #head: RequestHead;
   readonly #stream: Http2Stream;
@@ -63,6 +69,9 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   /** The request of a unary or server-streaming call. */
   #request: unknown = undefined;
   #requestBytes: number | undefined = undefined;
+  /** Instead of `#request`, until a gate lets the call start. */
+  #payload: Uint8Array | undefined = undefined;
+  #isPayloadOwned = false;
   #requests: MessageQueue<unknown> | undefined = undefined;
   #input: MessageInput | undefined = undefined;
   #output: MessageOutput | undefined = undefined;
@@ -199,11 +208,29 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     this.#freeResponse();
     if (this.#isOver) return;
     this.#isOver = true;
+    this.place?.abandon();
     this.#release(cancelledBy(error));
   }
 
   onExpired(): void {
-    this.onError(new GrpcError(Status.DEADLINE_EXCEEDED, 'the deadline of the call has passed'));
+    this.place?.abandon();
+    this.onError(deadlinePassed);
+  }
+
+  /** The gate lets the call run. */
+  start(): void {
+    const payload = this.#payload ?? NOTHING;
+    this.#payload = undefined;
+    this.#request = this.#decode(payload, this.#isPayloadOwned);
+    if (this.#isOver) this.place?.leave();
+    else this.#run();
+  }
+
+  /** The gate does not. */
+  refuse(): void {
+    const { gate } = this.#head;
+    gate?.onRefused();
+    this.#finish(gate?.refusal);
   }
 
   onConsumed(byteCount: number): void {
@@ -211,15 +238,9 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   }
 
   onMessage(payload: Uint8Array, heldBytes: number, isOwned: boolean): void {
-    let message: unknown;
-    try {
-      message = this.#head.method.request.decode(payload, isOwned);
-    } catch (error) {
-      this.#stream.consumed(heldBytes);
-      this.#fail(error, Status.INTERNAL, 'the request could not be decoded');
-      return;
-    }
-    if (this.#requests !== undefined) {
+    const isGated = this.#head.gate !== undefined;
+    const message = isGated ? undefined : this.#decode(payload, isOwned);
+    if (this.#requests !== undefined && !this.#isOver) {
       this.#freeRequest();
       this.#requests.push(message, heldBytes);
       return;
@@ -227,8 +248,11 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     this.#stream.consumed(heldBytes);
     if (this.#requestBytes !== undefined)
       this.onError(new GrpcError(Status.UNIMPLEMENTED, 'the client sent more than one message; this method takes one'));
+    if (this.#isOver) return;
     this.#request = message;
     this.#requestBytes = payload.length;
+    this.#payload = isGated ? payload : undefined;
+    this.#isPayloadOwned = isOwned;
   }
 
   /** The client has sent everything. */
@@ -264,6 +288,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     if (!this.#isStarted) this.#start(undefined);
     const hasRoom = this.#output?.send(payload, false) ?? sendMessage(this.#stream, payload, false, false);
     if (hasRoom) this.#freeResponse();
+    else this.place?.leave();
     return hasRoom;
   }
 
@@ -287,6 +312,16 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     const known = error instanceof GrpcError ? error : new GrpcError(code, message, { cause: error });
     this.#finish(known);
     if (known !== error) this.#deps.onError(error, this);
+  }
+
+  /** Ends the call if that fails. */
+  #decode(payload: Uint8Array, isOwned: boolean): unknown {
+    try {
+      return this.#head.method.request.decode(payload, isOwned);
+    } catch (error) {
+      this.#fail(error, Status.INTERNAL, 'the request could not be decoded');
+      return undefined;
+    }
   }
 
   #startDeadline(): void {
@@ -321,9 +356,29 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
 
   #admit(bytes: number): void {
     const { admit } = this.#deps;
-    if (this.#releaseRequest === undefined || admit === undefined) return this.#run();
-    this.#releaseTurn = admit(bytes, this, this.#run.bind(this));
+    if (this.#releaseRequest === undefined || admit === undefined) return this.#runOrEnter();
+    this.#releaseTurn = admit(bytes, this, this.#runOrEnter.bind(this));
     if (this.#isOver) this.#releaseTurn();
+  }
+
+  #runOrEnter(): void {
+    const { gate } = this.#head;
+    if (gate === undefined) this.#run();
+    else if (this.#payload !== undefined) this.#enter(gate, this.#payload);
+  }
+
+  #enter(gate: MethodGate, payload: Uint8Array): void {
+    const { encoding, timeoutMs } = this.#head;
+    // The memory was taken for the message as it arrived.
+    const isCounted = this.#releaseRequest !== undefined && encoding === undefined;
+    const place = gate.enter(this.#client, payload, isCounted ? 0 : payload.length, timeoutMs);
+    this.place = place;
+    if (place?.isRefused === true) return this.refuse();
+    if (place?.isWaiting !== true) return this.start();
+    place.waiter = this;
+    // A view would keep all that was read with it.
+    if (!this.#isPayloadOwned) this.#payload = new Uint8Array(payload);
+    this.#isPayloadOwned = true;
   }
 
   #run(): void {
@@ -400,14 +455,20 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   #finish(error: GrpcError | undefined): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    const list = trailers(error, this.#trailer);
-    if (!this.#isStarted && error !== undefined) this.#sendLast([...this.#responseHeaders(undefined), ...list]);
+    if (!this.#isStarted && error !== undefined) this.#sendLast(this.#errorHeaders(error));
     else {
+      const list = trailers(error, this.#trailer);
       if (!this.#isStarted) this.#start(undefined);
       if (this.#output === undefined) this.#sendLast(list);
       else this.#output.afterMessages(() => this.#sendLast(list));
     }
     this.#release(error);
+  }
+
+  /** The whole response. Those of calls that have only waited are all the same. */
+  #errorHeaders(error: GrpcError): HeaderList {
+    if (this.#payload !== undefined) return refusalHeaders(error);
+    return [...this.#responseHeaders(undefined), ...trailers(error, this.#trailer)];
   }
 
   #sendLast(headers: HeaderList): void {
@@ -419,6 +480,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   /** Stops everything that is still running. `error`: why there was no response. */
   #release(error: GrpcError | undefined): void {
     this.#end = error;
+    this.#payload = undefined;
     if (this.#timer !== undefined) this.#deps.runtime.timers.cancel(this.#timer);
     this.#input?.stop();
     this.#releaseTurn?.();

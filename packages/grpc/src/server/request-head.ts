@@ -5,12 +5,15 @@ import { isGrpcContentType } from '../grpc/header-checks.js';
 import type { Metadata } from '../grpc/metadata.js';
 import { GrpcError, Status } from '../grpc/status.js';
 import { parseTimeout, TIMEOUT_AFTER_REQUEST } from '../grpc/timeout.js';
+import type { MethodGate } from './method-gate.js';
 import type { Method, ServiceTable } from './service.js';
 
 /** A request for an existing method. */
 export interface RequestHead {
   readonly path: string;
   readonly method: Method;
+  /** Of the method. */
+  readonly gate?: MethodGate | undefined;
   readonly timeoutMs: number | undefined;
   /** The time in which the request arrives does not count. */
   readonly isTimeoutAfterRequest?: boolean;
@@ -78,6 +81,7 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
   return {
     path,
     method,
+    gate: method.kind === 'unary' || method.kind === 'serverStream' ? method.gate : undefined,
     timeoutMs,
     isTimeoutAfterRequest,
     encoding,

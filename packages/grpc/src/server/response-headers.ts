@@ -37,7 +37,16 @@ export function trailers(error: GrpcError | undefined, metadata: Metadata | unde
   return list;
 }
 
-/** The complete response to a request that no method handles. */
+/** One error can end thousands of calls. */
+const refusals = new WeakMap<GrpcError, HeaderList>();
+
+/** The complete response to a request that no handler has seen. */
 export function refusalHeaders(reason: GrpcError | ForeignRequest): HeaderList {
-  return isForeign(reason) ? [':status', reason.httpStatus] : [...RESPONSE, ...trailers(reason, undefined)];
+  if (isForeign(reason)) return [':status', reason.httpStatus];
+  let headers = refusals.get(reason);
+  if (headers === undefined) {
+    headers = [...RESPONSE, ...trailers(reason, undefined)];
+    refusals.set(reason, headers);
+  }
+  return headers;
 }

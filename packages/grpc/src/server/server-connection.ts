@@ -80,6 +80,11 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
       stream.sendHeaders(refusalHeaders(head), true);
       return new RefusedRequest(stream);
     }
+    if (head.gate?.refusesEarly(this, head.timeoutMs) === true) {
+      head.gate.onRefused();
+      stream.sendHeaders(refusalHeaders(head.gate.refusal), true);
+      return new RefusedRequest(stream);
+    }
     const call = new ActiveCall(this.#deps, stream, head, this);
     call.begin(isEnd);
     return call;

@@ -1,6 +1,7 @@
 /** Services are tables of methods: the path, the codecs of the messages, and the handler. */
 import type { Codec } from '../grpc/codec.js';
 import type { Messages } from '../grpc/message-pump.js';
+import type { MethodGate } from './method-gate.js';
 import type { ServerCall } from './server-call.js';
 
 /** One request, one response. If the handler returns no promise, the response is sent in the same turn. */
@@ -8,6 +9,8 @@ export interface UnaryMethod<Request = unknown, Response = unknown> {
   readonly kind: 'unary';
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
+  /** Default: each call starts at once. */
+  readonly gate?: MethodGate | undefined;
   handle(request: Request, call: ServerCall): Response | Promise<Response>;
 }
 
@@ -16,6 +19,8 @@ export interface ServerStreamMethod<Request = unknown, Response = unknown> {
   readonly kind: 'serverStream';
   readonly request: Codec<Request>;
   readonly response: Codec<Response>;
+  /** Default: each call starts at once. */
+  readonly gate?: MethodGate | undefined;
   handle(request: Request, call: ServerCall): Messages<Response>;
 }
 

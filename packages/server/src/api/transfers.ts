@@ -2,6 +2,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
 import { AnswerRoom } from '../service/answer-room.js';
+import type { Place } from '../service/gate/place.js';
 import { ignore } from '../service/streams.js';
 import type { NodeBudget } from '../shard/node-budget.js';
 import { type Release, ROOM_MS_MAX, secondAccount, TransferPool } from '../shard/transfer-pool.js';
@@ -12,6 +13,7 @@ export const RUNNING_MS_MAX = 5_000;
 /** A gRPC call, or an HTTP exchange. */
 export interface ClientCall {
   readonly connection: object;
+  readonly place?: Pick<Place, 'leave'> | undefined;
 }
 
 /** A request whose body is arriving. */
@@ -143,10 +145,12 @@ export class Transfers {
     return release;
   }
 
-  #payerOf({ connection }: ClientCall, isStream: boolean) {
+  #payerOf({ connection, place }: ClientCall, isStream: boolean) {
     const user = this.#userOf(connection);
     const disconnect = (): void => this.#disconnect(connection);
-    return isStream ? { account: secondAccount(user), connection, disconnect } : { account: user, disconnect };
+    const onWait = (): void => place?.leave();
+    if (isStream) return { account: secondAccount(user), connection, disconnect, onWait };
+    return { account: user, disconnect, onWait };
   }
 }
 

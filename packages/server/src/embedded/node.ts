@@ -5,7 +5,7 @@ import { Client } from '@kvorum/client/internal/client.js';
 import { createRealEnv } from '../env/real-env.js';
 import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
-import { auditOf, executeOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
+import { auditOf, executeOf, gateOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
 import { startNode as startServerNode, type StartOptions as ServerOptions } from '../node/start.js';
 import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
 import { startUnlessOpen } from './open-directories.js';
@@ -58,7 +58,8 @@ export async function startNode(options: StartOptions = {}): Promise<KvorumNode>
   node.closed.catch((error: Error) => {
     whyClosed = `the node has stopped: ${error.message}`;
   });
-  const deps = { ...ownClientDeps({ execute: executeOf(node), info: node, env }), whyClosed: () => whyClosed };
+  const own = { execute: executeOf(node), gate: gateOf(node), info: node, env };
+  const deps = { ...ownClientDeps(own), whyClosed: () => whyClosed };
   return new EmbeddedNode(node, deps, clientOptions);
 }
 

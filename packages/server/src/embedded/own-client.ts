@@ -9,6 +9,7 @@ import {
   GrpcError,
   type Messages,
   Metadata,
+  type MethodGate,
   type ServerCall,
   type ServiceTable,
   Status,
@@ -24,10 +25,12 @@ import { clientClock } from '../env/client-clock.js';
 import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
-import type { Execute } from '../service/execute.js';
+import type { Call, Execute } from '../service/execute.js';
+import type { Gate } from '../service/gate/gate.js';
+import { Place } from '../service/gate/place.js';
 import { noChecks } from '../service/authorizer.js';
 import { defaultLimits } from '../service/request-limits.js';
-import type { NodeStatus } from '../service/kv-service.js';
+import type { Listing, ListOptions, NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
 import { operations } from '../service/operations/operations.js';
 
@@ -38,12 +41,14 @@ const noMetadata = new Metadata();
 
 export interface OwnNode {
   readonly execute: Execute;
+  /** Default: every call starts at once. */
+  readonly gate?: Gate | undefined;
   readonly info: Pick<KvorumNode, 'status' | 'historyId'>;
   readonly env: Pick<Env, 'clock' | 'random' | 'log'>;
 }
 
 /** What a client of `address` needs: the node, with its clock and random numbers. */
-export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
+export function ownClientDeps({ execute, gate, info, env }: OwnNode): ClientDeps {
   const { clock, random, log } = env;
   const ownInfo = {
     status: () => alone(info.status()),
@@ -53,7 +58,7 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
   // The node's metrics only count network requests.
   const metrics = createNodeMetrics().grpc;
   // `execute` applies the node's own limits; no method that is served here reads these.
-  const served = { execute, authorizer: noChecks, limits: defaultLimits, info: ownInfo, clock, log, metrics };
+  const served = { execute, gate, authorizer: noChecks, limits: defaultLimits, info: ownInfo, clock, log, metrics };
   const calls = new ServedCalls(served, 'local');
   const methods = new Map(kvRows.map((row) => [row.path, calls.serve(row)]));
   return {
@@ -75,6 +80,8 @@ function alone(status: NodeStatus): NodeStatus {
   return { ...status, members: self.map((member) => ({ ...member, clientAddress: ADDRESS, isLeader: true })) };
 }
 
+type OwnCall = ServerCall & { readonly place: Place | undefined };
+
 /** The node's methods as a server that is always available. */
 class OwnChannel implements Channel {
   readonly #deps: ServedCallsDeps;
@@ -90,7 +97,10 @@ class OwnChannel implements Channel {
     if (method?.kind !== 'unary')
       throw new Error(`bug in kvorum, please report it: ${path} was called as a unary method`);
     try {
-      return method.response.encode(await method.handle(method.request.decode(request), this.#call(path, options)));
+      const call = this.#call(path, options, method.gate, request);
+      const starting = call.place?.started();
+      if (starting !== undefined) await starting;
+      return method.response.encode(await method.handle(method.request.decode(request), call));
     } catch (cause) {
       throw this.#answer(cause);
     }
@@ -101,7 +111,10 @@ class OwnChannel implements Channel {
     if (method?.kind !== 'serverStream')
       throw new Error(`bug in kvorum, please report it: ${path} was called as a streaming method`);
     try {
-      const responses = method.handle(method.request.decode(request), this.#call(path, options));
+      const call = this.#call(path, options, method.gate, request);
+      const starting = call.place?.started();
+      if (starting !== undefined) await starting;
+      const responses = method.handle(method.request.decode(request), call);
       for await (const response of untilAborted(responses, options.signal)) yield method.response.encode(response);
     } catch (cause) {
       throw this.#answer(cause);
@@ -122,7 +135,7 @@ class OwnChannel implements Channel {
     const { keyspace, forDelete: isForDelete } = request;
     const call = { keyspace, caller: 'local', timeoutMs: undefined, historyId, isForDelete } as const;
     const options = listOptions(request);
-    const { revision, cursor, pages } = await this.#deps.execute(operations.list, options, call);
+    const { revision, cursor, pages } = await this.#openList(options, call);
     attempt.onHeaders?.(listHeaders(options, revision, cursor));
     let isEmpty = true;
     for await (const rows of pages) {
@@ -130,6 +143,18 @@ class OwnChannel implements Channel {
       yield { revision, rows };
     }
     if (isEmpty) yield { revision, rows: [] };
+  }
+
+  /** A list counts at the gate until it is open. Its pages wait for their reader. */
+  async #openList(options: ListOptions, call: Call): Promise<Listing> {
+    const place = this.#deps.gate?.enter(this, 1, 0, undefined);
+    try {
+      const starting = place?.started();
+      if (starting !== undefined) await starting;
+      return await this.#deps.execute(operations.list, options, { ...call, place });
+    } finally {
+      place?.end(false);
+    }
   }
 
   /** There is no connection to close. */
@@ -149,15 +174,19 @@ class OwnChannel implements Channel {
     return new Metadata().append(historyIdHeader, String(historyId));
   }
 
-  #call(path: string, options: AttemptOptions): ServerCall {
+  /** Enters the gate, if the method has one. */
+  #call(path: string, options: AttemptOptions, gate: MethodGate | undefined, request: Uint8Array): OwnCall {
     const { timeoutMs, answerMarginMs = 0, signal = never } = options;
+    const leftMs = timeoutMs === undefined ? undefined : timeoutMs - answerMarginMs;
+    const place = gate?.enter(this, request, request.length, leftMs);
     return {
+      place: place instanceof Place ? place : undefined,
       path,
       peer: ADDRESS,
       authority: undefined,
       connection: this,
       metadata: this.#metadata(options),
-      deadlineMs: timeoutMs === undefined ? undefined : this.#deps.clock.nowMs() + timeoutMs - answerMarginMs,
+      deadlineMs: leftMs === undefined ? undefined : this.#deps.clock.nowMs() + leftMs,
       isOver: false,
       signal,
       sendMetadata: () => undefined,

@@ -67,6 +67,14 @@ export interface GrpcMetrics {
   openConnections: number;
 }
 
+/** Calls on keys that could not start at once. A batch is one call. */
+export interface GateMetrics {
+  waitingCalls: number;
+  refusedCalls: number;
+  /** Cancelled, or past their deadline, before they started. */
+  droppedCalls: number;
+}
+
 export interface WalMetrics {
   appendedEntries: number;
   appendedBytes: number;
@@ -141,6 +149,7 @@ export interface GossipMetrics {
 export interface NodeMetrics {
   readonly http: HttpMetrics;
   readonly grpc: GrpcMetrics;
+  readonly gate: GateMetrics;
   readonly wal: WalMetrics;
   readonly store: StoreMetrics;
   readonly shard: ShardMetrics;
@@ -183,6 +192,7 @@ export function createNodeMetrics(): NodeMetrics {
     http: createHttpMetrics(),
     memory: [],
     grpc: { methods: new Map(), openCalls: 0, openConnections: 0 },
+    gate: { waitingCalls: 0, refusedCalls: 0, droppedCalls: 0 },
     wal: {
       appendedEntries: 0,
       appendedBytes: 0,

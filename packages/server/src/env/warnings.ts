@@ -144,6 +144,11 @@ export const warningTable = {
     'The old data of a node has the only copy of a shard.',
     '[Save and load it](operations.md#the-only-copy-is-in-a-nodes-old-data).',
   ],
+  OVERLOADED: [
+    'More calls arrive at a node than it can serve.',
+    '[Lower the load, or add CPU](operations.md#overload).',
+    'KvorumOverloaded',
+  ],
   SLOW_DISK: [
     '1 % of the syncs of a node take more than 100 ms.',
     '[Check its disk and CPU](operations.md#6-slow).',

@@ -22,6 +22,8 @@ export interface Route {
   leader: number | undefined;
   /** The node to ask if the leader is unknown or cannot be reached. */
   target: number | undefined;
+  /** Since when requests that need a quorum have got no answer. */
+  silentSinceMs?: number | undefined;
   pause: { readonly endMs: number; readonly ended: Promise<void> } | undefined;
 }
 
@@ -46,7 +48,7 @@ export class Holders {
   routeOf(row: ShardRow): Route {
     let route = this.#routes.get(row);
     if (route === undefined) {
-      route = { leader: undefined, target: undefined, pause: undefined };
+      route = { leader: undefined, target: undefined, silentSinceMs: undefined, pause: undefined };
       this.#routes.set(row, route);
     }
     return route;

@@ -63,6 +63,9 @@ const REQUEST_OVERHEAD_BYTES = 512;
 /** A replica has this long for a read, or as long as the read has taken so far; then another one is asked. */
 const READ_ATTEMPT_MS = 1_000;
 
+/** A shard that has answered nothing for this long has no quorum, as far as the gate is concerned. */
+const SILENT_MS = 1_000;
+
 /** How long GetShards waits for the replicas of one shard: the clients of all other shards wait, too. */
 const SHARD_VIEW_MS = 250;
 
@@ -88,6 +91,9 @@ interface Routed extends Wanted {
   /** Only for a write of a batch. */
   readonly order: WriteOrder | undefined;
   readonly write: OrderedWrite | undefined;
+  /** Undefined once the request has stopped counting at the gate. */
+  place: Call['place'];
+  readonly needsQuorum: boolean;
   slot: number | undefined;
   widthMax: number;
   /** The shard and the node of the last attempt. */
@@ -263,6 +269,8 @@ export class Router {
       sinceMs,
       order,
       write: order?.add(),
+      place: call.place,
+      needsQuorum: operation.acceptsOldData?.(request) !== true,
       slot: call.slot,
       slots: call.slots,
       widthMax: call.slots === undefined ? slotCount : widthOf(call.slots),
@@ -309,11 +317,17 @@ export class Router {
         const isHeld = !takeTurn(routed, row);
         try {
           if (isHeld) throw new ReplicaFailure('busy', 'an earlier write of the batch still waits', false);
-          return await this.#attempt(routed, row.id, route, request);
+          noteAttempt(routed, route, this.#deps.clock.nowMs());
+          const result = await this.#attempt(routed, row.id, route, request);
+          noteAnswer(routed, route);
+          return result;
         } catch (error) {
           request = undefined;
           const failure = this.#failureOf(error, routed, row);
-          if (!(failure instanceof ReplicaFailure)) throw error;
+          if (!(failure instanceof ReplicaFailure)) {
+            noteAnswer(routed, route);
+            throw error;
+          }
           // Only the first hint counts, so that an outdated one cannot keep a request from the other holders.
           if (routed.nodeId !== undefined && failure.kind !== 'busy')
             this.#holders.noteFailure(row, route, routed.nodeId, attempts === 0 ? failure.leader : undefined);
@@ -460,6 +474,19 @@ function takeTurn(routed: Routed, shard: ShardRow): boolean {
   write.shard = shard.id;
   write.at = nodeId;
   return true;
+}
+
+/** The requests of a shard without a quorum must not take the room of the others at the gate. */
+function noteAttempt(routed: Routed, route: Route, nowMs: number): void {
+  if (!routed.needsQuorum) return;
+  route.silentSinceMs ??= nowMs;
+  if (nowMs - route.silentSinceMs < SILENT_MS) return;
+  routed.place?.leave(1);
+  routed.place = undefined;
+}
+
+function noteAnswer({ needsQuorum }: Routed, route: Route): void {
+  if (needsQuorum) route.silentSinceMs = undefined;
 }
 
 function noteFailure({ order, write }: Routed, { mayHaveHappened }: ReplicaFailure): void {

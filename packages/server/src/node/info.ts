@@ -25,6 +25,7 @@ import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { HistoryOutlook, MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
+import type { Gate } from '../service/gate/gate.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
@@ -67,6 +68,7 @@ export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit'> {
   readonly placed: (recent: Survey | undefined) => KeyspacesHealth;
   readonly recentHealth: RecentHealth;
   readonly faults: LastingFaults;
+  readonly gate: Pick<Gate, 'warnings'>;
   readonly replicas: Pick<ReplicaSet, 'lostWritesWarning'>;
   readonly catchUp: CatchUp;
   readonly repairWait: RepairWait;
@@ -343,6 +345,7 @@ export class RunningNodeInfo implements NodeInfo {
         : warn(this.#deps.catchUp.refusal() ? 'CATCHING_UP' : 'AWAITING_REPAIR', this.#waitReason())),
       ...warn('REPLICAS_DIFFER', undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) })))),
       ...this.#deps.faults.warnings(),
+      ...this.#deps.gate.warnings(),
       ...disks,
       ...warn('DISK_FULL', ownDisk),
       ...memoryWarning(this.#deps.budget, served.all, rights),

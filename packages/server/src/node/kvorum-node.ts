@@ -9,6 +9,7 @@ import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
 import type { Audit } from '../service/audit/audit.js';
 import { DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
+import type { Gate } from '../service/gate/gate.js';
 import { createKv } from '../service/kv-facade.js';
 import type {
   DeleteResult,
@@ -89,6 +90,11 @@ export function executeOf(node: KvorumNode): Execute {
   return node.execute;
 }
 
+export function gateOf(node: KvorumNode): Gate {
+  assert(node instanceof LocalNode, 'the node was not made by startNode');
+  return node.gate;
+}
+
 export function auditOf(node: KvorumNode): Audit {
   assert(node instanceof LocalNode, 'the node was not made by startNode');
   return node.audit;
@@ -103,6 +109,7 @@ export function infoOf(node: KvorumNode): NodeInfo {
 /** Accepts text where the service needs bytes, and hides the parts of the node. */
 export class LocalNode implements KvorumNode {
   readonly execute: Execute;
+  readonly gate: Gate;
   readonly audit: Audit;
   readonly info: NodeInfo;
   readonly kv: KvService;
@@ -116,6 +123,7 @@ export class LocalNode implements KvorumNode {
   constructor(node: RunningNode) {
     this.#node = node;
     this.execute = node.execute;
+    this.gate = node.gate;
     this.audit = node.audit;
     this.info = node.info;
     this.kv = { ...createKv(node.execute), backup: (options) => node.backups.open(options ?? {}, 'local') };

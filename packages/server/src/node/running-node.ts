@@ -28,6 +28,7 @@ import type { RightsStore } from '../rights/rights-store.js';
 import { Audit } from '../service/audit/audit.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Authorizer } from '../service/authorizer.js';
+import { Gate } from '../service/gate/gate.js';
 import type { RequestLimits } from '../service/request-limits.js';
 import { ShardLoop, type ShardLoopDeps } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
@@ -61,6 +62,7 @@ export interface RunningNode extends NodeParts {
   readonly authorizer: Authorizer;
   readonly limits: RequestLimits;
   readonly passwords: Passwords;
+  readonly gate: Gate;
   readonly execute: Execute;
   readonly audit: Audit;
   readonly forwardHost: ForwardHost;
@@ -198,7 +200,7 @@ function addShards(node: ReturnType<typeof addCluster>, later: LaterCalls) {
   return { ...node, spaceGuard, served, defaultShard, replicas, repairWait };
 }
 
-/** The path of a request: audit, rights, then a shard here or on another node. */
+/** The path of a request: gate, audit, rights, then a shard here or on another node. */
 function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | undefined) {
   const { defaultShard, env, membership, options, rights } = node;
   const limits = limitsOf(node);
@@ -208,7 +210,14 @@ function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | un
   const unaudited = createExecute({ findService, route: router.execute, authorizer, limits, tracer });
   const audit = new Audit({ ...env, execute: unaudited, rights, authorizer, hostOf }, options);
   const passwords = new Passwords(env);
-  return { ...node, limits, authorizer, router, forwardHost, audit, execute: audit.execute, passwords, tracer };
+  const gate = createGate(node);
+  return { ...node, limits, authorizer, router, forwardHost, gate, audit, execute: audit.execute, passwords, tracer };
+}
+
+function createGate({ deps, env, loop, metrics, options }: NodeParts): Gate {
+  const lastSyncMs = (): number => metrics.wal.lastSyncMs ?? 0;
+  const lastElectionMs = (): number => loop.roleChangedMs;
+  return new Gate({ ...env, metrics: metrics.gate, lastSyncMs, lastElectionMs }, options, deps.gateLimits);
 }
 
 /** The parts that back up and check the stored data, and save its index. */

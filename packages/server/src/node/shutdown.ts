@@ -36,6 +36,7 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
     // A failing disk may also hang, and `closed` must settle all the same.
     await within(env.clock, options.drainTimeoutMs, closeAtOnce(node));
   }
+  node.gate.close();
   node.backups.close();
   // The disk of the backups may hang.
   if (backupEnded !== undefined) await within(env.clock, options.drainTimeoutMs, backupEnded);

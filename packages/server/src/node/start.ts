@@ -211,6 +211,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
       ...signInParts(node),
       certificates: security.client,
       audit: node.audit,
+      gate: node.gate,
       ownConnections: ownConnections(node.budget.plan, node.options),
       transfers: new Transfers({
         budget: node.budget,

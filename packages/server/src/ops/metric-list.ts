@@ -61,6 +61,7 @@ export const metricList: readonly MetricRow[] = [
   ...keyspaceMetricRows,
   ...httpRows(),
   ...grpcRows(),
+  ...gateRows(),
   ...walRows(),
   ...storeRows(),
   ...transportRows(),
@@ -354,6 +355,26 @@ function storeRows(): MetricRow[] {
       'kvorum_store_check_bytes',
       'Bytes that the last check found intact.',
       ({ counts }) => counts.store.lastCheck?.bytes ?? 0,
+    ),
+  ];
+}
+
+function gateRows(): MetricRow[] {
+  return [
+    gauge(
+      'kvorum_waiting_calls',
+      'Calls that wait to start, because the node has enough work under way; a batch is one call.',
+      ({ counts }) => counts.gate.waitingCalls,
+    ),
+    counter(
+      'kvorum_refused_calls_total',
+      'Calls that were refused because the node was overloaded.',
+      ({ counts }) => counts.gate.refusedCalls,
+    ),
+    counter(
+      'kvorum_dropped_calls_total',
+      'Calls that timed out or were cancelled while they waited to start.',
+      ({ counts }) => counts.gate.droppedCalls,
     ),
   ];
 }

@@ -260,6 +260,8 @@ export interface NodeOptions {
   readonly requestQueueBytes?: number | undefined;
   /** Number of waiting requests; beyond it, the node answers TOO_MANY_REQUESTS. Default 20,000. */
   readonly requestQueueCount?: number | undefined;
+  /** Under overload, calls that would miss their deadline get TOO_MANY_REQUESTS. If false, they wait. Default true. */
+  readonly refuseOverload?: boolean | undefined;
   /** Keys and values of one write or transaction, in bytes. From 1.5 MiB, the default, to 10 MiB. */
   readonly maxRequestBytes?: number | undefined;
   /** Operations in a branch of a transaction through etcd's API. Default 128, at most 10,000. */

@@ -486,6 +486,12 @@ export const optionTable = {
     default: 20_000,
     description: 'maximum number of waiting requests; further requests are refused with TOO_MANY_REQUESTS',
   }),
+  refuseOverload: option({
+    group: 'Limits',
+    kind: boolean(),
+    default: true,
+    description: 'under overload, refuse calls that would miss their deadline; if off, they wait until it has passed',
+  }),
   maxRequestBytes: option({
     group: 'Limits',
     kind: integer(requestBytesMax, requestBytesCeiling, 'bytes'),

@@ -63,6 +63,8 @@ function noRoomForAnswer(details: { readonly mayHaveHappened?: boolean } = {}): 
 /** For whom an answer counts. */
 interface Payer extends Reader {
   readonly account: number;
+  /** Called when the answer has to wait. */
+  readonly onWait?: (() => void) | undefined;
 }
 
 export class AnswerRoom {
@@ -151,6 +153,7 @@ export class AnswerRoom {
   }
 
   #wait({ isWritten }: WaitingRequest, leave: Release): Promise<void> {
+    this.#payer.onWait?.();
     return new Promise((resolve, reject) => {
       const end = (hasRoom: boolean): void => {
         this.#waits.delete(end);

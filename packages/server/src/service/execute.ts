@@ -8,6 +8,7 @@ import type { Receiver } from './answer-room.js';
 import type { AuditedRequest } from './audit/audited-request.js';
 import type { WriteOrder } from './batch.js';
 import type { Checks, Start } from './authorizer.js';
+import type { Place } from './gate/place.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -35,6 +36,8 @@ export interface Call {
   readonly receiver?: Receiver | undefined;
   /** Undefined: it comes from this process. */
   readonly origin?: Origin | undefined;
+  /** Undefined: the request does not count at the gate. */
+  readonly place?: Place | undefined;
   /** For a list: the caller will delete its keys. */
   readonly isForDelete?: boolean | undefined;
 }
@@ -75,12 +78,14 @@ export interface ExecuteDeps {
 export function createExecute(deps: ExecuteDeps): Execute {
   const { findService, route, authorizer, refusal, tracer, limits } = deps;
   const start: Start = (operation, request, call, owner) => {
-    const { keyspace, timeoutMs } = call;
+    const { keyspace, timeoutMs, place } = call;
+    if (place !== undefined && operation.access === 'write') place.hasWrite = true;
     const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
     if (service === undefined) {
       if (route === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
       return route(operation, request, call, owner);
     }
+    if (place !== undefined && !service.shard.hasLeader()) place.leave(1);
     if (owner === undefined) operation.check?.(request, limits);
     return operation.run(service, request, checkTimeout(timeoutMs), owner, call.receiver);
   };

@@ -38,6 +38,7 @@ class Rig {
 
   constructor() {
     const shard: ShardAccess = {
+      hasLeader: () => true,
       propose: () => assert.fail('no command is expected'),
       readBarrier: (_timeoutMs, onReady, mayUseLease) => {
         this.barriers.push(mayUseLease);

@@ -56,6 +56,8 @@ export class ShardLoop {
   readonly inbox: PeerInbox;
   /** Whether this node has known a leader of any shard since its start. */
   hasHadLeader = false;
+  /** When the leader of a shard, or this node's role in one, last changed. */
+  roleChangedMs = Number.NEGATIVE_INFINITY;
   /** Set by {@link handOver}: this node should not become a leader any more. */
   isStopping = false;
   readonly #replicas = new Map<number, Replica>();
@@ -176,6 +178,7 @@ export class ShardLoop {
 
   /** A shard's leader, or this node's role in it, changed. */
   roleChanged({ shard, leader, role, raw }: Replica): void {
+    this.roleChangedMs = this.#deps.clock.nowMs();
     if (leader !== undefined) {
       this.hasHadLeader = true;
       const { leaderChanges } = this.#deps.metrics;

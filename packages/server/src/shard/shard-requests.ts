@@ -102,6 +102,10 @@ export class ShardRequests {
     return this.#replica.isRemoved ? 'notMember' : 'corrupt';
   }
 
+  hasLeader(): boolean {
+    return this.#replica.leader !== undefined;
+  }
+
   /** Every write acknowledged longer ago than this is in the replica's state; undefined if unknown. */
   stalenessMs(): number | undefined {
     return this.#replica.stalenessMs();

@@ -9,13 +9,14 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvorum/grpc';
 import { KvorumError } from '@kvorum/protocol';
+import { isGated } from '../../service/gate/place.js';
 import { isObject } from '../../storage/checksummed-file.js';
 import { auditRowOf } from '../grpc/method-row.js';
 import { admitCall } from '../grpc/served-calls.js';
 import { AUTH_BODY_BYTES_MAX } from '../http/auth-routes.js';
 import { jsonBytesMax, readBody } from '../http/body.js';
 import { drained } from '../http/drained.js';
-import type { Exchange } from '../http/exchange.js';
+import { type Exchange, retryAfter } from '../http/exchange.js';
 import { LIST_CHUNK_CHARS } from '../http/limits.js';
 import type { Route, RouteDeps } from '../http/route.js';
 import { etcdStatus } from './etcd-errors.js';
@@ -71,6 +72,7 @@ export const gatewayPaths: ReadonlyMap<string, string> = new Map(
 /** For requests that are refused before they reach their method, which logs all others. */
 const auditRows = new Map(etcdRows.map((row) => [row.path, auditRowOf(row)]));
 
+const gatedPaths = new Set(etcdRows.flatMap((row) => (row.kind !== 'bidi' && isGated(row) ? row.path : [])));
 const openPaths = new Set(etcdRows.flatMap(({ path, access }) => (access === 'open' ? path : [])));
 
 /** By gRPC status; 500 for all others. */
@@ -114,6 +116,7 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   }
   const bytesMax = isOpen ? AUTH_BODY_BYTES_MAX : jsonBytesMax(exchange);
   const { buffer, byteOffset, length } = await readBody(exchange, bytesMax, tooLarge);
+  if (gatedPaths.has(path)) await exchange.enterGate();
   const requests = fromJson(types.request, Buffer.from(buffer, byteOffset, length).toString());
   try {
     const request = method.kind === 'bidi' ? undefined : onlyRequest(method, requests);
@@ -150,7 +153,8 @@ function responsesOf(
 }
 
 /** As in etcd, a header `Grpc-Metadata-NAME` becomes the metadata NAME. */
-function callOf({ request, response }: Exchange, path: string): ServerCall {
+function callOf(exchange: Exchange, path: string): ServerCall & Pick<Exchange, 'place'> {
+  const { request, response } = exchange;
   const { headers, socket } = request;
   const over = new AbortController();
   response.on('close', () => {
@@ -175,6 +179,9 @@ function callOf({ request, response }: Exchange, path: string): ServerCall {
     signal: over.signal,
     get isOver() {
       return over.signal.aborted;
+    },
+    get place() {
+      return exchange.place;
     },
     // The gateway sends no metadata.
     sendMetadata: () => undefined,
@@ -250,7 +257,8 @@ function sendStatus(exchange: Exchange, error: GrpcError, isStream = false): voi
   const { code, message } = error;
   exchange.failure ??= error;
   const body = isStream ? { error: { code, message } } : { code, message };
-  if (!exchange.response.headersSent) exchange.sendJson(httpStatuses[code] ?? 500, body);
+  const headers = retryAfter(error.cause);
+  if (!exchange.response.headersSent) exchange.sendJson(httpStatuses[code] ?? 500, body, headers);
   else if (!exchange.isGone) exchange.response.end(`${JSON.stringify(body)}\n`);
 }
 

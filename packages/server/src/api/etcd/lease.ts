@@ -22,6 +22,7 @@ const KEEP_ALIVES_MAX = 1_000;
 export const leaseRows = etcdService(leaseMethods, {
   leaseGrant: {
     access: 'user',
+    isGated: true,
     audit: 'writes',
     async answer({ ID, TTL }, call) {
       const seconds = Math.max(TTL, TTL_SECONDS_MIN);
@@ -40,8 +41,8 @@ export const leaseRows = etcdService(leaseMethods, {
     },
   },
   leaseKeepAlive: { access: 'user', audit: 'never', answer: keepAlive },
-  leaseTimeToLive: { access: 'user', answer: timeToLive },
-  leaseLeases: { access: 'user', answer: listLeases },
+  leaseTimeToLive: { access: 'user', isGated: true, answer: timeToLive },
+  leaseLeases: { access: 'user', isGated: true, answer: listLeases },
 });
 
 /** Answers in order, but starts each request without waiting for those before it. */

@@ -29,6 +29,7 @@ const WITHDRAW_MS_MAX = 60_000;
 export const lockRows = etcdService(lockMethods, {
   lock: {
     access: 'user',
+    isGated: true,
     audit: 'writes',
     async answer({ name, lease }, call) {
       const won = await acquire(call, prefixOf(name), lease, EMPTY_BYTES, 'mutex: session is expired');
@@ -37,6 +38,7 @@ export const lockRows = etcdService(lockMethods, {
   },
   unlock: {
     access: 'write',
+    isGated: false,
     async answer({ key }, call) {
       if (key.length === 0) throw etcdError('emptyKey');
       const { revision } = await call.execute(operations.delete, '', { key, options: {} });
@@ -50,6 +52,7 @@ const NOT_LEADER = 'election: not leader';
 export const electionRows = etcdService(electionMethods, {
   campaign: {
     access: 'user',
+    isGated: true,
     audit: 'writes',
     async answer({ name, lease, value }, call) {
       const prefix = prefixOf(name);
@@ -73,6 +76,7 @@ export const electionRows = etcdService(electionMethods, {
   },
   resign: {
     access: 'write',
+    isGated: false,
     async answer({ leader }, call) {
       const { revision } = await ifStillThere(call, leader, (key) => ({ kind: 'delete', key, rangeEnd: undefined }));
       return { header: header(call, revision) };
@@ -86,7 +90,7 @@ export const electionRows = etcdService(electionMethods, {
       return { header: header(call, revision), kv };
     },
   },
-  observe: { access: 'read', answer: ({ name }, call) => observe(call, prefixOf(name)) },
+  observe: { access: 'read', isGated: false, answer: ({ name }, call) => observe(call, prefixOf(name)) },
 });
 
 /** Resolves when the caller's key is the oldest. If it fails or the caller leaves, the key is deleted. */
@@ -106,6 +110,8 @@ async function acquire(
     .catch((error: unknown) => {
       throw hasCode(error, 'LEASE_NOT_FOUND') ? failure(etcdError('leaseNotFound').message) : error;
     });
+  // From here on, the call waits for other callers.
+  call.place?.end(true);
   let mayHoldAlready = version > 1;
 
   /** Waits for the end of the key right before the caller's, or of its own. True if there is none before it. */

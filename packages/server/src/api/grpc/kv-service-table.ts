@@ -38,12 +38,13 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   delete: { access: 'write', answer: deleteKey },
   list: { access: 'read', answer: listKeys },
   batch: { access: 'write', hasItems: true, answer: batch },
-  watch: { access: 'read', answer: watchKeys },
+  watch: { access: 'read', isGated: false, answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
   streamBatch: { access: 'write', hasItems: true, answer: streamBatch },
   getShards: { access: 'user', answer: getShards },
   openSession: {
     access: 'user',
+    isGated: true,
     answer: async (request, call) => {
       const { id, idleMs, historyId } = await call.execute(operations.openSession, request.keyspace, placeOf(request));
       return { session: id, idleMs, window: SESSION_WINDOW, historyId };
@@ -70,6 +71,7 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   count: { access: 'read', answer: countKeys },
   grantLease: {
     access: 'user',
+    isGated: true,
     audit: 'writes',
     answer: async ({ keyspace, ttlMs, lease, key }, call) => {
       const granted = await call.execute(operations.grantLease, keyspace, { ttlMs, id: lease, key: slotKey(key) });
@@ -82,10 +84,11 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
     audit: 'writes',
     answer: ({ keyspace, lease }, call) => call.execute(operations.revokeLease, keyspace, { id: lease }),
   },
-  getLease: { access: 'user', answer: getLease },
-  listLeases: { access: 'user', answer: listLeases },
+  getLease: { access: 'user', isGated: true, answer: getLease },
+  listLeases: { access: 'user', isGated: true, answer: listLeases },
   waitUnclaimed: {
     access: 'read',
+    isGated: false,
     async *answer({ keyspace, prefix, marks }, call) {
       const wait = await call.execute(operations.waitUnclaimed, keyspace, { prefix, marks });
       call.onClose(wait.close);

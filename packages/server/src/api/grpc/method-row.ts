@@ -9,6 +9,7 @@ import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { AuditedRequest, AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
+import type { GatedRow, Place } from '../../service/gate/place.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
@@ -41,6 +42,8 @@ export interface MethodCall extends StreamReceiver {
   readonly auth: Authenticator;
   readonly admin: RightsAdmin;
   readonly caller: Caller;
+  /** Undefined if the call does not count at the gate. One that begins to wait for others must leave it. */
+  readonly place: Place | undefined;
   /** Undefined if the call gets no line of its own in the audit log. */
   readonly audited: AuditedRequest | undefined;
   /** Only on the client port. */
@@ -103,7 +106,7 @@ interface Answers<Request, Response> {
 }
 type Kind = keyof Answers<unknown, unknown>;
 
-interface Counted<Response> extends Pick<AuditRow, 'hasItems'> {
+interface Counted<Response> extends Pick<AuditRow, 'hasItems'>, Pick<GatedRow, 'isGated'> {
   /** True for an answer that metrics, spans and the audit log count as KEY_NOT_FOUND. */
   readonly isMiss?: (response: Response) => boolean;
   /** Default: `admin` if it needs an ability or root, `writes` if its access is `write`, else `all`. */

@@ -18,6 +18,8 @@ import type { AuditedRequest, AuditRow } from '../../service/audit/audited-reque
 import { WriteOrder } from '../../service/batch.js';
 import { type Execute, isDefaultKeyspace, type Origin } from '../../service/execute.js';
 import type { Checks } from '../../service/authorizer.js';
+import type { Gate } from '../../service/gate/gate.js';
+import { isGated, type Place } from '../../service/gate/place.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -28,6 +30,7 @@ import { endSpan, startSpan } from '../tracing/traced-methods.js';
 import type { Transfers } from '../transfers.js';
 import { codecsOf } from './call-codecs.js';
 import { kvStatus } from './kv-errors.js';
+import { methodGate, placeOf } from './method-gate.js';
 import {
   auditRowOf,
   Converted,
@@ -55,6 +58,8 @@ export interface ServedCallsDeps {
   readonly tracer?: CallTracer | undefined;
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
+  /** Undefined: every call starts at once. */
+  readonly gate?: Gate | undefined;
   readonly limits: RequestLimits;
 }
 
@@ -77,11 +82,14 @@ export class ServedCalls {
     const forAudit = auditRowOf(row);
     const begin = (server: ServerCall): ServedCall => new ServedCall(this, row, counts, server, forAudit);
     const [request, response] = codecsOf(row, this.deps.info);
+    const gate = this.deps.gate && isGated(row) ? methodGate(this.deps.gate, row, counts, this.deps.info) : undefined;
     switch (row.kind) {
       case 'unary':
-        return unary(request, response, (message, server) => begin(server).answer(row.answer, message));
-      case 'serverStream':
-        return serverStream(request, response, (message, server) => begin(server).stream(row.answer, message));
+        return { ...unary(request, response, (message, server) => begin(server).answer(row.answer, message)), gate };
+      case 'serverStream': {
+        const handle = (message: unknown, server: ServerCall) => begin(server).stream(row.answer, message);
+        return { ...serverStream(request, response, handle), gate };
+      }
       case 'bidi':
         return bidi(request, response, (messages, server) => {
           const call = begin(server);
@@ -138,6 +146,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
   readonly server: ServerCall;
   readonly api: Origin['api'];
   readonly audited: AuditedRequest | undefined;
+  readonly place: Place | undefined;
   caller: Caller = 'anonymous';
   readonly #calls: ServedCalls;
   readonly #row: MethodRow;
@@ -155,6 +164,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
     this.server = server;
     this.api = forAudit.api;
     this.audited = audit?.begin(forAudit, server.connection);
+    this.place = placeOf(server);
     this.#calls = calls;
     this.#row = row;
     this.#counts = counts;
@@ -235,6 +245,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
       order: this.#order,
       receiver: this,
       origin: this,
+      place: this.place,
       isForDelete,
     };
     if (this.#span === undefined) return deps.execute(operation, request, call);
@@ -399,7 +410,8 @@ class ServedCall implements MethodCall, Receiver, Origin {
     const { answers, latencyMs } = this.#counts;
     metrics.openCalls -= 1;
     answers[code] = (answers[code] ?? 0) + 1;
-    latencyMs.observe(clock.nowMs() - this.#startMs);
+    latencyMs.observe(clock.nowMs() - (this.place?.sinceMs ?? this.#startMs));
+    this.place?.end(code === Status.OK);
     if (this.#span !== undefined) endSpan(this.#span, failure);
     this.audited?.end(code === Status.OK ? undefined : (failure ?? new GrpcError(Status.CANCELLED, 'abandoned')));
     // By then, a large response has taken the room over.

@@ -48,6 +48,7 @@ export function collectBody(
   const onEnd = () => {
     const body = more === undefined ? (first ?? new Uint8Array(0)) : Buffer.concat(more, bytes);
     more = undefined;
+    exchange.bodyBytes = bytes;
     const { transfers } = exchange;
     if (release === undefined || transfers === undefined || exchange.isGone) return done(body);
     const run = (): void => {

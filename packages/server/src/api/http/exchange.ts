@@ -13,6 +13,8 @@ import type { Caller } from '../../rights/caller.js';
 import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
 import type { AuditedRequest } from '../../service/audit/audited-request.js';
 import type { Execute, Origin } from '../../service/execute.js';
+import type { Gate } from '../../service/gate/gate.js';
+import type { Place } from '../../service/gate/place.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
@@ -61,6 +63,8 @@ export interface ExchangeContext {
   readonly metrics: HttpMetrics;
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
+  /** Undefined: every request starts at once. */
+  readonly gate?: Gate | undefined;
   readonly limits: RequestLimits;
   /** While true, every response closes its connection. */
   isDraining: boolean;
@@ -106,6 +110,13 @@ export class Exchange implements Receiver, Origin {
   audited: AuditedRequest | undefined;
   /** Set if the route has its own form of errors. */
   sendError: ((exchange: Exchange, error: KvorumError) => void) | undefined;
+  /** Whether its first operation enters the gate. By then its body has arrived, however slowly. */
+  isGated = false;
+  bodyBytes = 0;
+  /** Set once it has entered. It counts until its response begins. */
+  place: Place | undefined;
+  /** Settles when the gate lets it start, or does not. Undefined unless it has to wait for that. */
+  #starting: Promise<void> | undefined;
   readonly #context: ExchangeContext;
   readonly #startedMs: number;
   #status = 0;
@@ -134,6 +145,7 @@ export class Exchange implements Receiver, Origin {
     context.metrics.openRequests += 1;
     response.on('close', () => {
       this.#count();
+      this.place?.abandon();
       this.#room?.close();
     });
   }
@@ -161,10 +173,39 @@ export class Exchange implements Receiver, Origin {
     timeoutMs?: number,
     isForDelete?: boolean,
   ): Promise<Result> {
-    const { keyspace = '' } = this;
+    const starting = this.isGated ? this.enterGate(timeoutMs) : undefined;
+    if (starting === undefined) return this.#execute(operation, request, timeoutMs, isForDelete);
+    const sinceMs = this.clock.nowMs();
+    return starting.then(() => {
+      const leftMs = timeoutMs && Math.max(1, Math.floor(sinceMs + timeoutMs - this.clock.nowMs()));
+      return this.#execute(operation, request, leftMs, isForDelete);
+    });
+  }
+
+  /** Undefined if the request may run now. Rejects if it is refused, or times out before it starts. */
+  enterGate(timeoutMs?: number): Promise<void> | undefined {
+    const { gate } = this.#context;
+    if (gate === undefined || this.place !== undefined) return this.#starting;
+    const { httpVersion, socket } = this.request;
+    const source = httpVersion === '2' ? socket : (socket.remoteAddress ?? '');
+    this.place = gate.enter(source, 1, this.bodyBytes + this.path.length, timeoutMs);
+    this.#starting = this.place.started()?.then(() => {
+      this.#starting = undefined;
+    });
+    if (this.isGone) this.place.abandon();
+    return this.#starting;
+  }
+
+  #execute<Request, Result>(
+    operation: Operation<Request, Result>,
+    request: Request,
+    timeoutMs: number | undefined,
+    isForDelete: boolean | undefined,
+  ): Promise<Result> {
+    const { keyspace = '', caller, place } = this;
     const historyId =
       keyspace === '' ? undefined : (this.historyId ?? this.request.headers[historyIdHeader]?.toString());
-    const call = { keyspace, caller: this.caller, timeoutMs, historyId, receiver: this, origin: this, isForDelete };
+    const call = { keyspace, caller, timeoutMs, historyId, receiver: this, origin: this, place, isForDelete };
     this.#timeoutMs = timeoutMs;
     return this.#context.execute(operation, request, call);
   }
@@ -194,6 +235,7 @@ export class Exchange implements Receiver, Origin {
 
   /** For a request that has dropped what it has read, and now waits. */
   freeRoom(): void {
+    this.place?.leave();
     this.#room?.close();
     this.#room = undefined;
   }
@@ -216,6 +258,7 @@ export class Exchange implements Receiver, Origin {
 
   /** Sends a whole response. Takes over `headers`. */
   send(status: number, headers: HeaderList, body: Uint8Array | string): void {
+    this.place?.end(status < 300);
     if (this.isGone) return;
     if (status < 300) this.countAnswer(body.length);
     const isUnread = hasUnreadBody(this.request);
@@ -237,6 +280,7 @@ export class Exchange implements Receiver, Origin {
 
   /** Starts a response whose body follows in pieces. */
   begin(status: number, headers: HeaderList): void {
+    this.place?.end(status < 300);
     this.#status = status;
     if (hasUnreadBody(this.request) || this.#context.isDraining) headers.push('Connection', 'close');
     this.response.writeHead(status, headers);
@@ -263,6 +307,7 @@ export class Exchange implements Receiver, Origin {
 
   /** Sends an error. Anything but a `KvorumError` is a bug: it is logged, and the client gets INTERNAL. */
   fail(cause: unknown, headers: HeaderList = []): void {
+    this.place?.end(false);
     if (this.response.headersSent) this.#breakOff(cause);
     if (this.isGone) return;
     const error = this.publicError(
@@ -271,7 +316,7 @@ export class Exchange implements Receiver, Origin {
     if (this.sendError !== undefined) return this.sendError(this, error);
     // RFC 9110, 12.5.3.
     if (error.code === 'UNSUPPORTED_ENCODING') headers.push('Accept-Encoding', 'identity');
-    this.sendJson(errorTable[error.code].http, errorBody(error), headers);
+    this.sendJson(errorTable[error.code].http, errorBody(error), [...headers, ...retryAfter(error)]);
   }
 
   /** Aborts a response that cannot be finished: its last chunk is never sent. Logs the cause. */
@@ -333,6 +378,11 @@ export class Exchange implements Receiver, Origin {
     const isAnswered = this.failure !== undefined || this.response.writableEnded;
     this.audited.end(isAnswered ? this.failure : new GrpcError(Status.CANCELLED, 'the client has disconnected'));
   }
+}
+
+/** The header that tells a refused client when to try again, or none. */
+export function retryAfter(error: unknown): HeaderList {
+  return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS' ? ['Retry-After', '1'] : [];
 }
 
 /**

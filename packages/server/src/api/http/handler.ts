@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { historyIdHeader } from '@kvorum/protocol';
 import type { Caller, Credentials } from '../../rights/caller.js';
 import { isDefaultKeyspace } from '../../service/execute.js';
+import { isGated } from '../../service/gate/place.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
 import { beginAudit } from './audited-routes.js';
@@ -70,6 +71,7 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
     return;
   }
   exchange.metricName = metricNameOf(route);
+  exchange.isGated = isGated(route);
   if (isWriteMethod) exchange.beginWrite();
   const waiting = options.opsOnly ? undefined : admit(exchange, route, deps);
   const served =

@@ -35,7 +35,7 @@ const REVOKE_STEP = 1_000;
 
 export const leaseRoutes: readonly Route[] = [
   route(
-    { ...all, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } },
+    { ...all, isGated: true, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } },
     async (exchange, { limit }, { authorizer }) => {
       const pages = await exchange.execute(operations.listLeases, { limit });
       await send(
@@ -44,14 +44,17 @@ export const leaseRoutes: readonly Route[] = [
       );
     },
   ),
-  route({ ...all, methods: ['POST'], parameters: grantParameters, hint: all.path }, async (exchange, query) => {
-    const { ttl, id = 0n, key, timeout } = query;
-    if (typeof ttl !== 'number') throw refused('ttl', 'missing ttl', 'a duration with a unit: ttl=30s');
-    sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id, key }, timeout));
-  }),
+  route(
+    { ...all, isGated: true, methods: ['POST'], parameters: grantParameters, hint: all.path },
+    async (exchange, query) => {
+      const { ttl, id = 0n, key, timeout } = query;
+      if (typeof ttl !== 'number') throw refused('ttl', 'missing ttl', 'a duration with a unit: ttl=30s');
+      sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id, key }, timeout));
+    },
+  ),
   route({ ...all, methods: ['DELETE'], access: 'root', parameters: ownerParameters }, revokeOfOwner),
   route(
-    { ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } },
+    { ...one, isGated: true, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } },
     async (exchange, query, { authorizer }) => {
       const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));
       const keyFields = (keys: readonly Uint8Array[]) => keys.map((key) => byteField('key', key));

@@ -40,6 +40,7 @@ export class ReplaceTurns {
     if (exchange.isGone) throw deadline.error(false);
     if (this.#waitingBytes + bytes > REPLACE_WAITING_BYTES_MAX)
       throw new KvorumError('TOO_MANY_REQUESTS', 'too many requests wait to replace a job; try again later');
+    exchange.place?.leave();
     return new Promise((resolve, reject) => {
       const leave = (): void => {
         if (line.delete(start)) this.#waitingBytes -= bytes;

@@ -11,6 +11,7 @@ import type { Access } from '../../service/access.js';
 import type { Audit } from '../../service/audit/audit.js';
 import type { AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
 import type { Checks } from '../../service/authorizer.js';
+import type { GatedRow } from '../../service/gate/place.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
@@ -51,7 +52,7 @@ export interface RouteDeps extends ExchangeContext {
   readonly ready: ReadyCheck;
 }
 
-export interface Row<Query> {
+export interface Row<Query> extends Pick<GatedRow, 'isGated'> {
   /** Any method but GET and HEAD is a write. */
   readonly methods: readonly ('GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE')[];
   /** Also the name in spans. `{id}` stands for one segment, any other placeholder for the rest of the path. */

@@ -27,7 +27,14 @@ const ofKey = {
   shortIds: parseFlag,
 };
 const ofPrefix = { prefix: parseBytes, ...ofKey };
-const watch = { name: 'watch', selector: 'watch', path: '/kv/{key}', access: 'read', ports: 'client' } as const;
+const watch = {
+  name: 'watch',
+  selector: 'watch',
+  path: '/kv/{key}',
+  access: 'read',
+  isGated: false,
+  ports: 'client',
+} as const;
 
 export const watchRoutes: readonly Route[] = [
   route({ ...watch, methods: ['GET'], parameters: ofKey }, (exchange, query, deps) =>

@@ -37,6 +37,7 @@ export class MemorySystemShard {
     this.#replicas.set(node, replica);
     return {
       propose: (command, _timeoutMs, onResult) => this.#propose(replica, command, onResult),
+      hasLeader: () => true,
       readBarrier: (_timeoutMs, onReady) =>
         this.#later(() => {
           this.#catchUp(replica, this.#log.length);

@@ -1,0 +1,256 @@
+/**
+ * Bounds the work that a node has under way. Without a bound, a busy turn of the loop finds ever more calls, until no
+ * call and no keep-alive ends in time.
+ *
+ * A call on keys enters once, at the node that its client called. It starts at once if there is room
+ * (`running-calls.ts`). Otherwise it waits, and connections take turns (`waiting-calls.ts`). Keep-alives, revokes,
+ * watches and the calls of operators do not enter.
+ *
+ * Waiting alone does not help under a lasting overload: each call would start just before its deadline. So once a call
+ * has missed its deadline here, its connection is *late*, and keeps only as many calls as can start in time. The others
+ * are refused. Calls with much longer deadlines still wait, and an outage makes no connection late.
+ *
+ * Only calls that have not started are refused or dropped. docs/adr/overload.md has the reasons.
+ */
+import type { Clock, Log, Timer } from '../../env/env.js';
+import type { GateMetrics } from '../../env/node-metrics.js';
+import type { Warning } from '../../env/warnings.js';
+import { OverloadReport } from './overload-report.js';
+import { Place, type PlaceOwner, type Source } from './place.js';
+import { RunningCalls } from './running-calls.js';
+import { WaitingCalls } from './waiting-calls.js';
+
+/** Numbers of operations. A batch counts as its items. */
+export interface GateLimits {
+  /** So many can always run, and start in one turn. */
+  readonly wide: number;
+  /** The same while a queue stands. Half as many start in one turn. */
+  readonly tight: number;
+}
+
+const defaultLimits: GateLimits = { wide: 1_280, tight: 512 };
+
+/** A queue stands when calls have waited for this long without a break. */
+const STANDING_MS = 300;
+/** The gate stays tight for this long after that. */
+const TIGHT_MS = 2_000;
+/** A connection is late until nothing was refused for this long. */
+const LATE_MS = 1_000;
+/** After an election, calls have this long to catch up before a missed deadline counts. */
+const CATCH_UP_MS = 5_000;
+/** A call without a deadline has missed one if its client gives up after this time. */
+const PATIENCE_MS_MIN = 500;
+/** A late connection keeps the calls that can start within this time, or a quarter of their timeout. */
+const KEPT_MS_MAX = 500;
+/** How often the gate looks at its calls while some wait. */
+const POLL_MS = 50;
+/** After so many operations, the gate asks for the end of the turn. Lone calls do not pay for that. */
+const UNNOTICED_OPERATIONS = 64;
+/** The memory of a waiting call, besides its request. */
+export const WAITING_CALL_BYTES = 512;
+
+export interface GateDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly metrics: GateMetrics;
+  /** How long the last sync of the log took. */
+  readonly lastSyncMs: () => number;
+  /** When a shard of this node last lost or got a leader. */
+  readonly lastElectionMs: () => number;
+}
+
+export interface GateOptions {
+  readonly requestQueueBytes: number;
+  readonly refuseOverload: boolean;
+}
+
+/** What a connection's calls have missed. */
+interface Lateness {
+  /** The longest time that one of them had. */
+  missedMs: number;
+  /** The time that calls without a deadline seem to have. */
+  untimedMs: number;
+  untilMs: number;
+}
+
+/** One per node. */
+export class Gate implements PlaceOwner {
+  readonly clock: Clock;
+  readonly #deps: GateDeps;
+  readonly #options: GateOptions;
+  readonly #limits: GateLimits;
+  readonly #running: RunningCalls;
+  readonly #waiting: WaitingCalls;
+  readonly #late = new Map<Source, Lateness>();
+  readonly #report: OverloadReport;
+  #startedInTurn = 0;
+  #isScheduled = false;
+  #timer: Timer | undefined;
+  /** Since when calls have waited without a break. */
+  #waitingSinceMs = 0;
+  #tightUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: GateDeps, options: GateOptions, limits = defaultLimits) {
+    this.clock = deps.clock;
+    this.#deps = deps;
+    this.#options = options;
+    this.#limits = limits;
+    this.#running = new RunningCalls(deps.lastSyncMs);
+    this.#waiting = new WaitingCalls(deps.metrics);
+    this.#report = new OverloadReport(deps);
+  }
+
+  /**
+   * The place says whether the call runs, waits or is refused. Whoever runs it must end the place.
+   * @param bytes what the request holds while it waits, unless that is counted elsewhere
+   */
+  enter(source: Source, operations: number, bytes: number, timeoutMs: number | undefined): Place {
+    const nowMs = this.clock.nowMs();
+    const place = new Place(this, { source, operations, bytes: bytes + WAITING_CALL_BYTES, timeoutMs, nowMs });
+    this.#running.advance(nowMs);
+    if (this.#waiting.isEmpty && this.#hasRoom(nowMs)) this.#start(place, nowMs);
+    else if (this.refusesNew(source, timeoutMs)) place.refuse();
+    else this.#wait(place, nowMs);
+    return place;
+  }
+
+  /** Whether a call is refused before its request is read. If so, it is counted. */
+  refusesNew(source: Source, timeoutMs: number | undefined): boolean {
+    if (this.#late.size === 0) return false;
+    const nowMs = this.clock.nowMs();
+    const timeMs = this.#timeIfLate(source, timeoutMs, nowMs);
+    const shareMs = Math.min(timeMs / 4, KEPT_MS_MAX) / this.#waiting.sources;
+    const keptMax = this.#running.startsWithin(shareMs, this.#limits.tight);
+    if (timeMs === Number.POSITIVE_INFINITY || this.#waiting.operationsOf(source) <= keptMax) return false;
+    this.#noteRefusal(source, nowMs);
+    return true;
+  }
+
+  warnings(): readonly Warning[] {
+    return this.#report.warnings();
+  }
+
+  /** Call it when no more calls can enter. */
+  close(): void {
+    this.#timer?.cancel();
+    this.#report.close();
+  }
+
+  onLeft(place: Place, operations: number): void {
+    this.#running.remove(place, operations);
+    if (!this.#waiting.isEmpty) this.#schedule();
+  }
+
+  onEnded(place: Place, isAnswered: boolean): void {
+    const nowMs = this.clock.nowMs();
+    this.#running.noteEnd(place, isAnswered, nowMs);
+    if (!place.isAbandoned && nowMs - place.sinceMs >= (place.timeoutMs ?? Number.POSITIVE_INFINITY))
+      this.#noteMiss(place, nowMs);
+  }
+
+  onAbandoned(place: Place): void {
+    const nowMs = this.clock.nowMs();
+    if (place.isWaiting) {
+      this.#waiting.remove(place);
+      this.#deps.metrics.droppedCalls += 1;
+      place.waitedMs = nowMs - place.sinceMs;
+    }
+    // Clients give up a little before the deadline that they have sent arrives here.
+    const dueMs = place.timeoutMs === undefined ? PATIENCE_MS_MIN : 0.9 * place.timeoutMs;
+    if (nowMs - place.sinceMs >= dueMs) this.#noteMiss(place, nowMs);
+  }
+
+  #hasRoom(nowMs: number): boolean {
+    const { wide, tight } = this.#limits;
+    if (nowMs >= this.#tightUntilMs) return this.#startedInTurn < wide && this.#running.hasRoom(wide);
+    return this.#startedInTurn < tight / 2 && this.#running.hasRoom(tight);
+  }
+
+  #start(place: Place, nowMs: number): void {
+    this.#startedInTurn += place.operations;
+    if (this.#startedInTurn >= UNNOTICED_OPERATIONS) this.#schedule();
+    this.#running.add(place);
+    place.start(nowMs);
+  }
+
+  #wait(place: Place, nowMs: number): void {
+    const waiting = this.#waiting;
+    if (waiting.isEmpty) this.#waitingSinceMs = nowMs;
+    waiting.add(place);
+    // One call can always wait, also if it is larger than the limit.
+    while (waiting.bytes > this.#options.requestQueueBytes && waiting.calls > 1)
+      this.#refuseWaiting(waiting.newestOfLargest(), nowMs);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.clock.defer(this.#endTurn);
+  }
+
+  readonly #endTurn = (): void => {
+    const waiting = this.#waiting;
+    const nowMs = this.clock.nowMs();
+    this.#isScheduled = false;
+    this.#startedInTurn = 0;
+    this.#running.advance(nowMs);
+    for (const [source, { untilMs }] of this.#late) if (untilMs <= nowMs) this.#late.delete(source);
+    if (!waiting.isEmpty && nowMs - this.#waitingSinceMs >= STANDING_MS + this.#running.allowanceMs)
+      this.#tightUntilMs = nowMs + TIGHT_MS;
+    while (!waiting.isEmpty && this.#hasRoom(nowMs)) this.#startOrRefuse(waiting.next(), nowMs);
+    if (waiting.isEmpty) return;
+    if (this.#startedInTurn > 0) this.#schedule();
+    this.#timer ??= this.clock.setTimer(POLL_MS, () => {
+      this.#timer = undefined;
+      this.#schedule();
+    });
+  };
+
+  #startOrRefuse(place: Place, nowMs: number): void {
+    const { source, timeoutMs, sinceMs } = place;
+    if (nowMs - sinceMs >= (timeoutMs ?? Number.POSITIVE_INFINITY)) place.expire();
+    else if (nowMs - sinceMs > this.#timeIfLate(source, timeoutMs, nowMs) / 3) this.#refuseWaiting(place, nowMs);
+    else {
+      this.#waiting.take(place);
+      this.#start(place, nowMs);
+    }
+  }
+
+  /** The time that a call has. Infinite if it must not be refused. */
+  #timeIfLate(source: Source, timeoutMs: number | undefined, nowMs: number): number {
+    const late = this.#late.get(source);
+    if (late === undefined || late.untilMs <= nowMs) return Number.POSITIVE_INFINITY;
+    const timeMs = timeoutMs ?? late.untimedMs;
+    return timeMs <= 2 * late.missedMs ? timeMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** A call has not ended in time. That shows an overload only if it has waited here while others were served. */
+  #noteMiss({ source, sinceMs, waitedMs, timeoutMs }: Place, nowMs: number): void {
+    const tookMs = timeoutMs ?? nowMs - sinceMs;
+    this.#running.advance(nowMs);
+    if (waitedMs === 0 || waitedMs < tookMs / 3 || !this.#running.isServing) return;
+    if (sinceMs < this.#deps.lastElectionMs() + CATCH_UP_MS) return;
+    this.#tightUntilMs = nowMs + TIGHT_MS;
+    if (!this.#options.refuseOverload) return this.#report.note('missed', nowMs);
+    const late = this.#late.get(source) ?? { missedMs: 0, untimedMs: Number.POSITIVE_INFINITY, untilMs: 0 };
+    late.missedMs = Math.max(late.missedMs, tookMs);
+    if (timeoutMs === undefined) late.untimedMs = tookMs;
+    late.untilMs = nowMs + LATE_MS;
+    this.#late.set(source, late);
+  }
+
+  #refuseWaiting(place: Place, nowMs: number): void {
+    this.#waiting.remove(place);
+    this.#noteRefusal(place.source, nowMs);
+    place.refuse();
+  }
+
+  #noteRefusal(source: Source, nowMs: number): void {
+    const late = this.#late.get(source);
+    if (late !== undefined) late.untilMs = nowMs + LATE_MS;
+    this.#tightUntilMs = nowMs + TIGHT_MS;
+    this.#deps.metrics.refusedCalls += 1;
+    this.#report.note('refused', nowMs);
+  }
+}

@@ -1,0 +1,63 @@
+/** Tells the operator of an overload: a warning while it lasts, and a line in the log at its start and its end. */
+import type { Clock, Log, Timer } from '../../env/env.js';
+import { type Warning, warn } from '../../env/warnings.js';
+
+/** An overload has ended when no call was refused for this long. */
+export const CALM_MS = 10_000;
+
+const ADVICE = 'Send fewer calls at once, or give the nodes more CPU';
+
+interface Overload {
+  readonly sinceMs: number;
+  lastMs: number;
+  refused: number;
+  /** Only counted while refusals are off. */
+  missed: number;
+}
+
+export class OverloadReport {
+  readonly #clock: Clock;
+  readonly #log: Log;
+  #overload: Overload | undefined;
+  #timer: Timer | undefined;
+
+  constructor({ clock, log }: { readonly clock: Clock; readonly log: Log }) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** A call was refused, or has missed its deadline because it waited. */
+  note(what: 'refused' | 'missed', nowMs: number): void {
+    if (this.#overload === undefined) {
+      this.#overload = { sinceMs: nowMs, lastMs: nowMs, refused: 0, missed: 0 };
+      const effect = what === 'refused' ? 'refuses calls' : 'calls time out while they wait';
+      this.#log.warn(`this node is overloaded, and ${effect}. ${ADVICE}`);
+      this.#endLater(this.#overload, CALM_MS);
+    }
+    this.#overload[what] += 1;
+    this.#overload.lastMs = nowMs;
+  }
+
+  warnings(): readonly Warning[] {
+    if (this.#overload === undefined) return [];
+    const { sinceMs, refused, missed } = this.#overload;
+    const seconds = Math.ceil((this.#clock.nowMs() - sinceMs) / 1000);
+    const effect = refused > 0 ? `calls refused: ${refused}` : `calls that timed out while they waited: ${missed}`;
+    return warn('OVERLOADED', `more calls arrive than it can serve (${effect}, in the last ${seconds} s). ${ADVICE}`);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #endLater(overload: Overload, delayMs: number): void {
+    this.#timer = this.#clock.setTimer(delayMs, () => {
+      const { sinceMs, lastMs, refused, missed } = overload;
+      const leftMs = Math.ceil(lastMs + CALM_MS - this.#clock.nowMs());
+      if (leftMs > 0) return this.#endLater(overload, leftMs);
+      this.#overload = undefined;
+      const timedOut = missed > 0 ? missed : undefined;
+      this.#log.info('the overload has ended', { ms: Math.round(lastMs - sinceMs), refused, timedOut });
+    });
+  }
+}

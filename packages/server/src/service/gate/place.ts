@@ -1,0 +1,146 @@
+/** One call at the gate, from its arrival until its work has ended. */
+import type { KvorumError } from '@kvorum/protocol';
+import type { Clock } from '../../env/env.js';
+import { definite } from '../../shard/outcome.js';
+import type { Access } from '../access.js';
+import { failureError, notWritten } from '../public-errors.js';
+
+/** Who takes turns: a connection of HTTP/2, or the address of connections of HTTP/1, which have one call each. */
+export type Source = object | string;
+
+/** Both are made once, because the stack of an error costs more than a call. */
+export const refusal = failureError(definite('overloaded'), true);
+const waitedTooLong = notWritten(
+  'TIMEOUT',
+  'the request timed out while it waited behind other requests, and was not executed; try again in a moment',
+);
+
+/** A row of a table of methods or routes. */
+export interface GatedRow {
+  readonly access: Access;
+  /** Whether its calls enter the gate. Default: if they read or write keys. */
+  readonly isGated?: boolean;
+}
+
+export function isGated({ access, isGated }: GatedRow): boolean {
+  return isGated ?? (access === 'read' || access === 'write');
+}
+
+/** A waiting call gets one of these, unless it is abandoned before. */
+export interface Waiter {
+  start(): void;
+  refuse(): void;
+  /** Its deadline has passed. It must abandon its place. */
+  onExpired(): void;
+}
+
+export interface PlaceOwner {
+  readonly clock: Clock;
+  onLeft(place: Place, operations: number): void;
+  onEnded(place: Place, isAnswered: boolean): void;
+  onAbandoned(place: Place): void;
+}
+
+interface Arrival {
+  readonly source: Source;
+  readonly operations: number;
+  readonly bytes: number;
+  readonly timeoutMs: number | undefined;
+  readonly nowMs: number;
+}
+
+export class Place {
+  readonly source: Source;
+  readonly bytes: number;
+  readonly timeoutMs: number | undefined;
+  readonly sinceMs: number;
+  /** Those that still count. */
+  operations: number;
+  /** Set when the wait is over. */
+  waitedMs = 0;
+  isAbandoned = false;
+  /** Set by `execute`. */
+  hasWrite = false;
+  /** Set it in the turn in which the call has entered, if it waits. */
+  waiter: Waiter | undefined = undefined;
+  /** Of `waiting-calls.ts`. */
+  before: Place | undefined = undefined;
+  after: Place | undefined = undefined;
+  /** Of `running-calls.ts`. */
+  period: { running: number; readonly isCounted: boolean } | undefined = undefined;
+  readonly #owner: PlaceOwner;
+  #state: 'waiting' | 'running' | 'refused' | 'over' = 'waiting';
+  #rejectWait: ((error: KvorumError) => void) | undefined = undefined;
+
+  constructor(owner: PlaceOwner, { source, operations, bytes, timeoutMs, nowMs }: Arrival) {
+    this.#owner = owner;
+    this.source = source;
+    this.operations = operations;
+    this.bytes = bytes;
+    this.timeoutMs = timeoutMs;
+    this.sinceMs = nowMs;
+  }
+
+  get isWaiting(): boolean {
+    return this.#state === 'waiting';
+  }
+
+  get isRefused(): boolean {
+    return this.#state === 'refused';
+  }
+
+  /** Instead of a `waiter`. Undefined if the call runs already. Rejects if it will not. */
+  started(): Promise<void> | undefined {
+    if (!this.isWaiting) return this.isRefused ? Promise.reject(refusal) : undefined;
+    const { timeoutMs } = this;
+    const onExpired = (): void => this.abandon();
+    const timer = timeoutMs === undefined ? undefined : this.#owner.clock.setTimer(timeoutMs, onExpired);
+    return new Promise<void>((start, reject) => {
+      this.#rejectWait = reject;
+      this.waiter = { start, refuse: () => reject(refusal), onExpired };
+    }).finally(() => timer?.cancel());
+  }
+
+  /** The call, or some operations of a batch, now wait for something else than CPU, and stop counting. */
+  leave(operations = this.operations): void {
+    if (this.#state !== 'running' || this.operations === 0) return;
+    this.operations -= operations;
+    this.#owner.onLeft(this, operations);
+  }
+
+  /** Its work has ended. Idempotent. */
+  end(isAnswered: boolean): void {
+    if (this.#state !== 'running') return;
+    this.#owner.onEnded(this, isAnswered);
+    this.leave();
+    this.#state = 'over';
+  }
+
+  /** Nobody waits for the answer any more. A waiting call is dropped; a running one counts until it ends. */
+  abandon(): void {
+    if (this.isAbandoned || this.#state === 'refused' || this.#state === 'over') return;
+    this.isAbandoned = true;
+    this.#owner.onAbandoned(this);
+    if (this.#state !== 'waiting') return;
+    this.#state = 'over';
+    this.#rejectWait?.(waitedTooLong);
+  }
+
+  // For the gate.
+
+  start(nowMs: number): void {
+    this.#state = 'running';
+    this.waitedMs = nowMs - this.sinceMs;
+    this.waiter?.start();
+  }
+
+  refuse(): void {
+    this.#state = 'refused';
+    this.waiter?.refuse();
+  }
+
+  expire(): void {
+    this.waiter?.onExpired();
+    this.abandon();
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Counts the operations that run, and says whether another may start. As many may run as have ended in the last 300 ms,
+ * so that a call takes about that long, however fast the node is.
+ *
+ * Slow disks and distant nodes make calls take longer without any load, and need more of them at once. So the time is
+ * extended by an allowance: four syncs, or twice the quickest recent write.
+ *
+ * A call that has run for a second beyond that stops counting: it waits for something that has not said so, such as a
+ * leader that has just gone silent.
+ */
+import type { Place } from './place.js';
+
+const TARGET_MS = 300;
+const COUNTED_MS = 1_000;
+/** Calls are counted by the period in which they start or end. */
+const PERIOD_MS = 50;
+const ALLOWANCE_MS_MAX = 2_000;
+/** The quickest write is forgotten after this time, or at most twice this. */
+const QUICKEST_KEPT_MS = 10_000;
+
+interface Period {
+  readonly sinceMs: number;
+  running: number;
+  ended: number;
+  isCounted: boolean;
+}
+
+export class RunningCalls {
+  allowanceMs = 0;
+  readonly #lastSyncMs: () => number;
+  #current: Period = newPeriod(Number.NEGATIVE_INFINITY);
+  /** The oldest first. */
+  readonly #periods: Period[] = [];
+  #running = 0;
+  /** Within the target and the allowance. */
+  #ended = 0;
+  #quickest = { ms: Number.POSITIVE_INFINITY, beforeMs: Number.POSITIVE_INFINITY, sinceMs: 0 };
+
+  constructor(lastSyncMs: () => number) {
+    this.#lastSyncMs = lastSyncMs;
+  }
+
+  /** False in an outage. */
+  get isServing(): boolean {
+    return this.#ended > 0;
+  }
+
+  /** The last call may exceed the limit, so a batch of any size can start. */
+  hasRoom(limitMin: number): boolean {
+    return this.#running < Math.max(limitMin, this.#ended);
+  }
+
+  /** About how many operations start in this time, while calls wait. */
+  startsWithin(timeMs: number, limitMin: number): number {
+    return (Math.max(limitMin, this.#ended) * timeMs) / (TARGET_MS + this.allowanceMs);
+  }
+
+  /** Call {@link advance} before. */
+  add(place: Place): void {
+    place.period = this.#current;
+    this.#current.running += place.operations;
+    this.#running += place.operations;
+  }
+
+  remove({ period }: Place, operations: number): void {
+    if (period?.isCounted !== true) return;
+    period.running -= operations;
+    this.#running -= operations;
+  }
+
+  noteEnd(place: Place, isAnswered: boolean, nowMs: number): void {
+    // What an outage has ended says nothing about the node's speed.
+    if (!isAnswered && place.period?.isCounted !== true) return;
+    this.advance(nowMs);
+    this.#current.ended += place.operations;
+    this.#ended += place.operations;
+    // Behind a queue, a write is as slow as the limit makes it. Counting it would raise the limit without end.
+    if (isAnswered && place.hasWrite && place.waitedMs === 0) this.#noteWrite(nowMs - place.sinceMs, nowMs);
+  }
+
+  advance(nowMs: number): void {
+    if (nowMs - this.#current.sinceMs < PERIOD_MS) return;
+    const periods = this.#periods;
+    const quickestMs = Math.min(this.#quickest.ms, this.#quickest.beforeMs);
+    const slowMs = Math.max(4 * this.#lastSyncMs(), Number.isFinite(quickestMs) ? 2 * quickestMs : 0);
+    this.allowanceMs = Math.min(slowMs, ALLOWANCE_MS_MAX);
+    const countedSinceMs = nowMs - COUNTED_MS - this.allowanceMs;
+    for (let oldest = periods[0]; oldest !== undefined && oldest.sinceMs < countedSinceMs; oldest = periods[0]) {
+      periods.shift();
+      oldest.isCounted = false;
+      this.#running -= oldest.running;
+    }
+    const endedSinceMs = nowMs - TARGET_MS - this.allowanceMs;
+    this.#ended = 0;
+    for (const { sinceMs, ended } of periods) if (sinceMs >= endedSinceMs) this.#ended += ended;
+    this.#current = newPeriod(nowMs);
+    periods.push(this.#current);
+  }
+
+  #noteWrite(tookMs: number, nowMs: number): void {
+    const quickest = this.#quickest;
+    if (nowMs - quickest.sinceMs < QUICKEST_KEPT_MS) quickest.ms = Math.min(quickest.ms, tookMs);
+    else this.#quickest = { ms: tookMs, beforeMs: quickest.ms, sinceMs: nowMs };
+  }
+}
+
+function newPeriod(sinceMs: number): Period {
+  return { sinceMs, running: 0, ended: 0, isCounted: true };
+}

@@ -1,0 +1,121 @@
+/**
+ * The calls that wait at the gate. Each source has a line, oldest first. The lines take turns, and each starts equally
+ * many operations: after a large batch, a line sits out until the others have caught up (deficit round robin).
+ */
+import { assert } from '@kvorum/core/base/assert.js';
+import type { GateMetrics } from '../../env/node-metrics.js';
+import type { Place, Source } from './place.js';
+
+/** What a line may start in its turn. */
+const TURN_OPERATIONS = 8;
+
+interface Line {
+  first: Place | undefined;
+  last: Place | undefined;
+  operations: number;
+  bytes: number;
+  /** What is left of its turn. Negative after a batch. */
+  credit: number;
+}
+
+export class WaitingCalls {
+  bytes = 0;
+  readonly #metrics: GateMetrics;
+  /** In the order of their turns. None is empty. */
+  readonly #lines = new Map<Source, Line>();
+  /** The line whose turn it is, and its source. */
+  #current: [Source, Line] | undefined;
+  /** Saves a search through all lines for each refusal. */
+  #largest: { readonly line: Line; readonly bytes: number } | undefined;
+
+  constructor(metrics: GateMetrics) {
+    this.#metrics = metrics;
+  }
+
+  get isEmpty(): boolean {
+    return this.#lines.size === 0;
+  }
+
+  get calls(): number {
+    return this.#metrics.waitingCalls;
+  }
+
+  get sources(): number {
+    return this.#lines.size;
+  }
+
+  operationsOf(source: Source): number {
+    return this.#lines.get(source)?.operations ?? 0;
+  }
+
+  add(place: Place): void {
+    let line = this.#lines.get(place.source);
+    if (line === undefined) {
+      line = { first: undefined, last: undefined, operations: 0, bytes: 0, credit: TURN_OPERATIONS };
+      this.#lines.set(place.source, line);
+    }
+    place.before = line.last;
+    if (line.last === undefined) line.first = place;
+    else line.last.after = place;
+    line.last = place;
+    this.#count(line, place, 1);
+    if (this.#largest !== undefined && line.bytes > this.#largest.bytes) this.#largest = { line, bytes: line.bytes };
+  }
+
+  /** The call whose turn it is. It stays until it is taken or removed. */
+  next(): Place {
+    for (;;) {
+      this.#current ??= this.#lines.entries().next().value;
+      assert(this.#current?.[1].first !== undefined, 'a call waits');
+      const [source, line] = this.#current;
+      if (line.credit > 0) return this.#current[1].first;
+      // Alone, a line has nobody to wait for.
+      line.credit = this.#lines.size === 1 ? TURN_OPERATIONS : line.credit + TURN_OPERATIONS;
+      if (this.#lines.size === 1) continue;
+      this.#lines.delete(source);
+      this.#lines.set(source, line);
+      this.#current = undefined;
+    }
+  }
+
+  /** Removes a call that starts. */
+  take(place: Place): void {
+    this.remove(place).credit -= place.operations;
+  }
+
+  remove(place: Place): Line {
+    const { source, before, after } = place;
+    const line = this.#lines.get(source);
+    assert(line !== undefined, 'a waiting call has a line');
+    if (before === undefined) line.first = after;
+    else before.after = after;
+    if (after === undefined) line.last = before;
+    else after.before = before;
+    place.before = undefined;
+    place.after = undefined;
+    this.#count(line, place, -1);
+    if (line.first !== undefined) return line;
+    this.#lines.delete(source);
+    if (this.#current?.[1] === line) this.#current = undefined;
+    if (this.#largest?.line === line) this.#largest = undefined;
+    return line;
+  }
+
+  /** The newest call of the line that holds most, give or take a tenth. */
+  newestOfLargest(): Place {
+    if (this.#largest === undefined || this.#largest.line.bytes < 0.9 * this.#largest.bytes) {
+      const line = [...this.#lines.values()].reduce((most, each) => (each.bytes > most.bytes ? each : most));
+      this.#largest = { line, bytes: line.bytes };
+    }
+    const { last } = this.#largest.line;
+    assert(last !== undefined, 'no line is empty');
+    return last;
+  }
+
+  #count(line: Line, { operations, bytes }: Place, sign: 1 | -1): void {
+    line.operations += sign * operations;
+    line.bytes += sign * bytes;
+    this.bytes += sign * bytes;
+    this.#metrics.waitingCalls += sign;
+  }
+}
