@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { devNull, homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { mustRun, run } from '../lib/run.mjs';
 
 /** test/kubernetes looks for its programs here, too. */
@@ -92,8 +93,21 @@ export async function install(names) {
 
 async function fromDebian(names) {
   if (process.getuid() !== 0) throw new Error('that needs root. Install these packages of Debian, and try again');
-  await runInstaller('apt-get', 'update', '-qq');
-  await runInstaller('apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...names);
+  await whenAptIsFree(() => runInstaller('apt-get', 'update', '-qq'));
+  await whenAptIsFree(() => runInstaller('apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...names));
+}
+
+/** Repeats `work` while another program has one of apt's locks. Apt's own option waits only for those of dpkg. */
+export async function whenAptIsFree(work, { pauseMs = 2_000, waitMsMax = INSTALL_MS_MAX } = {}) {
+  const deadline = performance.now() + waitMsMax;
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!error.message.includes('Could not get lock') || performance.now() >= deadline) throw error;
+    }
+    await setTimeout(pauseMs);
+  }
 }
 
 async function fromConda(name, program, packages) {
@@ -109,5 +123,8 @@ function fillGoCache(name) {
 
 function runInstaller(command, ...args) {
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive', CGO_ENABLED: '0', GOBIN: join(FOLDER, 'go') };
+  // Apt's messages must be in English for `whenAptIsFree`.
+  env.LC_ALL = 'C.UTF-8';
+  env.LANGUAGE = 'en';
   return mustRun(command, args, { env, timeout: INSTALL_MS_MAX });
 }
