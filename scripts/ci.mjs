@@ -2,27 +2,35 @@
 // background, because real nodes must meet real timeouts. Exit code 1 if a part failed, 2 for wrong arguments.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { chooseParts, commandsOf, extra, seedOfCode, usual } from './ci/choose.mjs';
 import { parts } from './ci/parts.mjs';
+import { changedInputs, dueParts, hashFiles, hashOfInputs, writeRow } from './ci/passed.mjs';
 import { install, PATH } from './ci/programs.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 
-const USAGE = `usage: .ci/run [--list] [--seed N] [all | extra | changed COMMIT | PART…]
+const USAGE = `usage: .ci/run [--list] [--seed N] [all | extra | due | changed COMMIT | PART…]
 
   PART      usual, and the default: ${usual.join(' ')}
             extra: ${extra.join(' ')}
+  due       the parts that have not passed with today's files
   --list    only print the chosen parts, and what each runs
   --seed N  for all random tests (default: derived from the committed folder packages)`;
 const MINUTES_MAX = 40;
 const TIMED_OUT = 124;
+const PROCESS_STATE = '/proc/self/stat';
+const TICKS_PER_SECOND = 100;
 
 function readOptions() {
   try {
     const options = { list: { type: 'boolean' }, seed: { type: 'string' }, help: { type: 'boolean', short: 'h' } };
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     if (!/^\d{1,9}$/.test(values.seed ?? '0')) throw new Error('--seed takes an integer of up to nine digits');
-    return { ...values, names: chooseParts(positionals), seed: Number(values.seed ?? seedOfCode()) };
+    const isDue = positionals.includes('due');
+    if (isDue && positionals.length > 1) throw new Error('"due" takes no parts');
+    const names = isDue ? dueParts(chooseParts(['all']), hashFiles()) : chooseParts(positionals);
+    return { ...values, isDue, names, seed: Number(values.seed ?? seedOfCode()) };
   } catch (error) {
     console.error(`ci: ${error.message}\n${USAGE}`);
     return process.exit(2);
@@ -52,14 +60,44 @@ async function runPart(name, seed) {
   return isGood;
 }
 
+/** Of all processes that this one has waited for, and that those have waited for. 0 if the system does not tell. */
+function cpuSecondsOfChildren() {
+  if (!existsSync(PROCESS_STATE)) return 0;
+  const [user, system] = readFileSync(PROCESS_STATE, 'utf8').split(') ').at(-1).split(' ').slice(13, 15);
+  return (Number(user) + Number(system)) / TICKS_PER_SECOND;
+}
+
+/** `files` are from before the build: after a later change, it is unknown which version the part has tested. */
+function record({ name, isGood, seconds, cpuSeconds }, seed, files) {
+  try {
+    if (!isGood) return writeRow(name, undefined);
+    const [changed] = changedInputs(name, files, hashFiles());
+    if (changed !== undefined) return console.log(`ci: ${name} is not recorded, because ${changed} has changed`);
+    const inputs = hashOfInputs(name, files);
+    writeRow(name, { inputs, seed, seconds: Math.round(seconds), cpuSeconds: Math.round(cpuSeconds) });
+  } catch (error) {
+    console.log(`ci: cannot record ${name}: ${error.message}`);
+  }
+}
+
 async function runParts({ names, seed }) {
   console.log(`ci: node ${process.version}, seed ${seed}, parts: ${names.join(' ')}`);
+  const files = hashFiles();
   await preparePackage();
   const results = [{ name: 'install and build', isGood: true, seconds: process.uptime() }];
   for (const name of names) {
     const started = process.uptime();
     console.log(`\nci: part ${name}, after ${started.toFixed(0)} s`);
-    results.push({ name, isGood: await runPart(name, seed), seconds: process.uptime() - started });
+    const cpuBefore = cpuSecondsOfChildren();
+    const isGood = await runPart(name, seed);
+    const result = {
+      name,
+      isGood,
+      seconds: process.uptime() - started,
+      cpuSeconds: cpuSecondsOfChildren() - cpuBefore,
+    };
+    record(result, seed, files);
+    results.push(result);
   }
   console.log();
   for (const { name, isGood, seconds } of results)
@@ -80,5 +118,5 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
 const options = readOptions();
 if (options.help) console.log(USAGE);
 else if (options.list) for (const name of options.names) console.log(`${name.padEnd(17)} ${parts[name].about}`);
-else if (options.names.length === 0) console.log('ci: these changes call for no extra part');
-else await runParts(options);
+else if (options.names.length > 0) await runParts(options);
+else console.log(options.isDue ? 'ci: no part is due' : 'ci: these changes call for no extra part');

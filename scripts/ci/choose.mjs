@@ -26,8 +26,12 @@ function partsNamed(word) {
 /** The extra parts that a change of these files calls for. A test file calls only for the part that runs it. */
 export function partsAfter(paths) {
   const callsFor = (path, name) =>
-    /\.test\.\w+$/.test(path) ? partOfTest(path) === name : parts[name].after.some((start) => path.startsWith(start));
+    isTestFile(path) ? partOfTest(path) === name : parts[name].after.some((start) => path.startsWith(start));
   return extra.filter((name) => paths.some((path) => callsFor(path, name)));
+}
+
+export function isTestFile(path) {
+  return /\.test\.\w+$/.test(path);
 }
 
 /** The part that runs a test file, by the path of its source. */
@@ -64,7 +68,7 @@ function changedPaths(commit, folder) {
   return `${changed}${added}`.split('\0').slice(0, -1);
 }
 
-function git(cwd, ...args) {
+export function git(cwd, ...args) {
   const { status, stdout, stderr, error } = spawnSync('git', args, { cwd, encoding: 'utf8' });
   if (status !== 0) throw new Error(`git ${args[0]} failed: ${error?.message ?? stderr.trim()}`);
   return stdout;

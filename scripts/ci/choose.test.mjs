@@ -60,8 +60,8 @@ test('the usual parts read the data of all releases', () => {
 
 test('each part names only paths and programs that exist, and says what it runs', () => {
   const files = listFiles(root);
-  for (const [name, { about, tests = [], after = [], needs = [] }] of Object.entries(parts)) {
-    const paths = [...tests, ...after].filter((start) => !files.some((path) => path.startsWith(start)));
+  for (const [name, { about, tests = [], after = [], needs = [], readsTests = [] }] of Object.entries(parts)) {
+    const paths = [...tests, ...after, ...readsTests].filter((start) => !files.some((path) => path.startsWith(start)));
     assert.deepEqual([...paths, ...needs.filter((need) => !programNames.includes(need))], [], name);
     assert.match(about, /^.{10,100}$/, name);
   }
@@ -74,6 +74,9 @@ test('a change calls for the extra parts that can notice it', () => {
     ['packages/dashboard/src/main.tsx', 'dashboard'],
     ['packages/sim/src/cli.ts', 'seeds bugs'],
     ['packages/client/src/recipes/lock.ts', 'slow seeds releases docs'],
+    ['packages/client/src/recipes/queue/queue.ts', 'slow seeds scenarios releases languages dashboard docs'],
+    ['packages/cli/src/commands/restore.ts', 'slow scenarios recovery off-site docs'],
+    ['packages/core/src/kv/deadlines.ts', 'slow seeds scenarios recovery off-site releases memory leaks oracles'],
     ['packages/server/src/placement/planner.ts', 'slow seeds scenarios recovery leaks'],
     ['packages/server/src/placement/planner.test.ts', ''],
     ['test/deploy/systemd.long.test.mjs', 'systemd'],

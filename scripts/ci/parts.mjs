@@ -7,9 +7,13 @@
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `scripts(seed)`: npm scripts with their arguments.
 // - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
+// - `reads`: `MANUAL` or `SIMULATOR`, if it reads, builds or packs them. Otherwise their changes do not make it due.
+// - `readsTests`: the same for test files of other parts, as beginnings of their paths.
 // - `minutesMax`: the time limit of each command, if the usual one is too short.
 
 export const OTHERS = 'others';
+export const MANUAL = ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'];
+export const SIMULATOR = 'packages/sim/';
 
 const within = (folder, names) => names.split(' ').map((name) => `${folder}/${name}`);
 const inPackages = (names) => within('packages', names);
@@ -34,6 +38,12 @@ const MEMBERSHIP = [
   ...inServer('autopilot/ cluster/ forwarding/ membership/ node/ placement/ registry/ shard/ transport/'),
   ...inServer('backups/ recovery/'),
 ];
+const QUEUE = [
+  ...inPackages('client/src/recipes/queue/ cli/src/queue-worker. cli/src/commands/queue'),
+  ...inServer('api/http/queue-routes.'),
+];
+/** What decides the contents of a restored cluster. */
+const RESTORE = inPackages('core/src/kv/ cli/src/commands/restore.');
 const DEPLOY = [
   'deploy/',
   'Dockerfile',
@@ -49,21 +59,27 @@ export const parts = {
   check: {
     about: 'format, types, lint, rules and links',
     scripts: () => ['check'],
+    reads: [...MANUAL, SIMULATOR],
+    readsTests: [''],
   },
   test: {
     about: 'the short tests',
     needs: ['curl', 'strace', 'prometheus'],
     scripts: () => ['test --no-skips'],
+    reads: [...MANUAL, SIMULATOR],
+    readsTests: [''],
   },
   long: {
     about: 'the long tests of packages, benchmarks and the runner, with the data of every release',
     needs: ['curl', 'strace', 'procps', 'fish', 'zsh'],
-    tests: ['packages/', 'scripts/lib/test-file.', 'bench/'],
+    tests: ['packages/', 'scripts/ci.', 'scripts/lib/test-file.', 'bench/'],
+    reads: MANUAL,
   },
   // Ten seeds have each kind of run twice.
   sim: {
     about: 'ten new seeds of the simulator',
     scripts: (seed) => [`sim --seeds 10 --base-seed ${seed} --twice --jobs 2`],
+    reads: [SIMULATOR],
   },
   // Ten rounds have every kind of incident.
   crash: {
@@ -94,10 +110,13 @@ export const parts = {
       'test/docs/snippets.',
       'test/dashboard/two-people.',
     ],
+    reads: [...MANUAL, SIMULATOR],
   },
   pack: {
     about: "the packed file: install, publint, and the README's program",
     scripts: () => ['pack-test publint npx'],
+    reads: [...MANUAL, SIMULATOR],
+    readsTests: ['examples/'],
   },
 
   slow: {
@@ -105,31 +124,42 @@ export const parts = {
     needs: ['curl', 'procps', 'zsh'],
     tests: [],
     after: inPackages('core/ protocol/ server/ client/ cli/'),
+    reads: [SIMULATOR],
+    readsTests: ['packages/client/src/adapters/'],
   },
   seeds: {
     about: "50 new seeds, those that found bugs, and the simulator's long tests",
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
     after: inPackages('core/ protocol/ server/ client/ sim/'),
+    reads: [SIMULATOR],
   },
   bugs: {
     about: 'the search for each planted bug',
     scripts: () => ['sim --mutations --jobs 2'],
     after: ['packages/sim/'],
     minutesMax: 180,
+    reads: [SIMULATOR],
   },
   scenarios: {
     about: 'each scenario without another part, except soak and overwrite; the tests of their checks',
     needs: [...NETWORK, 'etcd-mutex'],
     tests: CLUSTER_RIGS,
     scenarios: OTHERS,
-    after: [...MEMBERSHIP, ...CLUSTER_RIGS, 'test/oracles/etcd-mutex/', ...inServer('storage/ api/etcd/')],
+    after: [
+      ...MEMBERSHIP,
+      ...QUEUE,
+      ...RESTORE,
+      ...CLUSTER_RIGS,
+      'test/oracles/etcd-mutex/',
+      ...inServer('storage/ api/etcd/'),
+    ],
   },
   recovery: {
     about: 'the scenarios that recover a cluster without a majority',
     needs: NETWORK,
     scenarios: ['recover', 'shards-offline'],
-    after: [...MEMBERSHIP, ...CLUSTER_RIGS],
+    after: [...MEMBERSHIP, ...RESTORE, ...CLUSTER_RIGS],
   },
   'off-site': {
     about: 'backups to MinIO and rclone, and a restore after the loss of all disks',
@@ -137,12 +167,14 @@ export const parts = {
     tests: ['test/off-site/'],
     scenarios: ['off-site', 'off-site-rclone'],
     after: [
+      ...RESTORE,
       ...within('docs', 'backups.md'),
       ...within('test', 'off-site/ cluster/'),
       ...inPackages('cli/src/backup/ cli/src/commands/backup'),
       ...inServer('backups/ recovery/'),
       ...inServer('env/s3- env/real-bucket. env/real-age. env/age-worker. options/age-keys. options/b'),
     ],
+    reads: MANUAL,
   },
   releases: {
     about: 'the other scenarios with released clients and nodes',
@@ -200,17 +232,13 @@ export const parts = {
     about: 'the examples in Python and Go; Go code from all .proto files',
     needs: ['curl', 'python3', 'protobuf-compiler', 'go-example'],
     tests: ['examples/languages.'],
-    after: [
-      ...within('examples', 'python/ go/'),
-      ...inPackages('protocol/proto/ cli/src/queue-worker. cli/src/commands/queue-work.'),
-      ...inServer('api/http/queue-routes.'),
-    ],
+    after: [...QUEUE, ...within('examples', 'python/ go/'), 'packages/protocol/proto/'],
   },
   dashboard: {
     about: 'the other tests in Chromium',
     needs: ['chromium', 'curl'],
     tests: ['test/dashboard/'],
-    after: ['test/dashboard/', ...inPackages('dashboard/ cli/src/demo/'), ...inServer('api/http/ cluster/')],
+    after: [...QUEUE, 'test/dashboard/', ...inPackages('dashboard/ cli/src/demo/'), ...inServer('api/http/ cluster/')],
   },
   docs: {
     about: "the manual's commands, the examples, pack-test --versions, and each long test without another part",
@@ -225,12 +253,15 @@ export const parts = {
       ),
       ...inPackages('cli/ client/ server/src/embedded/'),
     ],
+    reads: [...MANUAL, SIMULATOR],
+    readsTests: [''],
   },
   'kubernetes-short': {
     about: 'on a real Kubernetes: the manifests, a put and a get on two nodes, a deleted pod',
     needs: KUBERNETES,
     scripts: () => ['kubernetes-test --no-skips --short'],
     after: START,
+    reads: MANUAL,
   },
   kubernetes: {
     about: 'the whole Kubernetes test; it replaces the short one',
@@ -238,6 +269,7 @@ export const parts = {
     scripts: () => ['kubernetes-test --no-skips'],
     after: [...DEPLOY, 'test/kubernetes/', ...inServer('ops/ membership/ api/etcd/')],
     minutesMax: 60,
+    reads: MANUAL,
   },
   chart: {
     about: 'the files of deploy in containers, and in the parsers of Helm, Prometheus, Grafana and Docker',
@@ -250,12 +282,14 @@ export const parts = {
     needs: [...NETWORK, 'curl', 'docker.io'],
     tests: ['test/deploy/docker.'],
     after: [...DEPLOY, ...START],
+    reads: [...MANUAL, SIMULATOR],
   },
   systemd: {
     about: 'the unit, with a real systemd',
     needs: [...NETWORK, 'curl', 'systemd', 'runc'],
     tests: ['test/deploy/systemd.'],
     after: [...DEPLOY, ...START],
+    reads: MANUAL,
   },
   platforms: {
     about: 'npm run platform-test: arm64, musl and Windows',
@@ -263,5 +297,6 @@ export const parts = {
     // A platform that is named is never skipped.
     scripts: () => ['platform-test arm64 musl windows'],
     after: [...START, 'test/platforms/', 'packages/cli/src/lock/', ...inServer('env/ storage/')],
+    reads: [...MANUAL, SIMULATOR],
   },
 };

@@ -1,0 +1,139 @@
+// Runs a copy of `.ci/run` in a small repository with its own lock. Its four parts each run the shell code in `PART`.
+import assert from 'node:assert/strict';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { root } from './lib/root.mjs';
+
+const hasPrograms = process.platform === 'linux' && spawnSync('git', ['--version']).status === 0;
+const skip = !hasPrograms && 'needs Linux and git';
+
+const COPIED = 'ci.mjs ci/choose.mjs ci/passed.mjs ci/programs.mjs lib/root.mjs lib/run.mjs'.split(' ');
+const STAND_INS = {
+  'scripts/ci/parts.mjs': `
+    export const OTHERS = 'others', MANUAL = ['docs/'], SIMULATOR = 'packages/sim/';
+    const part = (name, reads) => ({ about: name, scripts: () => [name], reads });
+    export const parts = { a: part('a'), b: part('b', MANUAL), c: part('c'), d: part('d') };`,
+  'scripts/lib/prepare.mjs': 'export function preparePackage() {}',
+  'bin/npm': '#!/bin/sh\nname=$2\necho "ran $name"\neval "$PART"',
+  'packages/core/a.ts': 'a',
+};
+/** Shell code that names its process, and goes on until that is ended. */
+const HANG = 'echo "hangs as $$."; exec tail -f /dev/null';
+
+function makeRepository(t) {
+  const folder = mkdtempSync(join(tmpdir(), 'kvorum-ci-'));
+  const runs = [];
+  t.after(async () => {
+    for (const run of runs) run.child.kill();
+    await Promise.all(runs.map((run) => run.ended));
+    rmSync(folder, { recursive: true });
+  });
+  const write = (path, text) => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text, { mode: 0o755 });
+  };
+  for (const path of ['.ci/run', ...COPIED.map((name) => `scripts/${name}`)])
+    cpSync(join(root, path), join(folder, path));
+  for (const [path, text] of Object.entries(STAND_INS)) write(path, text);
+  execFileSync('git', ['init'], { cwd: folder, stdio: 'pipe' });
+  const env = { ...process.env, PATH: `${folder}/bin:${process.env.PATH}`, KVORUM_CI_LOCK: `${folder}/.git/ci.lock` };
+  const start = (words, PART = '') => {
+    runs.push(startRun(words, { cwd: folder, env: { ...env, PART } }));
+    return runs.at(-1);
+  };
+  const due = async () => (await start('--list due').ended).output.match(/^\w+/gm)?.join(' ') ?? '';
+  return { folder, write, start, due };
+}
+
+function startRun(words, options) {
+  const child = spawn('bash', ['.ci/run', '--seed', '7', ...words.split(' ')], options);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk) => {
+      output += chunk;
+    });
+  const ended = once(child, 'close').then(([code]) => {
+    const ran = output.match(/(?<=^ran )\w+/gm)?.join(' ') ?? '';
+    return { code, output, ran };
+  });
+  const printed = async (pattern) => {
+    while (!pattern.test(output)) {
+      const hasEnded = await Promise.race([once(child.stdout, 'data').then(() => false), ended]);
+      if (hasEnded) assert.match(output, pattern);
+    }
+    return pattern.exec(output);
+  };
+  return { child, ended, printed };
+}
+
+test('after a kill in its third part, `due` goes on there, even if that part still runs', { skip }, async (t) => {
+  const { folder, start, due } = makeRepository(t);
+  const killed = start('due', `if [ $name = c ]; then ${HANG}; fi`);
+  const [, pid] = await killed.printed(/hangs as (\d+)\./);
+  killed.child.kill('SIGKILL');
+  try {
+    assert.equal(await due(), 'c d');
+    assert.equal((await start('due').ended).ran, 'c d');
+  } finally {
+    process.kill(Number(pid));
+  }
+  assert.match((await start('due').ended).output, /no part is due/);
+  const { a } = JSON.parse(readFileSync(join(folder, '.ci/passed.json'), 'utf8'));
+  assert.match(JSON.stringify(a), /^\{"inputs":"\w{64}","seed":7,"seconds":\d+,"cpuSeconds":\d+\}$/);
+});
+
+test('a part is due again after a change of its inputs, a failure, or damage to the record', { skip }, async (t) => {
+  const { write, start, due } = makeRepository(t);
+  assert.equal((await start('all').ended).code, 0);
+  write('packages/sim/a.ts', 'new');
+  write('docs/a.md', 'new');
+  assert.equal(await due(), 'b');
+  assert.equal((await start('d', 'exit 1').ended).code, 1);
+  assert.equal(await due(), 'b d');
+  write('packages/core/a.ts', 'changed');
+  assert.equal(await due(), 'a b c d');
+  write('.ci/passed.json', '{ "a"');
+  assert.equal((await start('a').ended).code, 0);
+  assert.equal(await due(), 'b c d');
+});
+
+test('a part whose inputs change while it runs is recorded neither for the old nor the new', { skip }, async (t) => {
+  const { write, start, due } = makeRepository(t);
+  write('docs/a.md', 'old');
+  const { code, output } = await start('all', 'if [ $name = b ]; then echo new > docs/a.md; fi').ended;
+  assert.equal(code, 0);
+  assert.match(output, /b is not recorded.*docs\/a\.md/);
+  assert.equal(await due(), 'b');
+  write('docs/a.md', 'old');
+  assert.equal(await due(), 'b');
+});
+
+test('a record that cannot be written fails no run', { skip }, async (t) => {
+  const { write, start } = makeRepository(t);
+  write('.ci/passed.json/in-the-way', '');
+  const { code, output } = await start('a').ended;
+  assert.equal(code, 0);
+  assert.match(output, /cannot record a/);
+});
+
+test('a second run waits for the first, and only then looks at what is due', { skip }, async (t) => {
+  const { start, due } = makeRepository(t);
+  const first = start('b a c', `if [ $name = b ]; then ${HANG}; fi`);
+  const [, pid] = await first.printed(/hangs as (\d+)\./);
+  const second = start('due');
+  await second.printed(/waiting for another run/);
+  assert.equal(await due(), 'a b c d');
+  assert.equal((await start('nothing').ended).code, 2);
+  process.kill(Number(pid));
+  assert.equal((await second.ended).ran, 'b d');
+});
+
+test('a run inside a run does not wait', { skip }, async (t) => {
+  const { start } = makeRepository(t);
+  const { code, ran } = await start('a', 'PART= bash .ci/run --seed 7 b').ended;
+  assert.deepEqual([code, ran], [0, 'a b']);
+});
