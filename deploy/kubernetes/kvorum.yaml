@@ -107,6 +107,8 @@ spec:
             - { name: KVORUM_CLIENT_ADDRESS, value: 0.0.0.0:2379 }
             - { name: KVORUM_PEER_ADDRESS, value: 0.0.0.0:2380 }
             - { name: KVORUM_GOSSIP_ADDRESS, value: 0.0.0.0:7946 }
+            # For the probes. On the client port, they would wait behind the new connections of an overloaded node.
+            - { name: KVORUM_OPS_ADDRESS, value: 0.0.0.0:2381 }
             - { name: KVORUM_ADVERTISE_CLIENT_ADDRESS, value: $(POD_NAME).kvorum-peers.$(POD_NAMESPACE).svc:2379 }
             - { name: KVORUM_ADVERTISE_PEER_ADDRESS, value: $(POD_NAME).kvorum-peers.$(POD_NAMESPACE).svc:2380 }
             - { name: KVORUM_ADVERTISE_GOSSIP_ADDRESS, value: $(POD_IP):7946 }
@@ -116,18 +118,19 @@ spec:
             - { name: peer, containerPort: 2380 }
             - { name: gossip, containerPort: 7946 }
             - { name: gossip-udp, containerPort: 7946, protocol: UDP }
+            - { name: ops, containerPort: 2381 }
           # A node answers /livez once it has joined or created its cluster and loaded its data.
           startupProbe:
-            httpGet: { path: /livez, port: client }
+            httpGet: { path: /livez, port: ops }
             periodSeconds: 5
             failureThreshold: 120
           livenessProbe:
-            httpGet: { path: /livez, port: client }
+            httpGet: { path: /livez, port: ops }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: client }
+            httpGet: { path: /readyz, port: ops }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2

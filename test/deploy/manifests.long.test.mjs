@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { settingRows } from '../../packages/cli/dist/config/setting-rows.js';
 import { root } from '../../scripts/lib/root.mjs';
 import { problemsOf } from './lib/object-rules.mjs';
-import { readObjects } from './lib/pod.mjs';
+import { readObjects, readPod } from './lib/pod.mjs';
 
 const read = (path) => readFileSync(join(root, path), 'utf8');
 const chart = 'deploy/helm/kvorum';
@@ -19,6 +19,11 @@ test('the plain manifests fit together, and a node accepts their settings', () =
   assert.deepEqual(problemsOf(objects), []);
   const nodePorts = objects.flatMap(({ spec }) => spec.ports ?? []).flatMap(({ nodePort }) => nodePort ?? []);
   assert.deepEqual(nodePorts, [30080, 30081, 30082]);
+});
+
+test('the plain manifests probe the ops port', () => {
+  const { env, probes } = readPod(join(root, 'deploy/kubernetes/kvorum.yaml'), { namespace: 'shop', ip: '10.1.2.3' });
+  for (const { port } of Object.values(probes)) assert.equal(env.KVORUM_OPS_ADDRESS, `0.0.0.0:${port}`);
 });
 
 test('the rules for objects find mistakes', () => {

@@ -15,6 +15,7 @@ const CHANGE = `${UPGRADE} --set settings.logLevel=debug`;
 const REFUSED = /would stop kvorum-2 while kvorum-0 is not ready.*skipUpgradeCheck=true/;
 /** This user can change the objects of the chart, but cannot read pods. */
 const AS_DEPLOYER = '--kube-as-user deployer';
+const OLDER_HELPERS = 'released/deploy/helm/kvorum/templates/_helpers.tpl';
 const ALL_GONE = 'kubectl wait --for=delete pod -l app.kubernetes.io/component=node --timeout 2m';
 
 export const toolScenes = [
@@ -24,6 +25,8 @@ export const toolScenes = [
       await createGrowingDisks(story, 'growing');
       await allow(story, 'chart', "'*'", 'secrets,configmaps,services,statefulsets,poddisruptionbudgets');
       await story.shell(`git -C '${root}' archive --prefix released/ ${QUOTAS_COMMIT} deploy/helm | tar -x`);
+      // With today's probes, its pods are those of this chart, so the change of the chart alone stops none.
+      await story.shell(`sed -i 's/{{ else }}client{{ end }}/{{ else }}ops{{ end }}/' ${OLDER_HELPERS}`);
       const storage = '--set storage.className=growing,storage.whenDeleted=Delete';
       await story.shell(`helm install kvorum released/deploy/helm/kvorum ${IMAGE} ${storage}`);
       await story.settled(3);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../scripts/lib/root.mjs';
 import { podsIn, problemsOf } from '../deploy/lib/object-rules.mjs';
-import { readObjects } from '../deploy/lib/pod.mjs';
+import { podOf, readObjects } from '../deploy/lib/pod.mjs';
 import { checkContainers, containerProblem } from '../deploy/lib/run-check.mjs';
 import { releaseOf, upgrades } from './kubernetes/upgrades.mjs';
 import { buildGo } from './lib/build-go.mjs';
@@ -264,7 +264,7 @@ test('only with dashboard.actions can pods change anything, and only themselves 
   });
 });
 
-test('with a password, all pods sign in by the Secret, and probes and Prometheus use the ops port', { skip }, () => {
+test('with a password, all pods sign in by the Secret, and Prometheus uses the ops port', { skip }, () => {
   const objects = readObjects(rendered.closed);
   const specOf = (wanted) => objects.find(({ kind }) => kind === wanted).spec;
   const pods = objects.flatMap(podsIn);
@@ -277,13 +277,31 @@ test('with a password, all pods sign in by the Secret, and probes and Prometheus
     const found = [secretName, valueOf('KVORUM_USER'), valueOf('KVORUM_PASSWORD_FILE')];
     assert.deepEqual(found, ['kvorum-root', 'root', `${mountPath}/${items[0].path}`], name);
   }
-  const [{ startupProbe, livenessProbe, readinessProbe }] = specOf('StatefulSet').template.spec.containers;
-  const probed = [startupProbe, livenessProbe, readinessProbe].map(({ httpGet }) => httpGet);
-  const ports = [...probed, ...specOf('ServiceMonitor').endpoints, ...specOf('NetworkPolicy').ingress.at(-1).ports];
+  const ports = [...specOf('ServiceMonitor').endpoints, ...specOf('NetworkPolicy').ingress.at(-1).ports];
   for (const { port } of ports) assert.equal(port, 'ops');
   const peers = objects.find(({ kind, spec }) => kind === 'Service' && spec.clusterIP === 'None');
   assert.ok(peers.spec.ports.some(({ name }) => name === 'ops'));
-  assert.doesNotMatch(rendered.kvorum, /PASSWORD|KVORUM_USER|2381/);
+  assert.doesNotMatch(rendered.kvorum, /PASSWORD|KVORUM_USER/);
+});
+
+test('probes use the ops port, unless extraEnv has an ops address', { skip }, () => {
+  for (const { name } of releases) {
+    const { env, probes } = podOf(setIn(rendered[name]), { name: 'kvorum-0', namespace: 'shop', ip: '10.1.2.3' });
+    const probed = name === 'own-ops' ? env.KVORUM_CLIENT_ADDRESS : env.KVORUM_OPS_ADDRESS;
+    for (const { port } of Object.values(probes)) assert.equal(`0.0.0.0:${port}`, probed, name);
+  }
+  // Server-side apply refuses a variable that is there twice.
+  assert.equal(rendered['own-ops'].match(/KVORUM_OPS_ADDRESS/g).length, 1);
+});
+
+test('without TLS and a password, Prometheus uses the client port, and only the pods name the ops port', {
+  skip,
+}, () => {
+  const objects = readObjects(rendered['open-watched']).filter(({ kind }) => kind !== 'StatefulSet');
+  const specOf = (wanted) => objects.find(({ kind }) => kind === wanted).spec;
+  const ports = [...specOf('ServiceMonitor').endpoints, ...specOf('NetworkPolicy').ingress.at(-1).ports];
+  for (const { port } of ports) assert.equal(port, 'client');
+  assert.doesNotMatch(JSON.stringify(objects), /"ops"|2381/);
 });
 
 test('a stopped cluster keeps its disks, whatever the setting for single pods', { skip }, () => {

@@ -128,9 +128,21 @@ WARNING: the peer port is open: any pod can join the cluster, read all data and 
     items: [{ key: password, path: password }]
 {{- end }}
 
-{{/* The port for probes and Prometheus, which needs no certificates or passwords. */}}
-{{- define "kvorum.opsPort" -}}
+{{/* The port for Prometheus, which needs no certificates or passwords. */}}
+{{- define "kvorum.metricsPort" -}}
 {{ if or .Values.tls.client.secretName (include "kvorum.authSecret" .) }}ops{{ else }}client{{ end }}
+{{- end }}
+
+{{/*
+The port for probes. On the client port, they would wait behind the new connections of an overloaded node. But an ops
+address from extraEnv can be off, local or on another port, so such a release is probed where Prometheus asks.
+*/}}
+{{- define "kvorum.probePort" -}}
+{{- $port := "ops" }}
+{{- range .Values.extraEnv }}
+{{- if eq .name "KVORUM_OPS_ADDRESS" }}{{ $port = include "kvorum.metricsPort" $ }}{{ end }}
+{{- end }}
+{{- $port }}
 {{- end }}
 
 {{- define "kvorum.podSecurity" -}}

@@ -5,7 +5,8 @@
 {{- $tls := .Values.tls }}
 {{- $auth := include "kvorum.authSecret" . }}
 {{- $secrets := include "kvorum.peerSecrets" . | fromYaml }}
-{{- $hasOpsPort := eq (include "kvorum.opsPort" .) "ops" }}
+{{- $probePort := include "kvorum.probePort" . }}
+{{- $hasOpsPort := eq $probePort "ops" }}
 {{- /* With --reuse-values, the values of an older chart have no dashboard and no backup. */}}
 {{- $actions := (.Values.dashboard).actions | default false }}
 {{- $backup := .Values.backup | default dict }}
@@ -185,16 +186,16 @@ spec:
         {{- end }}
       # A node answers /livez once it has joined or created its cluster and loaded its data.
       startupProbe:
-        httpGet: { path: /livez, port: {{ include "kvorum.opsPort" . }} }
+        httpGet: { path: /livez, port: {{ $probePort }} }
         periodSeconds: 5
         failureThreshold: 120
       livenessProbe:
-        httpGet: { path: /livez, port: {{ include "kvorum.opsPort" . }} }
+        httpGet: { path: /livez, port: {{ $probePort }} }
         periodSeconds: 10
         timeoutSeconds: 5
         failureThreshold: 6
       readinessProbe:
-        httpGet: { path: /readyz, port: {{ include "kvorum.opsPort" . }} }
+        httpGet: { path: /readyz, port: {{ $probePort }} }
         periodSeconds: 2
         timeoutSeconds: 2
         failureThreshold: 2

@@ -17,7 +17,7 @@ spec:
       {{- include "kvorum.selector" $ | nindent 6 }}
       app.kubernetes.io/component: peers
   endpoints:
-    - port: {{ include "kvorum.opsPort" $ }}
+    - port: {{ include "kvorum.metricsPort" $ }}
       path: /metrics
       interval: {{ .serviceMonitor.interval }}
 {{- end }}

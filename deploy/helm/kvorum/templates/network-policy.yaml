@@ -22,7 +22,7 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-    {{- if eq (include "kvorum.opsPort" .) "ops" }}
+    {{- if eq (include "kvorum.metricsPort" .) "ops" }}
     # This port only shows the node's state.
     - ports:
         - { port: ops }

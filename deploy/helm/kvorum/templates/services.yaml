@@ -34,7 +34,7 @@ spec:
     - { name: peer, port: 2380, targetPort: peer }
     - { name: gossip, port: 7946, targetPort: gossip }
     - { name: gossip-udp, port: 7946, targetPort: gossip-udp, protocol: UDP }
-    {{- if eq (include "kvorum.opsPort" .) "ops" }}
+    {{- if eq (include "kvorum.metricsPort" .) "ops" }}
     - { name: ops, port: 2381, targetPort: ops }
     {{- end }}
 {{- range $pod, $port := .Values.nodePorts }}
