@@ -28,6 +28,7 @@ const WITH_OPTIONS = [
   'footprint',
   'hit-rate',
   'many-keys',
+  'overload',
   'recipes',
   'redis',
   'shards',

@@ -30,7 +30,7 @@ ${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${a
   --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)
   --phase NAME    dull runs only this phase; can be repeated:
                     ${PHASES.join(', ')}
-  --release COMMIT  dull runs the nodes, client and command of this release
+  --release COMMIT  dull and overload run the nodes, client and command of this release
   --keep DIR      failover writes its histories there, one file per key, for \`npm run check-history\``;
 
 const FLAGS = {
@@ -86,7 +86,8 @@ function requireOneOf(flag, value, known) {
 
 function onRelease(scenario, release) {
   requireOneOf('--release', release, RELEASES);
-  if (scenario.name !== 'dull') throw new Error('--release works only with the scenario dull');
+  if (!['dull', 'overload'].includes(scenario.name))
+    throw new Error('--release works only with the scenarios dull and overload');
   return { ...scenario, needs: [...scenario.needs, release] };
 }
 

@@ -222,7 +222,7 @@ export const errorTable = {
    */
   MEMBERSHIP_REFUSED: { http: 409, grpc: 9, retryable: false },
   /**
-   * The node's queues are full, or a [limit](limits.md) such as that for watches is reached.
+   * The node is [overloaded](operations.md#16-overload), or a [limit](limits.md) such as that for watches is reached.
    * @advice Wait, and send less at once. `kvorum health` names limits that are nearly reached.
    */
   TOO_MANY_REQUESTS: { http: 429, grpc: 8, retryable: true },

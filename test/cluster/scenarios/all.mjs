@@ -8,6 +8,7 @@ import { keyspaces } from './keyspaces.mjs';
 import { queueClear, queueResults } from './large-queue.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { offSite } from './off-site.mjs';
+import { overload } from './overload.mjs';
 import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
 import { recover } from './recover.mjs';
@@ -59,6 +60,7 @@ export const scenarios = [
   oneFollower,
   failover,
   ...floods,
+  overload,
   idle,
   catchUp,
   overwrite,

@@ -84,6 +84,13 @@ groups:
         annotations:
           summary: "1% of the log syncs of {{ $labels.instance }} take {{ $value | humanizeDuration }} or more: check its disk and CPU."
           runbook: docs/operations.md#6-slow
+      - alert: KvorumOverloaded
+        # The counter shows a burst between two scrapes, and the warning an overload while refusals are off.
+        expr: sum by (namespace, job) (increase(kvorum_refused_calls_total[5m])) > 0 or max by (namespace, job) (kvorum_health_warning{code="OVERLOADED"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: More calls have arrived than a node can serve. Send fewer at once, or give the nodes more CPU.
+          runbook: docs/operations.md#16-overload
       - alert: KvorumBusyLoop
         expr: kvorum_process_event_loop_delay_seconds{quantile="0.99"} > 0.1
         for: 10m

@@ -143,6 +143,44 @@ test('a lease survives the loss of the leader: the keep-alive reaches the next o
   }
 });
 
+/** From now on, each keep-alive takes this long. A node says so if the attempt was too short for that. */
+function slowDown({ cluster }: Rig, takesMs: number): void {
+  const { clock } = cluster;
+  const open = cluster.open.bind(cluster);
+  const pause = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
+  const tooShort = Object.assign(new Error('deadline exceeded'), { code: 4, delivery: 'answered' });
+  cluster.open = (address) => {
+    const channel = open(address);
+    const unary: typeof channel.unary = async (path, request, options) => {
+      if (path !== kvMethods.keepAliveLease.path) return channel.unary(path, request, options);
+      const limitMs = (options.timeoutMs ?? 0) - (options.answerMarginMs ?? 0);
+      await pause(Math.min(takesMs, limitMs));
+      if (takesMs > limitMs) throw tooShort;
+      return channel.unary(path, request, options);
+    };
+    return { ...channel, unary };
+  };
+}
+
+test('a keep-alive that a node calls too short gets twice the time, and counts from when that was sent', async () => {
+  const rig = await start();
+  const { cluster } = rig;
+  const { clock } = cluster;
+  slowDown(rig, 1_600);
+  const client = createClient(addresses, {}, cluster.deps);
+  const lease = await clock.until(client.lease({ ttl: '6s' }));
+  await clock.advance(60_000);
+  assert.equal(lease.signal.aborted, false);
+  let answeredMs = 0;
+  rig.fate = () => {
+    if (answeredMs > 0) return 'silent';
+    answeredMs = clock.nowMs();
+    return 'ok';
+  };
+  await clock.until(new Promise((resolve) => lease.signal.addEventListener('abort', resolve)));
+  assert.ok(Math.abs(clock.nowMs() - (answeredMs - 1_600 + 5_400)) <= 2, `${clock.nowMs() - answeredMs}`);
+});
+
 test('after the machine was suspended, lost leases are reported and others renewed at once', async () => {
   for (const [awayMs, isLost] of [
     [5_000, false],

@@ -69,6 +69,39 @@ test('rapid reset: an answer that has not left yet does not excuse a reset', () 
   assertEnded(served, ErrorCode.enhanceYourCalm, 'resetsPerSecond');
 });
 
+/** Opens 200 streams at once, and returns the frames that cancel them. */
+function openMany({ peer }: ReturnType<typeof serve>, round: number, flags: number): Uint8Array[] {
+  const ids = Array.from({ length: 200 }, (_, n) => 400 * round + 2 * n + 1);
+  peer.send(...ids.map((id) => peer.headers(id, REQUEST, flags)));
+  return ids.map((id) => frame(FrameType.rstStream, 0, id, u32(ErrorCode.cancel)));
+}
+
+test('cancelling streams that have waited in vain never ends the connection', () => {
+  const served = serve({ resetBurstMax: 50, resetsPerSecond: 10 });
+  const ignore = (): void => undefined;
+  served.handler.onStream = () => ({ onHeaders: ignore, onData: ignore, onWritable: ignore, onClose: ignore });
+  for (let round = 0; round < 10; round += 1) {
+    const resets = openMany(served, round, Flag.endHeaders);
+    served.clock.advance(50);
+    served.peer.send(...resets);
+  }
+  assert.equal(served.peer.goAway, undefined);
+  const resets = openMany(served, 10, Flag.endHeaders);
+  served.clock.advance(49);
+  served.peer.send(...resets);
+  assertEnded(served, ErrorCode.enhanceYourCalm, 'resetsPerSecond');
+});
+
+test('one reset is free for each stream whose answer it has crossed, and a second one is not', () => {
+  const served = serve({ controlBurstMax: 50 });
+  const resets = openMany(served, 0, GET);
+  assert.equal(served.handler.closed.length, 200);
+  served.peer.send(...resets);
+  assert.equal(served.peer.goAway, undefined);
+  served.peer.send(...resets);
+  assertEnded(served, ErrorCode.enhanceYourCalm, 'controlFramesPerSecond');
+});
+
 test('resets at an allowed rate never end the connection', () => {
   const { peer, clock } = serve({ resetBurstMax: 50, resetsPerSecond: 10 });
   for (let id = 1; id <= 1001; id += 2) {

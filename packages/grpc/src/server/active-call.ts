@@ -9,6 +9,7 @@
  */
 import type { HeaderList } from '../base/header-list.js';
 import { type Expiring, WheelTimer } from '../base/timer-wheel.js';
+import { IDENTITY_ENCODING } from '../grpc/encoding.js';
 import { findCompression, MessageInput, type MessageInputOwner } from '../grpc/message-input.js';
 import { MessageOutput, type MessageOutputOwner, sendMessage } from '../grpc/message-output.js';
 import { MessagePump, type Messages, type PumpSink } from '../grpc/message-pump.js';
@@ -368,9 +369,9 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   }
 
   #enter(gate: MethodGate, payload: Uint8Array): void {
-    const { encoding, timeoutMs } = this.#head;
+    const { encoding = IDENTITY_ENCODING, timeoutMs } = this.#head;
     // The memory was taken for the message as it arrived.
-    const isCounted = this.#releaseRequest !== undefined && encoding === undefined;
+    const isCounted = this.#releaseRequest !== undefined && encoding === IDENTITY_ENCODING;
     const place = gate.enter(this.#client, payload, isCounted ? 0 : payload.length, timeoutMs);
     this.place = place;
     if (place?.isRefused === true) return this.refuse();

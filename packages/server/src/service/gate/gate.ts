@@ -100,6 +100,10 @@ export class Gate implements PlaceOwner {
     this.#report = new OverloadReport(deps);
   }
 
+  get runningOperations(): number {
+    return this.#running.operations;
+  }
+
   /**
    * The place says whether the call runs, waits or is refused. Whoever runs it must end the place.
    * @param bytes what the request holds while it waits, unless that is counted elsewhere

@@ -40,6 +40,10 @@ export class RunningCalls {
     this.#lastSyncMs = lastSyncMs;
   }
 
+  get operations(): number {
+    return this.#running;
+  }
+
   /** False in an outage. */
   get isServing(): boolean {
     return this.#ended > 0;

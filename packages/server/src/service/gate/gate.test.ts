@@ -1,0 +1,313 @@
+/** The gate in virtual time. Its limits are 8 operations, and 4 while it is tight. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { createNodeMetrics } from '../../env/node-metrics.js';
+import { silentLog } from '../../env/silent-log.js';
+import { ManualClock } from '../../env/testing/manual-clock.js';
+import { Gate, type GateOptions, WAITING_CALL_BYTES } from './gate.js';
+import { CALM_MS } from './overload-report.js';
+import type { Place } from './place.js';
+
+interface Call {
+  readonly source: string;
+  readonly place: Place;
+  state: 'waiting' | 'running' | 'refused' | 'dropped' | 'ended';
+}
+
+interface Wanted {
+  readonly operations?: number;
+  readonly bytes?: number;
+  readonly timeoutMs?: number | undefined;
+}
+
+class Rig {
+  readonly clock = new ManualClock({ isStepped: true });
+  readonly metrics = createNodeMetrics().gate;
+  readonly lines: string[] = [];
+  readonly started: Call[] = [];
+  readonly gate: Gate;
+  syncMs = 0;
+  electionMs = Number.NEGATIVE_INFINITY;
+  /** Running calls, the oldest first. */
+  #running: Call[] = [];
+
+  constructor(options: Partial<GateOptions> = {}) {
+    const note = (message: string, fields = {}) => void this.lines.push(`${message} ${JSON.stringify(fields)}`);
+    const log = { ...silentLog, warn: note, info: note };
+    const node = { lastSyncMs: () => this.syncMs, lastElectionMs: () => this.electionMs };
+    const all = { requestQueueBytes: 2 ** 30, refuseOverload: true, ...options };
+    this.gate = new Gate({ clock: this.clock, log, metrics: this.metrics, ...node }, all, { wide: 8, tight: 4 });
+  }
+
+  call(source: string, { operations = 1, bytes = 0, timeoutMs }: Wanted = {}): Call {
+    const place = this.gate.enter(source, operations, bytes, timeoutMs);
+    const call: Call = { source, place, state: place.isRefused ? 'refused' : 'waiting' };
+    const start = (): void => {
+      assert.equal(call.state, 'waiting');
+      call.state = 'running';
+      this.started.push(call);
+      this.#running.push(call);
+    };
+    const refuse = (): void => {
+      assert.equal(call.state, 'waiting');
+      call.state = 'refused';
+    };
+    if (place.isWaiting) place.waiter = { start, refuse, onExpired: () => this.cancel(call) };
+    else if (!place.isRefused) start();
+    return call;
+  }
+
+  calls(count: number, source: string, wanted?: Wanted): Call[] {
+    return Array.from({ length: count }, () => this.call(source, wanted));
+  }
+
+  cancel(call: Call): void {
+    if (call.state === 'waiting') call.state = 'dropped';
+    call.place.abandon();
+  }
+
+  /** Ends the oldest running calls, if they have run for `takesMs`. */
+  finish(count: number, takesMs = 0): void {
+    const isDone = ({ place }: Call) => this.clock.nowMs() - place.sinceMs - place.waitedMs >= takesMs;
+    for (const call of this.#running.slice(0, count).filter(isDone)) {
+      call.state = 'ended';
+      call.place.end(true);
+    }
+    this.#running = this.#running.filter(({ state }) => state === 'running');
+  }
+
+  turn(afterMs = 0): void {
+    this.clock.advance(afterMs);
+    this.clock.runDeferred();
+  }
+
+  /** The node ends 20 calls a second. `send` runs every 50 ms. Returns the calls that it has made. */
+  serve(forMs: number, send: () => Call[] = () => []): Call[] {
+    const sent: Call[] = [];
+    for (let ms = 0; ms < forMs; ms += 50) {
+      sent.push(...send());
+      this.finish(1);
+      this.turn(50);
+    }
+    return sent;
+  }
+}
+
+const count = (calls: readonly Call[], state: Call['state']) => calls.filter((call) => call.state === state).length;
+
+test('a lone call starts at once, without a timer or a further turn', () => {
+  const rig = new Rig();
+  rig.clock.defer = () => assert.fail('deferred work');
+  const call = rig.call('a', { timeoutMs: 100 });
+  assert.deepEqual([call.state, call.place.started(), rig.clock.timerCount], ['running', undefined, 0]);
+});
+
+test('calls beyond the limit wait, and start in order as others end', () => {
+  const rig = new Rig();
+  const calls = rig.calls(11, 'a');
+  rig.turn();
+  assert.deepEqual([count(calls, 'running'), rig.metrics.waitingCalls], [8, 3]);
+  rig.finish(2);
+  rig.turn();
+  assert.deepEqual(rig.started, calls.slice(0, 10));
+});
+
+test('calls that end at once do not make a turn longer than the limit', () => {
+  const rig = new Rig();
+  for (let n = 0; n < 20; n += 1) {
+    rig.call('a');
+    rig.finish(1);
+  }
+  assert.equal(rig.started.length, 8);
+  rig.turn();
+  assert.equal(rig.started.length, 16);
+});
+
+test('a batch of any size starts whole, and counts as its operations', () => {
+  const rig = new Rig();
+  const calls = [rig.call('a'), rig.call('a', { operations: 1_000 }), rig.call('b')];
+  rig.turn();
+  assert.deepEqual(
+    calls.map(({ state }) => state),
+    ['running', 'running', 'waiting'],
+  );
+});
+
+test('connections start equally many operations, whatever they send', () => {
+  const rig = new Rig();
+  rig.calls(2_000, 'singles');
+  rig.calls(100, 'batches', { operations: 20 });
+  const quiet = rig.call('quiet');
+  while (rig.started.length < 420) {
+    rig.finish(1);
+    rig.turn();
+  }
+  const ofBatches = 20 * rig.started.filter(({ source }) => source === 'batches').length;
+  assert.ok(ofBatches >= 380 && ofBatches <= 420, `${ofBatches}`);
+  assert.ok(rig.started.indexOf(quiet) <= 17);
+});
+
+test('a cancelled call is dropped if it waits, and keeps its place if it runs', () => {
+  const rig = new Rig();
+  const calls = rig.calls(10, 'a');
+  for (const call of calls.slice(7, 9)) rig.cancel(call);
+  rig.turn();
+  assert.deepEqual(rig.metrics, { waitingCalls: 1, refusedCalls: 0, droppedCalls: 1 });
+  rig.finish(8);
+  rig.turn();
+  assert.deepEqual([calls[8]?.state, calls[9]?.state], ['dropped', 'running']);
+});
+
+test('a call that waits for something else stops counting: at once if it says so, or else after a second', () => {
+  const rig = new Rig();
+  const batch = rig.call('a', { operations: 8 });
+  const others = rig.calls(8, 'b');
+  batch.place.leave(3);
+  rig.turn();
+  assert.equal(count(others, 'running'), 3);
+  for (let ms = 0; ms < 1_100; ms += 50) rig.turn(50);
+  rig.turn();
+  assert.ok(count(others, 'running') >= 7);
+  batch.place.end(true);
+  assert.equal(rig.gate.runningOperations, count(others, 'running') - 3);
+});
+
+test('as many calls run as have ended in 300 ms; a slow disk and distant nodes extend that time', () => {
+  const runningAtEnd = (syncMs: number, hasWrite: boolean): number => {
+    const rig = new Rig();
+    rig.syncMs = syncMs;
+    for (let ms = 0; ms < 10_000; ms += 10) {
+      const calls = rig.calls(200 - rig.gate.runningOperations - rig.metrics.waitingCalls, 'a');
+      for (const { place } of calls) place.hasWrite = hasWrite;
+      rig.finish(200, 400);
+      for (let turn = 0; turn < 10; turn += 1) rig.turn(1);
+    }
+    return rig.gate.runningOperations;
+  };
+  assert.ok(runningAtEnd(0, false) <= 8);
+  assert.ok(runningAtEnd(200, false) >= 150);
+  assert.ok(runningAtEnd(0, true) >= 150);
+});
+
+test('waiting that ends in time is no overload', () => {
+  for (const timeoutMs of [60_000, undefined]) {
+    const rig = new Rig();
+    const calls = rig.calls(1_000, 'a', { timeoutMs });
+    rig.serve(50_000);
+    assert.deepEqual([count(calls, 'ended'), rig.lines, rig.gate.warnings()], [1_000, [], []]);
+  }
+});
+
+test('under a lasting overload, the flooder is refused, and the calls that start end in time', () => {
+  const rig = new Rig();
+  const flood = () => rig.calls(3, 'flood', { timeoutMs: 2_000 });
+  assert.equal(count(rig.serve(1_900, flood), 'refused'), 0, 'no deadline was missed yet');
+  rig.serve(4_000, flood);
+  const patient = rig.calls(5, 'flood', { timeoutMs: 60_000 });
+  const quiet = rig.call('quiet', { timeoutMs: 2_000 });
+  const late = rig.serve(5_000, flood);
+  assert.deepEqual([count(patient, 'ended'), quiet.state, count(late, 'dropped')], [5, 'ended', 0]);
+  assert.ok(count(late, 'ended') >= 70 && late.every(({ place }) => place.waitedMs <= 2_000 / 3));
+  assert.ok(count(late, 'refused') >= 190);
+  rig.serve(2_000);
+  const burst = rig.calls(30, 'flood', { timeoutMs: 2_000 });
+  rig.serve(2_000);
+  assert.equal(count(burst, 'ended'), 30, 'it is over when the load is over');
+});
+
+test('a client without deadlines is refused once it has given up on a waiting call', () => {
+  const rig = new Rig();
+  const flood = () => rig.calls(3, 'flood');
+  const first = rig.serve(3_000, flood);
+  assert.equal(count(first, 'refused'), 0);
+  rig.cancel(first.at(-1) ?? assert.fail());
+  assert.equal(count(rig.serve(100, flood), 'refused'), 0, 'a quick cancel proves nothing');
+  rig.cancel(first.find(({ state }) => state === 'waiting') ?? assert.fail());
+  assert.ok(count(rig.serve(100, flood), 'refused') > 0);
+});
+
+test('deadlines that are missed in an outage, or right after it, refuse nothing', () => {
+  const rig = new Rig();
+  const send = () => rig.calls(3, 'a', { timeoutMs: 1_000 });
+  for (let ms = 0; ms < 10_000; ms += 50) {
+    send();
+    rig.turn(50);
+  }
+  rig.electionMs = rig.clock.nowMs();
+  rig.serve(5_000, send);
+  assert.ok(rig.metrics.droppedCalls > 100);
+  assert.deepEqual([rig.metrics.refusedCalls, rig.lines], [0, []]);
+  rig.serve(2_000, send);
+  assert.ok(rig.metrics.refusedCalls > 0);
+});
+
+test('past requestQueueBytes, the newest calls of the connection that holds most are refused', () => {
+  for (const refuseOverload of [true, false]) {
+    const rig = new Rig({ requestQueueBytes: 10 * (1_000 + WAITING_CALL_BYTES), refuseOverload });
+    rig.calls(8, 'running');
+    const large = rig.calls(10, 'large', { bytes: 1_000 });
+    assert.equal(rig.metrics.refusedCalls, 0);
+    assert.equal(rig.call('large', { bytes: 0 }).state, 'refused');
+    const small = rig.calls(2, 'small', { bytes: 1_000 });
+    assert.deepEqual(
+      [count(small, 'waiting'), count(large.slice(0, 8), 'waiting'), count(large, 'refused')],
+      [2, 8, 2],
+    );
+  }
+});
+
+test('the operator gets one line at the start, a warning meanwhile, and one line at the end', () => {
+  const cases = [
+    [true, /^this node is overloaded, and refuses calls\. /, /calls refused: \d+, in the last \d+ s/],
+    [false, /^this node is overloaded, and calls time out while they wait\. /, /timed out while they waited: \d+/],
+  ] as const;
+  for (const [refuseOverload, line, warning] of cases) {
+    const rig = new Rig({ refuseOverload });
+    rig.serve(20_000, () => rig.calls(3, 'a', { timeoutMs: 1_000 }));
+    assert.equal(rig.metrics.refusedCalls > 0, refuseOverload);
+    assert.match(rig.lines.join('\n'), line);
+    assert.match(rig.gate.warnings()[0]?.message ?? '', warning);
+    assert.equal(rig.gate.warnings()[0]?.code, 'OVERLOADED');
+    rig.serve(CALM_MS + 1_500);
+    assert.deepEqual([rig.lines.length, rig.gate.warnings(), rig.clock.timerCount], [2, [], 0]);
+    assert.match(rig.lines[1] ?? '', new RegExp(`^the overload has ended .*"refused":${rig.metrics.refusedCalls}\\b`));
+  }
+});
+
+test('a promise of the start rejects at the deadline, and says that nothing has happened', async () => {
+  const rig = new Rig();
+  rig.calls(8, 'a');
+  const started = rig.gate.enter('a', 1, 0, 100).started();
+  rig.turn(100);
+  await assert.rejects(started ?? assert.fail(), { code: 'TIMEOUT', details: { mayHaveHappened: false } });
+});
+
+test('whatever happens, each call gets one result, a connection keeps its order, and nothing is left', () => {
+  const wanted = fc.record({
+    operations: fc.constantFrom(1, 1, 3, 50),
+    bytes: fc.nat(3_000),
+    timeoutMs: fc.constantFrom(undefined, 60, 200, 5_000),
+  });
+  const step = fc.tuple(fc.constantFrom('call', 'call', 'cancel', 'leave', 'finish', 'turn'), fc.nat(200), wanted);
+  const property = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
+    const rig = new Rig({ requestQueueBytes: 30_000 });
+    const calls: Call[] = [];
+    for (const [what, n, given] of steps) {
+      const some = calls[n % calls.length];
+      if (what === 'call') calls.push(...rig.calls(1 + (n % 4), `source ${n % 3}`, given));
+      else if (what === 'finish') rig.finish(n % 5);
+      else if (what === 'turn') rig.turn(n);
+      else if (some !== undefined && what === 'cancel') rig.cancel(some);
+      else some?.place.leave(1);
+    }
+    while (count(calls, 'waiting') + count(calls, 'running') > 0) rig.serve(50);
+    const [refusedCalls, droppedCalls] = [count(calls, 'refused'), count(calls, 'dropped')];
+    assert.deepEqual([rig.metrics, rig.gate.runningOperations], [{ waitingCalls: 0, refusedCalls, droppedCalls }, 0]);
+    for (const name of ['source 0', 'source 1', 'source 2']) {
+      const own = (all: readonly Call[]) => all.filter(({ source, state }) => source === name && state === 'ended');
+      assert.ok(own(calls).every((call, at) => call === own(rig.started)[at]));
+    }
+  });
+  fc.assert(property, { numRuns: 50 });
+});

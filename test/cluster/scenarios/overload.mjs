@@ -1,0 +1,92 @@
+/** Three nodes with little CPU, TLS and rights get three times the calls that they can serve. See ../README.md. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { withCpuLimit } from '../dull/cpu-limit.mjs';
+import { Burst, lateRate, secondsToRecover } from '../lib/burst.mjs';
+import { closeCluster, useTls } from '../lib/rights.mjs';
+
+const CORES = 0.2;
+const SECONDS = { warmUp: 10, burst: 20, calm: 15 };
+const LOAD = { burst: 3, calm: 0.3 };
+const GOODPUT_MIN = 0.3;
+const RECOVERY_SECONDS_MAX = 10;
+/** The bystander's writes: the pause between them, their limit, and the share that must meet it. */
+const WRITES = { everyMs: 200, timeoutMs: 2_000, inTimeMin: 0.7 };
+
+export const overload = {
+  name: 'overload',
+  about: 'three times the calls that the nodes can serve',
+  needs: ['cgroups'],
+  limitMs: 240_000,
+  async run(lab, versions, { release }) {
+    const version = versions[release];
+    const script = version?.script;
+    const { flags, ca, caFile } = await useTls(lab, script);
+    await lab.startStatic({ flags, script });
+    const rights = { keyspace: 'other', grants: ['readwrite --all'], script, flags: ['--ca', caFile] };
+    const { token } = await closeCluster(lab, rights);
+    const burst = new Burst({ addresses: lab.cluster.nodes.map(({ address }) => address), ca, token });
+    try {
+      await burst.waiting(512, SECONDS.warmUp);
+      const bystander = await lab.client(version, { tls: { ca }, token });
+      let printed;
+      const pids = lab.cluster.nodes.map(({ pid }) => pid);
+      await withCpuLimit(pids, CORES, async () => {
+        printed = await runBurst(lab, burst, bystander);
+      });
+      await lab.requireEqualReplicas();
+      return printed;
+    } finally {
+      burst.close();
+    }
+  },
+};
+
+async function runBurst(lab, burst, bystander) {
+  const capacity = await burst.capacity();
+  const held = [await bystander.lock('bystander', { ttl: '10s' }), await bystander.lease({ ttl: '10s' })];
+  const termsBefore = await termsOf(lab);
+  const [during, inTime, warnings] = await Promise.all([
+    burst.send(LOAD.burst * capacity, SECONDS.burst),
+    shareInTime(bystander),
+    sleep(SECONDS.burst * 750).then(() => warningsOf(lab)),
+  ]);
+  const recoverySeconds = secondsToRecover(await burst.send(LOAD.calm * capacity, SECONDS.calm));
+  const goodput = lateRate(during, 'answered') / capacity;
+  const require = (isRight, text) => isRight || lab.problems.report('overload', text);
+  require(lateRate(during, 'sent') >= 0.9 * LOAD.burst * capacity, 'the load was too slow: this machine is busy');
+  require(goodput >= GOODPUT_MIN, `the goodput was ${percent(goodput)} of the capacity`);
+  require(inTime >= WRITES.inTimeMin, `${percent(inTime)} of the bystander's writes were in time`);
+  require(recoverySeconds <= RECOVERY_SECONDS_MAX, `calls were still slow after ${recoverySeconds} s`);
+  require(!held.some(({ signal }) => signal.aborted), 'the bystander has lost its lock or its lease');
+  require(String(await termsOf(lab)) === String(termsBefore), 'there was an election');
+  require(warnings.includes('OVERLOADED'), `no node warned of the overload: ${warnings}`);
+  const log = lab.cluster.ids.flatMap((id) => lab.logLines(id)).join('\n');
+  require(log.includes('this node is overloaded'), 'no node logged the start of the overload');
+  require(log.includes('the overload has ended'), 'no node logged its end');
+  return `${percent(goodput)} of ${capacity} calls a second were served, and ${percent(inTime)} of a bystander's writes; quick again after ${recoverySeconds} s`;
+}
+
+async function shareInTime(client) {
+  const { everyMs, timeoutMs } = WRITES;
+  const writes = [];
+  for (const endMs = performance.now() + SECONDS.burst * 1_000; performance.now() < endMs; await sleep(everyMs)) {
+    const write = client.set(`bystander/${writes.length}`, '', { timeoutMs });
+    writes.push(write.then(Boolean, () => false));
+  }
+  return (await Promise.all(writes)).filter(Boolean).length / writes.length;
+}
+
+async function termsOf(lab) {
+  const statuses = [...(await lab.cluster.statuses()).values()];
+  assert.ok(statuses.length > 0, 'no node answers');
+  return [0, 1].map((at) => Math.max(...statuses.map(({ shards }) => shards[at].term)));
+}
+
+async function warningsOf(lab) {
+  return [...(await lab.cluster.statuses()).values()].flatMap(({ problems }) => problems.map(({ code }) => code));
+}
+
+function percent(share) {
+  return `${Math.round(100 * share)} %`;
+}
