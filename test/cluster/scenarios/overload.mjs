@@ -60,7 +60,7 @@ async function runBurst(lab, burst, bystander) {
   require(recoverySeconds <= RECOVERY_SECONDS_MAX, `calls were still slow after ${recoverySeconds} s`);
   require(!held.some(({ signal }) => signal.aborted), 'the bystander has lost its lock or its lease');
   require(String(await termsOf(lab)) === String(termsBefore), 'there was an election');
-  require(warnings.includes('OVERLOADED'), `no node warned of the overload: ${warnings}`);
+  require(warnings.includes('OVERLOADED'), `no node warned of the overload: ${warnings.join()}`);
   const log = lab.cluster.ids.flatMap((id) => lab.logLines(id)).join('\n');
   require(log.includes('this node is overloaded'), 'no node logged the start of the overload');
   require(log.includes('the overload has ended'), 'no node logged its end');

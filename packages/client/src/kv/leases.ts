@@ -4,9 +4,8 @@
  * anyone else can. Servers don't count time without a quorum, so they may still have such a lease: the client revokes it.
  *
  * The client waits for a keep-alive for a sixth of the ttl, and at most `attemptTimeoutMs`, so that it has time to try
- * other nodes. If a node answers that this was too short, the next attempt gets twice as long. An attempt has ended
- * before the next one is sent, so an answer always belongs to the latest. If every answer takes longer than about a
- * third of the ttl, the lease is lost.
+ * other nodes. If a node answers that this was too short, the next attempt gets twice as long. Attempts never overlap,
+ * so an answer belongs to the latest. If every answer takes longer than about a quarter of the ttl, the lease is lost.
  */
 import { slotCount, slotOf } from '@kvorum/protocol';
 import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';

@@ -55,7 +55,7 @@ async function start(t: TestContext, options: StartOptions = {}) {
         .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...headers })
         .on('error', () => undefined)
         .end(bodyOf(['gRPC', path, message])),
-    async untilWaiting(count: number) {
+    untilWaiting: async (count: number) => {
       while ((await metric('kvorum_waiting_calls')) !== count) await new Promise(setImmediate);
     },
     keys: async () => (await own.list({ prefix: 'k/' }).toArray()).map(({ key }) => String(Buffer.from(key))),

@@ -83,6 +83,10 @@ const failureTable: Record<FailureReason, FailureRow> = {
 /** For each error of {@link failureError}, its message without the advice. */
 const problems = new WeakMap<KvorumError, string>();
 
+/** These end thousands of requests at once. They share their errors, because a stack costs more than a request. */
+const reasonsOfLoad: ReadonlySet<FailureReason> = new Set(['timeout', 'noLeader', 'overloaded']);
+const sharedErrors = new Map<string, KvorumError>();
+
 /** The problem alone, for a message that quotes it and gives its own advice. */
 export function withoutAdvice(error: KvorumError): string {
   return problems.get(error) ?? error.message;
@@ -93,6 +97,14 @@ export function withoutAdvice(error: KvorumError): string {
  * if known.
  */
 export function failureError(failure: Failure, isWrite: boolean, fullDisks?: string): KvorumError {
+  if (!reasonsOfLoad.has(failure.reason)) return newFailureError(failure, isWrite, fullDisks);
+  const name = `${failure.reason} ${isWrite ? failure.mayHaveHappened : 'read'}`;
+  const error = sharedErrors.get(name) ?? newFailureError(failure, isWrite, undefined);
+  sharedErrors.set(name, error);
+  return error;
+}
+
+function newFailureError(failure: Failure, isWrite: boolean, fullDisks: string | undefined): KvorumError {
   const { code, problem, advice, elsewhere } = failureTable[failure.reason];
   const details = isWrite ? { mayHaveHappened: failure.mayHaveHappened } : {};
   if (fullDisks !== undefined) {

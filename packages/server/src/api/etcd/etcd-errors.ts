@@ -96,10 +96,17 @@ const byRefusal: Partial<Record<RightsRefusal, EtcdErrorName>> = {
   rootRoleMissing: 'rootRoleMissing',
 };
 
+/** By their cause: under load, thousands of calls fail with the same one. */
+const statuses = new WeakMap<KvorumError, { readonly name: EtcdErrorName; readonly status: GrpcError }>();
+
 /** For a method to throw. */
 export function etcdError(name: EtcdErrorName, cause?: KvorumError): GrpcError {
+  const known = cause && statuses.get(cause);
+  if (known?.name === name) return known.status;
   const [code, text] = errors[name];
-  return new GrpcError(code, `etcdserver: ${text}`, { cause });
+  const status = new GrpcError(code, `etcdserver: ${text}`, { cause });
+  if (cause?.retryable === true) statuses.set(cause, { name, status });
+  return status;
 }
 
 /** The answer of a method that kvorum does not have. */

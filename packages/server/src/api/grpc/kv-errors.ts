@@ -9,6 +9,9 @@ const leaderCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'COR
 /** One error can end thousands of streams at once. */
 const statuses = new WeakMap<KvorumError, GrpcError>();
 
+/** The last form of an error that was sent with a leader, and the node and term that it is for. */
+const withLeaders = new WeakMap<KvorumError, { info: ServedInfo; position: string; sent: KvorumError }>();
+
 /** The status of a failed call, with the error in its details. */
 export function kvStatus(error: KvorumError, info: ServedInfo): GrpcError {
   const sent = kvError(error, info);
@@ -16,17 +19,28 @@ export function kvStatus(error: KvorumError, info: ServedInfo): GrpcError {
   if (known !== undefined) return known;
   const { code, message, details } = grpcStatus(sent);
   const status = new GrpcError(code, message, { details, cause: error });
-  if (sent.code === 'UNAVAILABLE') statuses.set(sent, status);
+  if (sent.retryable) statuses.set(sent, status);
   return status;
 }
 
 /** Names fields as in the .proto files, and adds the leader if another node may be able to help. */
 export function kvError(error: KvorumError, info: ServedInfo): KvorumError {
+  // An error of another keyspace than `default` comes with its own leader, even if that is unknown.
+  if (!leaderCodes.has(error.code) || 'leader' in error.details) return changed(error, error.details.leader);
+  // The node's status is too costly for each operation of a batch.
+  const { term, leader } = info.position();
+  const position = `${term} ${leader}`;
+  const known = withLeaders.get(error);
+  if (known?.info === info && known.position === position) return known.sent;
+  const sent = changed(error, info.status().members.find(({ isLeader }) => isLeader)?.clientAddress);
+  // The address of a leader may become known later.
+  if (leader === undefined || sent !== error) withLeaders.set(error, { info, position, sent });
+  return sent;
+}
+
+function changed(error: KvorumError, leader: string | undefined): KvorumError {
   const { field } = error.details;
   const named = field === undefined ? undefined : protoField(field);
-  // An error of another keyspace than `default` comes with its own leader, even if that is unknown.
-  const members = leaderCodes.has(error.code) && !('leader' in error.details) ? info.status().members : undefined;
-  const leader = members?.find(({ isLeader }) => isLeader)?.clientAddress ?? error.details.leader;
   if (named === field && leader === error.details.leader) return error;
   const message = field === undefined ? error.message : error.message.replaceAll(field, named ?? field);
   return new KvorumError(error.code, message, { ...error.details, field: named, leader }, error.cause);
