@@ -18,7 +18,7 @@ import { checkFiles } from '../node/check-files.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
-import { checkOptions, resolveOptions, toNodeOptions } from '../options/resolve-options.js';
+import { checkOptions, resolveForStart, resolveOptions, toNodeOptions } from '../options/resolve-options.js';
 import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -263,11 +263,43 @@ for (const backupDir of ['s3://saved', 'folder']) {
     assert.deepEqual([rig.saved, rig.warned], ['1.age 1.age.part 1.gpg 5', '']);
   });
 
+  for (const [endings, backupRecipients] of [
+    [['.age'], []],
+    [['.age'], [recipient]],
+    [['', '.age'], []],
+  ] as const) {
+    const names = endings.map((ending) => `NAME${ending}`).join(' and ');
+    test(`${backupDir}: with ${backupRecipients.length} recipients, a backup that became ${names} counts for the schedule`, async (t) => {
+      const rig = await Rig.create(t);
+      const lookMs = backupDir === 'folder' ? 60_000 : HOUR;
+      const options = { backupDir, backupEvery: 3 * lookMs };
+      await rig.start(options);
+      const { newestWallMs } = rig.schedule.metrics();
+      const [path = ''] = [...rig.s3.files.keys(), ...rig.disk.files().map((file) => file.path)];
+      if (!rig.s3.files.delete(path)) await rig.disk.remove(path);
+      for (const ending of endings) {
+        if (backupDir === 'folder') await (await rig.disk.open(path + ending, 'create')).close();
+        else rig.s3.files.set(path + ending, whole);
+      }
+      const { saved } = rig;
+      await rig.pass(lookMs);
+      assert.equal(rig.saved, saved, 'while the node runs');
+      await rig.start({ ...options, backupRecipients });
+      await rig.pass(lookMs);
+      assert.deepEqual([rig.saved, rig.warned], [saved, ''], 'after a restart');
+      assert.deepEqual(rig.schedule.metrics(), { newestWallMs, isOverdue: false });
+      await rig.pass(lookMs);
+      assert.equal(rig.saved, `${saved} 2${backupRecipients.length === 0 ? '' : '.age'}`);
+    });
+  }
+
   test(`${backupDir}: numbers keep rising while recipients are off, so the oldest files go first afterwards`, async (t) => {
     const rig = await Rig.create(t);
     const options = { backupDir, backupEvery: '1m' };
     await rig.start({ ...options, backupRecipients: recipient });
     await rig.start(options);
+    assert.equal(rig.saved, '1.age');
+    await rig.pass(60_000);
     assert.equal(rig.saved, '1.age 2');
     await rig.start({ ...options, backupRecipients: recipient });
     await rig.pass(60_000);
@@ -330,8 +362,8 @@ test('any option for a bucket selects it, also with its default value, and also 
     [{ backupInstanceRole: true }, true],
     [{ backupEndpoint: 'http://127.0.0.1:1' }, true],
   ] as const) {
-    const options = resolveOptions({ backupDir: 's3://saved', ...given });
-    assert.deepEqual(resolveOptions(toNodeOptions(options)), options);
+    const options = resolveForStart({ backupDir: 's3://saved', ...given });
+    assert.deepEqual(resolveForStart(toNodeOptions(options)), options);
     assert.deepEqual([optionWarnings(options).length === 0, options.backupKeep], [isBucket, 7], JSON.stringify(given));
   }
 });

@@ -11,8 +11,8 @@ export interface SavedBackup {
   /** When it began. */
   readonly wallMs: number;
   /**
-   * It is encrypted, but the node has no recipients. The operator may have made it from a backup, so it is not the
-   * node's: it is never deleted, and only its number counts.
+   * It is encrypted, but the node has no recipients. The operator may have made it from a backup, so it counts for
+   * the schedule. But it is not the node's: it is never deleted, and is not one of `backupKeep`.
    */
   readonly isArchived?: boolean;
 }

@@ -158,7 +158,7 @@ export class BackupSchedule {
     const found = (await this.#place.scan(this.#closing.signal)).toSorted((a, b) => b.number - a.number);
     const saved = found.filter(({ isArchived }) => !isArchived);
     this.#scannedMs = clock.nowMs();
-    this.#follow(saved[0]);
+    this.#follow(found[0]);
     this.#doubt = await this.#place.doubt?.();
     if (clock.nowMs() >= this.#dueMs) {
       if (!isReady()) return RETRY_MS_MIN;
