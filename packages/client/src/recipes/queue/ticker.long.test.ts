@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TxnBuilder } from '../../kv/txn.js';
-import { numbers, setUp } from '../../testing/queue-workers.js';
+import { never, numbers, setUp } from '../../testing/queue-workers.js';
 
 for (const [schedules, apartMs] of [
   [1, 0],
@@ -33,25 +33,62 @@ for (const [schedule, periodMs] of [
   test(`${JSON.stringify(schedule)}: no tick is missed while the workers die one by one`, async (t) => {
     const { node, queue, start } = await setUp(t);
     await queue.pause();
-    const workers = numbers(4).map(() => start(() => undefined));
+    for (const _ of numbers(4)) start(() => undefined);
     await queue.repeat('r', 0, schedule);
-    for (const [at, { crash }] of workers.entries()) {
+    await node.advance(periodMs);
+    for (const at of numbers(3)) {
+      // The winner hangs for good. Like a worker whose process has died, it tells nobody.
+      const { mock } = t.mock.method(TxnBuilder.prototype, 'commit', never, { times: 1 });
       await node.advance(3 * periodMs);
-      assert.equal((await queue.counts()).waiting, 3 * (at + 1));
-      void crash();
+      assert.equal(mock.callCount(), 1);
+      assert.equal((await queue.counts()).waiting, 1 + 3 * (at + 1));
     }
   });
+
+  for (const order of ['0123', '3210', '1302']) {
+    for (const way of ['signal', 'close'] as const) {
+      test(`${JSON.stringify(schedule)}: no tick is late while the workers ${order} stop by ${way}`, async (t) => {
+        const { node, queue, start } = await setUp(t);
+        await queue.pause();
+        const workers = numbers(4).map(() => start(() => undefined));
+        for (const name of ['a', 'b']) await queue.repeat(name, 0, schedule);
+        for (const [at, number] of order.split('').entries()) {
+          await node.advance(periodMs);
+          assert.equal((await queue.counts()).waiting, 2 * (at + 1));
+          const { stop, crash, working } = workers[Number(number)] ?? assert.fail();
+          if (way === 'signal') stop.abort();
+          else void crash();
+          await working;
+        }
+      });
+    }
+  }
 }
+
+test('no tick is late if each worker stops with its first job', async (t) => {
+  const { node, queue, start, runs } = await setUp(t);
+  for (const _ of numbers(4)) {
+    const { stop } = start(() => stop.abort());
+  }
+  await queue.repeat('r', 0, { every: '1h' });
+  for (const at of numbers(4)) {
+    await node.advance('1h');
+    assert.equal(runs.length, at + 1);
+  }
+});
 
 test('a frequent tick behind many rare ones is not missed when its worker dies', async (t) => {
   const { node, queue, start } = await setUp(t);
   await queue.pause();
-  const [winner] = numbers(2).map(() => start(() => undefined));
+  for (const _ of numbers(2)) start(() => undefined);
   for (const at of numbers(40)) await queue.repeat(`rare${at}`, 0, { every: '1s' });
   await node.advance(10);
   await queue.repeat('frequent', 0, { every: 100 });
   await node.advance(950);
-  void winner?.crash();
-  await node.advance(650);
+  const { mock } = t.mock.method(TxnBuilder.prototype, 'commit', never);
+  await node.advance(45);
+  assert.notEqual(mock.callCount(), 0);
+  mock.restore();
+  await node.advance(605);
   assert.equal((await queue.counts()).waiting, 40 + 16);
 });

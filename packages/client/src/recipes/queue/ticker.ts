@@ -5,9 +5,12 @@
  * So that they do not all try, a worker that has lost all ticks of a round stands by: it only tries a tick that is
  * overdue. The winner goes on, so a tick is late only after that worker has stopped, or has lost a round to `repeat`
  * or `removeRepeating`. A worker begins with one tick in a round, and doubles that number while it loses none.
+ *
+ * Workers of one client need not wait that long: when the winner stops, it tells the others, and they compete again.
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';
+import type { ClientClock } from '../../base/deps.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import { Deferred } from '../../kv/key-list.js';
@@ -42,6 +45,9 @@ const IDS_READ = 8;
 const tickTime = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/;
 
 export class Ticker {
+  /** The running tickers of each queue, by the clock that all views of a client share. */
+  static readonly #running = new WeakMap<ClientClock, Map<string, Set<Ticker>>>();
+
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #adder: Adder;
@@ -50,6 +56,10 @@ export class Ticker {
   #roundSize = 1;
   /** While it stands by: when it has lost its last round. */
   #lostAtMs: number | undefined = undefined;
+  /** Whether a winner has stopped since this round began, so that losing it is no reason to stand by. */
+  #hasWinnerStopped = false;
+  /** Ends the sleep between two rounds. */
+  #change = new Deferred<void>();
 
   constructor(deps: RecipeDeps, name: string, adder: Adder) {
     this.#deps = deps;
@@ -65,7 +75,6 @@ export class Ticker {
     const deadline = new Deadline(deps, { signal: stop.signal });
     const folder = async (): Promise<string> => queueKey(await queuePrefix(deps, this.#name, deadline), 'repeat');
     let live: LiveKeys | undefined;
-    let change = new Deferred<void>();
     // A new list replaces the table only when it is complete.
     let table = new Timetable();
     let listed = table;
@@ -77,25 +86,49 @@ export class Ticker {
       for await (live of liveKeys(deps, folder, stop.signal, { newRows })) {
         if (table !== listed) for (const key of this.#reported.keys()) if (!listed.get(key)) this.#reported.delete(key);
         table = listed;
-        change.resolve();
+        this.#change.resolve();
       }
     };
     const tick = async (): Promise<void> => {
       while (!stop.signal.aborted) {
-        change = new Deferred();
+        const change = new Deferred<void>();
+        this.#change = change;
         const sleepMs = live && (await this.#addDue(table, live, deadline));
         if (sleepMs !== 0) await (sleepMs === undefined ? change.promise : pause(deps, sleepMs, change.promise));
       }
     };
+    const leave = this.#join();
     const loops = [follow(), tick()];
     try {
       await Promise.all(loops);
     } finally {
       stopListening();
       stop.abort();
-      change.resolve();
+      this.#change.resolve();
       await Promise.allSettled(loops);
+      leave();
     }
+  }
+
+  /** Returns the function that leaves the other tickers of the queue, and hands the ticks over to them. */
+  #join(): () => void {
+    const { clock, keyspace, prefix } = this.#deps;
+    const key = `${keyspace}/${prefix.prefix('').join()}/${this.#name}`;
+    const queues = Ticker.#running.get(clock) ?? new Map<string, Set<Ticker>>();
+    const tickers = queues.get(key) ?? new Set();
+    Ticker.#running.set(clock, queues.set(key, tickers.add(this)));
+    return () => {
+      tickers.delete(this);
+      if (tickers.size === 0) queues.delete(key);
+      if (this.#lostAtMs === undefined) for (const other of tickers) other.#compete();
+      this.#lostAtMs = undefined;
+    };
+  }
+
+  #compete(): void {
+    this.#hasWinnerStopped = true;
+    this.#lostAtMs = undefined;
+    this.#change.resolve();
   }
 
   /** Resolves with the time until the next call is needed. Undefined: only after a change. */
@@ -134,9 +167,10 @@ export class Ticker {
     };
     // This stays after an error, so that a tick that always fails does not stop those behind it.
     this.#roundSize = TICKS_AT_ONCE;
+    this.#hasWinnerStopped = false;
     const wins = await Promise.all(ticks.map(add));
     this.#roundSize = wins.includes(false) ? 1 : Math.min(2 * size, TICKS_AT_ONCE);
-    this.#lostAtMs = wins.includes(true) ? undefined : this.#deps.clock.nowMs();
+    this.#lostAtMs = wins.includes(true) || this.#hasWinnerStopped ? undefined : this.#deps.clock.nowMs();
     return 0;
   }
 
