@@ -32,8 +32,7 @@ const DAY_MS = 86_400_000;
 const SPARE_FILES = 20;
 
 export interface BackupScheduleDeps extends BackupBucketDeps {
-  readonly options: BackupBucketDeps['options'] &
-    Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep' | 'isBackupKeepSet'>;
+  readonly options: BackupBucketDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
   readonly registry: Pick<RegistryStore, 'local' | 'onChange'>;
   readonly isReady: () => boolean;
   readonly open: () => Promise<Backup>;

@@ -121,11 +121,18 @@ function recipients(countMax: number): OptionKind<readonly string[]> {
   };
 }
 
-export interface BucketOptions {
+/** These travel with the resolved options, but are not in their type, whose names are all those of options. */
+export interface GivenBackupOptions {
+  /** `backupKeep` was given, so no daily backups are kept beside that number. */
+  readonly isBackupKeepSet?: true;
+  /** `backupRegion` was given, so `s3://…` names a bucket. */
+  readonly isBackupRegionSet?: true;
+}
+
+export interface BucketOptions extends GivenBackupOptions {
   readonly backupDir: string | undefined;
   readonly backupEndpoint: string | undefined;
   readonly backupRegion: string;
-  readonly isBackupRegionSet?: true;
   readonly backupInstanceRole: boolean;
   readonly backupCredentialsFile: string | undefined;
   readonly backupCa: string | undefined;
@@ -138,7 +145,7 @@ export function usesBucket(options: BucketOptions): boolean {
 }
 
 /** Two options have an effect just by being given, even with the value of their default. */
-export function givenBackupOptions(input: Readonly<Record<string, unknown>>) {
+export function givenBackupOptions(input: Readonly<Record<string, unknown>>): GivenBackupOptions {
   const { backupKeep = 'auto', backupRegion = REGION_NOT_SET } = input;
   return {
     ...(backupKeep !== 'auto' && { isBackupKeepSet: true as const }),
@@ -147,10 +154,7 @@ export function givenBackupOptions(input: Readonly<Record<string, unknown>>) {
 }
 
 /** What to show for those two, if a copy of the default value into a configuration would change what the node does. */
-export function showUnset(
-  options: BucketOptions & { readonly isBackupKeepSet?: true },
-  name: string,
-): string | undefined {
+export function showUnset(options: BucketOptions, name: string): string | undefined {
   if (name === 'backupKeep' && options.isBackupKeepSet !== true) return 'auto';
   return name === 'backupRegion' && !usesBucket(options) ? REGION_NOT_SET : undefined;
 }

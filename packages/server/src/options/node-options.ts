@@ -276,12 +276,7 @@ export interface NodeOptions {
 }
 
 /** Every option with its value, parsed and checked. */
-export interface ResolvedNodeOptions extends OptionValues<typeof optionTable> {
-  /** `backupKeep` was given, so no daily backups are kept beside that number. */
-  readonly isBackupKeepSet?: true;
-  /** `backupRegion` was given, so `s3://…` names a bucket. */
-  readonly isBackupRegionSet?: true;
-}
+export interface ResolvedNodeOptions extends OptionValues<typeof optionTable> {}
 
 /** The name of an option: its property in {@link NodeOptions} and its key in a YAML file. */
 export type OptionName = keyof NodeOptions;

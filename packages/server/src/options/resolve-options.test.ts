@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatAddress } from './address.js';
-import type { NodeOptions } from './node-options.js';
+import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
 import { OptionError } from './option-error.js';
 import { envOf, flagOf, optionNames, optionTable, showOption } from './option-table.js';
 import { optionWarnings } from './option-warnings.js';
@@ -80,6 +80,20 @@ test('a value shown as text is read back as the same value', () => {
 test('resolved options converted back resolve to the same', () => {
   const options = resolveOptions({ nodeId: 2, peers: { 1: 'a:1', 2: 'b:2' }, clientAddress: 'off', heartbeatMs: 20 });
   assert.deepEqual(resolveOptions(toNodeOptions(options)), options);
+});
+
+test('whichever option is given, the keys of the result are the names of the options, also in its type', () => {
+  const namesOf = (options: ResolvedNodeOptions): OptionName[] => Object.keys(options) as (keyof ResolvedNodeOptions)[];
+  const defaults = resolveOptions({});
+  const all = { ...toNodeOptions(defaults), backupKeep: 7, backupRegion: 'us-east-1' };
+  for (const given of [{}, all, ...optionNames.map((name) => ({ [name]: all[name] }))])
+    assert.deepEqual(namesOf(resolveOptions(given)), optionNames);
+});
+
+test('the result says whether backupKeep and backupRegion were given, as in 0.4.0', () => {
+  const [given, unset] = [resolveOptions({ backupKeep: 7, backupRegion: 'us-east-1' }), resolveOptions({})];
+  assert.deepEqual([given.isBackupKeepSet, given.isBackupRegionSet], [true, true]);
+  assert.deepEqual([unset.isBackupKeepSet, unset.isBackupRegionSet], [undefined, undefined]);
 });
 
 test('quantities have units', () => {

@@ -4,7 +4,7 @@
  */
 import type { Address } from '../env/network.js';
 import { formatAddress } from './address.js';
-import { brokenBackupRules, givenBackupOptions } from './backup-options.js';
+import { brokenBackupRules, type GivenBackupOptions, givenBackupOptions } from './backup-options.js';
 import { closestName } from './closest-name.js';
 import { formatJoinTarget } from './join-target.js';
 import { brokenMembershipRules, defaultGossipAddress, growsByJoining } from './membership-rules.js';
@@ -25,21 +25,34 @@ export type OptionsCheck =
  * Adds defaults and checks every value. Throws an {@link OptionError} that names each invalid option, its value and
  * what is allowed. Without `voters`, the result has 3, the number that a new cluster begins with.
  *
+ * The result's keys are the names of the options. `isBackupKeepSet` and `isBackupRegionSet` say whether those two were
+ * given; they are not enumerable.
+ *
  * @example
  * resolveOptions({ heartbeatMs: 50 }).electionTimeoutMs; // 700
  */
 export function resolveOptions(
   input: NodeOptions & { readonly voters?: 1 | 3 | 5 | 7 | undefined },
-): ResolvedNodeOptions & { readonly voters: 1 | 3 | 5 | 7 };
+): ResolvedNodeOptions & {
+  readonly voters: 1 | 3 | 5 | 7;
+  readonly isBackupKeepSet?: true;
+  readonly isBackupRegionSet?: true;
+};
 /** `voters` is `auto` only if the input says so. */
-export function resolveOptions(input: NodeOptions): ResolvedNodeOptions;
+export function resolveOptions(
+  input: NodeOptions,
+): ResolvedNodeOptions & { readonly isBackupKeepSet?: true; readonly isBackupRegionSet?: true };
 export function resolveOptions(input: NodeOptions): ResolvedNodeOptions {
   // Programs from before `auto` compute with this number.
   const { voters = AUTO_VOTERS_MIN, ...others } = { ...input };
-  return resolveForStart({ ...others, voters });
+  const options = resolveForStart({ ...others, voters });
+  // Programs take each key for the name of an option, but those for 0.4.0 may read the other members.
+  for (const name of Object.keys(options))
+    if (!isOptionName(name)) Object.defineProperty(options, name, { enumerable: false });
+  return options;
 }
 
-/** Like {@link resolveOptions}, but `voters` keeps its default, `auto`. */
+/** Like {@link resolveOptions}, but `voters` keeps its default, `auto`, and a copy of the result is complete. */
 export function resolveForStart(input: NodeOptions): ResolvedNodeOptions {
   const check = checkOptions({ ...input });
   if (check.options !== undefined) return check.options;
@@ -57,7 +70,7 @@ export function checkOptions(input: Readonly<Record<string, unknown>>): OptionsC
 }
 
 /** The options in the form for callers, for example to start a node with settings that were checked before. */
-export function toNodeOptions(options: ResolvedNodeOptions): NodeOptions {
+export function toNodeOptions(options: ResolvedNodeOptions & GivenBackupOptions): NodeOptions {
   const { backupKeep, nodeId, join, peers, peerAddress } = options;
   const given = (name: OptionName) =>
     optionTable[name].kind.name === 'address' ? showOption(options, name) : options[name];
