@@ -13,6 +13,9 @@ const ALLOWED = [
   'ServerInfo.role can now be "none"',
   // Since 0.2.0, which has promised it. `resolveOptions` returns it only to a program that passes it.
   'ResolvedNodeOptions.voters can now be "auto"',
+  // Only 0.4.0 had them. The keys of this type are the names of options; the result of `resolveOptions` still has both.
+  'ResolvedNodeOptions.isBackupKeepSet is gone',
+  'ResolvedNodeOptions.isBackupRegionSet is gone',
   // Only for a keyspace that was given this policy.
   'Quota.whenFull can now be "evict-oldest"',
   // `node.kv.txn` has one result for each operation, so only a program that sends these gets them.

@@ -15,6 +15,7 @@ import {
   ENCRYPTION_COMMIT,
   KEYSPACES_COMMIT,
   prepareOldVersion,
+  RESULTS_COMMIT,
   releasesFrom,
 } from '../test/cluster/lib/old-version.mjs';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
@@ -36,6 +37,8 @@ const { default: kvorumDriver } = await load('client', 'adapters/unstorage.js');
 const hasLevel5 = commit !== KEYSPACES_COMMIT;
 /** Whether it has encrypted backups, the file TIMES, and queues with rates, stacks and `overlap`. */
 const hasLevel6 = releasesFrom(ENCRYPTION_COMMIT).includes(commit);
+/** Whether its jobs have results and progress. */
+const hasResults = releasesFrom(RESULTS_COMMIT).includes(commit);
 /** A key pair that was made for tests. */
 const IDENTITY = 'AGE-SECRET-KEY-1E9W2JSF40796N57CZ8YFVK84Y2ZCN8S00GYCCM60VNEKAJ4QLG3QGUZ6K6';
 const RECIPIENT = 'age1ryuynpxf7nna3aeqmndknjqzujwxvqlrktq6llk9k869me9kagls8nhmjl';
@@ -122,6 +125,21 @@ async function writeLimitedJobs(kv) {
   await working;
 }
 
+/** Two jobs are done, one of them without a value. The program ends while it holds a third one, which has progress. */
+async function writeResults(kv) {
+  const queue = kv.queue('results', { timeout: '30m' });
+  const stop = new AbortController();
+  const square = ({ value }) => (value === null ? undefined : { square: value ** 2 });
+  const working = queue.work(square, { keep: LASTING_MS, signal: stop.signal });
+  await queue.result(await queue.add(7, { id: 'a/b' }));
+  await queue.result(await queue.add(null, { id: 'empty' }));
+  stop.abort();
+  await working;
+  await queue.add(8, { id: 'held' });
+  (await queue.take()).progress({ percent: 40 });
+  while ((await queue.get('held')).progress === undefined) await sleep(50);
+}
+
 /** What the release itself reads from each file TIMES among `files`, by shard. */
 async function readTimes(files) {
   const { readTimeMarks } = await load('server', 'storage/directory/time-marks-file.js');
@@ -161,6 +179,7 @@ async function write(node, part) {
   for (const name of KEYSPACES) await writeAll(client.keyspace(name).prefix(`${part}/`));
   if (hasLevel5) await writeLevel5(client, part);
   if (hasLevel6) for (const name of KEYSPACES) await writeLimitedJobs(client.keyspace(name).prefix(`${part}/`));
+  if (hasResults) for (const name of KEYSPACES) await writeResults(client.keyspace(name).prefix(`${part}/`));
   await client.close();
 }
 
@@ -209,6 +228,7 @@ writeFixture(join('applications', commit), {
   exports,
   level5,
   level6,
+  hasResults,
   backup: await backUp(node),
   files,
 });

@@ -36,6 +36,8 @@ interface Fixture {
     /** The marks in the file TIMES, by shard. */
     readonly times: Readonly<Record<string, unknown>>;
   };
+  /** Whether it also has what {@link requireResults} checks, and a held job with progress. */
+  readonly hasResults?: boolean;
   readonly backup: string;
   readonly files: Readonly<Record<string, string>>;
 }
@@ -139,6 +141,7 @@ async function requireRightsAndWork(t: TestContext, address: string, fixture: Fi
       await assert.rejects(kv.elect('scheduler', 'bob', { wait: 0 }), { code: 'CONDITION_FAILED' });
       await requireWork(kv, fixture);
       if (fixture.level5 !== undefined) assert.equal((await kv.queue('claimed').counts()).active, 1);
+      if (fixture.hasResults) assert.deepEqual((await kv.queue('results').get('held'))?.progress, { percent: 40 });
     }
   }
   if (fixture.level5 !== undefined) await requireLevel5(t, address, fixture);
@@ -203,7 +206,16 @@ async function requireLimitedJobs(kv: Kv, lastingMs: number): Promise<void> {
   );
 }
 
-async function requireWork(kv: Kv, { lastingMs, level5, level6 }: Fixture): Promise<void> {
+async function requireResults(kv: Kv): Promise<void> {
+  const queue = kv.queue('results');
+  assert.deepEqual([await queue.result('a/b'), await queue.result('empty')], [{ square: 49 }, undefined]);
+  await queue.add(9, { id: 'a/b' });
+  await queue.clear('waiting');
+  await assert.rejects(queue.result('a/b'), { code: 'JOB_NOT_FOUND' }, 'a new job has deleted the old result');
+}
+
+async function requireWork(kv: Kv, { lastingMs, level5, level6, hasResults }: Fixture): Promise<void> {
+  if (hasResults) await requireResults(kv);
   if (level6 !== undefined) await requireLimitedJobs(kv, lastingMs);
   if (level5 !== undefined) await requireNewerWork(kv, lastingMs);
   assert.deepEqual([...((await kv.get(Uint8Array.of(255, 0)))?.value ?? [])], [0, 254]);

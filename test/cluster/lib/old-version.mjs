@@ -25,8 +25,18 @@ export const QUOTAS_COMMIT = '4c2c45f5';
 /** The first release with encrypted backups, reads at a time, and workers with a rate. */
 export const ENCRYPTION_COMMIT = '2e417b46';
 
+/** The first release whose jobs have results and progress. */
+export const RESULTS_COMMIT = '95f8627c';
+
 /** Oldest first. The scenarios, and the tests of test/fixtures, cover each release that is listed here. */
-export const RELEASES = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT, QUOTAS_COMMIT, ENCRYPTION_COMMIT];
+export const RELEASES = [
+  MANAGED_COMMIT,
+  RECIPES_COMMIT,
+  KEYSPACES_COMMIT,
+  QUOTAS_COMMIT,
+  ENCRYPTION_COMMIT,
+  RESULTS_COMMIT,
+];
 
 export const LAST_RELEASE = RELEASES.at(-1);
 
