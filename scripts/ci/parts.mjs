@@ -98,7 +98,7 @@ export const parts = {
   },
   upgrade: {
     about: 'an upgrade from the newest release',
-    scenarios: ['upgrade-shards', 'last-stream-id'],
+    scenarios: ['upgrade-shards'],
   },
   readme: {
     about: "npm start, the README's commands, the manual's programs, and one visit of the dashboard in Chromium",
@@ -185,10 +185,13 @@ export const parts = {
       'old-clients',
       'shared-locks',
       'shared-queue',
+      'last-stream-id',
       'upgrade-shards-1d553504',
       'splits-1d553504',
       'upgrade-shards-4c2c45f5',
       'splits-4c2c45f5',
+      'upgrade-shards-2e417b46',
+      'splits-2e417b46',
     ],
     after: [
       ...CLUSTER_RIGS,
