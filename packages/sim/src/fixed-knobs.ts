@@ -35,10 +35,12 @@ function readNames<Name extends string>(option: string, value: unknown, known: r
 /** Some or all knobs, as JSON. `option` is their source, for errors. */
 export function readKnobs(option: string, text: string | undefined): FixedKnobs {
   if (text === undefined) return {};
-  // Every seed has all knobs but these four.
-  const examples: ReadonlyMap<string, unknown> = new Map(
-    Object.entries(drawKnobs(1, { fillings: 1, shortage: 'keys', incidents: 1, incident: 'clones' })),
-  );
+  // Every seed has all knobs but these.
+  const optional: FixedKnobs = {
+    ...{ fillings: 1, shortage: 'keys', incidents: 1, incident: 'clones' },
+    ...{ burstCallers: 1, gateOperations: 1 },
+  };
+  const examples: ReadonlyMap<string, unknown> = new Map(Object.entries(drawKnobs(1, optional)));
   const entries = Object.entries(readObject(option, text)).map(([name, value]): [string, unknown] => {
     if (!examples.has(name)) throw optionError(option, name, `the knobs ${[...examples.keys()].join(', ')}`);
     if (name === 'faults') return [name, readFaults(Array.isArray(value) ? value.join(',') : String(value), option)];

@@ -51,6 +51,8 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   operatorActions: whole(0, 10_000),
   fillings: whole(0, 100),
   incidents: whole(0, 100),
+  burstCallers: whole(0, 32),
+  gateOperations: whole(1, 10_000),
   queueWorkers: whole(0, 32),
   claimingPrograms: whole(0, 32),
   replacements: whole(0, 100),

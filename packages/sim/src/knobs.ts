@@ -4,6 +4,7 @@
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
+import type { BurstKnobs } from './bursts/burst-knobs.js';
 import { dealFailpoints, needsSegments, needsSnapshots } from './faults/failpoint-deal.js';
 import { dealSureFaults, type SureFault } from './faults/required-faults.js';
 import type { IncidentName } from './incidents/incident-knobs.js';
@@ -107,7 +108,7 @@ export function isAlwaysPossible(kind: FaultKind): boolean {
   return alwaysPossible.has(kind);
 }
 
-export interface Knobs extends FoundingKnobs {
+export interface Knobs extends FoundingKnobs, BurstKnobs {
   readonly nodes: number;
   /** Length of the phase with faults. */
   readonly faultsMs: number;

@@ -1,4 +1,6 @@
 /** The kinds of simulated run: which knobs select each, which seeds make it, and the class that runs it. */
+import { burstKnobs } from './bursts/burst-knobs.js';
+import { BurstRun } from './bursts/burst-run.js';
 import { incidentKnobs } from './incidents/incident-knobs.js';
 import { KEYSPACE_SEEDS, keyspaceKnobs } from './keyspaces/keyspace-knobs.js';
 import { KeyspaceRun } from './keyspaces/keyspace-run.js';
@@ -30,6 +32,7 @@ export const runKinds = [
   { name: 'restores', knobs: restoreKnobs, seeds: { oneIn: 3, remainder: 0 }, Run: RestoreRun },
   { name: 'keyspaces', knobs: keyspaceKnobs, seeds: KEYSPACE_SEEDS, Run: KeyspaceRun },
   { name: 'queue', knobs: queueKnobs, seeds: { oneIn: 5, remainder: 0 }, Run: QueueRun },
+  { name: 'bursts', knobs: burstKnobs, seeds: { oneIn: 5, remainder: 2 }, Run: BurstRun },
   // The seed's remainders by 2 and 5 choose the incident of the last split, so one in five would always get the same.
   { name: 'splits', knobs: splitKnobs, seeds: { oneIn: 3, remainder: 2 }, Run: SplitRun },
   { name: 'operator', knobs: operatorKnobs, seeds: { oneIn: 5, remainder: 3 }, Run: OperatorRun },

@@ -5,6 +5,9 @@ import type { RunOptions, RunReport } from './run-report.js';
 import type { SimCluster } from './sim-cluster.js';
 import { textOf } from './words.js';
 
+const REPEAT_PAUSE_MS = 500;
+const REPEAT_MS_MAX = 60_000;
+
 /** Ends the run early; the reason is already known. */
 class RunEnded extends Error {}
 
@@ -57,6 +60,18 @@ export class Script {
     alarm.cancel();
     if (isOver()) throw new RunEnded();
     return !isLate;
+  }
+
+  /** Runs the simulation until an attempt has a result. */
+  async repeat<Result>(what: string, attempt: () => Promise<Result | undefined>): Promise<Result> {
+    const { queue } = this.#cluster;
+    for (const limitMs = queue.nowMs + REPEAT_MS_MAX; queue.nowMs < limitMs; await this.sleep(REPEAT_PAUSE_MS)) {
+      const results: (Result | undefined)[] = [];
+      void attempt().then((result) => results.push(result));
+      await this.until(() => results.length > 0, REPEAT_MS_MAX);
+      if (results[0] !== undefined) return results[0];
+    }
+    return this.end('liveness', `the step "${what}" does not succeed`);
   }
 
   end(checker: string, message: string): never {

@@ -27,7 +27,7 @@ export const APP_TOKEN = 'token-of-app';
 const DIAL_MS_MAX = 5_000;
 
 /** The environment of a client in this process. */
-function clientDepsOf(
+export function clientDepsOf(
   { processor, network, random, wallMs }: Omit<ClientHost, 'name'>,
   options: GrpcConnectionsOptions,
 ): ClientDeps {

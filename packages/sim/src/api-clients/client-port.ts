@@ -3,7 +3,7 @@ import type { Env } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import { createNodeMetrics } from '@kvorum/server/internal/env/node-metrics.js';
 import { GrpcApi } from '@kvorum/server/internal/api/grpc/grpc-api.js';
-import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, gateOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import { Authenticator } from '@kvorum/server/internal/rights/authenticator.js';
 import { Passwords } from '@kvorum/server/internal/rights/passwords.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
@@ -30,13 +30,14 @@ export function serveClients(host: string, deps: ClientPortDeps): void {
   const { node, network, env, misreader } = deps;
   const metrics = createNodeMetrics().grpc;
   const execute = trustedExecute(executeOf(node), misreader);
+  const gate = gateOf(node);
   const info = {
     status: () => node.status(),
     historyId: () => node.historyId(),
     position: () => positionOf(node.status()),
   };
   const api = new GrpcApi(
-    { execute, limits: defaultLimits, info, clock: env.clock, log: env.log, metrics, ...rightsOf(deps) },
+    { execute, gate, limits: defaultLimits, info, clock: env.clock, log: env.log, metrics, ...rightsOf(deps) },
     { drainTimeoutMs: 1_000 },
   );
   void network.listen({ host, port: CLIENT_PORT }, (connection) => api.server.accept(new StreamBytes(connection)));

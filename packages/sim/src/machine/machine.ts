@@ -30,7 +30,7 @@ import { type AddressBook, addressedNetwork } from './address-book.js';
 import { DiskLatency } from './disk-latency.js';
 import { loggedNetwork } from './logged-network.js';
 import { Misreader } from './misreader.js';
-import { firstVotersOf, nodeOptionsOf } from './node-options.js';
+import { firstVotersOf, gateLimitsOf, nodeOptionsOf } from './node-options.js';
 import { type Pace, Processor } from './processor.js';
 import { wholeLog, writtenEntries } from './whole-log.js';
 
@@ -208,6 +208,7 @@ export class Machine {
       rewrite,
       checkPace,
       savePace: this.#deps.knobs.storeCheckMs === 0 ? undefined : savePace,
+      gateLimits: gateLimitsOf(this.#deps.knobs),
       probe: noProbe,
       comparison: { entries: this.#deps.knobs.compareEntries, ms: this.#deps.knobs.compareMs },
       quietAfterTicks: this.#deps.knobs.quietAfterTicks,

@@ -1,5 +1,6 @@
 /** The options of a machine's node, from the knobs of the run: how it finds its cluster, and all settings. */
 import type { StartOptions } from '@kvorum/server/internal/node/start.js';
+import type { GateLimits } from '@kvorum/server/internal/service/gate/gate.js';
 import { CLIENT_PORT } from '../api-clients/client-port.js';
 import type { Knobs } from '../knobs.js';
 import { hasPeers } from '../membership/draw-founding.js';
@@ -42,6 +43,10 @@ export function nodeOptionsOf(machine: MachineNow, knobs: Knobs): StartOptions {
     logWindowBytes: knobs.logWindowBytes,
     maxInflightMessages: knobs.maxInflightMessages,
   };
+}
+
+export function gateLimitsOf({ gateOperations }: Knobs): GateLimits | undefined {
+  return gateOperations === undefined ? undefined : { wide: gateOperations, tight: Math.ceil(gateOperations / 2) };
 }
 
 export function zoneOf({ id }: Pick<MachineNow, 'id'>, { zones }: Pick<Knobs, 'zones'>): string | undefined {

@@ -5,6 +5,7 @@
  * Longer than 400 lines because it is one table.
  */
 import type { Bug } from './bug.js';
+import { burstBugs } from './burst-bugs.js';
 import { claimBugs } from './claim-bugs.js';
 import { historyBugs } from './history-bugs.js';
 import { incidentBugs } from './incident-bugs.js';
@@ -403,4 +404,5 @@ export const bugs = {
   ...splitBugs,
   ...roomBugs,
   ...incidentBugs,
+  ...burstBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

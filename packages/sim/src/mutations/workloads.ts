@@ -1,4 +1,5 @@
 /** Knobs for planted bugs that random runs find rarely or never. They choose load and faults; checkers stay the same. */
+import { burstKnobs } from '../bursts/burst-knobs.js';
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
 import { type IncidentName, LONG_LOG_BYTES } from '../incidents/incident-knobs.js';
@@ -207,6 +208,13 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     // A holder must pause between the check and the write, for longer than its ttl, while another program runs.
     ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000 },
     ...{ latencyMs: 40, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
+  },
+  refusedCallRuns: burstKnobs,
+  waitingBatchReversed: burstKnobs,
+  // A holder must pause while the answer to a keep-alive is on its way, and read it before its timers run.
+  leaseCountsFromAnswer: {
+    ...{ ...burstKnobs, burstCallers: 1, nodes: 1, shards: 0, recipePrograms: 6, latencyMs: 30 },
+    ...{ faults: ['clientPause'], faultsMs: 60_000, faultEveryMs: 300, faultLastsMs: 1500 },
   },
   leaseWithoutMargin: {
     ...locking,

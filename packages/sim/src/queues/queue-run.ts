@@ -130,11 +130,14 @@ export class QueueRun {
     const { shards, rightsEveryMs } = this.#knobs;
     const calls = new NodeCalls({ cluster, violate: this.#violate, random: stream(this.#seed, 'calls') });
     const atNode = (what: string, work: (at: AtNode) => Promise<unknown>) =>
-      this.#repeat(what, async () => (await calls.call(what, work)).value);
+      this.#script.repeat(what, async () => (await calls.call(what, work)).value);
     cluster.log.add('--', JSON.stringify({ seed: this.#seed, ...this.#knobs }));
     cluster.start();
     this.#lookEvery();
-    await this.#repeat('start', async () => cluster.machines.every(({ node }) => node?.status().isReady) || undefined);
+    await this.#script.repeat(
+      'start',
+      async () => cluster.machines.every(({ node }) => node?.status().isReady) || undefined,
+    );
     if (shards > 0)
       await atNode('create', ({ node }) => node.cluster.keyspaces.create(keyspace, { shards, replicas: 3 }));
     if (rightsEveryMs === 0) return;
@@ -158,10 +161,10 @@ export class QueueRun {
     const parts = { cluster, book, moments, ends: this.#ends, faults: this.#faults, areNodesNeeded: () => true };
     const faulty = faultyClusterOf({ ...parts, random: stream(this.#seed, 'faults') }, knobs);
     const schedule = new FaultSchedule(faulty, { isQuiet: () => false, holdsBack: () => false });
-    await this.#repeat('repeat', () =>
+    await this.#script.repeat('repeat', () =>
       producer.call((queue) => queue.repeat('tick', 0, { every: TICK_MS }).then(() => true)),
     );
-    await this.#repeat('repeat', () => producer.call((_, kv) => this.#second.repeat(kv).then(() => true)));
+    await this.#script.repeat('repeat', () => producer.call((_, kv) => this.#second.repeat(kv).then(() => true)));
     for (const worker of this.#workers.slice(0, 3)) worker.otherWork = (kv) => this.#second.work(worker, kv);
     for (const worker of this.#workers) worker.work();
     for (const program of [producer, ...this.#skewed]) {
@@ -185,7 +188,7 @@ export class QueueRun {
     const before = ticks.size;
     if (!(await this.#script.until(() => ticks.size > before, WAIT_MS_MAX)))
       this.#script.end('no job lost', 'the ticks have stopped');
-    await this.#repeat('remove', () =>
+    await this.#script.repeat('remove', () =>
       this.#producer.call((queue, kv) =>
         Promise.all([queue, resultQueueOf(kv)].map((each) => each.removeRepeating('tick'))),
       ),
@@ -195,7 +198,7 @@ export class QueueRun {
     const undone = (): string | undefined => all.find((id) => !done.has(id));
     if (!(await this.#script.until(() => undone() === undefined, WAIT_MS_MAX)))
       this.#script.end('no job lost', `job ${undone()} was added and never done`);
-    await this.#repeat('empty the queue', async () => {
+    await this.#script.repeat('empty the queue', async () => {
       const counts = await this.#producer.call((queue, kv) =>
         Promise.all([queue.counts(), resultQueueOf(kv).counts()]),
       );
@@ -218,7 +221,7 @@ export class QueueRun {
       await this.#script.sleep(500);
       const others = workers.filter((worker) => worker !== awake).map(({ host }) => host.processor);
       for (const processor of others) processor.pause(WAIT_MS_MAX);
-      const id = await this.#repeat('add', () => this.#producer.call((queue) => queue.add(0, { delay })));
+      const id = await this.#script.repeat('add', () => this.#producer.call((queue) => queue.add(0, { delay })));
       if (!(await this.#script.until(() => this.#notes.done.has(id), WAKE_MS_MAX)))
         this.#script.end('wake-ups', `${awake.host.name} was idle, and did not get job ${id} in ${WAKE_MS_MAX} ms`);
       for (const processor of others) processor.resume();
@@ -230,7 +233,7 @@ export class QueueRun {
   async #checkRights(): Promise<void> {
     const own = { prefix: `${QUEUE_PREFIX}a/`, marks: `${QUEUE_PREFIX}b/`, limit: 1, value: '', lease: { id: 0n } };
     for (const field of ['prefix', 'marks', 'tries', 'namesKey']) {
-      const isDenied = await this.#repeat('claim', () =>
+      const isDenied = await this.#script.repeat('claim', () =>
         this.#producer.call((_, kv) => {
           const claiming = (kv.txn() as TxnBuilder).claim({ ...own, [field]: 'other/{q}/' }).commit();
           return claiming.then(
@@ -241,18 +244,6 @@ export class QueueRun {
       );
       if (!isDenied) this.#script.end('rights', `a claim was allowed with ${field} outside the grants of its user`);
     }
-  }
-
-  /** Runs the simulation until an attempt has a result. */
-  async #repeat<Result>(what: string, attempt: () => Promise<Result | undefined>): Promise<Result> {
-    const { queue } = this.#cluster;
-    for (const limitMs = queue.nowMs + WAIT_MS_MAX; queue.nowMs < limitMs; await this.#script.sleep(TICK_MS)) {
-      const results: (Result | undefined)[] = [];
-      void attempt().then((result) => results.push(result));
-      await this.#script.until(() => results.length > 0, WAIT_MS_MAX);
-      if (results[0] !== undefined) return results[0];
-    }
-    return this.#script.end('liveness', `the step "${what}" does not succeed`);
   }
 
   /** No fault damages data, so replicas differ only if their caches have changed a result. */
