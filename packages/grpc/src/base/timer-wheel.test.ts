@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ManualClock } from './testing/manual-clock.js';
-import { TimerWheel, WheelTimer } from './timer-wheel.js';
+import { FIRED_PER_TURN, TimerWheel, WheelTimer } from './timer-wheel.js';
 
 test('timers fire in the requested millisecond, with any starts and cancellations in between', () => {
   const step = fc.record({
@@ -111,4 +111,23 @@ test('short and very long timers are exact while the time passes 2^30, 2^31 and 
     clock.advance(2 ** 37);
     assert.deepEqual(firedMs, delaysMs);
   }
+});
+
+test('after a pause, thousands of due timers fire in order over several turns', () => {
+  let nowMs = 0;
+  const armed: (() => void)[] = [];
+  const setTimer = (_delayMs: number, run: () => void) => {
+    armed.push(run);
+    return { cancel: () => void armed.splice(0) };
+  };
+  const wheel = new TimerWheel({ now: () => nowMs, setTimer, endOfTurn: () => assert.fail() });
+  const fired: number[] = [];
+  const delays = Array.from({ length: 10 * FIRED_PER_TURN }, (_, at) => at + 1);
+  for (const delayMs of delays) wheel.start(new WheelTimer({ onExpired: () => fired.push(delayMs) }), delayMs);
+  nowMs = 60_000;
+  for (let turn = 1; turn <= 10; turn += 1) {
+    armed.pop()?.();
+    assert.equal(fired.length, turn * FIRED_PER_TURN);
+  }
+  assert.deepEqual([fired, armed], [delays, []]);
 });

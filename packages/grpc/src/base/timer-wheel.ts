@@ -15,6 +15,9 @@ const LEVELS = 6;
 /** How far the slots reach ahead: six days. A later timer waits in the slot of that time, and is then placed again. */
 const REACH_MS = 2 ** (SLOT_BITS * LEVELS - 1);
 
+/** After so many timers, those of later milliseconds wait for the next turn of the loop. */
+export const FIRED_PER_TURN = 256;
+
 /** Receives the timer's event. */
 export interface Expiring {
   /** Called at the requested time or later. May start the timer again. */
@@ -126,10 +129,12 @@ export class TimerWheel {
     this.#isAdvancing = true;
     try {
       const targetMs = this.#reachedMs();
+      let fired = 0;
       for (let nextMs = this.#nextMs(); nextMs <= targetMs; nextMs = this.#nextMs()) {
+        if (fired >= FIRED_PER_TURN) return;
         const level = this.#lowestLevel();
         this.#nowMs = nextMs;
-        this.#empty(level * SLOTS + (Math.floor(nextMs / 2 ** (level * SLOT_BITS)) % SLOTS));
+        fired += this.#empty(level * SLOTS + (Math.floor(nextMs / 2 ** (level * SLOT_BITS)) % SLOTS));
       }
       this.#nowMs = Math.max(this.#nowMs, targetMs);
     } finally {
@@ -154,14 +159,20 @@ export class TimerWheel {
 
   /**
    * Fires the due timers of a slot that the wheel has reached, and moves the others down. Timers may be started and
-   * cancelled meanwhile.
+   * cancelled meanwhile. Returns how many have fired.
    */
-  #empty(slot: number): void {
+  #empty(slot: number): number {
+    let fired = 0;
     for (let timer = this.#heads[slot]; timer !== undefined; timer = this.#heads[slot]) {
       this.#unlink(timer);
-      if (timer.dueMs <= this.#nowMs) timer.owner.onExpired(timer);
-      else this.#link(timer);
+      if (timer.dueMs > this.#nowMs) {
+        this.#link(timer);
+        continue;
+      }
+      fired += 1;
+      timer.owner.onExpired(timer);
     }
+    return fired;
   }
 
   #link(timer: WheelTimer): void {

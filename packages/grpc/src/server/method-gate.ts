@@ -5,8 +5,11 @@ import type { GrpcError } from '../grpc/status.js';
 export interface MethodGate {
   /** The status of refused calls. */
   readonly refusal: GrpcError;
-  /** Asked after the headers of a call. If true, the call is refused, and its request is dropped. */
-  refusesEarly(connection: object, timeoutMs: number | undefined): boolean;
+  /**
+   * Asked after the headers of a call. If true, the call is refused, and its request is dropped.
+   * @param behindMs for how long the connection has had more calls than the server could read
+   */
+  refusesEarly(connection: object, timeoutMs: number | undefined, behindMs: number): boolean;
   /**
    * Called with the whole request, which is not decoded yet. Undefined: the call starts, and does not count.
    * @param bytes what the request holds, unless `takeMemory` has counted that

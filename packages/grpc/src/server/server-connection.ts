@@ -10,6 +10,7 @@ import type { Http2Handler } from '../http2/http2-handler.js';
 import type { Http2Stream, StreamHandler } from '../http2/http2-stream.js';
 import { ActiveCall, type ClientEnd } from './active-call.js';
 import type { CallDeps } from './call-deps.js';
+import { Reading, type ReadTurns } from './read-turns.js';
 import { type ForeignRequest, isForeign, readRequestHead, type RequestHead } from './request-head.js';
 import { refusalHeaders } from './response-headers.js';
 import type { ServiceTable } from './service.js';
@@ -19,6 +20,7 @@ export type OnRequest = (stream: Http2Stream, headers: HeaderList, isEnd: boolea
 
 export interface ServerConnectionDeps extends CallDeps {
   readonly services: ServiceTable;
+  readonly reads: ReadTurns;
   /** Undefined: such requests are refused. */
   readonly onRequest: OnRequest | undefined;
   /** Called once, when the connection is closed. */
@@ -34,6 +36,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
   readonly peer: string;
   readonly certificate: Uint8Array | undefined;
   readonly #deps: ServerConnectionDeps;
+  readonly #reading: Reading;
   readonly #http2: Http2Connection;
   readonly #keepalive: Keepalive;
   readonly #ageTimer: WheelTimer | undefined;
@@ -44,6 +47,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
   constructor(deps: ServerConnectionDeps, connection: ByteConnection, { ageMsMax }: ServerConnectionOptions) {
     const { runtime, options } = deps;
     this.#deps = deps;
+    this.#reading = new Reading(connection);
     this.peer = connection.remote;
     this.certificate = connection.certificate;
     this.#http2 = new Http2Connection(
@@ -73,6 +77,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
   }
 
   onStream(stream: Http2Stream, headers: HeaderList, isEnd: boolean): StreamHandler {
+    this.#deps.reads.noteCall(this.#reading);
     const head = this.#read(headers);
     if (head instanceof GrpcError || isForeign(head)) {
       const { onRequest } = this.#deps;
@@ -80,7 +85,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
       stream.sendHeaders(refusalHeaders(head), true);
       return new RefusedRequest(stream);
     }
-    if (head.gate?.refusesEarly(this, head.timeoutMs) === true) {
+    if (head.gate?.refusesEarly(this, head.timeoutMs, this.#reading.behindMs) === true) {
       head.gate.onRefused();
       stream.sendHeaders(refusalHeaders(head.gate.refusal), true);
       return new RefusedRequest(stream);
@@ -94,6 +99,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
 
   onClose(error: Error | undefined): void {
     this.#keepalive.stop();
+    this.#deps.reads.forget(this.#reading);
     if (this.#ageTimer !== undefined) this.#deps.runtime.timers.cancel(this.#ageTimer);
     this.#deps.onClosed(this, error);
   }

@@ -46,7 +46,9 @@ export function nodeOptionsOf(machine: MachineNow, knobs: Knobs): StartOptions {
 }
 
 export function gateLimitsOf({ gateOperations }: Knobs): GateLimits | undefined {
-  return gateOperations === undefined ? undefined : { wide: gateOperations, tight: Math.ceil(gateOperations / 2) };
+  return gateOperations === undefined
+    ? undefined
+    : { wide: gateOperations, tight: Math.ceil(gateOperations / 2), catchUpMs: 5_000 };
 }
 
 export function zoneOf({ id }: Pick<MachineNow, 'id'>, { zones }: Pick<Knobs, 'zones'>): string | undefined {

@@ -234,12 +234,30 @@ test('deadlines that are missed in an outage, or right after it, refuse nothing'
     send();
     rig.turn(50);
   }
-  rig.electionMs = rig.clock.nowMs();
-  rig.serve(5_000, send);
   assert.ok(rig.metrics.droppedCalls > 100);
+  rig.electionMs = rig.clock.nowMs();
+  rig.serve(14_900, send);
   assert.deepEqual([rig.metrics.refusedCalls, rig.lines], [0, []]);
   rig.serve(2_000, send);
   assert.ok(rig.metrics.refusedCalls > 0);
+});
+
+test('elections that follow each other delay refusals by 15 s at most', () => {
+  const rig = new Rig();
+  rig.serve(18_000, () => {
+    rig.electionMs = rig.clock.nowMs();
+    return rig.calls(3, 'a', { timeoutMs: 1_000 });
+  });
+  assert.ok(rig.metrics.refusedCalls > 0);
+});
+
+test('a late connection that is read too slowly is refused until its old calls are gone', () => {
+  const rig = new Rig();
+  assert.equal(rig.gate.refusesNew('a', 1_000, 60_000), false, 'no deadline was missed');
+  rig.serve(4_000, () => rig.calls(3, 'a', { timeoutMs: 1_000 }));
+  rig.serve(400);
+  const isRefused = (unreadMs: number) => rig.gate.refusesNew('a', 1_000, unreadMs);
+  assert.deepEqual([isRefused(250), isRefused(251)], [false, true]);
 });
 
 test('past requestQueueBytes, the newest calls of the connection that holds most are refused', () => {

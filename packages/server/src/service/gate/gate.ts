@@ -20,15 +20,18 @@ import { Place, type PlaceOwner, type Source } from './place.js';
 import { RunningCalls } from './running-calls.js';
 import { WaitingCalls } from './waiting-calls.js';
 
-/** Numbers of operations. A batch counts as its items. */
+/** The first two are numbers of operations. A batch counts as its items. */
 export interface GateLimits {
   /** So many can always run, and start in one turn. */
   readonly wide: number;
   /** The same while a queue stands. Half as many start in one turn. */
   readonly tight: number;
+  /** After an election or a start, a node has this long to catch up and to compile its code, before misses count. */
+  readonly catchUpMs?: number;
 }
 
 const defaultLimits: GateLimits = { wide: 1_280, tight: 512 };
+const CATCH_UP_MS = 15_000;
 
 /** A queue stands when calls have waited for this long without a break. */
 const STANDING_MS = 300;
@@ -36,8 +39,6 @@ const STANDING_MS = 300;
 const TIGHT_MS = 2_000;
 /** A connection is late until nothing was refused for this long. */
 const LATE_MS = 1_000;
-/** After an election, calls have this long to catch up before a missed deadline counts. */
-const CATCH_UP_MS = 5_000;
 /** A call without a deadline has missed one if its client gives up after this time. */
 const PATIENCE_MS_MIN = 500;
 /** A late connection keeps the calls that can start within this time, or a quarter of their timeout. */
@@ -83,6 +84,8 @@ export class Gate implements PlaceOwner {
   readonly #waiting: WaitingCalls;
   readonly #late = new Map<Source, Lateness>();
   readonly #report: OverloadReport;
+  /** The latest series of missed deadlines. */
+  readonly #misses = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   #startedInTurn = 0;
   #isScheduled = false;
   #timer: Timer | undefined;
@@ -113,19 +116,25 @@ export class Gate implements PlaceOwner {
     const place = new Place(this, { source, operations, bytes: bytes + WAITING_CALL_BYTES, timeoutMs, nowMs });
     this.#running.advance(nowMs);
     if (this.#waiting.isEmpty && this.#hasRoom(nowMs)) this.#start(place, nowMs);
-    else if (this.refusesNew(source, timeoutMs)) place.refuse();
+    else if (this.refusesNew(source, timeoutMs, 0)) place.refuse();
     else this.#wait(place, nowMs);
     return place;
   }
 
-  /** Whether a call is refused before its request is read. If so, it is counted. */
-  refusesNew(source: Source, timeoutMs: number | undefined): boolean {
-    if (this.#late.size === 0) return false;
+  /**
+   * Whether a call is refused before its request is read. If so, it is counted.
+   * @param unreadMs how long it may have waited in its socket
+   */
+  refusesNew(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
+    if (this.#late.size === 0 && unreadMs < STANDING_MS) return false;
     const nowMs = this.clock.nowMs();
+    // Starting fewer calls than are read moves the queue from the socket to the gate, where its delay is known.
+    if (unreadMs >= STANDING_MS) this.#tightUntilMs = nowMs + TIGHT_MS;
     const timeMs = this.#timeIfLate(source, timeoutMs, nowMs);
-    const shareMs = Math.min(timeMs / 4, KEPT_MS_MAX) / this.#waiting.sources;
-    const keptMax = this.#running.startsWithin(shareMs, this.#limits.tight);
-    if (timeMs === Number.POSITIVE_INFINITY || this.#waiting.operationsOf(source) <= keptMax) return false;
+    if (timeMs === Number.POSITIVE_INFINITY) return false;
+    const keptMs = Math.min(timeMs / 4, KEPT_MS_MAX);
+    const keptMax = this.#running.startsWithin(keptMs, this.#limits.tight) / this.#waiting.sources;
+    if (unreadMs <= keptMs && this.#waiting.operationsOf(source) <= keptMax) return false;
     this.#noteRefusal(source, nowMs);
     return true;
   }
@@ -202,9 +211,11 @@ export class Gate implements PlaceOwner {
     for (const [source, { untilMs }] of this.#late) if (untilMs <= nowMs) this.#late.delete(source);
     if (!waiting.isEmpty && nowMs - this.#waitingSinceMs >= STANDING_MS + this.#running.allowanceMs)
       this.#tightUntilMs = nowMs + TIGHT_MS;
-    while (!waiting.isEmpty && this.#hasRoom(nowMs)) this.#startOrRefuse(waiting.next(), nowMs);
+    // Refusals take time, too.
+    let left = nowMs < this.#tightUntilMs ? this.#limits.tight : this.#limits.wide;
+    for (; left > 0 && !waiting.isEmpty && this.#hasRoom(nowMs); left -= 1) this.#startOrRefuse(waiting.next(), nowMs);
     if (waiting.isEmpty) return;
-    if (this.#startedInTurn > 0) this.#schedule();
+    if (this.#startedInTurn > 0 || this.#hasRoom(nowMs)) this.#schedule();
     this.#timer ??= this.clock.setTimer(POLL_MS, () => {
       this.#timer = undefined;
       this.#schedule();
@@ -216,7 +227,7 @@ export class Gate implements PlaceOwner {
     if (nowMs - sinceMs >= (timeoutMs ?? Number.POSITIVE_INFINITY)) place.expire();
     else if (nowMs - sinceMs > this.#timeIfLate(source, timeoutMs, nowMs) / 3) this.#refuseWaiting(place, nowMs);
     else {
-      this.#waiting.take(place);
+      this.#waiting.remove(place);
       this.#start(place, nowMs);
     }
   }
@@ -229,12 +240,12 @@ export class Gate implements PlaceOwner {
     return timeMs <= 2 * late.missedMs ? timeMs : Number.POSITIVE_INFINITY;
   }
 
-  /** A call has not ended in time. That shows an overload only if it has waited here while others were served. */
+  /** A call has not ended in time. That shows an overload only if it has waited here while the node was working. */
   #noteMiss({ source, sinceMs, waitedMs, timeoutMs }: Place, nowMs: number): void {
     const tookMs = timeoutMs ?? nowMs - sinceMs;
     this.#running.advance(nowMs);
-    if (waitedMs === 0 || waitedMs < tookMs / 3 || !this.#running.isServing) return;
-    if (sinceMs < this.#deps.lastElectionMs() + CATCH_UP_MS) return;
+    if (waitedMs === 0 || waitedMs < tookMs / 3 || this.#running.isStalled(this.#limits.tight)) return;
+    if (this.#isCatchingUp(nowMs)) return;
     this.#tightUntilMs = nowMs + TIGHT_MS;
     if (!this.#options.refuseOverload) return this.#report.note('missed', nowMs);
     const late = this.#late.get(source) ?? { missedMs: 0, untimedMs: Number.POSITIVE_INFINITY, untilMs: 0 };
@@ -242,6 +253,14 @@ export class Gate implements PlaceOwner {
     if (timeoutMs === undefined) late.untimedMs = tookMs;
     late.untilMs = nowMs + LATE_MS;
     this.#late.set(source, late);
+  }
+
+  /** Call it for each miss. Elections that follow each other do not excuse misses for ever. */
+  #isCatchingUp(nowMs: number): boolean {
+    const { catchUpMs = CATCH_UP_MS } = this.#limits;
+    if (nowMs - this.#misses.lastMs >= catchUpMs) this.#misses.firstMs = nowMs;
+    this.#misses.lastMs = nowMs;
+    return nowMs - Math.min(this.#deps.lastElectionMs(), this.#misses.firstMs) < catchUpMs;
   }
 
   #refuseWaiting(place: Place, nowMs: number): void {

@@ -3,7 +3,7 @@
  * so that a call takes about that long, however fast the node is.
  *
  * Slow disks and distant nodes make calls take longer without any load, and need more of them at once. So the time is
- * extended by an allowance: four syncs, or twice the quickest recent write.
+ * extended by an allowance: four times the quickest recent sync, or twice the quickest recent write.
  *
  * A call that has run for a second beyond that stops counting: it waits for something that has not said so, such as a
  * leader that has just gone silent.
@@ -20,6 +20,8 @@ const QUICKEST_KEPT_MS = 10_000;
 
 interface Period {
   readonly sinceMs: number;
+  /** The last sync before it. */
+  readonly syncMs: number;
   running: number;
   ended: number;
   isCounted: boolean;
@@ -28,10 +30,12 @@ interface Period {
 export class RunningCalls {
   allowanceMs = 0;
   readonly #lastSyncMs: () => number;
-  #current: Period = newPeriod(Number.NEGATIVE_INFINITY);
+  #current: Period = newPeriod(Number.NEGATIVE_INFINITY, 0);
   /** The oldest first. */
   readonly #periods: Period[] = [];
   #running = 0;
+  /** At the end of the last period. */
+  #runningBefore = 0;
   /** Within the target and the allowance. */
   #ended = 0;
   #quickest = { ms: Number.POSITIVE_INFINITY, beforeMs: Number.POSITIVE_INFINITY, sinceMs: 0 };
@@ -44,9 +48,9 @@ export class RunningCalls {
     return this.#running;
   }
 
-  /** False in an outage. */
-  get isServing(): boolean {
-    return this.#ended > 0;
+  /** As in an outage: nothing ends, and calls start only because old ones stop counting. */
+  isStalled(limitMin: number): boolean {
+    return this.#ended === 0 && Math.max(this.#running, this.#runningBefore) >= limitMin;
   }
 
   /** The last call may exceed the limit, so a batch of any size can start. */
@@ -85,20 +89,22 @@ export class RunningCalls {
   advance(nowMs: number): void {
     if (nowMs - this.#current.sinceMs < PERIOD_MS) return;
     const periods = this.#periods;
-    const quickestMs = Math.min(this.#quickest.ms, this.#quickest.beforeMs);
-    const slowMs = Math.max(4 * this.#lastSyncMs(), Number.isFinite(quickestMs) ? 2 * quickestMs : 0);
-    this.allowanceMs = Math.min(slowMs, ALLOWANCE_MS_MAX);
+    this.#runningBefore = this.#running;
+    this.#current = newPeriod(nowMs, this.#lastSyncMs());
+    periods.push(this.#current);
     const countedSinceMs = nowMs - COUNTED_MS - this.allowanceMs;
     for (let oldest = periods[0]; oldest !== undefined && oldest.sinceMs < countedSinceMs; oldest = periods[0]) {
       periods.shift();
       oldest.isCounted = false;
       this.#running -= oldest.running;
     }
+    // Single syncs are slow on a node that lacks CPU, too.
+    const syncMs = periods.reduce((least, period) => Math.min(least, period.syncMs), ALLOWANCE_MS_MAX);
+    const writeMs = Math.min(this.#quickest.ms, this.#quickest.beforeMs);
+    this.allowanceMs = Math.min(Math.max(4 * syncMs, Number.isFinite(writeMs) ? 2 * writeMs : 0), ALLOWANCE_MS_MAX);
     const endedSinceMs = nowMs - TARGET_MS - this.allowanceMs;
     this.#ended = 0;
     for (const { sinceMs, ended } of periods) if (sinceMs >= endedSinceMs) this.#ended += ended;
-    this.#current = newPeriod(nowMs);
-    periods.push(this.#current);
   }
 
   #noteWrite(tookMs: number, nowMs: number): void {
@@ -108,6 +114,6 @@ export class RunningCalls {
   }
 }
 
-function newPeriod(sinceMs: number): Period {
-  return { sinceMs, running: 0, ended: 0, isCounted: true };
+function newPeriod(sinceMs: number, syncMs: number): Period {
+  return { sinceMs, syncMs, running: 0, ended: 0, isCounted: true };
 }

@@ -62,13 +62,16 @@ export class WaitingCalls {
     if (this.#largest !== undefined && line.bytes > this.#largest.bytes) this.#largest = { line, bytes: line.bytes };
   }
 
-  /** The call whose turn it is. It stays until it is taken or removed. */
+  /** The call whose turn it is. The caller must remove it. */
   next(): Place {
     for (;;) {
       this.#current ??= this.#lines.entries().next().value;
       assert(this.#current?.[1].first !== undefined, 'a call waits');
       const [source, line] = this.#current;
-      if (line.credit > 0) return this.#current[1].first;
+      if (line.credit > 0) {
+        line.credit -= this.#current[1].first.operations;
+        return this.#current[1].first;
+      }
       // Alone, a line has nobody to wait for.
       line.credit = this.#lines.size === 1 ? TURN_OPERATIONS : line.credit + TURN_OPERATIONS;
       if (this.#lines.size === 1) continue;
@@ -78,12 +81,7 @@ export class WaitingCalls {
     }
   }
 
-  /** Removes a call that starts. */
-  take(place: Place): void {
-    this.remove(place).credit -= place.operations;
-  }
-
-  remove(place: Place): Line {
+  remove(place: Place): void {
     const { source, before, after } = place;
     const line = this.#lines.get(source);
     assert(line !== undefined, 'a waiting call has a line');
@@ -94,11 +92,10 @@ export class WaitingCalls {
     place.before = undefined;
     place.after = undefined;
     this.#count(line, place, -1);
-    if (line.first !== undefined) return line;
+    if (line.first !== undefined) return;
     this.#lines.delete(source);
     if (this.#current?.[1] === line) this.#current = undefined;
     if (this.#largest?.line === line) this.#largest = undefined;
-    return line;
   }
 
   /** The newest call of the line that holds most, give or take a tenth. */

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BEHIND_TURN_CALLS, BUSY_CALLS, Reading, ReadTurns, TURN_CALLS } from './read-turns.js';
+
+function start() {
+  let nowMs = 0;
+  const atEnd: (() => void)[] = [];
+  const paused = new Set<string>();
+  const turns = new ReadTurns({ now: () => nowMs, setTimer: () => assert.fail(), endOfTurn: (run) => atEnd.push(run) });
+  return {
+    turns,
+    atEnd,
+    paused: () => [...paused].join(' '),
+    open: (name: string) => new Reading({ pause: () => paused.add(name), resume: () => paused.delete(name) }),
+    read: (reading: Reading, calls: number) => {
+      for (let n = 0; n < calls; n += 1) turns.noteCall(reading);
+    },
+    endTurn: () => {
+      nowMs += 100;
+      for (const run of atEnd.splice(0)) run();
+    },
+  };
+}
+
+test('a turn below the limit pauses nothing, and a few calls need no callback', () => {
+  const { atEnd, paused, open, read, endTurn } = start();
+  const a = open('a');
+  read(a, BUSY_CALLS - 1);
+  assert.equal(atEnd.length, 0);
+  read(a, TURN_CALLS - BUSY_CALLS);
+  endTurn();
+  read(a, TURN_CALLS - 1);
+  assert.equal(paused(), '');
+  read(a, 1);
+  assert.equal(paused(), 'a');
+});
+
+test('busy connections take turns, two at a time, and quiet or closed ones do not wait', () => {
+  const { turns, paused, open, read, endTurn } = start();
+  const [a, b, c, d, e] = [open('a'), open('b'), open('c'), open('d'), open('e')];
+  for (const reading of [a, b, c, d, e]) read(reading, TURN_CALLS);
+  read(open('quiet'), BUSY_CALLS - 1);
+  assert.equal(paused(), 'a b c d e');
+  turns.forget(c);
+  endTurn();
+  assert.equal(paused(), 'c d e');
+  read(a, BEHIND_TURN_CALLS);
+  endTurn();
+  assert.equal(paused(), 'c a');
+  endTurn();
+  assert.equal(paused(), 'c');
+});
+
+test('a connection is behind until a turn has read all of its calls', () => {
+  const { open, read, endTurn } = start();
+  const a = open('a');
+  const behindMs = [TURN_CALLS, TURN_CALLS, TURN_CALLS, 10, TURN_CALLS].map((calls) => {
+    read(a, calls);
+    endTurn();
+    return a.behindMs;
+  });
+  assert.deepEqual(behindMs, [100, 200, 300, 0, 100]);
+});
