@@ -55,6 +55,8 @@ class Rig {
     };
     if (place.isWaiting) place.waiter = { start, refuse, onExpired: () => this.cancel(call) };
     else if (!place.isRefused) start();
+    if (place.isWaiting && timeoutMs !== undefined && timeoutMs < 5_000)
+      this.clock.setTimer(timeoutMs, () => this.cancel(call));
     return call;
   }
 
