@@ -102,6 +102,19 @@ test('one reset is free for each stream whose answer it has crossed, and a secon
   assertEnded(served, ErrorCode.enhanceYourCalm, 'controlFramesPerSecond');
 });
 
+test('the time limit of a frame starts anew with each frame, also if no read ends between two', () => {
+  const served = serve({ frameTimeoutMs: 1_000 });
+  const ping = frame(FrameType.ping, 0, 0, new Uint8Array(8));
+  served.peer.send(ping.subarray(0, 12));
+  for (let n = 0; n < 5; n += 1) {
+    served.clock.advance(999);
+    served.peer.send(ping.subarray(12), ping.subarray(0, 12));
+  }
+  assert.equal(served.peer.goAway, undefined);
+  served.clock.advance(1_001);
+  assertEnded(served, ErrorCode.enhanceYourCalm, 'frameTimeoutMs');
+});
+
 test('resets at an allowed rate never end the connection', () => {
   const { peer, clock } = serve({ resetBurstMax: 50, resetsPerSecond: 10 });
   for (let id = 1; id <= 1001; id += 2) {

@@ -307,6 +307,7 @@ export class Http2Connection {
   #onData(chunk: Uint8Array): void {
     if (this.#isEnded) return;
     this.#lastReceivedMs = this.#runtime.clock.now();
+    const { begunFrames } = this.#inbound;
     try {
       let at = 0;
       for (; this.#prefaceLeft > 0 && at < chunk.length; at += 1, this.#prefaceLeft -= 1) {
@@ -321,16 +322,17 @@ export class Http2Connection {
     }
     if (this.#isEnded) return;
     if (this.#inbound.lastStreamId >= STREAM_ID_HIGH) this.#drainWithoutDeadline();
-    this.#watchFrame();
+    this.#watchFrame(begunFrames);
     if (this.#output.pendingBytes > 0 || this.#streams.hasNews || this.#streams.queue.canSend) this.#schedule();
   }
 
   /** Limits the time from the first byte of a frame or header block to its last. */
-  #watchFrame(): void {
+  #watchFrame(begunBefore: number): void {
     const isInside = this.#reader.isInsideFrame || this.#inbound.isBlockOpen;
-    if (isInside === this.#frameTimer.isRunning) return;
-    if (isInside) this.#runtime.timers.start(this.#frameTimer, this.#limits.frameTimeoutMs);
-    else this.#runtime.timers.cancel(this.#frameTimer);
+    // On a busy connection, every read can end inside another frame.
+    const isSameFrame = this.#frameTimer.isRunning && this.#inbound.begunFrames === begunBefore;
+    if (!isInside) this.#runtime.timers.cancel(this.#frameTimer);
+    else if (!isSameFrame) this.#runtime.timers.start(this.#frameTimer, this.#limits.frameTimeoutMs);
   }
 
   #onPeerSettings(): void {

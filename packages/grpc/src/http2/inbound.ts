@@ -26,7 +26,10 @@ import type { StreamTable } from './stream-table.js';
 const TOKENS_PER_FRAME_IN = 1;
 /** Lower status codes are interim responses. */
 const STATUS_FINAL_MIN = 200;
-/** A peer that resets a stream after this time has waited for its response. */
+/**
+ * A peer that resets a stream after this time has waited for its response. It gains nothing by the reset: a short
+ * deadline would end its streams as fast.
+ */
 const WAITED_MS = 50;
 
 export interface InboundDeps {
@@ -71,6 +74,7 @@ export class Inbound implements FrameHandler {
   #lastStreamId = 0;
   /** Server: how many of its streams the peer has not reset. It may still do so, because frames can cross. */
   #resetsLeft = 0;
+  #begunFrames = 0;
   /** For the current DATA frame: its stream, if that accepts data, and the bytes that are not passed on. */
   #dataStream: Stream | undefined;
   #dataOverheadBytes = 0;
@@ -83,6 +87,11 @@ export class Inbound implements FrameHandler {
 
   get lastStreamId(): number {
     return this.#lastStreamId;
+  }
+
+  /** How many frames have begun, where a header block counts as one. */
+  get begunFrames(): number {
+    return this.#begunFrames;
   }
 
   /** Whether a header block is incomplete. */
@@ -103,6 +112,7 @@ export class Inbound implements FrameHandler {
       return;
     }
     if (isContinuation) throw protocolError('CONTINUATION without a header block');
+    this.#begunFrames += 1;
     if (type === FrameType.data) this.#startData(flags, streamId, payloadBytes);
     else this.#checkShape(type, flags, streamId, payloadBytes);
   }

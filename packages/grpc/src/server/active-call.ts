@@ -26,6 +26,8 @@ import { refusalHeaders, responseHeaders, trailers } from './response-headers.js
 import type { ServerCall } from './server-call.js';
 
 const NOTHING = new Uint8Array(0);
+/** Up to this length, calls mostly share the strings of their headers. */
+const USUAL_HEADER_BYTES = 1024;
 const cancellations = new WeakMap<StreamClosed, GrpcError>();
 
 /** Made once, because a stack costs more than a call. */
@@ -369,10 +371,11 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   }
 
   #enter(gate: MethodGate, payload: Uint8Array): void {
-    const { encoding = IDENTITY_ENCODING, timeoutMs } = this.#head;
+    const { encoding = IDENTITY_ENCODING, headerBytes = 0, timeoutMs } = this.#head;
     // The memory was taken for the message as it arrived.
     const isCounted = this.#releaseRequest !== undefined && encoding === IDENTITY_ENCODING;
-    const place = gate.enter(this.#client, payload, isCounted ? 0 : payload.length, timeoutMs);
+    const bytes = (isCounted ? 0 : payload.length) + (headerBytes > USUAL_HEADER_BYTES ? headerBytes : 0);
+    const place = gate.enter(this.#client, payload, bytes, timeoutMs);
     this.place = place;
     if (place?.isRefused === true) return this.refuse();
     if (place?.isWaiting !== true) return this.start();

@@ -12,7 +12,7 @@ export interface MethodGate {
   refusesEarly(connection: object, timeoutMs: number | undefined, behindMs: number): boolean;
   /**
    * Called with the whole request, which is not decoded yet. Undefined: the call starts, and does not count.
-   * @param bytes what the request holds, unless `takeMemory` has counted that
+   * @param bytes what its request and headers hold, unless `takeMemory` has counted that
    */
   enter(connection: object, request: Uint8Array, bytes: number, timeoutMs: number | undefined): GatePlace | undefined;
   /** Called for each refused call. */

@@ -21,6 +21,8 @@ export interface RequestHead {
   readonly encoding: string | undefined;
   readonly acceptedEncodings: readonly string[];
   readonly headers: HeaderList;
+  /** Their length. */
+  readonly headerBytes?: number;
   /** Parsed when the first call asks for it. Calls get copies. */
   metadata?: Metadata | undefined;
 }
@@ -45,8 +47,10 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
   let isTimeoutAfterRequest = false;
   let encoding: string | undefined;
   let accepted = NO_ENCODINGS;
+  let headerBytes = 0;
   for (let at = 0; at + 1 < headers.length; at += 2) {
     const value = headers[at + 1] ?? '';
+    headerBytes += value.length + (headers[at]?.length ?? 0);
     switch (headers[at]) {
       case ':method':
         httpMethod = value;
@@ -87,6 +91,7 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
     encoding,
     acceptedEncodings: accepted,
     headers,
+    headerBytes,
     metadata: undefined,
   };
 }

@@ -101,6 +101,8 @@ test('keep-alives, revokes, unlocks, watches and probes pass the waiting calls',
   await grpc.call('etcdserverpb.Lease', 'LeaseRevoke', { ID: 2 });
   await grpc.call('v3lockpb.Lock', 'Unlock', { key });
   await lock.release();
+  // The client sends these and its keep-alives through one queue.
+  await Promise.all(Array.from({ length: 300 }, () => own.lease({ ttl: '1m' })));
   const watch = grpc.watch({ key: bytes('k') });
   await watch.begun();
   watch.cancel();
@@ -144,6 +146,39 @@ test('a waiting call that is cancelled or times out never runs', { timeout: 20_0
   await untilWaiting(0);
   setLimits(100);
   assert.deepEqual([await keys(), await metric('kvorum_dropped_calls_total')], [[], 5]);
+});
+
+test('an embedded list that is cancelled while it waits is dropped', { timeout: 20_000 }, async (t) => {
+  const { own, setLimits, untilWaiting } = await start(t);
+  setLimits(0);
+  const abort = new AbortController();
+  const list = own.list({ signal: abort.signal }).toArray();
+  await untilWaiting(1);
+  abort.abort();
+  await assert.rejects(list, { code: 'CANCELLED' });
+  await untilWaiting(0);
+});
+
+test('the headers of waiting calls count for requestQueueBytes', { timeout: 20_000 }, async (t) => {
+  const { http, stream, setLimits, untilWaiting, metric } = await start(t, { requestQueueBytes: 2 << 20 });
+  const padding = 'x'.repeat(50_000);
+  const senders = [
+    () => once(stream('/etcdserverpb.KV/Range', encodeRangeRequest({ key: bytes('k') }), { padding }), 'response'),
+    () => http('GET', `/kv/?prefix=${padding}`),
+  ];
+  for (const send of senders) {
+    const before = await metric('kvorum_refused_calls_total');
+    setLimits(0);
+    const calls: Promise<unknown>[] = [];
+    while (calls.length < 41) {
+      calls.push(send());
+      await untilWaiting(calls.length);
+    }
+    await send();
+    setLimits(100);
+    await Promise.all(calls);
+    assert.equal(await metric('kvorum_refused_calls_total'), before + 1);
+  }
 });
 
 test('a refused call has not happened, and each API says so in its own way', { timeout: 20_000 }, async (t) => {

@@ -110,14 +110,16 @@ class OwnChannel implements Channel {
     const method = this.#methods.get(path);
     if (method?.kind !== 'serverStream')
       throw new Error(`bug in kvorum, please report it: ${path} was called as a streaming method`);
+    const call = this.#call(path, options, method.gate, request);
     try {
-      const call = this.#call(path, options, method.gate, request);
-      const starting = call.place?.started();
+      const starting = call.place?.started(options.signal);
       if (starting !== undefined) await starting;
       const responses = method.handle(method.request.decode(request), call);
       for await (const response of untilAborted(responses, options.signal)) yield method.response.encode(response);
     } catch (cause) {
       throw this.#answer(cause);
+    } finally {
+      call.place?.end(false);
     }
   }
 
@@ -135,7 +137,7 @@ class OwnChannel implements Channel {
     const { keyspace, forDelete: isForDelete } = request;
     const call = { keyspace, caller: 'local', timeoutMs: undefined, historyId, isForDelete } as const;
     const options = listOptions(request);
-    const { revision, cursor, pages } = await this.#openList(options, call);
+    const { revision, cursor, pages } = await this.#openList(options, call, attempt.signal);
     attempt.onHeaders?.(listHeaders(options, revision, cursor));
     let isEmpty = true;
     for await (const rows of pages) {
@@ -146,10 +148,10 @@ class OwnChannel implements Channel {
   }
 
   /** A list counts at the gate until it is open. Its pages wait for their reader. */
-  async #openList(options: ListOptions, call: Call): Promise<Listing> {
+  async #openList(options: ListOptions, call: Call, signal: AbortSignal | undefined): Promise<Listing> {
     const place = this.#deps.gate?.enter(this, 1, 0, undefined);
     try {
-      const starting = place?.started();
+      const starting = place?.started(signal);
       if (starting !== undefined) await starting;
       return await this.#deps.execute(operations.list, options, { ...call, place });
     } finally {

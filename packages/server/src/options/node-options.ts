@@ -258,7 +258,7 @@ export interface NodeOptions {
   readonly peerQueueBytes?: number | undefined;
   /** Size of all waiting requests, in bytes; beyond it, the node answers TOO_MANY_REQUESTS. Default 64 MiB. */
   readonly requestQueueBytes?: number | undefined;
-  /** Number of waiting requests; beyond it, the node answers TOO_MANY_REQUESTS. Default 20,000. */
+  /** Requests that have started, and wait for their shard; beyond it, the node answers TOO_MANY_REQUESTS. Default 20,000. */
   readonly requestQueueCount?: number | undefined;
   /** Under overload, calls that would miss their deadline get TOO_MANY_REQUESTS. If false, they wait. Default true. */
   readonly refuseOverload?: boolean | undefined;

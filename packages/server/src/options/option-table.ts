@@ -484,7 +484,8 @@ export const optionTable = {
     group: 'Limits',
     kind: integer(1, 1_000_000, 'count'),
     default: 20_000,
-    description: 'maximum number of waiting requests; further requests are refused with TOO_MANY_REQUESTS',
+    description:
+      'maximum number of requests that have started, and wait for their shard; further requests are refused with TOO_MANY_REQUESTS',
   }),
   refuseOverload: option({
     group: 'Limits',

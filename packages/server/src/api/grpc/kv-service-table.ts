@@ -69,9 +69,9 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   expire: { access: 'write', answer: expireKey },
   txn: { access: 'write', answer: runTxn },
   count: { access: 'read', answer: countKeys },
+  // It does not enter the gate: in the client, keep-alives would queue behind grants that wait there.
   grantLease: {
     access: 'user',
-    isGated: true,
     audit: 'writes',
     answer: async ({ keyspace, ttlMs, lease, key }, call) => {
       const granted = await call.execute(operations.grantLease, keyspace, { ttlMs, id: lease, key: slotKey(key) });

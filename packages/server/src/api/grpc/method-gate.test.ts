@@ -56,6 +56,7 @@ test('of the methods on keys, leases and sessions, only these pass the waiting c
     'Compact',
     'GetServers',
     'GetShards',
+    'GrantLease',
     'KeepAliveLease',
     'KeepAliveSession',
     'LeaseKeepAlive',

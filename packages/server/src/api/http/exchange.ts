@@ -73,6 +73,9 @@ export interface ExchangeContext {
 /** Name, value, name, value, …; sent unchanged. */
 export type HeaderList = string[];
 
+/** The memory of a request over HTTP/2, beyond that of a gRPC call. */
+const STREAM_BYTES = 2 * 1024;
+
 const JSON_TYPE = 'application/json';
 
 /** With `Basic`, a browser would open its own dialog, and then send the password for pages of any site. */
@@ -188,7 +191,7 @@ export class Exchange implements Receiver, Origin {
     if (gate === undefined || this.place !== undefined) return this.#starting;
     const { httpVersion, socket } = this.request;
     const source = httpVersion === '2' ? socket : (socket.remoteAddress ?? '');
-    this.place = gate.enter(source, 1, this.bodyBytes + this.path.length, timeoutMs);
+    this.place = gate.enter(source, 1, this.bodyBytes + headBytesOf(this.request), timeoutMs);
     this.#starting = this.place.started()?.then(() => {
       this.#starting = undefined;
     });
@@ -273,6 +276,7 @@ export class Exchange implements Receiver, Origin {
 
   /** Sends a response without a body, with status 204 or 304. */
   sendNothing(status: 204 | 304, headers: HeaderList = []): void {
+    this.place?.end(true);
     if (this.isGone) return;
     this.begin(status, headers);
     this.response.end();
@@ -378,6 +382,13 @@ export class Exchange implements Receiver, Origin {
     const isAnswered = this.failure !== undefined || this.response.writableEnded;
     this.audited.end(isAnswered ? this.failure : new GrpcError(Status.CANCELLED, 'the client has disconnected'));
   }
+}
+
+/** The objects of a request count with its connection, unless that is one of HTTP/2. */
+function headBytesOf({ httpVersion, url = '', headers }: HttpRequest): number {
+  let bytes = url.length + (httpVersion === '2' ? STREAM_BYTES : 0);
+  for (const name in headers) bytes += name.length + (headers[name]?.length ?? 0);
+  return bytes;
 }
 
 /** The header that tells a refused client when to try again, or none. */

@@ -150,6 +150,18 @@ test('connections start equally many operations, whatever they send', () => {
   assert.ok(rig.started.indexOf(quiet) <= 17);
 });
 
+test('a connection that sends one batch at a time gets no more than its share', () => {
+  const rig = new Rig();
+  rig.calls(500, 'singles');
+  let batch = rig.call('batches', { operations: 100 });
+  while (rig.started.length < 420) {
+    if (batch.state !== 'waiting') batch = rig.call('batches', { operations: 100 });
+    rig.finish(1);
+    rig.turn();
+  }
+  assert.ok([3, 4].includes(rig.started.filter(({ source }) => source === 'batches').length));
+});
+
 test('a cancelled call is dropped if it waits, and keeps its place if it runs', () => {
   const rig = new Rig();
   const calls = rig.calls(10, 'a');
@@ -218,14 +230,16 @@ test('under a lasting overload, the flooder is refused, and the calls that start
   assert.equal(count(burst, 'ended'), 30, 'it is over when the load is over');
 });
 
-test('a client without deadlines is refused once it has given up on a waiting call', () => {
+test('a client without deadlines is refused once it has given up on ten waiting calls', () => {
   const rig = new Rig();
   const flood = () => rig.calls(3, 'flood');
   const first = rig.serve(3_000, flood);
   assert.equal(count(first, 'refused'), 0);
-  rig.cancel(first.at(-1) ?? assert.fail());
-  assert.equal(count(rig.serve(100, flood), 'refused'), 0, 'a quick cancel proves nothing');
-  rig.cancel(first.find(({ state }) => state === 'waiting') ?? assert.fail());
+  const cancelOldest = () => rig.cancel(first.find(({ state }) => state === 'waiting') ?? assert.fail());
+  for (const call of first.slice(-15)) rig.cancel(call);
+  for (let n = 0; n < 9; n += 1) cancelOldest();
+  assert.equal(count(rig.serve(100, flood), 'refused'), 0, 'quick cancels and single ones prove nothing');
+  cancelOldest();
   assert.ok(count(rig.serve(100, flood), 'refused') > 0);
 });
 

@@ -39,7 +39,8 @@ const STANDING_MS = 300;
 const TIGHT_MS = 2_000;
 /** A connection is late until nothing was refused for this long. */
 const LATE_MS = 1_000;
-/** A call without a deadline has missed one if its client gives up after this time. */
+/** Calls without a deadline have missed one if so many of a connection are cancelled, each after at least this time. */
+const UNTIMED_MISSES_MIN = 10;
 const PATIENCE_MS_MIN = 500;
 /** A late connection keeps the calls that can start within this time, or a quarter of their timeout. */
 const KEPT_MS_MAX = 500;
@@ -71,6 +72,7 @@ interface Lateness {
   missedMs: number;
   /** The time that calls without a deadline seem to have. */
   untimedMs: number;
+  untimedMisses: number;
   untilMs: number;
 }
 
@@ -248,11 +250,15 @@ export class Gate implements PlaceOwner {
     if (this.#isCatchingUp(nowMs)) return;
     this.#tightUntilMs = nowMs + TIGHT_MS;
     if (!this.#options.refuseOverload) return this.#report.note('missed', nowMs);
-    const late = this.#late.get(source) ?? { missedMs: 0, untimedMs: Number.POSITIVE_INFINITY, untilMs: 0 };
-    late.missedMs = Math.max(late.missedMs, tookMs);
-    if (timeoutMs === undefined) late.untimedMs = tookMs;
+    const late = this.#late.get(source) ?? { missedMs: 0, untimedMs: Infinity, untimedMisses: 0, untilMs: 0 };
     late.untilMs = nowMs + LATE_MS;
     this.#late.set(source, late);
+    if (timeoutMs === undefined) {
+      late.untimedMisses += 1;
+      if (late.untimedMisses < UNTIMED_MISSES_MIN) return;
+      late.untimedMs = tookMs;
+    }
+    late.missedMs = Math.max(late.missedMs, tookMs);
   }
 
   /** Call it for each miss. Elections that follow each other do not excuse misses for ever. */

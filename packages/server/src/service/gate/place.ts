@@ -90,7 +90,7 @@ export class Place {
   }
 
   /** Instead of a `waiter`. Undefined if the call runs already. Rejects if it will not. */
-  started(): Promise<void> | undefined {
+  started(signal?: AbortSignal): Promise<void> | undefined {
     if (!this.isWaiting) return this.isRefused ? Promise.reject(refusal) : undefined;
     const { timeoutMs } = this;
     const onExpired = (): void => this.abandon();
@@ -98,7 +98,12 @@ export class Place {
     return new Promise<void>((start, reject) => {
       this.#rejectWait = reject;
       this.waiter = { start, refuse: () => reject(refusal), onExpired };
-    }).finally(() => timer?.cancel());
+      if (signal?.aborted === true) onExpired();
+      else signal?.addEventListener('abort', onExpired);
+    }).finally(() => {
+      timer?.cancel();
+      signal?.removeEventListener('abort', onExpired);
+    });
   }
 
   /** The call, or some operations of a batch, now wait for something else than CPU, and stop counting. */

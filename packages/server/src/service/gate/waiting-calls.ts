@@ -1,6 +1,6 @@
 /**
  * The calls that wait at the gate. Each source has a line, oldest first. The lines take turns, and each starts equally
- * many operations: after a large batch, a line sits out until the others have caught up (deficit round robin).
+ * many operations: a large batch waits until its line has saved up enough turns (deficit round robin).
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
@@ -14,7 +14,7 @@ interface Line {
   last: Place | undefined;
   operations: number;
   bytes: number;
-  /** What is left of its turn. Negative after a batch. */
+  /** What it has not used of its turns. */
   credit: number;
 }
 
@@ -68,13 +68,12 @@ export class WaitingCalls {
       this.#current ??= this.#lines.entries().next().value;
       assert(this.#current?.[1].first !== undefined, 'a call waits');
       const [source, line] = this.#current;
-      if (line.credit > 0) {
-        line.credit -= this.#current[1].first.operations;
-        return this.#current[1].first;
+      const { first } = this.#current[1];
+      if (line.credit >= first.operations || this.#lines.size === 1) {
+        line.credit = Math.max(0, line.credit - first.operations);
+        return first;
       }
-      // Alone, a line has nobody to wait for.
-      line.credit = this.#lines.size === 1 ? TURN_OPERATIONS : line.credit + TURN_OPERATIONS;
-      if (this.#lines.size === 1) continue;
+      line.credit += TURN_OPERATIONS;
       this.#lines.delete(source);
       this.#lines.set(source, line);
       this.#current = undefined;
