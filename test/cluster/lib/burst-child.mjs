@@ -9,6 +9,7 @@ import {
   socketConnector,
   Status,
 } from '@kvorum/grpc';
+import { defaultLimits } from '@kvorum/grpc/internal/http2/http2-options.js';
 import { kvMethods } from '@kvorum/protocol/etcd/kv.js';
 
 const CONNECTIONS_PER_NODE = 4;
@@ -18,6 +19,8 @@ const QUICK_MS = 1_000;
 
 // Most calls fail, and their stacks would take all of this process's time.
 Error.stackTraceLimit = 0;
+// etcd's clients keep their connection, however many calls they cancel. By these limits, ours would open another.
+Object.assign(defaultLimits, { resetBurstMax: 1_000_000, resetsPerSecond: 1_000_000 });
 
 const { addresses, ca, token } = JSON.parse(process.argv[2]);
 const runtime = createRuntime(createRealClock());

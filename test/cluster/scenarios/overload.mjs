@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withCpuLimit } from '../dull/cpu-limit.mjs';
 import { Burst, lateRate, secondsToRecover } from '../lib/burst.mjs';
-import { closeCluster, useTls } from '../lib/rights.mjs';
+import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 
 const CORES = 0.2;
 const SECONDS = { warmUp: 10, burst: 20, calm: 15 };
@@ -24,7 +24,8 @@ export const overload = {
     const { flags, ca, caFile } = await useTls(lab, script);
     await lab.startStatic({ flags, script });
     const rights = { keyspace: 'other', grants: ['readwrite --all'], script, flags: ['--ca', caFile] };
-    const { token } = await closeCluster(lab, rights);
+    const { token, asRoot } = await closeCluster(lab, rights);
+    lab.http.headers = { Authorization: `Bearer ${tokenIn(await asRoot('token create operator --for root'))}` };
     const burst = new Burst({ addresses: lab.cluster.nodes.map(({ address }) => address), ca, token });
     try {
       await burst.waiting(512, SECONDS.warmUp);

@@ -216,8 +216,7 @@ function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | un
 
 function createGate({ deps, env, loop, metrics, options }: NodeParts): Gate {
   const lastSyncMs = (): number => metrics.wal.lastSyncMs ?? 0;
-  const lastElectionMs = (): number => loop.roleChangedMs;
-  return new Gate({ ...env, metrics: metrics.gate, lastSyncMs, lastElectionMs }, options, deps.gateLimits);
+  return new Gate({ ...env, metrics: metrics.gate, lastSyncMs, outages: loop.outages }, options, deps.gateLimits);
 }
 
 /** The parts that back up and check the stored data, and save its index. */

@@ -128,6 +128,7 @@ export class PeerInbox implements TransportHandler {
   }
 
   onConnected(peer: number): void {
+    this.#loop.connectionChanged();
     this.#forEach((replica) => {
       if (replica.isServing) replica.comparison.connected(peer);
       if (this.#loop.state === 'active') replica.firstElection.ask();
@@ -135,6 +136,7 @@ export class PeerInbox implements TransportHandler {
   }
 
   onDisconnected(peer: number): void {
+    this.#loop.connectionChanged();
     this.#forEach((replica) => {
       replica.proposer.disconnected(peer);
       if (this.#loop.state === 'active' && replica.isLeader) replica.raw.reportUnreachable(peer);

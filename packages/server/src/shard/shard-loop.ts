@@ -56,8 +56,8 @@ export class ShardLoop {
   readonly inbox: PeerInbox;
   /** Whether this node has known a leader of any shard since its start. */
   hasHadLeader = false;
-  /** When the leader of a shard, or this node's role in one, last changed. */
-  roleChangedMs = Number.NEGATIVE_INFINITY;
+  /** When a shard last lost or got a leader, and when a connection to another node was last lost or made. */
+  readonly outages = { electionMs: Number.NEGATIVE_INFINITY, connectionMs: Number.NEGATIVE_INFINITY };
   /** Set by {@link handOver}: this node should not become a leader any more. */
   isStopping = false;
   readonly #replicas = new Map<number, Replica>();
@@ -176,9 +176,13 @@ export class ShardLoop {
     return new Promise((resolve) => this.#turnEndWaiters.push(resolve));
   }
 
+  connectionChanged(): void {
+    this.outages.connectionMs = this.#deps.clock.nowMs();
+  }
+
   /** A shard's leader, or this node's role in it, changed. */
   roleChanged({ shard, leader, role, raw }: Replica): void {
-    this.roleChangedMs = this.#deps.clock.nowMs();
+    this.outages.electionMs = this.#deps.clock.nowMs();
     if (leader !== undefined) {
       this.hasHadLeader = true;
       const { leaderChanges } = this.#deps.metrics;

@@ -28,16 +28,16 @@ class Rig {
   readonly started: Call[] = [];
   readonly gate: Gate;
   syncMs = 0;
-  electionMs = Number.NEGATIVE_INFINITY;
+  readonly outages = { electionMs: Number.NEGATIVE_INFINITY, connectionMs: Number.NEGATIVE_INFINITY };
   /** Running calls, the oldest first. */
   #running: Call[] = [];
 
-  constructor(options: Partial<GateOptions> = {}) {
+  constructor(options: Partial<GateOptions> = {}, limits = { wide: 8, tight: 4 }) {
     const note = (message: string, fields = {}) => void this.lines.push(`${message} ${JSON.stringify(fields)}`);
     const log = { ...silentLog, warn: note, info: note };
-    const node = { lastSyncMs: () => this.syncMs, lastElectionMs: () => this.electionMs };
+    const node = { lastSyncMs: () => this.syncMs, outages: this.outages };
     const all = { requestQueueBytes: 2 ** 30, refuseOverload: true, ...options };
-    this.gate = new Gate({ clock: this.clock, log, metrics: this.metrics, ...node }, all, { wide: 8, tight: 4 });
+    this.gate = new Gate({ clock: this.clock, log, metrics: this.metrics, ...node }, all, limits);
   }
 
   call(source: string, { operations = 1, bytes = 0, timeoutMs }: Wanted = {}): Call {
@@ -124,6 +124,18 @@ test('calls that end at once do not make a turn longer than the limit', () => {
   assert.equal(rig.started.length, 8);
   rig.turn();
   assert.equal(rig.started.length, 16);
+});
+
+test('a turn that has taken 150 ms starts no more calls', () => {
+  const rig = new Rig({}, { wide: 1_000, tight: 500 });
+  rig.calls(100, 'a');
+  rig.clock.advance(149);
+  assert.equal(rig.call('a').state, 'running');
+  rig.clock.advance(1);
+  const call = rig.call('a');
+  assert.equal(call.state, 'waiting');
+  rig.turn();
+  assert.equal(call.state, 'running');
 });
 
 test('a batch of any size starts whole, and counts as its operations', () => {
@@ -230,6 +242,17 @@ test('under a lasting overload, the flooder is refused, and the calls that start
   assert.equal(count(burst, 'ended'), 30, 'it is over when the load is over');
 });
 
+test('a flooder that connects again is refused before it misses another deadline', () => {
+  const rig = new Rig();
+  rig.serve(6_000, () => rig.calls(3, 'first', { timeoutMs: 2_000 }));
+  const patient = [...rig.calls(10, 'patient', { timeoutMs: 60_000 }), ...rig.calls(10, 'untimed')];
+  const calls = rig.serve(10_000, () =>
+    rig.calls(3, `at ${Math.floor(rig.clock.nowMs() / 1_500)}`, { timeoutMs: 2_000 }),
+  );
+  assert.deepEqual([count(patient, 'ended'), count(calls, 'dropped')], [20, 0]);
+  assert.ok(count(calls, 'ended') >= 150);
+});
+
 test('a client without deadlines is refused once it has given up on ten waiting calls', () => {
   const rig = new Rig();
   const flood = () => rig.calls(3, 'flood');
@@ -251,17 +274,26 @@ test('deadlines that are missed in an outage, or right after it, refuse nothing'
     rig.turn(50);
   }
   assert.ok(rig.metrics.droppedCalls > 100);
-  rig.electionMs = rig.clock.nowMs();
-  rig.serve(14_900, send);
+  rig.outages.electionMs = rig.clock.nowMs();
+  rig.serve(2_900, send);
+  rig.outages.connectionMs = rig.outages.electionMs;
+  rig.serve(12_000, send);
   assert.deepEqual([rig.metrics.refusedCalls, rig.lines], [0, []]);
   rig.serve(2_000, send);
+  assert.ok(rig.metrics.refusedCalls > 0);
+});
+
+test('an election alone excuses missed deadlines for 3 s, because the overload may have caused it', () => {
+  const rig = new Rig();
+  rig.outages.electionMs = 0;
+  rig.serve(3_500, () => rig.calls(3, 'a', { timeoutMs: 1_000 }));
   assert.ok(rig.metrics.refusedCalls > 0);
 });
 
 test('elections that follow each other delay refusals by 15 s at most', () => {
   const rig = new Rig();
   rig.serve(18_000, () => {
-    rig.electionMs = rig.clock.nowMs();
+    rig.outages.electionMs = rig.clock.nowMs();
     return rig.calls(3, 'a', { timeoutMs: 1_000 });
   });
   assert.ok(rig.metrics.refusedCalls > 0);

@@ -6,15 +6,16 @@
  * (`running-calls.ts`). Otherwise it waits, and connections take turns (`waiting-calls.ts`). Keep-alives, revokes,
  * watches and the calls of operators do not enter.
  *
- * Waiting alone does not help under a lasting overload: each call would start just before its deadline. So once a call
- * has missed its deadline here, its connection is *late*, and keeps only as many calls as can start in time. The others
- * are refused. Calls with much longer deadlines still wait, and an outage makes no connection late.
+ * Waiting alone does not help under a lasting overload: each call would start just before its deadline. So a connection
+ * that has missed a deadline (`late-connections.ts`) keeps only as many calls as can start in time. The others are
+ * refused.
  *
  * Only calls that have not started are refused or dropped. docs/adr/overload.md has the reasons.
  */
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
 import type { Warning } from '../../env/warnings.js';
+import { LateConnections, type Outages } from './late-connections.js';
 import { OverloadReport } from './overload-report.js';
 import { Place, type PlaceOwner, type Source } from './place.js';
 import { RunningCalls } from './running-calls.js';
@@ -26,21 +27,19 @@ export interface GateLimits {
   readonly wide: number;
   /** The same while a queue stands. Half as many start in one turn. */
   readonly tight: number;
-  /** After an election or a start, a node has this long to catch up and to compile its code, before misses count. */
+  /** Default: the constant in `late-connections.ts`. */
   readonly catchUpMs?: number;
 }
 
 const defaultLimits: GateLimits = { wide: 1_280, tight: 512 };
-const CATCH_UP_MS = 15_000;
 
 /** A queue stands when calls have waited for this long without a break. */
 const STANDING_MS = 300;
 /** The gate stays tight for this long after that. */
 const TIGHT_MS = 2_000;
-/** A connection is late until nothing was refused for this long. */
-const LATE_MS = 1_000;
-/** Calls without a deadline have missed one if so many of a connection are cancelled, each after at least this time. */
-const UNTIMED_MISSES_MIN = 10;
+/** A turn that has taken this long starts no more calls. */
+const TURN_MS_MAX = 150;
+/** A call without a deadline has missed one if its client gives up after this time. */
 const PATIENCE_MS_MIN = 500;
 /** A late connection keeps the calls that can start within this time, or a quarter of their timeout. */
 const KEPT_MS_MAX = 500;
@@ -57,23 +56,12 @@ export interface GateDeps {
   readonly metrics: GateMetrics;
   /** How long the last sync of the log took. */
   readonly lastSyncMs: () => number;
-  /** When a shard of this node last lost or got a leader. */
-  readonly lastElectionMs: () => number;
+  readonly outages: Outages;
 }
 
 export interface GateOptions {
   readonly requestQueueBytes: number;
   readonly refuseOverload: boolean;
-}
-
-/** What a connection's calls have missed. */
-interface Lateness {
-  /** The longest time that one of them had. */
-  missedMs: number;
-  /** The time that calls without a deadline seem to have. */
-  untimedMs: number;
-  untimedMisses: number;
-  untilMs: number;
 }
 
 /** One per node. */
@@ -84,11 +72,11 @@ export class Gate implements PlaceOwner {
   readonly #limits: GateLimits;
   readonly #running: RunningCalls;
   readonly #waiting: WaitingCalls;
-  readonly #late = new Map<Source, Lateness>();
+  readonly #late: LateConnections;
   readonly #report: OverloadReport;
-  /** The latest series of missed deadlines. */
-  readonly #misses = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   #startedInTurn = 0;
+  /** When the first operations of this turn started. */
+  #turnSinceMs = 0;
   #isScheduled = false;
   #timer: Timer | undefined;
   /** Since when calls have waited without a break. */
@@ -102,6 +90,7 @@ export class Gate implements PlaceOwner {
     this.#limits = limits;
     this.#running = new RunningCalls(deps.lastSyncMs);
     this.#waiting = new WaitingCalls(deps.metrics);
+    this.#late = new LateConnections(deps.outages, limits.catchUpMs);
     this.#report = new OverloadReport(deps);
   }
 
@@ -128,7 +117,7 @@ export class Gate implements PlaceOwner {
    * @param unreadMs how long it may have waited in its socket
    */
   refusesNew(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
-    if (this.#late.size === 0 && unreadMs < STANDING_MS) return false;
+    if (this.#late.isEmpty && unreadMs < STANDING_MS) return false;
     const nowMs = this.clock.nowMs();
     // Starting fewer calls than are read moves the queue from the socket to the gate, where its delay is known.
     if (unreadMs >= STANDING_MS) this.#tightUntilMs = nowMs + TIGHT_MS;
@@ -177,11 +166,13 @@ export class Gate implements PlaceOwner {
 
   #hasRoom(nowMs: number): boolean {
     const { wide, tight } = this.#limits;
+    if (this.#startedInTurn >= UNNOTICED_OPERATIONS && nowMs - this.#turnSinceMs >= TURN_MS_MAX) return false;
     if (nowMs >= this.#tightUntilMs) return this.#startedInTurn < wide && this.#running.hasRoom(wide);
     return this.#startedInTurn < tight / 2 && this.#running.hasRoom(tight);
   }
 
   #start(place: Place, nowMs: number): void {
+    if (this.#startedInTurn < UNNOTICED_OPERATIONS) this.#turnSinceMs = nowMs;
     this.#startedInTurn += place.operations;
     if (this.#startedInTurn >= UNNOTICED_OPERATIONS) this.#schedule();
     this.#running.add(place);
@@ -210,12 +201,16 @@ export class Gate implements PlaceOwner {
     this.#isScheduled = false;
     this.#startedInTurn = 0;
     this.#running.advance(nowMs);
-    for (const [source, { untilMs }] of this.#late) if (untilMs <= nowMs) this.#late.delete(source);
+    this.#late.forgetOld(nowMs);
     if (!waiting.isEmpty && nowMs - this.#waitingSinceMs >= STANDING_MS + this.#running.allowanceMs)
       this.#tightUntilMs = nowMs + TIGHT_MS;
     // Refusals take time, too.
     let left = nowMs < this.#tightUntilMs ? this.#limits.tight : this.#limits.wide;
-    for (; left > 0 && !waiting.isEmpty && this.#hasRoom(nowMs); left -= 1) this.#startOrRefuse(waiting.next(), nowMs);
+    for (; left > 0 && !waiting.isEmpty; left -= 1) {
+      const atMs = this.clock.nowMs();
+      if (!this.#hasRoom(atMs)) break;
+      this.#startOrRefuse(waiting.next(), atMs);
+    }
     if (waiting.isEmpty) return;
     if (this.#startedInTurn > 0 || this.#hasRoom(nowMs)) this.#schedule();
     this.#timer ??= this.clock.setTimer(POLL_MS, () => {
@@ -234,39 +229,21 @@ export class Gate implements PlaceOwner {
     }
   }
 
-  /** The time that a call has. Infinite if it must not be refused. */
   #timeIfLate(source: Source, timeoutMs: number | undefined, nowMs: number): number {
-    const late = this.#late.get(source);
-    if (late === undefined || late.untilMs <= nowMs) return Number.POSITIVE_INFINITY;
-    const timeMs = timeoutMs ?? late.untimedMs;
-    return timeMs <= 2 * late.missedMs ? timeMs : Number.POSITIVE_INFINITY;
+    if (this.#late.isEmpty) return Number.POSITIVE_INFINITY;
+    return this.#late.timeOf(source, timeoutMs, this.#waiting.operationsOf(source) > this.#limits.tight, nowMs);
   }
 
   /** A call has not ended in time. That shows an overload only if it has waited here while the node was working. */
-  #noteMiss({ source, sinceMs, waitedMs, timeoutMs }: Place, nowMs: number): void {
+  #noteMiss(place: Place, nowMs: number): void {
+    const { sinceMs, waitedMs, timeoutMs } = place;
     const tookMs = timeoutMs ?? nowMs - sinceMs;
     this.#running.advance(nowMs);
     if (waitedMs === 0 || waitedMs < tookMs / 3 || this.#running.isStalled(this.#limits.tight)) return;
-    if (this.#isCatchingUp(nowMs)) return;
+    if (this.#late.isExcused(nowMs)) return;
     this.#tightUntilMs = nowMs + TIGHT_MS;
-    if (!this.#options.refuseOverload) return this.#report.note('missed', nowMs);
-    const late = this.#late.get(source) ?? { missedMs: 0, untimedMs: Infinity, untimedMisses: 0, untilMs: 0 };
-    late.untilMs = nowMs + LATE_MS;
-    this.#late.set(source, late);
-    if (timeoutMs === undefined) {
-      late.untimedMisses += 1;
-      if (late.untimedMisses < UNTIMED_MISSES_MIN) return;
-      late.untimedMs = tookMs;
-    }
-    late.missedMs = Math.max(late.missedMs, tookMs);
-  }
-
-  /** Call it for each miss. Elections that follow each other do not excuse misses for ever. */
-  #isCatchingUp(nowMs: number): boolean {
-    const { catchUpMs = CATCH_UP_MS } = this.#limits;
-    if (nowMs - this.#misses.lastMs >= catchUpMs) this.#misses.firstMs = nowMs;
-    this.#misses.lastMs = nowMs;
-    return nowMs - Math.min(this.#deps.lastElectionMs(), this.#misses.firstMs) < catchUpMs;
+    if (this.#options.refuseOverload) this.#late.noteMiss(place, tookMs, nowMs);
+    else this.#report.note('missed', nowMs);
   }
 
   #refuseWaiting(place: Place, nowMs: number): void {
@@ -276,8 +253,7 @@ export class Gate implements PlaceOwner {
   }
 
   #noteRefusal(source: Source, nowMs: number): void {
-    const late = this.#late.get(source);
-    if (late !== undefined) late.untilMs = nowMs + LATE_MS;
+    this.#late.noteRefusal(source, nowMs);
     this.#tightUntilMs = nowMs + TIGHT_MS;
     this.#deps.metrics.refusedCalls += 1;
     this.#report.note('refused', nowMs);

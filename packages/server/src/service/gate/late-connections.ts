@@ -1,0 +1,106 @@
+/**
+ * Decides whose calls may be refused. A connection is *late* once one of its calls has missed its deadline because it
+ * waited at the gate, and until nothing was refused for a second. That concerns only calls with at most twice that
+ * timeout. Meanwhile, other connections with many waiting calls are late, too: some clients connect again after their
+ * timeouts.
+ *
+ * Misses right after an outage do not count, because the calls that have piled up are soon served. After the loss or
+ * the start of a node that takes longer: nodes have new roles, and V8 must compile the code for them.
+ */
+import type { Place, Source } from './place.js';
+
+const LATE_MS = 1_000;
+/** A single cancel of a call without a deadline may have any reason. */
+const UNTIMED_MISSES_MIN = 10;
+/** Short, because an overload can cause an election. */
+const AFTER_ELECTION_MS = 3_000;
+const CATCH_UP_MS = 15_000;
+
+/** When something last happened at this node. */
+export interface Outages {
+  /** A shard has lost or got a leader. */
+  readonly electionMs: number;
+  /** The connection to another node was lost or made. */
+  readonly connectionMs: number;
+}
+
+interface Lateness {
+  /** The longest time that a missed call had. */
+  missedMs: number;
+  /** The time that calls without a deadline seem to have. */
+  untimedMs: number;
+  untimedMisses: number;
+  untilMs: number;
+}
+
+export class LateConnections {
+  readonly #outages: Outages;
+  readonly #catchUpMs: number;
+  readonly #late = new Map<Source, Lateness>();
+  /** Of the connection that has last missed a deadline or was refused. */
+  #latest: Lateness | undefined;
+  /** The latest series of missed deadlines. */
+  readonly #misses = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+
+  constructor(outages: Outages, catchUpMs = CATCH_UP_MS) {
+    this.#outages = outages;
+    this.#catchUpMs = catchUpMs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#late.size === 0;
+  }
+
+  /** The time that a call has. Infinite if it must not be refused. */
+  timeOf(source: Source, timeoutMs: number | undefined, hasManyCalls: boolean, nowMs: number): number {
+    const late = this.#late.get(source) ?? (hasManyCalls ? this.#copyLatest(source, nowMs) : undefined);
+    if (late === undefined || late.untilMs <= nowMs) return Number.POSITIVE_INFINITY;
+    const timeMs = timeoutMs ?? late.untimedMs;
+    return timeMs <= 2 * late.missedMs ? timeMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** Call it for each miss. Outages that follow each other do not excuse misses for ever. */
+  isExcused(nowMs: number): boolean {
+    const { electionMs, connectionMs } = this.#outages;
+    if (nowMs - this.#misses.lastMs >= this.#catchUpMs) this.#misses.firstMs = nowMs;
+    this.#misses.lastMs = nowMs;
+    if (nowMs - this.#misses.firstMs >= this.#catchUpMs) return false;
+    return nowMs - electionMs < AFTER_ELECTION_MS || nowMs - connectionMs < this.#catchUpMs;
+  }
+
+  /** @param tookMs its timeout, or how long its client has waited */
+  noteMiss({ source, timeoutMs }: Place, tookMs: number, nowMs: number): void {
+    const late = this.#late.get(source) ?? newLateness();
+    this.#late.set(source, late);
+    late.untilMs = nowMs + LATE_MS;
+    if (timeoutMs === undefined) {
+      late.untimedMisses += 1;
+      if (late.untimedMisses < UNTIMED_MISSES_MIN) return;
+      late.untimedMs = tookMs;
+    }
+    late.missedMs = Math.max(late.missedMs, tookMs);
+    this.#latest = late;
+  }
+
+  noteRefusal(source: Source, nowMs: number): void {
+    const late = this.#late.get(source);
+    if (late === undefined) return;
+    late.untilMs = nowMs + LATE_MS;
+    this.#latest = late;
+  }
+
+  forgetOld(nowMs: number): void {
+    for (const [source, { untilMs }] of this.#late) if (untilMs <= nowMs) this.#late.delete(source);
+  }
+
+  #copyLatest(source: Source, nowMs: number): Lateness | undefined {
+    if (this.#latest === undefined || this.#latest.untilMs <= nowMs) return undefined;
+    const late = { ...newLateness(), missedMs: this.#latest.missedMs, untilMs: this.#latest.untilMs };
+    this.#late.set(source, late);
+    return late;
+  }
+}
+
+function newLateness(): Lateness {
+  return { missedMs: 0, untimedMs: Number.POSITIVE_INFINITY, untimedMisses: 0, untilMs: 0 };
+}
