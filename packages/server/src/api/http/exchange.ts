@@ -20,6 +20,7 @@ import type { RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import type { ClientCall, Transfers } from '../transfers.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
+import { enterGate, retryAfter } from './gate-entry.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 import { blameCompression } from './request-headers.js';
 
@@ -72,9 +73,6 @@ export interface ExchangeContext {
 
 /** Name, value, name, value, …; sent unchanged. */
 export type HeaderList = string[];
-
-/** The memory of a request over HTTP/2, beyond that of a gRPC call. */
-const STREAM_BYTES = 2 * 1024;
 
 const JSON_TYPE = 'application/json';
 
@@ -189,9 +187,7 @@ export class Exchange implements Receiver, Origin {
   enterGate(timeoutMs?: number): Promise<void> | undefined {
     const { gate } = this.#context;
     if (gate === undefined || this.place !== undefined) return this.#starting;
-    const { httpVersion, socket } = this.request;
-    const source = httpVersion === '2' ? socket : (socket.remoteAddress ?? '');
-    this.place = gate.enter(source, 1, this.bodyBytes + headBytesOf(this.request), timeoutMs);
+    this.place = enterGate(gate, this.request, this.bodyBytes, timeoutMs);
     this.#starting = this.place.started()?.then(() => {
       this.#starting = undefined;
     });
@@ -382,18 +378,6 @@ export class Exchange implements Receiver, Origin {
     const isAnswered = this.failure !== undefined || this.response.writableEnded;
     this.audited.end(isAnswered ? this.failure : new GrpcError(Status.CANCELLED, 'the client has disconnected'));
   }
-}
-
-/** The objects of a request count with its connection, unless that is one of HTTP/2. */
-function headBytesOf({ httpVersion, url = '', headers }: HttpRequest): number {
-  let bytes = url.length + (httpVersion === '2' ? STREAM_BYTES : 0);
-  for (const name in headers) bytes += name.length + (headers[name]?.length ?? 0);
-  return bytes;
-}
-
-/** The header that tells a refused client when to try again, or none. */
-export function retryAfter(error: unknown): HeaderList {
-  return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS' ? ['Retry-After', '1'] : [];
 }
 
 /**
