@@ -6,7 +6,8 @@
  * extended by an allowance: four times the quickest recent sync, or twice the quickest recent write.
  *
  * A call that has run for a second beyond that stops counting: it waits for something that has not said so, such as a
- * leader that has just gone silent.
+ * leader that has just gone silent. That also takes twelve turns of the loop: while turns are long, calls are slow
+ * because the node is busy, and more calls would make them slower.
  */
 import type { Place } from './place.js';
 
@@ -14,6 +15,7 @@ const TARGET_MS = 300;
 const COUNTED_MS = 1_000;
 /** Calls are counted by the period in which they start or end. */
 const PERIOD_MS = 50;
+const COUNTED_PERIODS_MIN = 12;
 const ALLOWANCE_MS_MAX = 2_000;
 /** The quickest write is forgotten after this time, or at most twice this. */
 const QUICKEST_KEPT_MS = 10_000;
@@ -94,6 +96,7 @@ export class RunningCalls {
     periods.push(this.#current);
     const countedSinceMs = nowMs - COUNTED_MS - this.allowanceMs;
     for (let oldest = periods[0]; oldest !== undefined && oldest.sinceMs < countedSinceMs; oldest = periods[0]) {
+      if (periods.length <= COUNTED_PERIODS_MIN) break;
       periods.shift();
       oldest.isCounted = false;
       this.#running -= oldest.running;
