@@ -8,6 +8,7 @@ import { ManualClock } from '../../env/testing/manual-clock.js';
 import { Gate, type GateOptions, WAITING_CALL_BYTES } from './gate.js';
 import { CALM_MS } from './overload-report.js';
 import type { Place } from './place.js';
+import { RunningCalls } from './running-calls.js';
 
 interface Call {
   readonly source: string;
@@ -197,6 +198,25 @@ test('a call that waits for something else stops counting: at once if it says so
   assert.ok(count(others, 'running') >= 7);
   batch.place.end(true);
   assert.equal(rig.gate.runningOperations, count(others, 'running') - 3);
+});
+
+test('while turns are long, slow calls go on counting, and a few slow syncs do not extend the time', () => {
+  for (const turnMs of [200, 400, 900, 3_000]) {
+    const rig = new Rig();
+    const calls = rig.calls(30, 'a');
+    for (let turn = 0; turn < 11; turn += 1) rig.turn(turnMs);
+    assert.equal(count(calls, 'running'), 8, `turns of ${turnMs} ms`);
+    rig.turn(turnMs);
+    // The gate is tight by now, and starts two calls in a turn.
+    assert.equal(count(calls, 'running'), 10, `turns of ${turnMs} ms`);
+
+    const running = new RunningCalls(() => rig.syncMs);
+    for (let turn = 0; turn < 30; turn += 1) {
+      rig.syncMs = turn % 10 < 5 ? 2 : turnMs;
+      running.advance(turn * turnMs);
+      assert.equal(running.allowanceMs, 8, `turn ${turn} of ${turnMs} ms`);
+    }
+  }
 });
 
 test('as many calls run as have ended in 300 ms; a slow disk and distant nodes extend that time', () => {
