@@ -15,10 +15,10 @@ import { cheapScrypt, hashPassword } from '@kvorum/server/internal/rights/passwo
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { Deferred } from './base/deferred.js';
 import type { Connections } from './base/deps.js';
 import { type ClientOptions, resolveClientOptions } from './base/options.js';
 import { connect, createClient } from './connect.js';
-import { Deferred } from './kv/key-list.js';
 import { createNodeDeps } from './node/node-deps.js';
 import { rightsOf } from './testing/guarded-node.js';
 import { realCluster } from './testing/real-cluster.js';

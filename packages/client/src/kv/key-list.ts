@@ -1,22 +1,8 @@
 /** The result of `list()`: its rows one by one, and their common revision or their cursor. */
+import type { Deferred } from '../base/deferred.js';
 import { showCaller, toCaller } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-
-/** A promise that is resolved from outside. If it rejects and nobody awaits it, nothing happens. */
-export class Deferred<T> {
-  readonly promise: Promise<T>;
-  resolve: (value: T) => void = () => undefined;
-  reject: (error: unknown) => void = () => undefined;
-
-  constructor() {
-    this.promise = new Promise((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
-    this.promise.catch(() => undefined);
-  }
-}
 
 /** Where a list is read: at a revision, or at a cursor if it has several slots of a sharded keyspace. */
 export type ListPosition = number | string;

@@ -15,6 +15,7 @@ import { type Bytes, copyOf } from '../base/bytes.js';
 import { checkCursor } from '../base/call-options-check.js';
 import { showCaller } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
+import { Deferred } from '../base/deferred.js';
 import type { AttemptOptions, Channel, ClientDeps, KeyPage } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
@@ -27,7 +28,7 @@ import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { type KeyValue, listedRow, pageOf } from '../base/key-value.js';
-import { Deferred, KeyList, type ListPosition } from './key-list.js';
+import { KeyList, type ListPosition } from './key-list.js';
 import { StallTimer } from './stall-timer.js';
 
 /** Which keys `list` reads, and how. Default: all, in ascending order. */

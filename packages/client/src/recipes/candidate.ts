@@ -1,5 +1,5 @@
 /** One call that waits for a lock or a leadership. */
-import { Deferred } from '../kv/key-list.js';
+import { Deferred } from '../base/deferred.js';
 import type { Place } from './ownership-keys.js';
 
 /** How the wait of a candidate ends. */

@@ -5,10 +5,10 @@
  * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
  * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
  */
+import { Deferred } from '../base/deferred.js';
 import { ClientError, isDenial } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
 import type { CallOptions } from '../kv/call-options.js';
-import { Deferred } from '../kv/key-list.js';
 import type { Candidate, Outcome } from './candidate.js';
 import { type Ownable, OwnershipKeys, candidatesPrefix, type Entry, type Look, withGrants } from './ownership-keys.js';
 import type { RecipeDeps } from './recipe.js';

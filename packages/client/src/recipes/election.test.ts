@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Deferred } from '../kv/key-list.js';
+import { Deferred } from '../base/deferred.js';
 import { failure } from '../testing/client-error.js';
 import { programsOnNode, untilCount } from '../testing/programs.js';
 import type { Leadership } from './election.js';

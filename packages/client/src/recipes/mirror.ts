@@ -11,12 +11,12 @@
 import { type Bytes, exactText, toBytes, toText } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
+import { Deferred } from '../base/deferred.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { JsonValue } from '../base/json-value.js';
 import type { KeyValue } from '../base/key-value.js';
 import { readQuantity } from '../base/quantity.js';
 import { type CallOptions, timeoutOf } from '../kv/call-options.js';
-import { Deferred } from '../kv/key-list.js';
 import type { Contact, Watch } from '../watch/watch.js';
 import type { WatchBatch, WatchOptions } from '../watch/watch-types.js';
 import { liveKeys, type Rows } from './live-keys.js';

@@ -1,4 +1,5 @@
 /** Ends attempts, many in one transaction. That of the next claim takes the first of them along. */
+import { isContentRefused, isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
 import type { Span, TxnBuilder } from '../../kv/txn.js';
 import type { RecipeDeps } from '../recipe.js';
@@ -43,8 +44,6 @@ const SPARE_OPERATIONS = 5;
 const BATCHES_MAX = 2;
 /** For this many microtasks, endings wait for a claim to take them along. */
 const HOPS_MAX = 40;
-/** Errors with which one job can fail the whole transaction. */
-const refusals: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'REQUEST_TOO_LARGE', 'NO_SPACE']);
 
 export class Endings {
   readonly #deps: RecipeDeps;
@@ -108,8 +107,7 @@ export class Endings {
       if (endings.length === 1 && (await this.#commitAlone(endings, 'untouched'))) return;
       for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
     } catch (error) {
-      const isOfOne = error instanceof ClientError && refusals.has(error.code) && !error.mayHaveHappened;
-      if (endings.length === 1 || !isOfOne) return endings.forEach(({ reject }) => reject(error));
+      if (endings.length === 1 || !isContentRefused(error)) return endings.forEach(({ reject }) => reject(error));
     }
     if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending], 'marked')));
   }
@@ -150,15 +148,6 @@ export class Endings {
     if (answer.succeeded) for (const { resolve } of endings) resolve();
     return answer;
   }
-}
-
-/** Whether the servers were away or busy, so that the same call can succeed later. */
-export function isTransient(error: unknown): boolean {
-  return error instanceof ClientError && error.retryable && !refusals.has(error.code);
-}
-
-export function mayHaveHappened(error: unknown): boolean {
-  return error instanceof ClientError && error.mayHaveHappened;
 }
 
 /**

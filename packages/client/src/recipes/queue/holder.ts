@@ -4,6 +4,7 @@
  * while both can reach the servers.
  */
 import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { ClaimRange, ClaimResult } from '../../kv/claims.js';
@@ -11,7 +12,7 @@ import type { IncrementResult, SetResult } from '../../kv/key-calls.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { chunksOf } from './batches.js';
-import { Endings, isTransient, mayHaveHappened, RUN_JOBS_MIN, spanOf, type TakerState } from './endings.js';
+import { Endings, RUN_JOBS_MIN, spanOf, type TakerState } from './endings.js';
 import type { QueueHead } from './free-jobs.js';
 import { type Change, type Claim, Hold, type SharedLease } from './hold.js';
 import { type JobKeys, keysOf, type OwnOptions, ownOptionsOf, pauseKey, type Tries, triesOf } from './job-keys.js';

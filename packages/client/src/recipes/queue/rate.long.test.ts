@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
-import { Deferred } from '../../kv/key-list.js';
+import { Deferred } from '../../base/deferred.js';
 import { numbers } from '../../testing/queue-workers.js';
 
 const HEARTBEAT_MS = 3_000;

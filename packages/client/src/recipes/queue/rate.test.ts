@@ -1,8 +1,8 @@
 /** Workers with a rate. In virtual time. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { Deferred } from '../../base/deferred.js';
 import { ClientError } from '../../base/errors.js';
-import { Deferred } from '../../kv/key-list.js';
 import { TxnBuilder } from '../../kv/txn.js';
 import type { Job } from './job.js';
 import { failure, numbers, setUp } from '../../testing/rate-rig.js';

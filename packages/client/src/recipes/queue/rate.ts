@@ -7,12 +7,12 @@
  */
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../../base/call-options-check.js';
+import { isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkCount, pause, type RecipeDeps } from '../recipe.js';
-import { isTransient, mayHaveHappened } from './endings.js';
 
 /** How many attempts may begin in a time. */
 export interface WorkRate {

@@ -6,11 +6,11 @@
  * was added again. If the id then belongs to another job, as after `replace`, it goes on with that one.
  */
 import type { Scheduled } from '../../base/deps.js';
+import { isTransient } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
 import type { Deadline } from './deadline.js';
-import { isTransient } from './endings.js';
 import { type JobKeys, keysOf, pointerOf, resultOf } from './job-keys.js';
 import { revisionOf } from './job-lists.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from './queue-prefix.js';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { startNode } from '@kvorum/server';
+import { Deferred } from '../../base/deferred.js';
 import type { ClientOptions } from '../../base/options.js';
 import { connect } from '../../connect.js';
-import { Deferred } from '../../kv/key-list.js';
 import { failure } from '../../testing/client-error.js';
 import { type Tap, tappedClient } from '../../testing/tapped-client.js';
 import type { Job } from './job.js';

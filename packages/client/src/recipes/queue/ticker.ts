@@ -10,10 +10,10 @@
  */
 import { queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';
+import { Deferred } from '../../base/deferred.js';
 import type { ClientClock } from '../../base/deps.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
-import { Deferred } from '../../kv/key-list.js';
 import { type LiveKeys, liveKeys, type Rows } from '../live-keys.js';
 import { pause, type RecipeDeps, wallMs } from '../recipe.js';
 import type { Adder } from './adder.js';

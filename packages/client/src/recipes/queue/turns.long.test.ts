@@ -1,7 +1,7 @@
 /** What becomes of the jobs of a worker that crashes. In virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Deferred } from '../../kv/key-list.js';
+import { Deferred } from '../../base/deferred.js';
 import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import type { Job } from './job.js';
 

@@ -12,8 +12,8 @@
  * spared only once, or one that crashes late would never become a dead letter. Afterwards it goes behind the other
  * suspects.
  */
+import { Deferred } from '../../base/deferred.js';
 import type { Scheduled } from '../../base/deps.js';
-import { Deferred } from '../../kv/key-list.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import type { Hold } from './hold.js';
 import type { Taker } from './taker.js';

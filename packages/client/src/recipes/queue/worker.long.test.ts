@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
-import { Deferred } from '../../kv/key-list.js';
+import { Deferred } from '../../base/deferred.js';
 import { failure } from '../../testing/client-error.js';
 import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import type { Job } from './job.js';

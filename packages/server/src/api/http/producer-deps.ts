@@ -6,11 +6,12 @@
 import { AbortListeners } from '@kvorum/client/internal/base/abort-listeners.js';
 import type { Bytes } from '@kvorum/client/internal/base/bytes.js';
 import { Closer } from '@kvorum/client/internal/base/closer.js';
+import { Deferred } from '@kvorum/client/internal/base/deferred.js';
 import { ClientError } from '@kvorum/client/internal/base/errors.js';
 import type { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { KeyValue, listedRow } from '@kvorum/client/internal/base/key-value.js';
 import { type CallOptions, type ReadOptions, timeoutOf } from '@kvorum/client/internal/kv/call-options.js';
-import { Deferred, KeyList, type ListPosition } from '@kvorum/client/internal/kv/key-list.js';
+import { KeyList, type ListPosition } from '@kvorum/client/internal/kv/key-list.js';
 import type { ListOptions } from '@kvorum/client/internal/kv/list.js';
 import { TxnBuilder } from '@kvorum/client/internal/kv/txn.js';
 import type { VerbDeps } from '@kvorum/client/internal/kv/verb-deps.js';
