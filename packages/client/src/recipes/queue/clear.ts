@@ -7,7 +7,7 @@ import { ClientError, invalidArgument, partlyDone } from '../../base/errors.js';
 import { throwFirstError } from '../../kv/many.js';
 import { needsNewRead } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
-import { type JobKeys, keysOf } from './job-keys.js';
+import { type JobKeys, keysOf, keysToDelete } from './job-keys.js';
 import { readerAt, revisionOf } from './job-lists.js';
 import { type Found, JobSearch } from './job-search.js';
 import { commitRemoval } from './order-keys.js';
@@ -94,9 +94,7 @@ async function deleteJobs(
 }
 
 function deletedKeys(keys: JobKeys, state: ClearState): string[] {
-  const { job, mark, tries, uncounted, options, dead, oversized, pointer, result } = keys;
-  const ofState = { waiting: [tries, uncounted], delayed: [tries, uncounted, mark], dead: [dead, oversized, mark] };
-  return [job, options, ...ofState[state], ...(pointer ? [pointer, result] : [])];
+  return keysToDelete(keys, state === 'dead' ? ['dead', 'oversized', 'id'] : [state, 'id']);
 }
 
 function sizeOf(keys: JobKeys, state: ClearState): Size {

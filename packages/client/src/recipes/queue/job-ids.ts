@@ -3,9 +3,9 @@
  * transaction fails if the key has changed since, or if a worker has taken the job that it replaces.
  */
 import type { Txn } from '../../kv/txn.js';
-import { type JobKeys, keysOf, pointerOf, POSITION_DIGITS } from './job-keys.js';
+import { type JobKeys, keysOf, keysToDelete, pointerOf, POSITION_DIGITS } from './job-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
-import { findJob, isHeld, ownKeysOf } from './stored-jobs.js';
+import { findJob, isHeld } from './stored-jobs.js';
 
 export interface NamedJob {
   readonly id: string | undefined;
@@ -86,7 +86,7 @@ export function planJobs<Job extends NamedJob>(
     txn.if(pointerOf(prefix, id), 'modRevision', '=', revision);
     if (old === undefined) continue;
     txn.if(old.keys.tries, 'modRevision', '=', old.triesRevision);
-    for (const key of ownKeysOf(old.keys)) txn.delete(key);
+    for (const key of keysToDelete(old.keys)) txn.delete(key);
     plan.replaced.push(old.keys);
   }
   return plan;

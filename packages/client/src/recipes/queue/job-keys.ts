@@ -40,6 +40,30 @@ export interface JobKeys {
   readonly result: string;
 }
 
+/** How a job that no worker holds is stored. `oversized` is a dead letter whose value has stayed in `job`. */
+type StoredState = 'waiting' | 'delayed' | 'dead' | 'oversized';
+type KeyKind = Exclude<keyof JobKeys, 'name' | 'id' | 'group'>;
+
+const anyState: readonly StoredState[] = ['waiting', 'delayed', 'dead', 'oversized'];
+
+/** In which states a key goes with its job. `id`: in all, unless another job takes over the id. */
+const deletedIn: Readonly<Record<KeyKind, readonly (StoredState | 'id')[]>> = {
+  job: ['waiting', 'delayed', 'oversized'],
+  dead: ['dead', 'oversized'],
+  mark: ['delayed', 'oversized'],
+  tries: ['waiting', 'delayed'],
+  oversized: ['oversized'],
+  options: anyState,
+  uncounted: ['waiting', 'delayed'],
+  pointer: ['id'],
+  result: ['id'],
+  // Jobs can share it: see `order-keys.ts`.
+  order: [],
+  // It ends with the attempt.
+  progress: [],
+};
+const keyKinds = Object.keys(deletedIn) as KeyKind[];
+
 /** These replace the options of the worker's queue. */
 export interface OwnOptions {
   readonly attempts?: number | undefined;
@@ -107,6 +131,13 @@ export function keysOf(prefix: string, name: string): JobKeys {
     progress: queueKey(prefix, 'progress', name),
     result: queueKey(prefix, 'results', escapedId ?? name),
   };
+}
+
+/** The keys to delete with a job that is in one of these states. By default, the first two are `job` and `dead`. */
+export function keysToDelete(keys: JobKeys, states: readonly (StoredState | 'id')[] = anyState): string[] {
+  const wanted = states.filter((state) => state !== 'id' || keys.pointer !== undefined);
+  const kinds = keyKinds.filter((kind) => deletedIn[kind].some((state) => wanted.includes(state)));
+  return kinds.flatMap((kind) => keys[kind] ?? []);
 }
 
 /** The name of a new job. */

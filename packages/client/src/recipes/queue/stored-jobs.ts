@@ -1,7 +1,7 @@
 /** Finds and removes a job by its id, without taking it. */
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
-import { type JobKeys, keysOf, pointerOf } from './job-keys.js';
+import { type JobKeys, keysOf, keysToDelete, pointerOf } from './job-keys.js';
 import { commitRemoval } from './order-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 
@@ -21,11 +21,6 @@ export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined):
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
-/** The keys that are named after a job that nobody holds. The first two are the job and its dead letter. */
-export function ownKeysOf({ job, dead, mark, tries, oversized, options, uncounted }: JobKeys): string[] {
-  return [job, dead, mark, tries, oversized, options, uncounted];
-}
-
 /** False if there is no such job or dead letter, or if a worker holds the job. */
 export async function removeJob(call: QueueCall, id: string): Promise<boolean> {
   const { deadline } = call;
@@ -37,7 +32,7 @@ export async function removeJob(call: QueueCall, id: string): Promise<boolean> {
     const tries = await kv.get(keys.tries, deadline.step());
     if (isHeld(await kv.get(keys.mark, deadline.step()), tries)) return false;
     const txn = kv.txn().if(keys.tries, 'modRevision', '=', tries?.modRevision ?? 0);
-    for (const key of ownKeysOf(keys)) txn.delete(key);
+    for (const key of keysToDelete(keys)) txn.delete(key);
     // `runNow` and `replace` can give a job its first pointer.
     txn.if(pointerOf(call.prefix, id), 'modRevision', '=', pointer?.modRevision ?? 0);
     if (pointer !== undefined) txn.delete(pointer.key).delete(keys.result);

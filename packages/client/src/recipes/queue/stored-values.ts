@@ -2,7 +2,7 @@
  * The values of the keys `dead/NAME` and `repeat/NAME`. The dashboard uses this file, too. A job stays text here,
  * because parsing would round its numbers.
  */
-import type { JobKeys, OwnOptions } from './job-keys.js';
+import { type JobKeys, keysToDelete, type OwnOptions } from './job-keys.js';
 import type { Schedule } from './schedule.js';
 
 export interface Letter {
@@ -52,12 +52,8 @@ export function retryWrites({ dead, job, mark, oversized }: JobKeys, { json }: L
 }
 
 /** Deletes a dead letter, and frees its id. */
-export function deleteWrites(
-  { dead, options, pointer, result, job, mark, oversized }: JobKeys,
-  { json }: Letter,
-): Writes {
-  const keys = [dead, options, pointer, pointer && result, ...(json === undefined ? [job, mark, oversized] : [])];
-  return keys.flatMap((key) => (key === undefined ? [] : { key }));
+export function deleteWrites(keys: JobKeys, { json }: Letter): Writes {
+  return keysToDelete(keys, [json === undefined ? 'oversized' : 'dead', 'id']).map((key) => ({ key }));
 }
 
 /** Undefined for a value that no queue has written. Workers check its options when they use them. */
