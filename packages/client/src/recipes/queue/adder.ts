@@ -11,7 +11,7 @@
  * producers never make each other try again, unless they add the same id.
  *
  * A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
- * millisecond is written before it, and stays until it expires.
+ * millisecond is written before it, and stays until it expires. See "The largest jobs" in `queue.ts`.
  *
  * A job with an id deletes that id's result. That must not make large batches slower in a queue without results, so they
  * first try a comparison that there are none. A job that fills a request leaves the result until it ends.

@@ -153,6 +153,7 @@ export class Endings {
 /**
  * At a quota, a transaction gets the room of the single keys that it deletes, and more if one has a lease. A result may
  * only take the room of its job, so the keys from the workers' reserve are deleted as ranges.
+ * See "Full nodes" in `queue.ts`.
  */
 function deleteKey(txn: TxnBuilder, key: string, { job, pointer, options }: JobKeys, { result }: Change): void {
   if (result === undefined || key === job || key === pointer || key === options) txn.delete(key);

@@ -325,6 +325,7 @@ export class Holder {
     return hold.own ?? {};
   }
 
+  /** Without room, it leaves out what is optional. See "Full nodes" in `queue.ts`. */
   async #sendAgain(hold: Hold, whole: Change, firstError: unknown): Promise<void> {
     const { prefix, lease } = hold.claim.shared;
     let doubt: unknown;

@@ -204,7 +204,7 @@ async function burying(parts: JobParts<unknown>, reason: string, stack: string |
 }
 
 /**
- * Errors must not use up the reserve that workers have where a disk, the memory or a quota is full. So an ordinary write
+ * Errors must not use up the reserve of workers ("Full nodes" in `queue.ts`). So an ordinary write
  * first takes the room for their text. Resolves with its key, which the ending must delete; undefined if it is refused.
  * A reason is written by a transaction, which with a lease may exceed a quota by 1 %, and at least by 64 KiB.
  */
@@ -235,6 +235,7 @@ function letterChange({ hold, isJson }: JobParts<unknown>, rest: string, room?: 
   if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
     return { sets: [{ key: dead, value: letter }], deletes: [uncounted, room], deletesJob: true };
   }
+  // See "The largest jobs" in `queue.ts`.
   const flags = [mark, oversized].map((key) => ({ key, value: '' }));
   return {
     sets: [{ key: dead, value: `{${rest}}` }, ...flags],

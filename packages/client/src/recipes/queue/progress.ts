@@ -1,6 +1,7 @@
 /**
  * Stores the latest progress of one attempt, a few times a second at most. The key has the worker's lease, so it goes when
  * the worker dies. It is an ordinary write, because a transaction with a lease would use the workers' reserve.
+ * See "Full nodes" in `queue.ts`.
  */
 import type { Scheduled } from '../../base/deps.js';
 import { ClientError } from '../../base/errors.js';

@@ -1,6 +1,25 @@
 /**
- * A job queue with at-least-once delivery. Each job is a key (`job-keys.ts`), which `adder.ts` writes. `taker.ts` hands
- * out the first jobs without a mark, which `free-jobs.ts` finds and `holder.ts` marks and later deletes.
+ * A job queue with at-least-once delivery. `job-keys.ts` describes the keys of a job, and which of them each state has.
+ * Each step is one transaction, which many jobs can share:
+ *
+ * | step | in | compares | writes | deletes |
+ * |---|---|---|---|---|
+ * | add | `adder.ts` | `pointer`, or no later `order` | `job`, `pointer`, `options`; `order` or a `mark` with a ttl | `result` |
+ * | replace | `job-ids.ts` | `pointer`, the old `tries` | as add | the old job, `result` |
+ * | claim | `holder.ts` | no pause, no `mark` | `mark` and `active` with a lease, `tries` | |
+ * | done | `job.ts`, `endings.ts` | its own `mark` | `result` | the job, `pointer` |
+ * | fail | the same | its own `mark` | `uncounted`, a `mark` with a ttl | without a delay, `mark` |
+ * | bury | the same | its own `mark` | `dead` | the job, but not `options` |
+ * | retry | `dead-letter.ts` | `dead` | `job` | `dead` |
+ * | run now | `run-now.ts` | `mark` | `job` and `options` under a new name, `pointer` | `mark`, the old name |
+ * | clear | `clear.ts` | the key that shows the state | | the job, `pointer`, `result` |
+ *
+ * **Full nodes.** Workers must be able to empty a queue where a disk, the memory or a quota is full. So a step that takes
+ * or ends a job needs only deletions, and the keys that have a reserve (`core/src/kv/room.ts`). All else, such as results,
+ * progress and the details of errors, needs ordinary room, and the step goes on without it.
+ *
+ * **The largest jobs.** A job that an earlier release accepted must still fit into a request, in each step. So a step
+ * leaves out the keys that have no room beside the value, or leaves the value where it is.
  */
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';

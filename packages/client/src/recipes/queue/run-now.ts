@@ -9,6 +9,7 @@ import { readerAt, revisionOf } from './job-lists.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import { findJob } from './stored-jobs.js';
 
+/** See "Full nodes" and "The largest jobs" in `queue.ts`. */
 const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE']);
 
 /** False if no delayed job has this id. */
@@ -23,6 +24,7 @@ export async function runJobNow(call: QueueCall<ProducerDeps>, id: string): Prom
     const [job, options, tries] = await deps.kv.getMany(wanted, { revision, ...deadline.step() });
     if (job === undefined) return false;
     const txn = deps.kv.txn();
+    // The delay may have ended since, and the mark be that of a worker.
     txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0).delete(keys.mark);
     const moved = mayMove && tries === undefined ? keysDueNow(call, keys, mark.expiresAtMs, revision) : undefined;
     if (moved?.pointer !== undefined) {

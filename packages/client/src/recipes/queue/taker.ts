@@ -258,7 +258,7 @@ export class Taker {
   async #round(history: History): Promise<void> {
     const mayClaim = this.#deps.clock.nowMs() >= this.#noClaimsUntilMs;
     const isFull = !mayClaim && this.#rate === undefined;
-    // The running jobs need the rest of the room to end.
+    // The running jobs need the rest of the room to end. See "Full nodes" in `queue.ts`.
     if (isFull && this.#working.size > 0)
       return pause(this.#deps, NO_CLAIMS_MS, new Promise<void>((resolve) => (this.#onIdle = resolve)));
     const prefix = await this.prefix();
