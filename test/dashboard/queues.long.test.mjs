@@ -65,12 +65,12 @@ test('a queue in a sharded keyspace shows its jobs by state, with whole errors',
   await page.goBack();
   await link(page, 'mails').click();
   assert.deepEqual(await show(page, 'Waiting', 'urgent'), [
-    'urgent due TIME priority 9 {"to":"ann"}',
-    'usual due TIME "<img src=x>"',
+    'urgent due TIME priority 9 Delete {"to":"ann"}',
+    'usual due TIME Delete "<img src=x>"',
   ]);
   assert.deepEqual(await show(page, 'Delayed', 'again'), [
-    'again due TIME failed TIME attempts made: 1 Run now {"to":"bob@example.org"} Last error: connect ETIMEDOUT',
-    'later due TIME Run now 3',
+    'again due TIME failed TIME attempts made: 1 Run now Delete {"to":"bob@example.org"} Last error: connect ETIMEDOUT',
+    'later due TIME Run now Delete 3',
   ]);
   await checkLooks(page, 'queue-delayed');
   assert.deepEqual(await show(page, 'Active', 'running'), ['running due TIME attempt 1 {"to":"eve@example.org"}']);
@@ -163,7 +163,7 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
     running.progress(progress);
     await page.getByText(`Progress: ${JSON.stringify(progress)}`).waitFor();
   }
-  assert.equal(await page.locator('main img, .panel button').count(), 0);
+  assert.equal(await page.locator('main img, .states button, .jobs button').count(), 0);
   await checkLooks(page, 'queue-progress');
   await show(page, 'Delayed', 'a&b+ #.png');
   page.once('dialog', (dialog) => dialog.dismiss());
@@ -186,6 +186,75 @@ test('progress stays text, and Run now and Clear change only their jobs', { skip
   assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 1, dead: 0 });
   assert.equal((await other.counts()).waiting, 1);
   await running.done();
+});
+
+async function find(page, id) {
+  await page.getByRole('searchbox', { name: 'Job id' }).fill(id);
+  await press(page, 'Find');
+}
+
+test('a job is found by its id, and followed up to its result', { skip }, async (t) => {
+  const queue = (await keyspace(t, 'find', { shards: 2 })).prefix('app/').queue('uploads');
+  const id = 'a/b?c&d+ #<img src=x>';
+  const result = { text: '<img src=x> '.repeat(30) };
+  await queue.add('cat.png', { id, delay: '1h' });
+  const page = await open(t, { path: '#queues?keyspace=find&prefix=app/&queue={uploads}' });
+  await find(page, 'a');
+  await page.getByText('No job has the id a.').waitFor();
+  await find(page, id);
+  await jobs(page).getByText('delayed').waitFor();
+  await checkLooks(page, 'queue-found');
+  await press(page, 'Run now');
+  const stop = new AbortController();
+  const run = async (job) => {
+    stop.abort();
+    await job.progress(40);
+    await page.getByText('Progress: 40').waitFor();
+    return result;
+  };
+  await queue.work(run, { keep: '1h', signal: stop.signal });
+  await jobs(page).getByText('done').waitFor();
+  await page.reload();
+  await page.getByText('Whole result').click();
+  assert.equal(await page.locator('pre').textContent(), JSON.stringify(result));
+  assert.equal(await page.locator('main img').count(), 0);
+  await checkLooks(page, 'queue-result');
+});
+
+test('Delete cancels one job after a question, unless a worker was quicker', { skip }, async (t) => {
+  const queue = (await keyspace(t, 'cancel', { shards: 2 })).queue('reminders');
+  await queue.addMany(['taken', 'a&b+ #', 'stays'], { id: String });
+  const page = await open(t, { path: '#queues?keyspace=cancel&queue={reminders}' });
+  const remove = (hasText) => jobs(page).filter({ hasText }).getByRole('button', { name: 'Delete' }).click();
+  page.once('dialog', (dialog) => dialog.dismiss());
+  await remove('stays');
+  page.on('dialog', (dialog) => dialog.accept());
+  await remove('a&b+ #');
+  await page.getByText('Deleted a&b+ #.').waitFor();
+  await page.route(/id=taken/, (route) => queue.take().then(() => route.continue()));
+  await remove('taken');
+  await page.getByRole('alert').getByText('a worker holds the job "taken"').waitFor();
+  assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 1, dead: 0 });
+});
+
+test('a queue opens on a state that has jobs, and stays there', { skip }, async (t) => {
+  const kv = await keyspace(t, 'opens');
+  for (const name of ['Active', 'Dead letters']) await kv.queue(name).add(1);
+  await kv.queue('Active').take();
+  await (await kv.queue('Dead letters').take()).bury('no');
+  await kv.queue('Repeating').repeat('daily', 1, { every: '1d' });
+  await kv.queue('Waiting').pause();
+  await kv.queue('Delayed').add(1, { delay: '1h' });
+  const page = await open(t);
+  const tab = page.locator('.states [aria-current]');
+  for (const name of ['Active', 'Dead letters', 'Repeating', 'Waiting', 'Delayed']) {
+    await page.evaluate(() => (location.hash = 'queues?keyspace=opens'));
+    await link(page.getByRole('region', { name: 'Queues', exact: true }), name).click();
+    assert.equal(await tab.textContent(), name);
+  }
+  await press(page, 'Run now');
+  await untilFigure(page, 'Waiting', '1');
+  assert.equal(await tab.textContent(), 'Delayed');
 });
 
 test('odd names, ids, values and errors stay text, and nested queues are apart', { skip }, async (t) => {

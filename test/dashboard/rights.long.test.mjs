@@ -160,7 +160,12 @@ test('a user with one queue sees only that, and changes it only with the right t
   await page.locator('a.danger').click();
   await page.getByText('it failed').waitFor();
   await page.locator('.figures dd').getByText(/ s$/).waitFor();
-  assert.deepEqual([await page.locator('main button').count(), denied], [0, []]);
+  const buttons = () => page.locator('main button').allTextContents();
+  assert.deepEqual(await buttons(), ['Find']);
+  await page.getByLabel('Job id').fill((await own.list('waiting')).jobs[0].id);
+  await press(page, 'Find');
+  await page.getByText('"second"').waitFor();
+  assert.deepEqual([await buttons(), denied], [['Find'], []]);
   await page.evaluate(() => (location.hash = location.hash.replace('mail', 'mail2')));
   await page.getByText('You may not read this queue.').waitFor();
 

@@ -56,9 +56,17 @@ export function hashOfRecipes(page: 'coordination' | 'queues', keyspace: string,
   return `#${page}?${new URLSearchParams({ keyspace, prefix })}`;
 }
 
-/** `#queues?keyspace=shop&prefix=&queue=emails&state=dead` */
-export function hashOfQueue(queue: Readonly<Record<'keyspace' | 'below' | 'name', string>>, state = 'waiting'): string {
-  return `${hashOfRecipes('queues', queue.keyspace, queue.below)}&${new URLSearchParams({ queue: queue.name, state })}`;
+/** `#queues?keyspace=shop&prefix=&queue=emails&state=dead`. Without a state, the page chooses one that has jobs. */
+export function hashOfQueue(queue: Readonly<Record<'keyspace' | 'below' | 'name', string>>, state?: string): string {
+  return `${hashOfRecipes('queues', queue.keyspace, queue.below)}&${new URLSearchParams({ queue: queue.name, ...(state && { state }) })}`;
+}
+
+export function hashOfJob(queue: Parameters<typeof hashOfQueue>[0], id: string): string {
+  return `${hashOfQueue(queue)}&${new URLSearchParams({ job: id })}`;
+}
+
+export function jobIdOf(hash: string): string | undefined {
+  return new URLSearchParams(hash.split('?')[1]).get('job') || undefined;
 }
 
 /** Only a valid name, because it becomes a part of paths. @param query what follows the `?` */

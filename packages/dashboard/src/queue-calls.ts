@@ -38,6 +38,7 @@ export function callOf(queue: Queue, known?: LargeRows, used?: LargeRows): Queue
   const kv: Store = {
     list: (range) => listOf(keyspace, range),
     count: (range) => countOf(pathOf(keyspace, range)),
+    get: async (key, options) => (await kv.getMany([key], options))[0],
     getMany: manyReader(queue, known, used),
     txn: () => txnOf(keyspace),
   };
@@ -60,7 +61,7 @@ function listOf(keyspace: string, range: Range): ReturnType<Store['list']> {
 /** One request for each key would be hundreds for a page of jobs. So keys that are wanted together share lists. */
 function manyReader({ keyspace, prefix }: Queue, known?: LargeRows, used?: LargeRows): Store['getMany'] {
   const jobs = queueKey(prefix, 'jobs');
-  const large = [jobs, queueKey(prefix, 'dead'), queueKey(prefix, 'repeat')];
+  const large = [jobs, queueKey(prefix, 'dead'), queueKey(prefix, 'repeat'), queueKey(prefix, 'results')];
   const groups = new Map<string, { readonly keys: string[]; readonly rows: Promise<ReadonlyMap<string, Row>> }>();
   const get = async (key: string, revision: number | undefined): Promise<KeyValue | undefined> => {
     const folder = key.slice(0, key.lastIndexOf('/') + 1);

@@ -1,8 +1,8 @@
-/** The jobs of a queue in one state, page by page. */
+/** The jobs of a queue in one state, page by page, and one job by its id. */
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import type { JobState } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { deleteWrites, retryWrites } from '@kvorum/client/internal/recipes/queue/stored-values.js';
-import type { ComponentChildren, JSX } from 'preact';
+import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { dateAndTime } from './format.js';
 import { Coloured } from './json.js';
@@ -11,7 +11,17 @@ import { Pager } from './pager.js';
 import { hashOf, keysOf } from './place.js';
 import type { LargeRows, Queue } from './queue-calls.js';
 import { TEXT_CHARS, usePolled } from './section.js';
-import { changeLetter, type Job, type Page, readJobs, readRepeating, runNow } from './stored-queues.js';
+import {
+  cancelJob,
+  changeLetter,
+  type FoundJob,
+  type Job,
+  type Page,
+  readJob,
+  readJobs,
+  readRepeating,
+  runNow,
+} from './stored-queues.js';
 
 /** Runs an action of the user. `run` may resolve with a sentence about its result. */
 export type Act = (title: string, run: () => Promise<string | undefined>) => void;
@@ -21,56 +31,47 @@ const ERROR_CHARS = 500;
 
 interface JobsProps {
   readonly queue: Queue;
-  readonly state: JobState;
   /** Reads again at once when this changes. */
   readonly version: number;
   /** Undefined if the user may not change the queue. */
   readonly act: Act | undefined;
 }
 
-export function Jobs({ queue, state, version, act }: JobsProps): JSX.Element {
-  const buttonsOf = ({ id, value: { keys } }: Job, rows: LargeRows): JSX.Element => {
-    const shown = showKey({ key: id });
-    const change = (title: string, done: string, writesOf: typeof retryWrites): void =>
-      act?.(title, async () =>
-        (await changeLetter(queue, keys, rows, writesOf))
-          ? `${done} ${shown}.`
-          : `Nothing was done, because the dead letter ${shown} has changed or is gone.`,
-      );
-    const remove = (): void => {
-      if (confirm(`Delete the dead letter ${shown}?`)) change('Delete', 'Deleted', deleteWrites);
-    };
-    return (
-      <span class="buttons">
-        <button type="button" onClick={() => change('Retry', 'Retried', retryWrites)}>
-          Retry
-        </button>
-        <button type="button" class="destructive" onClick={remove}>
-          Delete
-        </button>
-      </span>
-    );
-  };
+export function Jobs({ queue, state, version, act }: JobsProps & { readonly state: JobState }): JSX.Element {
   return (
     <Paged read={(after, known) => readJobs(queue, state, after, known)} version={version}>
-      {(job, rows) => (
-        <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows}>
-          {act && job.state === 'dead' && buttonsOf(job, rows)}
-          {act && job.state === 'delayed' && <RunNow queue={queue} id={job.id} act={act} />}
-        </JobItem>
-      )}
+      {(job, rows) => <JobItem key={job.value.keys.name} queue={queue} job={job} rows={rows} act={act} />}
     </Paged>
   );
 }
 
-function RunNow({ queue, id, act }: { readonly queue: Queue; readonly id: string; readonly act: Act }): JSX.Element {
-  const run = (): Promise<string> => runNow(queue, id).then(() => `The job ${showKey({ key: id })} is due now.`);
+/** Follows one job through its states, up to its result. */
+export function JobById({ queue, id, version, act }: JobsProps & { readonly id: string }): JSX.Element {
+  const [found, problem] = usePolled<FoundJob>((known) => readJob(queue, id, known?.rows), version);
+  const shown = showKey({ key: id });
   return (
-    <span class="buttons">
-      <button type="button" onClick={() => act('Run now', run)}>
-        Run now
-      </button>
-    </span>
+    <>
+      {problem && <p class="danger">{problem}</p>}
+      {found === undefined && !problem && <p class="quiet">Loading …</p>}
+      <ol class="jobs" aria-label="Jobs">
+        {found?.job && <JobItem queue={queue} job={found.job} rows={found.rows} act={act} showsState />}
+        {found?.result !== undefined && (
+          <li>
+            <div>
+              <span>{shown}</span>
+              <b>done</b>
+            </div>
+            <p>Result: {found.result === '' ? 'none' : <Value json={found.result} />}</p>
+            {found.result.length > TEXT_CHARS && <Folded title="Whole result" text={found.result} />}
+          </li>
+        )}
+      </ol>
+      {found && (found.job ?? found.result) === undefined && (
+        <p class="jobs quiet">
+          No job has the id {shown}. One that is done is found only if its worker has the option <code>keep</code>.
+        </p>
+      )}
+    </>
   );
 }
 
@@ -124,11 +125,11 @@ interface JobItemProps {
   readonly queue: Queue;
   readonly job: Job;
   readonly rows: LargeRows;
-  /** Its buttons. */
-  readonly children: ComponentChildren;
+  readonly act: Act | undefined;
+  readonly showsState?: boolean;
 }
 
-function JobItem({ queue, job, rows, children }: JobItemProps): JSX.Element {
+function JobItem({ queue, job, rows, act, showsState }: JobItemProps): JSX.Element {
   const { id, value, priority, dueAtMs, failedAtMs, attemptsMade, progress, error, stack } = job;
   const { keys, json } = value;
   // The link leads to the key with the whole value.
@@ -143,12 +144,13 @@ function JobItem({ queue, job, rows, children }: JobItemProps): JSX.Element {
     <li>
       <div>
         <a href={hashOf({ ...keysOf(queue.keyspace), prefix: queue.prefix, selected })}>{showKey({ key: id })}</a>
+        {showsState && <b>{job.state === 'dead' ? 'dead letter' : job.state}</b>}
         {facts.filter(Boolean).map((fact) => (
           <span key={fact} class="quiet">
             {fact}
           </span>
         ))}
-        {children}
+        {act && job.state !== 'active' && <Buttons queue={queue} job={job} rows={rows} act={act} />}
       </div>
       <Value json={json} />
       {progress !== undefined && (
@@ -165,6 +167,33 @@ function JobItem({ queue, job, rows, children }: JobItemProps): JSX.Element {
       {error !== undefined && error.length > ERROR_CHARS && <Folded title="Whole error" text={error} />}
       {stack !== undefined && <Folded title="Stack" text={stack} />}
     </li>
+  );
+}
+
+function Buttons({ queue, job: { id, state, value }, rows, act }: JobItemProps & { readonly act: Act }): JSX.Element {
+  const shown = showKey({ key: id });
+  const change = (done: string, writesOf: typeof retryWrites) => async (): Promise<string> =>
+    (await changeLetter(queue, value.keys, rows, writesOf))
+      ? `${done} ${shown}.`
+      : `Nothing was done, because the dead letter ${shown} has changed or is gone.`;
+  const cancel = (): Promise<string> => cancelJob(queue, id).then(() => `Deleted ${shown}.`);
+  const button = (title: string, run: () => Promise<string>, question?: string): JSX.Element => (
+    <button
+      type="button"
+      class={question && 'destructive'}
+      onClick={() => (!question || confirm(question)) && act(title, run)}
+    >
+      {title}
+    </button>
+  );
+  return (
+    <span class="buttons">
+      {state === 'delayed' && button('Run now', () => runNow(queue, id).then(() => `The job ${shown} is due now.`))}
+      {state === 'dead' && button('Retry', change('Retried', retryWrites))}
+      {state === 'dead'
+        ? button('Delete', change('Deleted', deleteWrites), `Delete the dead letter ${shown}?`)
+        : button('Delete', cancel, `Delete the job ${shown}, so that it does not run?`)}
+    </span>
   );
 }
 

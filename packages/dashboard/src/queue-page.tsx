@@ -4,18 +4,18 @@ import { retryAllLetters } from '@kvorum/client/internal/recipes/queue/dead-lett
 import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { jobStates } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import type { JSX, RenderableProps } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { FigureList } from './figures.js';
 import { count, counted, duration } from './format.js';
 import { showKey } from './key.js';
 import { mayUse, useMe } from './me.js';
-import { hashOfQueue, hashOfRecipes } from './place.js';
+import { hashOfJob, hashOfQueue, hashOfRecipes, jobIdOf } from './place.js';
 import { callOf, type Queue } from './queue-calls.js';
-import { type Act, Jobs, Repeating } from './queue-jobs.js';
+import { type Act, JobById, Jobs, Repeating } from './queue-jobs.js';
 import { showName } from './recipes.js';
 import { messageOf } from './request.js';
 import { usePolled } from './section.js';
-import { clearState, readAgeMs, readSummary, setPaused } from './stored-queues.js';
+import { clearState, readAgeMs, readFirstState, readSummary, setPaused, type Summary } from './stored-queues.js';
 
 export const stateTitles = {
   waiting: 'Waiting',
@@ -47,10 +47,9 @@ export function QueuePage(props: Props): JSX.Element {
   );
 }
 
-function ReadableQueue({ queue, state: wanted, onLateFailure }: Props): JSX.Element {
+function ReadableQueue({ queue, state, onLateFailure }: Props): JSX.Element {
   const me = useMe();
   const name = showName(queue.keyspace, queue.name);
-  const state = [...jobStates, 'repeating' as const].find((each) => each === wanted) ?? 'waiting';
   const { act, outcome, version } = useActions(name, onLateFailure);
   const [summary, problem] = usePolled(() => readSummary(queue), version);
   const [ageMs, ageProblem] = usePolled(() => readAgeMs(queue));
@@ -108,19 +107,69 @@ function ReadableQueue({ queue, state: wanted, onLateFailure }: Props): JSX.Elem
       >
         {outcome?.text}
       </p>
-      <section class="panel">
-        <Tabs queue={queue} state={state}>
-          {summary && mayChange && state !== 'active' && state !== 'repeating' && (
-            <Clear queue={queue} state={state} jobs={summary[state]} act={isBusy ? undefined : act} />
-          )}
-        </Tabs>
-        {state === 'repeating' ? (
-          <Repeating queue={queue} />
-        ) : (
-          <Jobs key={state} queue={queue} state={state} version={version} act={mayChange ? act : undefined} />
-        )}
-      </section>
+      <JobsPanel
+        queue={queue}
+        state={state}
+        summary={summary}
+        version={version}
+        act={mayChange ? act : undefined}
+        isBusy={isBusy}
+      />
     </>
+  );
+}
+
+interface PanelProps extends Pick<Props, 'queue' | 'state'> {
+  readonly summary: Summary | undefined;
+  readonly version: number;
+  /** Undefined if the user may not change the queue. */
+  readonly act: Act | undefined;
+  readonly isBusy: boolean;
+}
+
+function JobsPanel({ queue, state: given, summary, version, act, isBusy }: PanelProps): JSX.Element {
+  const id = jobIdOf(location.hash);
+  const wanted = [...jobStates, 'repeating' as const].find((each) => each === given);
+  // Chosen once, so that the list does not change under the pointer.
+  const [first, problem] = usePolled<typeof wanted>(async (known) => known ?? wanted ?? readFirstState(queue));
+  const state = id === undefined ? (wanted ?? first) : undefined;
+  const listed = state === 'repeating' ? undefined : state;
+  return (
+    <section class="panel">
+      <Search queue={queue} id={id} />
+      <Tabs queue={queue} state={state}>
+        {summary && act && listed && listed !== 'active' && (
+          <Clear queue={queue} state={listed} jobs={summary[listed]} act={isBusy ? undefined : act} />
+        )}
+      </Tabs>
+      {(id ?? state) === undefined && <p class="quiet">{problem ?? 'Loading …'}</p>}
+      {id !== undefined && <JobById key={`job ${id}`} queue={queue} id={id} version={version} act={act} />}
+      {state === 'repeating' && <Repeating queue={queue} />}
+      {listed && <Jobs key={listed} queue={queue} state={listed} version={version} act={act} />}
+    </section>
+  );
+}
+
+function Search({ queue, id = '' }: { readonly queue: Queue; readonly id: string | undefined }): JSX.Element {
+  const [text, setText] = useState(id);
+  useLayoutEffect(() => setText(id), [id]);
+  const find = (event: Event): void => {
+    event.preventDefault();
+    location.hash = hashOfJob(queue, text);
+  };
+  return (
+    <form role="search" onSubmit={find}>
+      <input
+        type="search"
+        aria-label="Job id"
+        placeholder="Job id"
+        autocapitalize="none"
+        spellcheck={false}
+        value={text}
+        onInput={({ currentTarget }) => setText(currentTarget.value)}
+      />
+      <button>Find</button>
+    </form>
   );
 }
 

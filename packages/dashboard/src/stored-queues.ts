@@ -1,10 +1,12 @@
 /** Finds, reads and changes queues. The meaning of their keys and values comes from the client. */
 import type { ClearState } from '@kvorum/client/internal/recipes/queue/clear.js';
-import { type JobKeys, nameIn, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
+import { type JobKeys, nameIn, pauseKey, resultOf } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import {
   countJobs,
+  getJob,
   type JobInfo,
   type JobState,
+  jobStates,
   listJobs,
   oldestWaitingMs,
   type QueueCounts,
@@ -42,6 +44,14 @@ export interface Page<T> {
   readonly rows: LargeRows;
 }
 
+/** What a queue has under one id: a job, a kept result, or neither. */
+export interface FoundJob {
+  readonly job: Job | undefined;
+  /** Empty if the job returned nothing. */
+  readonly result: string | undefined;
+  readonly rows: LargeRows;
+}
+
 export function queueAt(keyspace: string, below: string, name: string): Queue {
   return { keyspace, below, name, prefix: below + recipePrefix('queue', name) };
 }
@@ -76,6 +86,15 @@ export async function readSummary(queue: Queue): Promise<Summary> {
   return { ...counts, isPaused: pause !== undefined };
 }
 
+/** The first tab that has something to show. */
+export async function readFirstState(queue: Queue): Promise<JobState | 'repeating'> {
+  const call = callOf(queue);
+  const counts = await countJobs(call);
+  const state = jobStates.find((each) => counts[each] > 0);
+  if (state !== undefined) return state;
+  return (await call.deps.kv.count({ prefix: queueKey(queue.prefix, 'repeat') })) > 0 ? 'repeating' : 'waiting';
+}
+
 /** Of the oldest waiting job. Behind thousands of delayed jobs this takes hundreds of requests, so counts do not wait for it. */
 export function readAgeMs(queue: Queue): Promise<number> {
   return oldestWaitingMs(callOf(queue));
@@ -91,6 +110,15 @@ export async function readJobs(queue: Queue, state: JobState, after: string, kno
   const options = { limit: PAGE_ITEMS, cursor: after };
   const { jobs, cursor } = await listJobs(callOf(queue, known, rows), state, options, (json, keys) => ({ json, keys }));
   return { items: jobs, cursor, rows };
+}
+
+/** The result is read last, so that a job that ends meanwhile is not missed. */
+export async function readJob(queue: Queue, id: string, known?: LargeRows): Promise<FoundJob> {
+  const rows: LargeRows = new Map();
+  const call = callOf(queue, known, rows);
+  const job = await getJob(call, id, (json, keys) => ({ json, keys }));
+  const result = job === undefined ? await call.deps.kv.get(resultOf(queue.prefix, id)) : undefined;
+  return { job, result: result?.text(), rows };
 }
 
 export async function readRepeating(queue: Queue, after: string, known?: LargeRows): Promise<Page<Repeat>> {
@@ -121,9 +149,13 @@ export async function runNow(queue: Queue, id: string): Promise<void> {
   await send('POST', `${routeOf(queue, 'run-now')}&id=${encodeURIComponent(id)}`);
 }
 
-function routeOf({ keyspace, below, name }: Queue, action: string): string {
+export async function cancelJob(queue: Queue, id: string): Promise<void> {
+  await send('DELETE', `${routeOf(queue, 'job', 'remove')}&id=${encodeURIComponent(id)}`);
+}
+
+function routeOf({ keyspace, below, name }: Queue, action: string, command = action): string {
   if (name === '.' || name === '..')
-    throw new Error(`a browser cannot send the name "${name}"; use kvorum queue ${action}`);
+    throw new Error(`a browser cannot send the name "${name}"; use kvorum queue ${command}`);
   return `${baseOf(keyspace)}/queues/${encodeURIComponent(name)}/${action}?prefix=${encodeURIComponent(below)}`;
 }
 

@@ -217,6 +217,11 @@ export const errorTable = {
    */
   JOB_FAILED: { http: 409, grpc: 9, retryable: false },
   /**
+   * The job was not removed, because a worker holds it.
+   * @advice Try again when its attempt has ended.
+   */
+  JOB_ACTIVE: { http: 409, grpc: 9, retryable: false },
+  /**
    * The change of members would weaken the cluster, or is not possible.
    * @advice Follow the message; usually, [start another node](membership.md#stop-leave-remove) first.
    */

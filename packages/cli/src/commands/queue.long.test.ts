@@ -64,6 +64,21 @@ test('shows the stack of a dead letter, and deletes dead letters by age or all',
   assert.deepEqual(await node.queue('q').counts(), { waiting: 1, delayed: 0, active: 0, dead: 0 });
 });
 
+test('remove cancels one job, and tells a running one from a missing one', async (t) => {
+  const { node, kvorum, ok } = await start(t);
+  const queue = node.queue('q');
+  await queue.addMany(['running', 'a', 'b', 'c'], { id: String });
+  await queue.take();
+  assert.equal(await ok('queue remove q a'), 'job a removed\n');
+  assert.equal(await ok('queue cancel q b --json'), '{"id":"b"}\n');
+  for (const [id, err] of Object.entries({
+    a: 'kvorum: the queue "q" has no job with the id "a"\n',
+    running: 'kvorum: a worker holds the job "running"\n  Try again when its attempt has ended.\n',
+  }))
+    assert.deepEqual(await kvorum(`queue remove q ${id}`), { code: 1, out: '', err });
+  assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 1, dead: 0 });
+});
+
 test('--max-age fails for an old job', async (t) => {
   const { node, kvorum, ok } = await start(t);
   await node.set(`queues/q/jobs/${(Date.now() - 3 * 3_600_000).toString(36).padStart(9, '0')}abcdefgh`, '1');
@@ -91,7 +106,7 @@ test('in a sharded keyspace below a prefix, a grant on one queue is enough', asy
   const lines = (await ok(`queue show a --state waiting --limit 1001 --json ${at}`)).trim().split('\n');
   assert.equal(lines.length, 1_001);
   assert.match(lines.at(-1) ?? '', /"value":1000,/);
-  for (const line of ['pause a', 'add a 1', 'show b'])
+  for (const line of ['pause a', 'add a 1', 'remove a 1', 'show b'])
     assert.equal((await kvorum(`queue ${line} ${at}`)).code, 9, line);
 });
 
@@ -110,6 +125,7 @@ test('no control character of a program reaches the terminal', async (t) => {
     `result ${text} ${text}`,
     `result ${text} x${text}`,
     `run-now ${text} ${text}`,
+    `remove ${text} ${text}`,
     `add ${text} 1 --id ${text}`,
   ]) {
     for (const json of ['', ' --json']) {
@@ -133,6 +149,7 @@ test('wrong arguments change nothing', async (t) => {
     'clear q --state active --yes',
     'result q a --wait 5',
     'run-now q',
+    'remove q',
     'retry q',
     'retry q a --all',
     'show q a --limit 1',

@@ -1,6 +1,5 @@
 /** `kvorum queue`: shows and manages job queues. */
-import { type AddOneOptions, ClientError, type JobState, type Kv, type Queue } from '@kvorum/client';
-import { HOUR_MS } from '@kvorum/client/internal/base/integer-options.js';
+import { type AddOneOptions, type JobState, type Kv, type Queue } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
@@ -11,7 +10,7 @@ import { keyAfter, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueNameIn, recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
-import { showJson, showOnTerminal } from '../bytes-text.js';
+import { showJson } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
 import { CommandError, usageError } from '../command-error.js';
@@ -28,6 +27,7 @@ import {
   readDelay,
   readTtl,
 } from './client-flags.js';
+import { resultOf } from './queue-result.js';
 import {
   compactJson,
   jobJson,
@@ -58,8 +58,6 @@ Examples:
   kvorum queue show emails --state dead
   kvorum queue retry emails --all`;
 
-/** The time for reading the result of a job that has ended. */
-const ENDED_JOB_MS = 10_000;
 const JOBS_SHOWN = 5;
 const KEYS_PER_REQUEST = 200;
 const QUEUES_AT_ONCE = 16;
@@ -75,6 +73,7 @@ export function queueCommand(terminal: Terminal): Command {
     addCommand,
     resultCommand,
     runNowCommand,
+    removeCommand,
     retryCommand,
     clearCommand,
     deleteDeadCommand,
@@ -181,28 +180,6 @@ function resultCommand(terminal: Terminal): Command {
     });
 }
 
-async function resultOf(queue: Queue, id: string, waitMs: number | undefined): Promise<string> {
-  for (let leftMs = waitMs ?? Number.POSITIVE_INFINITY; ; leftMs ||= ENDED_JOB_MS) {
-    // One call can wait no longer.
-    const timeoutMs = Math.min(leftMs, HOUR_MS);
-    leftMs -= timeoutMs;
-    try {
-      if (timeoutMs !== 0) return await queue.resultJson(id, { timeoutMs });
-    } catch (cause) {
-      if (!(cause instanceof ClientError)) throw cause;
-      const { code, message } = cause;
-      if (code.startsWith('JOB_')) throw new CommandError('failed', showOnTerminal(Buffer.from(message)), { code });
-      if (code !== 'TIMEOUT') throw cause;
-    }
-    if (leftMs > 0) continue;
-    // This read tells a slow job from an outage, and from a wait that was too short to read the result.
-    const state = (await queue.get(id))?.state;
-    if (state === undefined || state === 'dead') continue;
-    const hint = 'Wait again, or check that a worker is running.';
-    throw new CommandError('failed', `job ${showText(id)} is still ${state}`, { code: 'TIMEOUT', hint });
-  }
-}
-
 function runNowCommand(terminal: Terminal): Command {
   return namedCommand('run-now', 'end the delay or backoff of a job')
     .argument('<id>', 'id of the delayed job')
@@ -212,6 +189,23 @@ function runNowCommand(terminal: Terminal): Command {
         throw notFound('delayed job', name, id, flags);
       print(terminal, flags, { id }, [`job ${showText(id)} is due now`]);
     });
+}
+
+function removeCommand(terminal: Terminal): Command {
+  return namedCommand('remove', 'cancel one job, or delete one dead letter')
+    .alias('cancel')
+    .description('Deletes one job or dead letter, for good. Exit code 1 if there is none, or if a worker holds it.')
+    .argument('<id>', 'id of the job')
+    .addHelpText('after', '\nExample:\n  kvorum queue remove emails welcome-ann')
+    .action((name: string, id: string, flags: QueueFlags) =>
+      withKv(terminal, flags, async (kv) => {
+        const queue = kv.queue(name);
+        if (await queue.remove(id)) return print(terminal, flags, { id }, [`job ${showText(id)} removed`]);
+        if ((await queue.get(id)) === undefined) throw notFound('job', name, id, flags);
+        const hint = 'Try again when its attempt has ended.';
+        throw new CommandError('failed', `a worker holds the job ${showJson(id)}`, { code: 'JOB_ACTIVE', hint });
+      }),
+    );
 }
 
 function clearCommand(terminal: Terminal): Command {

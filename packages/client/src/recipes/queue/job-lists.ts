@@ -7,7 +7,7 @@ import type { CallOptions } from '../../kv/call-options.js';
 import { wallMs } from '../recipe.js';
 import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
-import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+import type { QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
 import { findJob, isHeld } from './stored-jobs.js';
 import { jsonOrText, letterOf } from './stored-values.js';
@@ -103,12 +103,16 @@ export async function oldestWaitingMs(call: QueueCall<QueueStore>): Promise<numb
   return new JobSearch(readerAt(call, await revisionOf(call)), call.prefix).oldestWaitingMs(wallMs(call.deps));
 }
 
-export async function getJob<T>(call: QueueCall<ProducerDeps>, id: string): Promise<JobInfo<T> | undefined> {
+export async function getJob<T>(
+  call: QueueCall<QueueStore>,
+  id: string,
+  toValue: ToValue<T> = parsed,
+): Promise<JobInfo<T> | undefined> {
   const revision = await revisionOf(call);
   const { keys } = await findJob(call, id, revision);
   if (keys === undefined) return undefined;
   const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
-  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, parsed);
+  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue);
 }
 
 export function checkListArguments(state: JobState, options: JobListOptions): void {

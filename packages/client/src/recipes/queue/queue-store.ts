@@ -8,7 +8,7 @@ import type { Keys } from '../keys.js';
 type Range = Pick<ListOptions, 'prefix' | 'start' | 'end' | 'revision' | keyof CallOptions>;
 
 export interface QueueStore {
-  readonly kv: Pick<Keys, 'getMany'> & {
+  readonly kv: Pick<Keys, 'get' | 'getMany'> & {
     list(options: Range & Pick<ListOptions, 'limit' | 'keysOnly' | 'lifetimes'>): Pick<KeyList, 'toArray' | 'revision'>;
     count(options: Range): Promise<number>;
     txn(): {

@@ -4,10 +4,11 @@ import type { DeleteResult } from '../../kv/key-calls.js';
 import { type JobKeys, keysOf, keysToDelete, pointerOf } from './job-keys.js';
 import { commitRemoval } from './order-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+import type { QueueStore } from './queue-store.js';
 
 /** The keys that a job with this id has if it exists. Undefined if none can. */
 export async function findJob(
-  { deps, prefix, deadline }: QueueCall<ProducerDeps>,
+  { deps, prefix, deadline }: QueueCall<QueueStore>,
   id: string,
   revision?: number,
 ): Promise<{ readonly keys: JobKeys | undefined; readonly pointer: KeyValue | undefined }> {
@@ -22,7 +23,7 @@ export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined):
 }
 
 /** False if there is no such job or dead letter, or if a worker holds the job. */
-export async function removeJob(call: QueueCall, id: string): Promise<boolean> {
+export async function removeJob(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
   const { deadline } = call;
   const { kv } = call.deps;
   for (;;) {

@@ -165,6 +165,8 @@ test('a user reaches only the queues that they have rights for', async (t) => {
       ['GET', 'job?id=a', [401, 403, 200, 200]],
       ['GET', 'result?id=a&wait=50ms', [401, 403, 202, 202]],
       ['POST', 'run-now?id=a', [401, 403, 403, 200]],
+      ['DELETE', 'job?id=a', [401, 403, 403, 200]],
+      ['DELETE', 'job?id=none', [401, 403, 403, 404]],
       ['POST', 'clear?state=dead', [401, 403, 403, 200]],
       ['POST', 'clear?state=waiting', [401, 403, 403, 200]],
     ] as const) {
@@ -229,6 +231,31 @@ test('a job is replaced, run now, read with its progress, and gives its result w
     assert.deepEqual([status, error.code, error.message], [409, 'JOB_FAILED', 'job a/b failed: no paper']);
     stop.abort();
     await working;
+  }
+});
+
+test('DELETE removes one job in any state but active, and leaves no key of it', async (t) => {
+  const { node, call } = await start(t);
+  for (const keyspace of ['default', 'sharded']) {
+    const kv = node.keyspace(keyspace).prefix('app/');
+    const queue = kv.queue('q');
+    const remove = async (id: string) => {
+      const answer = await call(`DELETE /ks/${keyspace}/queues/q/job?prefix=app/&id=${encodeURIComponent(id)}`);
+      return `${answer.status} ${answer.id ?? answer.error.code}`;
+    };
+    await queue.addMany(['dead', 'active', 'a/b &?'], { id: String });
+    await (await queue.take())?.bury('no');
+    const active = await queue.take();
+    for (const id of ['dead', 'a/b &?', await queue.add(1, { delay: '1h' })])
+      assert.deepEqual([await remove(id), await remove(id)], [`200 ${id}`, '404 JOB_NOT_FOUND']);
+    assert.equal(await remove(''), '400 INVALID_ARGUMENT');
+    assert.equal(await remove('active'), '409 JOB_ACTIVE');
+    await active?.retry({ delay: '1h' });
+    assert.equal(await remove('active'), '200 active');
+    assert.deepEqual(
+      (await kv.list().toArray()).map((row) => row.keyText()),
+      [],
+    );
   }
 });
 

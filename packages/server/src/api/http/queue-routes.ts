@@ -10,6 +10,7 @@ import { countJobs, getJob, oldestWaitingMs, storedTexts } from '@kvorum/client/
 import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-job.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
+import { removeJob } from '@kvorum/client/internal/recipes/queue/stored-jobs.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -55,6 +56,7 @@ export const queueRoutes: readonly Route[] = [
   queueRoute({ ...writing, path: '/queues/{id}/jobs', parameters: addParameters }, addJob),
   queueRoute({ ...reading, path: '/queues/{id}', parameters: queueParameters, hint: '/queues/{name}' }, describeQueue),
   queueRoute({ ...reading, path: '/queues/{id}/job', parameters: jobParameters }, describeJob),
+  queueRoute({ ...writing, methods: ['DELETE'], path: '/queues/{id}/job', parameters: jobParameters }, remove),
   queueRoute({ ...reading, path: '/queues/{id}/result', parameters: resultParameters }, sendResult),
   queueRoute({ ...writing, path: '/queues/{id}/run-now', parameters: jobParameters }, runNow),
   queueRoute({ ...writing, path: '/queues/{id}/clear', parameters: clearParameters }, clear),
@@ -92,11 +94,17 @@ async function describeQueue(exchange: Exchange, query: QueueQuery, node: RouteD
 async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   const job = await getJob(await openQueue(exchange, query, node), id);
-  if (job === undefined) {
-    const message = `there is no job with the id ${JSON.stringify(id)}. A job that is done is deleted; ask /queues/{name}/result for it`;
-    throw new KvorumError('JOB_NOT_FOUND', message, { field: 'id' });
-  }
+  if (job === undefined) throw noSuchJob(id);
   answer(exchange, withStored(job, 'value', storedTexts.get(job) ?? '', job.value));
+}
+
+async function remove(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
+  const id = idIn(query);
+  const queue = await openToWrite(exchange, query, node);
+  if (await removeJob(queue, id)) return answer(exchange, { id });
+  if ((await getJob(queue, id)) === undefined) throw noSuchJob(id);
+  const message = `a worker holds the job ${JSON.stringify(id)}; try again when its attempt has ended`;
+  throw new KvorumError('JOB_ACTIVE', message, { field: 'id' });
 }
 
 async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParameters>, node: RouteDeps): Promise<void> {
@@ -224,6 +232,11 @@ function parseWait(encoded: string | undefined, field: string): number {
   const ms = readMsWithUnit(parseText(encoded, field));
   if (ms !== undefined && ms <= REQUEST_TIMEOUT_MS_MAX) return ms;
   throw invalidValue(field, encoded, '0 to 60s, with a unit; to wait longer, repeat the request');
+}
+
+function noSuchJob(id: string): KvorumError {
+  const message = `there is no job with the id ${JSON.stringify(id)}. A job that is done is deleted; ask /queues/{name}/result for it`;
+  return new KvorumError('JOB_NOT_FOUND', message, { field: 'id' });
 }
 
 function tooLarge(bytesMax: number): KvorumError {

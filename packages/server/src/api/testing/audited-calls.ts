@@ -28,6 +28,7 @@ const queries: Record<string, string> = {
   expire: 'expire=1h',
   'POST /leases': 'ttl=1h',
   'GET /queues/{id}/job': 'id=7',
+  'DELETE /queues/{id}/job': 'id=7',
   'GET /queues/{id}/result': 'id=7',
   'POST /queues/{id}/run-now': 'id=7',
   'POST /queues/{id}/clear': 'state=waiting',
