@@ -63,8 +63,8 @@ export class NodeMembership {
   readonly inquiry: NodeInquiry;
   readonly gossipKeys: NodeGossipKeys;
   readonly removalWatch: RemovalWatch;
+  readonly disks: HungDisks;
   readonly #deps: NodeMembershipDeps;
-  readonly #disks: HungDisks;
   readonly #autopilot: Autopilot;
   readonly #gossipRejoin: GossipRejoin | undefined;
   readonly #restoredRivals: RestoredRivals | undefined;
@@ -107,8 +107,8 @@ export class NodeMembership {
     const isConnected = (id: number) => ports.transport?.isConnected(id) === true;
     const connected = () => [...directory.peers().keys()].filter(isConnected);
     this.links = new Links({ ...env, loop, connected, askLinks: deps.askLinks, fail }, { nodeId, electionTimeoutMs });
-    this.#disks = this.#createDisks(isConnected);
-    const known = { links: this.links, disks: this.#disks, gossipStateOf: this.gossipOf };
+    this.disks = this.#createDisks(isConnected);
+    const known = { links: this.links, disks: this.disks, gossipStateOf: this.gossipOf };
     this.#autopilot = new Autopilot(
       { ...env, ...known, loop, registry, rowsAtPeers: deps.rowsAtPeers, own, missingRegistry, fail },
       { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs },
@@ -200,7 +200,7 @@ export class NodeMembership {
     return new Map([
       ...joinCalls({ identity: data, registry: this.registry, directory: this.directory, runAt: this.finder.runAt }),
       answerCall(runCall, () => ({ incarnation: data.incarnation, runId: this.runId })),
-      answerCall(diskCall, (report) => this.#disks.answer(report)),
+      answerCall(diskCall, (report) => this.disks.answer(report)),
       ...(this.gossipKeys.exchange?.calls ?? []),
       ...(gossip === undefined ? [] : [answerCall(gossipCall, () => ({ address: gossip.address }))]),
     ]);

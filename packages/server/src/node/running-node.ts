@@ -113,6 +113,7 @@ function laterCalls(node: () => WholeNode, limiter: LogLimiter) {
       onTick: () => tick(node(), limiter),
       admitSnapshot: (snapshot, receive) => node().spaceGuard.copies.admit(snapshot, receive),
       onRefusedBy: (peer, refusal) => node().refusals.handle(peer, refusal),
+      hasHungDisk: (nodeId) => node().membership.disks.hangs(nodeId),
     } satisfies Partial<ShardLoopDeps>,
     ofBudget: { settings: () => node().membership.registry.local().cluster },
     ofMembership: {

@@ -33,6 +33,8 @@ export interface ShardLoopDeps {
   readonly onRefusedBy: (peer: number, refusal: Refusal) => void;
   /** Refuses a snapshot, or passes it to `receive`. Default: all are received. */
   readonly admitSnapshot?: (snapshot: IncomingSnapshot, receive: ReceiveSnapshot) => Promise<boolean>;
+  /** Of this node, or of another one by its own report. Default: no disk hangs. */
+  readonly hasHungDisk?: (nodeId: number) => boolean;
   /** The node has to stop because of `error`. Called at most once. */
   readonly onFailed: (error: unknown) => void;
 }

@@ -30,7 +30,7 @@ export class ShardRequests {
   readonly #shard: number;
   #found: Replica | undefined;
   readonly #loop: ShardLoop;
-  readonly #deps: Pick<ShardLoopDeps, 'clock' | 'metrics'>;
+  readonly #deps: Pick<ShardLoopDeps, 'clock' | 'metrics' | 'hasHungDisk'>;
   readonly #tickMs: number;
 
   /** @param tickMs how often deadlines are checked, in milliseconds */
@@ -38,7 +38,7 @@ export class ShardRequests {
     shard: number,
     replica: Replica | undefined,
     loop: ShardLoop,
-    deps: Pick<ShardLoopDeps, 'clock' | 'metrics'>,
+    deps: Pick<ShardLoopDeps, 'clock' | 'metrics' | 'hasHungDisk'>,
     tickMs: number,
   ) {
     this.#shard = shard;
@@ -136,10 +136,17 @@ export class ShardRequests {
     return this.#replica.time.hasCaughtUp;
   }
 
-  /** Whether this replica is a member and, if needed, has a leader. Otherwise its state may stay outdated. */
+  /**
+   * Whether this replica is a member and, if needed, can follow a leader. Otherwise its state may stay outdated. It
+   * cannot follow while its disk hangs. But if the leader's disk hangs as well, clients gain nothing by moving.
+   */
   isInTouch(needsLeader = true): boolean {
-    const { isMember, isPaused, leader } = this.#replica;
-    return isMember && !isPaused && (leader !== undefined || !needsLeader);
+    const { isMember, isPaused, leader, raw } = this.#replica;
+    if (!isMember || isPaused) return false;
+    if (!needsLeader) return true;
+    if (leader === undefined) return false;
+    const { hasHungDisk } = this.#deps;
+    return hasHungDisk?.(raw.id) !== true || hasHungDisk(leader);
   }
 
   /**

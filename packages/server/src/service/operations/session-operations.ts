@@ -108,7 +108,7 @@ async function hasRandomSessions({ reader, shard }: ShardKvService, timeoutMs: n
   const hasWaited = await reader.barrier(timeoutMs).catch((error: unknown) => {
     // Without a leader, say what a write would say.
     const isLate = error instanceof KvorumError && error.code === 'TIMEOUT';
-    throw isLate && !shard.isInTouch() ? failureError(definite('noLeader'), true) : error;
+    throw isLate && !shard.hasLeader() ? failureError(definite('noLeader'), true) : error;
   });
   if (reader.machine().featureLevel >= HISTORY_ID_LEVEL) return true;
   if (hasWaited) return false;

@@ -512,7 +512,7 @@ function leastPosition(watchers: ReadonlySet<Watcher>, start: number, end: numbe
 function outOfTouch(): KvorumError {
   return new KvorumError(
     'UNAVAILABLE',
-    'this node cannot serve watches now, because it knows no leader or is still copying the data; watch on another node',
+    'this node cannot serve watches now, because it knows no leader or is still copying the data, or its disk hangs; watch on another node',
   );
 }
 

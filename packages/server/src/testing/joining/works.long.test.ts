@@ -80,6 +80,18 @@ class Rig extends JoiningWorld {
     return release;
   }
 
+  /** Opens a watch in each keyspace. The result says for each what has become of it. */
+  async watch(id: number, waitsForLeader = false): Promise<readonly string[]> {
+    const states = KEYSPACES.map(() => 'open');
+    for (const [at, name] of KEYSPACES.entries()) {
+      const options = { key: Buffer.from('key'), waitsForLeader };
+      const { batches } = await this.drive(this.node(id).keyspace(name).watch(options));
+      const next = batches[Symbol.asyncIterator]().next();
+      void next.then(() => 'changed', String).then((state) => (states[at] = state));
+    }
+    return states;
+  }
+
   sever(a: number, b: number): void {
     this.network.cut(`10.0.0.${a}`, `10.0.0.${b}`);
     this.network.cut(`10.0.0.${b}`, `10.0.0.${a}`);
@@ -138,6 +150,32 @@ test('a follower whose disk hangs does not work, until the disk is back', async 
   await rig.pass(20_000);
   assert.deepEqual(await rig.verdict(), ['ok', 1, []]);
   assert.deepEqual([await rig.gauge(1, warning('DISK_HUNG')), await rig.gauge(3, 'kvorum_node_ready')], [0, 1]);
+});
+
+test('a follower whose disk hangs gives up its watches, except those that wait for a leader', async (t) => {
+  const rig = await Rig.begin(t);
+  const moving = await rig.watch(3);
+  const staying = await rig.watch(3, true);
+  const release = rig.hang(3);
+  await rig.write();
+  await rig.pass(20_000);
+  assert.match(moving[0] ?? '', /its disk hangs; watch on another node/);
+  assert.equal(moving[1], 'changed', 'in other keyspaces, the node itself goes on with another replica');
+  assert.deepEqual(staying, ['open', 'open']);
+  release();
+  await rig.pass(1_000);
+  const later = await rig.watch(3);
+  await rig.pass(7_000);
+  assert.deepEqual([...staying, ...later], ['changed', 'changed', 'open', 'open']);
+});
+
+test("watches stay open if the leader's disk hangs, too", async (t) => {
+  const rig = await Rig.begin(t);
+  const watches = [await rig.watch(1), await rig.watch(3)];
+  for (const id of [1, 2, 3]) rig.hang(id);
+  await rig.write();
+  await rig.pass(25_000);
+  assert.deepEqual(new Set(watches.flat()), new Set(['open']));
 });
 
 test('with two disks that hang, the cluster is down, and nobody is told to recover it', async (t) => {
