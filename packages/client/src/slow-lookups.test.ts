@@ -78,6 +78,23 @@ test('a lookup that hangs does not keep a client from its other addresses', asyn
   }
 });
 
+test('a silent name takes only one thread while another server answers', async (t) => {
+  const { address, named, lookups } = await start(t);
+  const options = { seeds: [], tls: undefined, dialTimeoutMs: 60_000, keepaliveMs: 60_000, connectionsPerServer: 1 };
+  const { connections } = createNodeDeps(options);
+  const working = connections.open(address);
+  const silent = connections.open(named);
+  t.after(() => Promise.all([working.close(), silent.close()]));
+  const count = (channel: typeof silent, timeoutMs = 60_000) =>
+    channel.unary(kvMethods.count.path, new Uint8Array(), { timeoutMs });
+  await count(working);
+  await assert.rejects(count(silent, 1_300));
+  assert.equal(lookups.running(), 1);
+  lookups.answerNew();
+  await working.close();
+  await count(silent);
+});
+
 test('an error tells an unknown name from a refused connection', async (t) => {
   ignorePauses(t);
   const lookups = holdLookups(t);

@@ -15,8 +15,8 @@ import { pageOf } from '../base/key-value.js';
 
 export interface GrpcConnectionsDeps {
   readonly clock: Clock;
-  /** Opens byte streams to an address, `host:port`. */
-  readonly connectorOf: (address: string) => Connector;
+  /** Opens byte streams to an address, `host:port`. `isUrgent` is true while the client lacks a server that answers. */
+  readonly connectorOf: (address: string, isUrgent: () => boolean) => Connector;
 }
 
 export interface GrpcConnectionsOptions {
@@ -56,6 +56,7 @@ export function grpcConnections(
   const onSilent = (): void => {
     for (const client of clients) client.check();
   };
+  const isUrgent = (): boolean => clients.size > 0 && ![...clients].some(({ state }) => state === 'ready');
   const clientOf = (connector: Connector): GrpcClient => {
     const onState = (state: ClientState): void => {
       if (state === 'closed') clients.delete(client);
@@ -66,7 +67,7 @@ export function grpcConnections(
   };
   return {
     open: (address, tokenFor) => {
-      const connector = connectorOf(address);
+      const connector = connectorOf(address, isUrgent);
       return new GrpcChannel(connectionsPerServer, () => clientOf(connector), tokenFor);
     },
   };

@@ -19,12 +19,12 @@ export function createNodeDeps(options: NodeDepsOptions): ClientDeps {
   const { seeds, tls } = options;
   const clock = createRealClock();
   const targetHosts = seeds.map((seed) => hostAndPort(seed).host);
-  const connectorOf = (address: string) => {
+  const connectorOf = (address: string, isUrgent: () => boolean) => {
     const { host, port } = hostAndPort(address);
-    if (tls === undefined) return socketConnector({ host, port });
+    if (tls === undefined) return socketConnector({ host, port, isUrgent });
     const current = async () =>
       withSharedContext(tlsOptionsFor(typeof tls === 'function' ? await tls() : tls, host, targetHosts));
-    return socketConnector({ host, port, tls: current });
+    return socketConnector({ host, port, tls: current, isUrgent });
   };
   return {
     clock: {

@@ -14,16 +14,18 @@ export interface SocketConnectorOptions {
    * that certificates can change.
    */
   readonly tls?: ConnectionOptions | (() => ConnectionOptions | Promise<ConnectionOptions>) | undefined;
+  /** Whether a slow DNS lookup is worth a second one now. Default: always. */
+  readonly isUrgent?: () => boolean;
 }
 
 /** A connector to one address, for {@link GrpcClient}. TLS errors are {@link TlsError}s. */
-export function socketConnector({ host, port, tls }: SocketConnectorOptions): Connector {
+export function socketConnector({ host, port, tls, isUrgent }: SocketConnectorOptions): Connector {
   const authority = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   return {
     authority,
     scheme: tls === undefined ? 'http' : 'https',
     connect: async (signal, onReached, onLookup) => {
-      const lookup = sharedLookup(onLookup);
+      const lookup = sharedLookup(onLookup, isUrgent);
       if (tls === undefined) {
         const socket = connectTcp({ host, port, lookup, noDelay: true });
         return opened(socket, 'connect', signal, (error) => error ?? noAnswerOf(socket));

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { NameLookups } from './lookup.js';
 
 /** @param takes how long each lookup takes; negative if it then fails */
-function play(asks: readonly number[], takes: readonly number[]) {
+function play(asks: readonly number[], takes: readonly number[], urgentFromMs = 0) {
   const timers = new Set<{ readonly atMs: number; readonly run: () => void }>();
   const seen = { starts: [] as number[], answers: [] as string[], isIdle: true };
   let nowMs = 0;
@@ -25,7 +25,7 @@ function play(asks: readonly number[], takes: readonly number[]) {
   });
   const note = (error: Error | null, found: unknown) =>
     seen.answers.push(`${nowMs}: ${error?.message ?? String(found)}`);
-  for (const atMs of asks) setTimer(atMs, () => lookups.ask(note));
+  for (const atMs of asks) setTimer(atMs, () => lookups.ask(note, () => nowMs >= urgentFromMs));
   for (;;) {
     const [next] = [...timers].sort((a, b) => a.atMs - b.atMs);
     if (next === undefined) return seen;
@@ -59,3 +59,9 @@ const rows: readonly [what: string, asks: number[], takes: number[], starts: num
 
 for (const [what, asks, takes, starts, answers] of rows)
   test(`lookups: ${what}`, () => assert.deepEqual(play(asks, takes), { starts, answers, isIdle: true }));
+
+test('lookups: a name gets a second thread only once a caller cannot do without it', () => {
+  assert.deepEqual(play([0], [9000, 10], 3500).starts, [0, 4000]);
+  assert.deepEqual(play([0, 31_000], [-40_000, 10], Number.POSITIVE_INFINITY).starts, [0, 40_000]);
+  assert.deepEqual(play([0, 31_000], [-40_000, 10], 34_500).starts, [0, 35_000]);
+});

@@ -5,6 +5,7 @@
  *
  * libuv gives lookups half of its threads, so files never wait for them. The other lookups of the process do, in a
  * queue without a limit. So a lookup counts against its name until it really ends, even if nobody waits for it.
+ * By default that half is two threads, so a name gets the second only while a caller cannot do without it.
  */
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
@@ -23,8 +24,12 @@ const names = new Map<string, NameLookups>();
 /**
  * The option `lookup` of a socket, which calls it only for a name. Errors name DNS, and keep the system's `code`.
  * @param onLookup called at the start and at the end, also if the socket is closed by then
+ * @param isUrgent false while the caller has another server that answers
  */
-export function sharedLookup(onLookup: (isRunning: boolean) => void = () => undefined): LookupFunction {
+export function sharedLookup(
+  onLookup: (isRunning: boolean) => void = () => undefined,
+  isUrgent?: () => boolean,
+): LookupFunction {
   return (host, options, callback) => {
     const key = JSON.stringify([host, options]);
     const lookups =
@@ -35,7 +40,7 @@ export function sharedLookup(onLookup: (isRunning: boolean) => void = () => unde
     lookups.ask((error, ...found) => {
       onLookup(false);
       callback(error && failure(host, error), ...found);
-    });
+    }, isUrgent);
   };
 }
 
@@ -59,8 +64,8 @@ interface NameLookupsDeps {
 
 /** Callers that get the same answer. */
 interface Round {
-  readonly waiting: Callback[];
-  readonly cancels: readonly (() => void)[];
+  readonly waiting: { readonly callback: Callback; readonly isUrgent: () => boolean }[];
+  readonly cancels: (() => void)[];
   /** Its lookups that have yet to start, because those of earlier rounds still run. */
   due: number;
   running: number;
@@ -76,14 +81,18 @@ export class NameLookups {
     this.#deps = deps;
   }
 
-  ask(callback: Callback): void {
+  ask(callback: Callback, isUrgent = (): boolean => true): void {
     this.#round ??= this.#newRound();
-    this.#round.waiting.push(callback);
+    this.#round.waiting.push({ callback, isUrgent });
     this.#startDue();
   }
 
   #newRound(): Round {
     const askAgain = (): void => {
+      if (!isUrgentRound(round)) {
+        cancels.push(this.#deps.setTimer(SECOND_LOOKUP_MS, askAgain));
+        return;
+      }
       round.due += 1;
       this.#startDue();
     };
@@ -97,6 +106,7 @@ export class NameLookups {
   #startDue(): void {
     const round = this.#round;
     if (round === undefined || round.due === 0 || this.#running >= RUNNING_MAX) return;
+    if (this.#running > 0 && !isUrgentRound(round)) return;
     round.due -= 1;
     round.running += 1;
     this.#running += 1;
@@ -119,8 +129,12 @@ export class NameLookups {
     const { waiting = [], cancels = [] } = this.#round ?? {};
     this.#round = undefined;
     for (const cancel of cancels) cancel();
-    for (const each of waiting) each(...answer);
+    for (const { callback } of waiting) callback(...answer);
   }
+}
+
+function isUrgentRound({ waiting }: Round): boolean {
+  return waiting.some(({ isUrgent }) => isUrgent());
 }
 
 function setTimer(ms: number, run: () => void): () => void {
