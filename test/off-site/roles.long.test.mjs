@@ -22,6 +22,8 @@ const INSTANCE = { KVORUM_BACKUP_INSTANCE_ROLE: 'true' };
 if (process.argv.includes('--inside')) {
   assert.deepEqual(Object.keys(networkInterfaces()), ['lo']);
   test('the first source that is set up counts, and the instance is asked only if allowed', eachSource);
+  test('a role without a source gives one warning, which says who signs', roleWithoutSource);
+  test('an error of the metadata service shows its status', metadataError);
   test('temporary credentials are renewed, and used to their end while that fails', renewal);
   test('a source that hangs has a time limit, and does not hold up a stop', hanging);
   test('a node backs up with a role', nodeWithRole);
@@ -67,6 +69,7 @@ async function setUp(t) {
   const profiles = [
     '[profile keys] # comment\naws_access_key_id=profile\naws_secret_access_key=made-up',
     `[profile role]\nrole_arn=${ROLE}\nsource_profile=keys`,
+    `[profile orphan]\nrole_arn=${ROLE}\nsource_profile=default`,
     `[profile instance]\nrole_arn=${ROLE}\ncredential_source=Ec2InstanceMetadata`,
   ];
   await writeFile(join(home, 'config'), profiles.join('\n'));
@@ -121,6 +124,7 @@ async function eachSource(t) {
     [{ ...INSTANCE, AWS_EC2_METADATA_DISABLED: 'true' }, /^2 .*needs credentials/, ''],
     [{ AWS_PROFILE: 'instance' }, /^1 .*from the profile\n.*--backup-instance-role allows/, ''],
     [{ AWS_PROFILE: 'instance', ...INSTANCE }, 'sts AssumeRole', 'latest,sts'],
+    [{ AWS_PROFILE: 'orphan', ...INSTANCE }, /^0 warning: .*\[orphan\].*source_profile.*the instance/, 'latest'],
     [{ AWS_PROFILE: 'missing', ...INSTANCE }, /^1 .*from the profile\n.*\[missing\]/, ''],
     [{ ...container('wrong'), ...INSTANCE }, /^1 .*from the container's service\n.*403/, 'wrong'],
   ]) {
@@ -131,6 +135,33 @@ async function eachSource(t) {
       if (expected instanceof RegExp) assert.match(said, expected);
       else assert.deepEqual([said, signatures], ['0 no backups directly in s3://saved\n', [expected]]);
     });
+  }
+}
+
+async function roleWithoutSource(t) {
+  const { env } = await setUp(t);
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
+  for (const [line, expected] of [
+    [`role_arn=${ROLE}`, /^the role of the profile \[default\] .* from the instance's metadata service.*$/],
+    ['region=us-east-1', /^$/],
+  ]) {
+    await writeFile(env.AWS_CONFIG_FILE, `[default]\n${line}`);
+    const warnings = [];
+    const warn = (message) => warnings.push(message);
+    const found = new FoundCredentials({ region: 'us-east-1', usesInstanceRole: true, variables: env, warn }, MINUTE);
+    await found.get();
+    t.mock.timers.tick(10 * MINUTE);
+    assert.equal((await found.get()).accessKeyId, 'latest');
+    assert.match(warnings.join('\n'), expected);
+  }
+}
+
+async function metadataError(t) {
+  const rig = await setUp(t);
+  rig.isDown = true;
+  for (const variables of [rig.env, { ...rig.env, AWS_PROFILE: 'instance' }]) {
+    const found = new FoundCredentials({ region: 'us-east-1', usesInstanceRole: true, variables }, MINUTE);
+    await assert.rejects(found.get(), { detail: /metadata service \(status 403\)$/ });
   }
 }
 

@@ -26,12 +26,13 @@ export interface Upload {
 
 /** Lists the bucket, so that wrong credentials show before the cluster is read. */
 export async function prepareUpload(
-  { env, control }: Terminal,
+  terminal: Terminal,
   place: string,
   flags: UploadFlags,
   isEncrypted: boolean,
 ): Promise<Upload> {
-  const { bucket, address } = await openBucket(place, flags, env);
+  const { bucket, address } = await openBucket(place, flags, terminal);
+  const { env, control } = terminal;
   const isNamed = BACKUP_END.test(address.key) && !place.endsWith('/');
   const key = isNamed ? address.key : prefixOf(address) + newName(flags, isEncrypted);
   const file = `s3://${address.bucket}/${key}`;

@@ -13,8 +13,10 @@ import { boolean, type OptionKind } from '@kvorum/server/options/option-kinds.js
 import { type Bucket, BucketError, type BucketErrorCode } from '@kvorum/server/internal/env/bucket.js';
 import type { Command } from 'commander';
 import { CommandError, usageError } from '../command-error.js';
-import { readVariable, type Variables } from '../config/variables.js';
+import { readVariable } from '../config/variables.js';
 import type { ExitName } from '../exit-codes.js';
+import { printLines } from '../output.js';
+import type { Terminal } from '../terminal.js';
 
 export interface BucketFlags {
   readonly backupEndpoint?: string;
@@ -69,7 +71,7 @@ export function refuseFlagsOfParent(command: Command): void {
 export async function openBucket(
   text: string,
   flags: BucketFlags,
-  env: Variables,
+  { env, stderr }: Terminal,
 ): Promise<{ readonly bucket: Bucket; readonly address: BucketAddress }> {
   const address = parseBucketAddress(text);
   if (address === undefined)
@@ -87,9 +89,10 @@ export async function openBucket(
   const credentialsFile = read('backupCredentialsFile', fileOrNone());
   const usesInstanceRole = read('backupInstanceRole', boolean());
   const caFile = read('backupCa', fileOrNone());
+  const warn = (message: string): void => printLines(stderr, [`warning: ${message}`]);
   const { RealBucket } = await import('@kvorum/server/internal/env/real-bucket.js');
   return {
-    bucket: new RealBucket({ url, region, credentialsFile, usesInstanceRole, caFile, variables: env }),
+    bucket: new RealBucket({ url, region, credentialsFile, usesInstanceRole, caFile, variables: env, warn }),
     address,
   };
 }

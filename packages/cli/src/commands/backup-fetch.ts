@@ -73,8 +73,8 @@ async function fetchBackup(terminal: Terminal, source: string, file: string, fla
   }
 }
 
-async function fromBucket({ env }: Terminal, source: string, flags: BucketFlags, signal: AbortSignal) {
-  const { bucket, address } = await openBucket(source, flags, env);
+async function fromBucket(terminal: Terminal, source: string, flags: BucketFlags, signal: AbortSignal) {
+  const { bucket, address } = await openBucket(source, flags, terminal);
   if (address.key === '' || source.endsWith('/')) throw notOneBackup(source);
   return bucket.download(address.key, signal);
 }

@@ -73,8 +73,8 @@ function describe({ source, bytes, wallMs }: Found) {
   };
 }
 
-async function inBucket(place: string, flags: BucketFlags, { env }: Terminal): Promise<readonly Found[]> {
-  const { bucket, address } = await openBucket(place, flags, env);
+async function inBucket(place: string, flags: BucketFlags, terminal: Terminal): Promise<readonly Found[]> {
+  const { bucket, address } = await openBucket(place, flags, terminal);
   const files = await bucket.list(prefixOf(address)).catch((error: unknown) => {
     throw explainBucketFailure(error, place);
   });

@@ -65,7 +65,7 @@ export class BackupBucket implements BackupPlace {
   }
 
   async #open(): Promise<Bucket> {
-    const { openBucket, options } = this.#deps;
+    const { log, openBucket, options } = this.#deps;
     const { backupEndpoint, backupRegion: region, backupCredentialsFile: credentialsFile, backupCa: caFile } = options;
     if (openBucket === undefined) throw new Error('this node cannot use a bucket');
     const url = bucketUrl(this.#address.bucket, backupEndpoint, region);
@@ -75,6 +75,7 @@ export class BackupBucket implements BackupPlace {
       credentialsFile,
       caFile,
       usesInstanceRole: options.backupInstanceRole,
+      warn: (message) => log.warn(message),
     });
     return this.#bucket;
   }

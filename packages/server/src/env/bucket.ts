@@ -11,6 +11,8 @@ export interface BucketPlace {
   readonly usesInstanceRole?: boolean | undefined;
   /** What they see. Default: the variables of this process. */
   readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** Called if they pass over a profile, but not again when the credentials are renewed. */
+  readonly warn?: (message: string) => void;
   /** Undefined: the authorities that Node.js trusts. */
   readonly caFile: string | undefined;
 }

@@ -7,6 +7,7 @@ import { fromEnv } from '@aws-sdk/credential-provider-env';
 import { fromHttp } from '@aws-sdk/credential-provider-http';
 import { fromIni } from '@aws-sdk/credential-provider-ini';
 import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
+import { getProfileName, parseKnownFiles } from '@smithy/core/config';
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
 import type { Search, SearchResult } from './s3-found-credentials.js';
 
@@ -39,24 +40,37 @@ const sources = [
 ] as const;
 
 async function search(): Promise<SearchResult> {
+  let unusedRole: string | undefined;
   for (const [source, isSetUp, provider] of sources) {
     if (!isSetUp) continue;
     try {
       const { accessKeyId, secretAccessKey, sessionToken, expiration } = await provider()();
       const credentials = { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) };
-      return { credentials, endWallMs: expiration?.getTime() };
+      const warning =
+        unusedRole &&
+        `the role of the profile [${unusedRole}] is not used, because its source_profile is missing or has no credentials. Requests are signed with credentials from ${source}; correct the profile, or remove it`;
+      return { credentials, endWallMs: expiration?.getTime(), warning };
     } catch (error) {
       const problem = problemOf(error);
       if (!problem.startsWith(NO_DEFAULT_PROFILE)) return { source, problem };
+      unusedRole = await profileWithRole();
     }
   }
   return 'none';
+}
+
+/** The SDK has the same error for a machine without profiles and for a role without a source. */
+async function profileWithRole(): Promise<string | undefined> {
+  const name = getProfileName({});
+  const profiles = await parseKnownFiles({});
+  return profiles[name]?.['role_arn'] === undefined ? undefined : name;
 }
 
 function problemOf(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
   // Such a message quotes the answer, which may have a secret.
   if (message.includes('not valid JSON')) return 'the answer is not valid JSON';
+  if (error instanceof Error && 'statusCode' in error) return `${message} (status ${String(error.statusCode)})`;
   return message.includes(`"${NO_PROTOCOL}"`)
     ? "it needs the instance's metadata service, which --backup-instance-role allows"
     : message;

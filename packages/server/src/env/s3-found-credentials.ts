@@ -16,6 +16,8 @@ interface Found {
   readonly credentials: Credentials;
   /** Undefined: they have no known end. */
   readonly endWallMs: number | undefined;
+  /** Why they may not be those that the user has meant. */
+  readonly warning: string | undefined;
 }
 
 export type SearchResult = Found | 'none' | { readonly source: string; readonly problem: string };
@@ -41,6 +43,8 @@ export class FoundCredentials {
       throw error;
     });
     this.#foundWallMs = Date.now();
+    const { warning } = this.#last;
+    if (warning !== undefined && warning !== last?.warning) this.#place.warn?.(warning);
     return this.#last.credentials;
   }
 
