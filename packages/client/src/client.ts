@@ -2,6 +2,7 @@
 import type { ClientDeps } from './base/deps.js';
 import { checkTimeout } from './base/integer-options.js';
 import type { ResolvedClientOptions } from './base/options.js';
+import { hideFromTraces, traceMethods } from './base/spans.js';
 import { Keyspaces } from './keyspaces.js';
 import type { CallOptions } from './kv/call-options.js';
 import { KvView } from './kv-view.js';
@@ -35,6 +36,11 @@ export class Client extends KvView {
     super(keyspaces.main, keyspaces.main.verbs);
     this.#options = options;
     this.#keyspaces = keyspaces;
+  }
+
+  static {
+    traceMethods(Client.prototype, '', (kv) => kv.#keyspaces.main.verbs.keyspace, ['servers']);
+    hideFromTraces(Client.prototype, 'close');
   }
 
   /** Fetches the current list of servers. */

@@ -8,6 +8,7 @@ import { CLAIM_LEVEL, waitUnclaimed } from './kv/claims.js';
 import { KeyCalls } from './kv/key-calls.js';
 import { type JsonDeps, JsonView } from './json/json-view.js';
 import type { KeyValue } from './base/key-value.js';
+import { hideFromTraces, traceMethods } from './base/spans.js';
 import type { Kv } from './kv-interface.js';
 import type { KeyList } from './kv/key-list.js';
 import type { Lease, LeaseInfo, LeaseOptions } from './kv/leases.js';
@@ -68,6 +69,7 @@ export class KvView extends KeyCalls implements Kv {
       set: (key, value, more) => this.set(key, value, more),
       list: (more) => this.list(more),
       watch: (more, show) => this.#watch(more, show),
+      keyspace: verbs.keyspace,
       strictJson: verbs.strictJson,
     };
     this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.turns, history);
@@ -97,6 +99,23 @@ export class KvView extends KeyCalls implements Kv {
     };
   }
 
+  static {
+    traceMethods(KvView.prototype, '', (kv) => kv.#verbs.keyspace, [
+      'update',
+      'lease',
+      'leases',
+      'getMany',
+      'setMany',
+      'count',
+      'deletePrefix',
+      'elect',
+      'config',
+      'mirror',
+      'rateLimit',
+    ]);
+    hideFromTraces(KvView.prototype, 'withLeadership');
+  }
+
   /** For adapters: throws INVALID_ARGUMENT if an earlier call of `kv` has shown that its keyspace is a cache. */
   static refuseCache(kv: Kv, recipes: string): void {
     if (#recipes in kv) refuseCache(kv.#recipes, recipes);
@@ -120,7 +139,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   txn(): Txn<[], [], 'then'> {
-    return new TxnBuilder(this.#verbs);
+    return new TxnBuilder(this.#verbs, true);
   }
 
   lease(options: LeaseOptions): Promise<Lease> {

@@ -3,6 +3,7 @@ import type { Bytes } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
 import { encodeJson, JsonValue } from '../base/json-value.js';
 import type { KeyValue } from '../base/key-value.js';
+import { traceMethods } from '../base/spans.js';
 import type { ReadOptions, SetOptions, UpdateOptions } from '../kv/call-options.js';
 import type { KeyList } from '../kv/key-list.js';
 import type { ListOptions } from '../kv/list.js';
@@ -20,6 +21,7 @@ export interface JsonDeps {
   list(options: ListOptions): KeyList;
   watch<Value>(options: WatchOptions, show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>): Watch<Value>;
   readonly updates: Updates;
+  readonly keyspace: string;
   readonly strictJson: boolean;
 }
 
@@ -29,6 +31,10 @@ export class JsonView {
 
   constructor(client: JsonDeps) {
     this.#client = client;
+  }
+
+  static {
+    traceMethods(JsonView.prototype, '', (json) => json.#client.keyspace, ['update']);
   }
 
   /**

@@ -16,6 +16,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { type KeyValue, keyValueOf } from '../base/key-value.js';
+import { traceMethods } from '../base/spans.js';
 import {
   type GetOperation,
   newOperation,
@@ -83,6 +84,10 @@ export class KeyCalls {
 
   constructor(deps: VerbDeps) {
     this.#deps = deps;
+  }
+
+  static {
+    traceMethods(KeyCalls.prototype, '', (kv) => kv.#deps.keyspace, ['get', 'set', 'delete', 'increment', 'expire']);
   }
 
   /** Reads a key. Resolves with undefined if the key does not exist. */

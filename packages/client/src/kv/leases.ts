@@ -6,6 +6,8 @@
  * The client waits for a keep-alive for a sixth of the ttl, and at most `attemptTimeoutMs`, so that it has time to try
  * other nodes. If a node answers that this was too short, the next attempt gets twice as long. Attempts never overlap,
  * so an answer belongs to the latest. If every answer takes longer than about a quarter of the ttl, the lease is lost.
+ *
+ * Longer than 400 lines because the grant of a lease and its keep-alives share their margins of time.
  */
 import { slotCount, slotOf } from '@kvorum/protocol';
 import { WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -15,6 +17,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
+import { traceMethods } from '../base/spans.js';
 import { Lane } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
@@ -252,6 +255,10 @@ class KeptLease implements Lease {
     this.id = id;
     this.ttlMs = ttlMs;
     this.#lived = now(deps.clock);
+  }
+
+  static {
+    traceMethods(KeptLease.prototype, 'lease.', (lease) => lease.#deps.verbs.keyspace, ['revoke']);
   }
 
   get signal(): AbortSignal {

@@ -19,6 +19,7 @@ import { Deferred } from '../base/deferred.js';
 import type { AttemptOptions, Channel, ClientDeps, KeyPage } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
+import { tracedPages } from '../base/spans.js';
 import { errorOf } from '../calls/call-errors.js';
 import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
@@ -107,7 +108,7 @@ const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
   const position = new Deferred<ListPosition>();
-  return new KeyList(withRetries(list, options, position, pagesFrom), position);
+  return new KeyList(tracedPages(list.keyspace, withRetries(list, options, position, pagesFrom)), position);
 }
 
 /** The number of rows that the list would have. `shallow` leaves out the keys that have a slash after the prefix. */

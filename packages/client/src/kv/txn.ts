@@ -21,6 +21,7 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import { encodeJson, JsonValue } from '../base/json-value.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
+import { traceMethods } from '../base/spans.js';
 import { Lane } from '../servers/endpoint.js';
 import {
   type CallOptions,
@@ -170,14 +171,21 @@ const largestOf = ({ operation, larger = operation }: Step): Step['operation'] =
 /** The types of the results are in {@link Txn}. */
 export class TxnBuilder implements Txn<[], [], 'then'> {
   readonly #deps: VerbDeps;
+  readonly #isTraced: boolean;
   readonly #compares: Init<TxnCompare>[] = [];
   readonly #success: Step[] = [];
   readonly #failure: Step[] = [];
   readonly #guards: Guard[] = [];
   #branch = this.#success;
 
-  constructor(deps: VerbDeps) {
+  /** @param isTraced false in a node's HTTP API, which has spans of its own */
+  constructor(deps: VerbDeps, isTraced = false) {
     this.#deps = deps;
+    this.#isTraced = isTraced;
+  }
+
+  static {
+    traceMethods(TxnBuilder.prototype, 'txn.', (txn) => (txn.#isTraced ? txn.#deps.keyspace : undefined), ['commit']);
   }
 
   if<Target extends keyof TxnTargets>(

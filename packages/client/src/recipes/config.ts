@@ -3,6 +3,7 @@ import { removedFieldsKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
+import { traceMethods } from '../base/spans.js';
 import { ConfigRules, type Settings, show, type StandardSchema, type Stored, type Texts } from './config-rules.js';
 import { isSame } from './config-shape.js';
 import { type LiveKeys, liveKeys } from './live-keys.js';
@@ -98,6 +99,10 @@ export class Config<Values extends object, Input extends object = Values> {
     this.#settings = initial;
     this.values = Object.fromEntries(initial.values) as Values;
     this.#onInvalid = onInvalid;
+  }
+
+  static {
+    traceMethods(Config.prototype, 'config.', (config) => config.#deps.keyspace, ['set']);
   }
 
   /** Calls `listener` after each change. Returns a function that removes the listener. */

@@ -16,6 +16,7 @@ import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { JsonValue } from '../base/json-value.js';
 import type { KeyValue } from '../base/key-value.js';
 import { readQuantity } from '../base/quantity.js';
+import { traceMethods } from '../base/spans.js';
 import { type CallOptions, timeoutOf } from '../kv/call-options.js';
 import type { Contact, Watch } from '../watch/watch.js';
 import type { WatchBatch, WatchOptions } from '../watch/watch-types.js';
@@ -79,6 +80,10 @@ export class Mirror implements Iterable<KeyValue> {
   constructor(deps: MirrorDeps, prefix: string) {
     this.#deps = deps;
     this.#prefix = prefix;
+  }
+
+  static {
+    traceMethods(Mirror.prototype, 'mirror.', (mirror) => mirror.#deps.keyspace, ['sync']);
   }
 
   /** @internal */

@@ -5,6 +5,7 @@
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
+import { traced } from '../base/spans.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, type Outcome } from './candidate.js';
@@ -110,7 +111,11 @@ export class Ownership {
 
   /** Gives up ownership. */
   protected end(): Promise<void> {
-    return this.#held.end();
+    const { keyspace, end } = this.#held;
+    const ended = traced(this.#kind === 'lock' ? 'lock.release' : 'leadership.resign', keyspace, end);
+    // Programs need not await it.
+    ended.catch(() => undefined);
+    return ended;
   }
 }
 

@@ -4,6 +4,7 @@ import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError } from '../../base/errors.js';
+import { hideFromTraces, traceMethods } from '../../base/spans.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs } from '../../kv/call-options.js';
 import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
@@ -56,6 +57,11 @@ export class Job<T = unknown> {
     this.value = parts.value;
     this.attempt = attempt;
     this.#parts = parts;
+  }
+
+  static {
+    traceMethods(Job.prototype, 'job.', (job) => job.#parts.deps.keyspace, ['done', 'retry', 'postpone', 'bury']);
+    hideFromTraces(Job.prototype, 'progress');
   }
 
   /** The value as the JSON text that was stored. Unlike `value`, it has all digits of a 64-bit id from another language. */

@@ -24,6 +24,7 @@
 import { checkOptions } from '../../base/call-options-check.js';
 import { invalidArgument } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
+import { hideFromTraces, traceMethods } from '../../base/spans.js';
 import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
@@ -79,6 +80,7 @@ import { removeJob } from './stored-jobs.js';
 import { jsonOrText } from './stored-values.js';
 import { Taker } from './taker.js';
 import { Ticker } from './ticker.js';
+import { tracedMethods } from './traced-methods.js';
 import { Consumer, type QueueOptions, type Rules, rulesOf, type TakeOptions, type WorkOptions } from './worker.js';
 
 export type { QueueOptions, TakeOptions, WorkOptions };
@@ -100,6 +102,11 @@ export class Queue<T = unknown, Result = unknown> {
     this.#name = checkName(name);
     this.#parts = partsOf(deps, name, rules.timeoutMs);
     this.#rules = rules;
+  }
+
+  static {
+    traceMethods(Queue.prototype, 'queue.', (queue) => queue.#deps.keyspace, tracedMethods);
+    hideFromTraces(Queue.prototype, 'work');
   }
 
   /**
