@@ -11,6 +11,11 @@ export function hostOf(connection: object): string {
   return 'remoteAddress' in connection && typeof connection.remoteAddress === 'string' ? connection.remoteAddress : '';
 }
 
+/** The same for people: on a dual-stack socket, an IPv4 address appears as an IPv6 one. */
+export function addressOf(connection: object): string {
+  return hostOf(connection).replace(/^::ffff:(?=\d+\.)/, '');
+}
+
 /** The client's `address:port`, as the listener has it. */
 export function peerOf(connection: Partial<Pick<Socket, 'remoteAddress' | 'remotePort'>> & { peer?: string }): string {
   return connection.peer ?? `${connection.remoteAddress}:${connection.remotePort}`;

@@ -146,7 +146,7 @@ export const warningTable = {
   ],
   OVERLOADED: [
     'More calls arrive at a node than it can serve.',
-    '[Lower the load, or add CPU](operations.md#16-overload).',
+    'Run `kvorum top --by caller`. [Lower the load, or add CPU](operations.md#16-overload).',
     'KvorumOverloaded',
   ],
   SLOW_DISK: [

@@ -22,6 +22,7 @@ import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/authorizer.js';
 import type { GetResult } from '../service/kv-service.js';
+import type { Sender } from '../service/load/sender.js';
 import { type Slots, slotsFor, widthOf } from '../service/merged/cursor.js';
 import { fromAllShards, ShardHasSplit, type Shards } from '../service/merged/shards.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
@@ -93,6 +94,8 @@ interface Routed extends Wanted {
   readonly write: OrderedWrite | undefined;
   /** Undefined once the request has stopped counting at the gate. */
   place: Call['place'];
+  /** Only for a get: who is charged with its value. */
+  sender: Sender | undefined;
   readonly needsQuorum: boolean;
   slot: number | undefined;
   widthMax: number;
@@ -125,7 +128,7 @@ export class Router {
   }
 
   /** Requests and results keep their types on the way, which the compiler cannot follow. */
-  readonly execute = ((operation: AnyOperation, request: unknown, call: Call, owner?: Owner): Promise<unknown> => {
+  readonly execute = ((operation: AnyOperation, request: unknown, call: Call, owner?: Owner, sender?: Sender) => {
     const { streaming } = operation;
     let routed: Routed;
     try {
@@ -145,6 +148,7 @@ export class Router {
       });
     }
     if (operation.name === operations.findKeyspace.name) return this.#describe(routed, request as object);
+    if (operation.name === operations.get.name) routed.sender = sender;
     const keyspace = findKeyspace(this.#deps.registry.local().placement, routed);
     return keyspace === undefined
       ? this.#dispatchLater(routed, request)
@@ -270,6 +274,7 @@ export class Router {
       order,
       write: order?.add(),
       place: call.place,
+      sender: undefined,
       needsQuorum: operation.acceptsOldData?.(request) !== true,
       slot: call.slot,
       slots: call.slots,
@@ -320,6 +325,7 @@ export class Router {
           noteAttempt(routed, route, this.#deps.clock.nowMs());
           const result = await this.#attempt(routed, row.id, route, request);
           noteAnswer(routed, route);
+          routed.sender?.countValue(routed.keyspace, (result as GetResult).kv);
           return result;
         } catch (error) {
           request = undefined;
@@ -392,7 +398,8 @@ export class Router {
     }
     return wait.then(() => {
       const nowMs = this.#deps.clock.nowMs();
-      return this.#run({ ...routed, receiver: undefined, sinceMs: nowMs, untilMs: nowMs + untilMs - sinceMs });
+      const times = { sinceMs: nowMs, untilMs: nowMs + untilMs - sinceMs };
+      return this.#run({ ...routed, ...times, receiver: undefined, sender: undefined });
     });
   }
 

@@ -13,6 +13,7 @@ import type { Passwords } from '../rights/passwords.js';
 import { lacksFirstRights } from '../rights/first-rights.js';
 import { RightsStore } from '../rights/rights-store.js';
 import type { Authorizer } from '../service/authorizer.js';
+import type { LoadMeter } from '../service/load/load-meter.js';
 import { RightsAdmin } from '../service/rights-admin.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
@@ -76,13 +77,17 @@ interface SignInDeps extends Pick<NodeParts, 'env' | 'options' | 'ports'> {
   readonly rights: RightsStore;
   readonly authorizer: Authorizer;
   readonly passwords: Passwords;
+  readonly meter: LoadMeter;
 }
 
 /** What the client port needs to know its callers, and to let them manage rights. */
-export function signInParts({ env, options, ports, rights: store, authorizer, passwords }: SignInDeps) {
+export function signInParts({ env, options, ports, rights: store, authorizer, passwords, meter }: SignInDeps) {
   const auth = new Authenticator({
     ...{ env, store, passwords, hostOf, timeoutMs: options.requestTimeoutMs },
-    admit: (connection, caller) => ports.clientPort?.connections.admit(connection, caller),
+    admit: (connection, caller) => {
+      meter.senderOn(connection, caller);
+      ports.clientPort?.connections.admit(connection, caller);
+    },
     certificateName: (connection) => certificateName(connection, { names: options.peerTlsNames }),
   });
   return {

@@ -7,7 +7,7 @@ import type { Quota } from '@kvorum/core/kv/meta.js';
 import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
-import { hostOf } from '../api/client-connection.js';
+import { addressOf } from '../api/client-connection.js';
 import type { CallTracer } from '../api/tracing/call-tracer.js';
 import { fetchLinks } from '../cluster/health/fetch-stats.js';
 import { LogLimiter } from '../env/log-limiter.js';
@@ -29,6 +29,8 @@ import { Audit } from '../service/audit/audit.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Authorizer } from '../service/authorizer.js';
 import { Gate } from '../service/gate/gate.js';
+import { ClusterLoad } from '../service/load/cluster-load.js';
+import { LoadMeter } from '../service/load/load-meter.js';
 import type { RequestLimits } from '../service/request-limits.js';
 import { ShardLoop, type ShardLoopDeps } from '../shard/shard-loop.js';
 import { IndexSaver } from '../shard/state/index-saver.js';
@@ -63,6 +65,8 @@ export interface RunningNode extends NodeParts {
   readonly limits: RequestLimits;
   readonly passwords: Passwords;
   readonly gate: Gate;
+  readonly meter: LoadMeter;
+  readonly load: ClusterLoad;
   readonly execute: Execute;
   readonly audit: Audit;
   readonly forwardHost: ForwardHost;
@@ -208,16 +212,23 @@ function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | un
   const authorizer = new Authorizer({ rights, limits, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...node, registry: membership.registry, authorizer, limits });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
-  const unaudited = createExecute({ findService, route: router.execute, authorizer, limits, tracer });
-  const audit = new Audit({ ...env, execute: unaudited, rights, authorizer, hostOf }, options);
+  const meter = new LoadMeter({ ...env, nodeId: node.data.nodeId, rights, addressOf });
+  const load = new ClusterLoad({ meter, parts: node.clusterParts, rights, authorizer });
+  const unaudited = createExecute({ findService, route: router.execute, authorizer, limits, tracer, meter });
+  const audit = new Audit({ ...env, execute: unaudited, rights, authorizer, addressOf }, options);
   const passwords = new Passwords(env);
-  const gate = createGate(node);
-  return { ...node, limits, authorizer, router, forwardHost, gate, audit, execute: audit.execute, passwords, tracer };
+  const gate = createGate(node, meter);
+  const { execute } = audit;
+  return { ...node, limits, authorizer, router, forwardHost, gate, meter, load, audit, execute, passwords, tracer };
 }
 
-function createGate({ deps, env, loop, metrics, options }: NodeParts): Gate {
+function createGate({ deps, env, loop, metrics, options }: NodeParts, meter: LoadMeter): Gate {
   const lastSyncMs = (): number => metrics.wal.lastSyncMs ?? 0;
-  return new Gate({ ...env, metrics: metrics.gate, lastSyncMs, outages: loop.outages }, options, deps.gateLimits);
+  return new Gate(
+    { ...env, meter, metrics: metrics.gate, lastSyncMs, outages: loop.outages },
+    options,
+    deps.gateLimits,
+  );
 }
 
 /** The parts that back up and check the stored data, and save its index. */

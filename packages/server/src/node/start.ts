@@ -173,8 +173,22 @@ function startUpkeep({ backupSchedule, indexSaver, info, options, storeChecker }
 }
 
 /** The calls of other nodes that a running node answers. */
-function callsOf({ cluster, served, membership, replicas, rights }: RunningNode): ReadonlyMap<string, AnswerCall> {
-  return new Map([...membership.calls(), ...cluster.calls, ...served.calls(), ...replicas.calls(), ...rights.calls()]);
+function callsOf({
+  cluster,
+  served,
+  membership,
+  replicas,
+  rights,
+  load,
+}: RunningNode): ReadonlyMap<string, AnswerCall> {
+  return new Map([
+    ...membership.calls(),
+    ...cluster.calls,
+    ...served.calls(),
+    ...replicas.calls(),
+    ...rights.calls(),
+    load.call(),
+  ]);
 }
 
 function throwStartError(error: unknown): never {
@@ -212,6 +226,8 @@ async function openClientPort(node: RunningNode): Promise<void> {
       certificates: security.client,
       audit: node.audit,
       gate: node.gate,
+      meter: node.meter,
+      load: node.load,
       ownConnections: ownConnections(node.budget.plan, node.options),
       transfers: new Transfers({
         budget: node.budget,

@@ -1,5 +1,5 @@
 /** Who sends a request. A caller holds no rights: they are looked up at each check, so that a change applies at once. */
-import type { Rights, User } from './rights.js';
+import { ANONYMOUS, type Rights, type User } from './rights.js';
 
 /** `local` is the program that embeds the node, or the node itself. `anonymous` has sent no credentials. */
 export type Caller = 'local' | 'anonymous' | UserCaller | EarlyCaller;
@@ -46,4 +46,11 @@ export function userOf(rights: Rights, caller: Caller): User | undefined {
   const user = rights.usersById.get(userId);
   if (tokenHash !== undefined && rights.tokens.get(tokenHash)?.userId !== userId) return undefined;
   return passwordNumber === undefined || passwordNumber === user?.passwordNumber ? user : undefined;
+}
+
+/** The names of a remote caller's user, and of the token that it has sent. */
+export function namesOf(rights: Rights, caller: Caller): { readonly user: string; readonly token: string | undefined } {
+  const hash = typeof caller === 'string' ? undefined : (isEarly(caller) ? caller.find(rights) : caller)?.tokenHash;
+  const token = hash === undefined ? undefined : rights.tokens.get(hash)?.name;
+  return { user: userOf(rights, caller)?.name ?? ANONYMOUS, token };
 }

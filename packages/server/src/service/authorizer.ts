@@ -24,6 +24,7 @@ import { definite } from '../shard/outcome.js';
 import type { Access } from './access.js';
 import type { Call } from './execute.js';
 import { GuardedStreams } from './guarded-streams.js';
+import type { Sender } from './load/sender.js';
 import { type Operation, overlap } from './operation.js';
 import { LOCAL_OWNER, type Owner, ownerName } from './owner.js';
 import { failureError } from './public-errors.js';
@@ -49,6 +50,7 @@ export type Start = <Request, Result>(
   request: Request,
   call: Call,
   owner: Owner | undefined,
+  sender?: Sender,
 ) => Promise<Result>;
 
 /** What `execute` and the ports ask of an authorizer. */
@@ -135,19 +137,19 @@ export class Authorizer {
     return known === undefined ? credentialsEnded() : this.#refusalOf(known, access);
   }
 
-  /** Which keys of the range the caller may write, as far as this node knows. */
-  writableKeys(caller: Caller, keyspace: string, range: KeyRange): 'all' | 'some' | 'none' {
+  /** Which keys of the range the caller may read or write, as far as this node knows. */
+  grantedKeys(caller: Caller, access: 'read' | 'write', keyspace: string, range: KeyRange): 'all' | 'some' | 'none' {
     const { rights } = this.#deps;
     if (!this.isOn || caller === 'local') return 'all';
     const permissions = this.#lookUp(rights.local(), caller)?.permissions;
-    const granted = permissions?.keyspaces.get(rights.keyspaceId(keyspace) ?? -1)?.write;
+    const granted = permissions?.keyspaces.get(rights.keyspaceId(keyspace) ?? -1)?.[access];
     if (permissions?.isRoot === true || granted?.covers(range) === true) return 'all';
     return granted?.ranges.some((own) => overlap(own, range)) === true ? 'some' : 'none';
   }
 
   /** Rejects if the caller may write no key of the range. It saves work before `execute`, which checks the exact keys. */
   async requireWriter(caller: Caller, keyspace: string, range: KeyRange): Promise<void> {
-    const isRefused = (): boolean => this.writableKeys(caller, keyspace, range) === 'none';
+    const isRefused = (): boolean => this.grantedKeys(caller, 'write', keyspace, range) === 'none';
     if (!isRefused()) return;
     await this.admit(caller, 'write', true);
     if (isRefused()) throw keysDenied(userOf(this.#deps.rights.local(), caller), keyspace, 'write', range);

@@ -9,6 +9,7 @@ import type { AuditedRequest } from './audit/audited-request.js';
 import type { WriteOrder } from './batch.js';
 import type { Checks, Start } from './authorizer.js';
 import type { Place } from './gate/place.js';
+import type { LoadMeter } from './load/load-meter.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -42,7 +43,7 @@ export interface Call {
   readonly isForDelete?: boolean | undefined;
 }
 
-/** The request that an operation belongs to, for the audit. */
+/** The request that an operation belongs to, for the audit and the load meter. */
 export interface Origin {
   readonly api: 'http' | 'grpc' | 'etcd';
   readonly connection: object;
@@ -68,6 +69,8 @@ export interface ExecuteDeps {
   /** Decides who may send a request. */
   readonly authorizer: Checks;
   readonly limits: RequestLimits;
+  /** Default: the load is not counted. */
+  readonly meter?: LoadMeter | undefined;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
   /** Runs work in a span. Default: no tracing. */
@@ -76,18 +79,24 @@ export interface ExecuteDeps {
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
 export function createExecute(deps: ExecuteDeps): Execute {
-  const { findService, route, authorizer, refusal, tracer, limits } = deps;
-  const start: Start = (operation, request, call, owner) => {
+  const { findService, route, authorizer, refusal, tracer, limits, meter } = deps;
+  const run: Start = (operation, request, call, owner, sender) => {
     const { keyspace, timeoutMs, place } = call;
     if (place !== undefined && operation.access === 'write') place.hasWrite = true;
     const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
     if (service === undefined) {
       if (route === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
-      return route(operation, request, call, owner);
+      return route(operation, request, call, owner, sender);
     }
     if (place !== undefined && !service.shard.hasLeader()) place.leave(1);
     if (owner === undefined) operation.check?.(request, limits);
-    return operation.run(service, request, checkTimeout(timeoutMs), owner, call.receiver);
+    return operation.run(service, request, checkTimeout(timeoutMs), owner, call.receiver, sender);
+  };
+  const start: Start = (operation, request, call, owner) => {
+    const sender = meter?.senderOf(call);
+    const running = run(operation, request, call, owner, sender);
+    if (meter === undefined || sender === undefined) return running;
+    return meter.count(sender, operation.name, call.keyspace, request, running);
   };
   const execute: Execute = (operation, request, call) => {
     try {

@@ -5,6 +5,7 @@ import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import type { Transaction } from '@kvorum/core/kv/transaction.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { Receiver } from './answer-room.js';
+import type { Sender } from './load/sender.js';
 import type { Slots } from './merged/cursor.js';
 import type { Shards } from './merged/shards.js';
 import type { Owner } from './owner.js';
@@ -63,6 +64,7 @@ export interface Operation<Request, Result> {
     timeoutMs: number | undefined,
     owner?: Owner,
     receiver?: Receiver,
+    sender?: Sender,
   ) => Promise<Result>;
   /** Required if the result is a stream. Other requests and results are plain data, so that they can be forwarded. */
   readonly streaming?: Streaming<Request, Result>;

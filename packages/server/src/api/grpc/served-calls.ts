@@ -21,6 +21,7 @@ import type { Checks } from '../../service/authorizer.js';
 import type { Gate } from '../../service/gate/gate.js';
 import { isGated, type Place } from '../../service/gate/place.js';
 import { checkHistoryId } from '../../service/history-id.js';
+import type { LoadMeter } from '../../service/load/load-meter.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import type { RequestLimits } from '../../service/request-limits.js';
@@ -60,6 +61,7 @@ export interface ServedCallsDeps {
   readonly transfers?: Transfers | undefined;
   /** Undefined: every call starts at once. */
   readonly gate?: Gate | undefined;
+  readonly meter?: LoadMeter | undefined;
   readonly limits: RequestLimits;
 }
 
@@ -261,6 +263,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
   }
 
   publicError(cause: unknown): KvorumError {
+    this.#calls.deps.meter?.countFailure(this.connection, this.caller, cause);
     return publicError(cause, this.#calls.deps.log);
   }
 

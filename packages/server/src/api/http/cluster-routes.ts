@@ -11,9 +11,11 @@
  * seconds up to now.
  */
 import { KvorumError } from '@kvorum/protocol';
+import { type LoadTable, loadTables } from '../../membership/load-report.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
 import { nodeIdMax } from '../../options/option-table.js';
 import { refusedWith } from '../../service/refused.js';
+import { onceStarted } from '../../service/rights-admin.js';
 import type { Exchange } from './exchange.js';
 import { invalid, invalidWith } from './invalid.js';
 import { healthWithoutNames } from './open-warnings.js';
@@ -65,6 +67,7 @@ export const clusterRoutes: readonly Route[] = [
   read('history', { since: integerIn(1, Number.MAX_SAFE_INTEGER) }, async ({ cluster }, { since }) => ({
     nodes: await cluster.history(since),
   })),
+  read('load', { by: parseTable }, ({ load }, { by = 'caller' }, { caller }) => onceStarted(load).report(by, caller)),
   nodeChange('promote', async ({ cluster }, nodeId, timeoutMs) => {
     await cluster.promote(nodeId, timeoutMs);
     return { nodeId, membership: 'voter' };
@@ -194,6 +197,12 @@ function parseNodes(text: string | undefined, field: string): readonly number[] 
   return parseText(text, field)
     .split(',')
     .map((id) => parseNode(id, field));
+}
+
+function parseTable(text: string | undefined, field: string): LoadTable {
+  const table = loadTables.find((name) => name === text);
+  if (table === undefined) throw invalid(field, `invalid value of ${field}`, loadTables.join(', '));
+  return table;
 }
 
 /** The cluster checks the number. */

@@ -15,6 +15,7 @@ import type { AuditedRequest } from '../../service/audit/audited-request.js';
 import type { Execute, Origin } from '../../service/execute.js';
 import type { Gate } from '../../service/gate/gate.js';
 import type { Place } from '../../service/gate/place.js';
+import type { LoadMeter } from '../../service/load/load-meter.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
 import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
@@ -66,6 +67,7 @@ export interface ExchangeContext {
   readonly transfers?: Transfers | undefined;
   /** Undefined: every request starts at once. */
   readonly gate?: Gate | undefined;
+  readonly meter?: LoadMeter | undefined;
   readonly limits: RequestLimits;
   /** While true, every response closes its connection. */
   isDraining: boolean;
@@ -329,6 +331,7 @@ export class Exchange implements Receiver, Origin {
   }
 
   publicError(cause: unknown): KvorumError {
+    this.#context.meter?.countFailure(this.connection, this.caller, cause);
     this.#noteError(cause);
     if (cause instanceof KvorumError) return cause;
     const message = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);

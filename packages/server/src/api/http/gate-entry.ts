@@ -12,7 +12,7 @@ export function enterGate(gate: Gate, request: HttpRequest, bodyBytes: number, t
   let bytes = bodyBytes + url.length;
   for (const name in headers) bytes += name.length + (headers[name]?.length ?? 0);
   if (httpVersion === '2') return gate.enter(socket, 1, bytes + STREAM_BYTES, timeoutMs);
-  return gate.enter(socket.remoteAddress ?? '', 1, bytes, timeoutMs);
+  return gate.enter(socket.remoteAddress ?? '', 1, bytes, timeoutMs, socket);
 }
 
 /** The header that tells a refused client when to try again, or none. */

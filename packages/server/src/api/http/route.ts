@@ -13,6 +13,7 @@ import type { AuditRow, RequestLevel } from '../../service/audit/audited-request
 import type { Checks } from '../../service/authorizer.js';
 import type { GatedRow } from '../../service/gate/place.js';
 import type { NodeInfo } from '../../service/kv-service.js';
+import type { ClusterLoad } from '../../service/load/cluster-load.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
 import type { HostNames } from './cross-site.js';
@@ -41,8 +42,9 @@ export interface RouteDeps extends ExchangeContext {
   readonly hostNames: HostNames;
   /** Undefined: nodes cannot be started and stopped here. */
   readonly runner?: NodeRunner | undefined;
-  /** Undefined on the ops port, and before the node has joined its cluster. */
+  /** Both undefined on the ops port, and before the node has joined its cluster. */
   readonly audit?: Audit | undefined;
+  readonly load?: ClusterLoad | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
   /** The gRPC methods of the same port, by path. */

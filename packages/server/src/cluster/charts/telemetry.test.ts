@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Log } from '../../env/env.js';
+import { silentLog } from '../../env/silent-log.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { historyCall } from '../../membership/calls/call-table.js';
 import { encodeBody } from '../../membership/calls/peer-calls.js';
@@ -52,6 +53,12 @@ test('elections in the shards of keyspaces are not remembered, but their other l
     history.since(-1).lines.map(({ fields }) => fields['shard']),
     ['1', '3'],
   );
+});
+
+test('the callers of an overload are only in the log', () => {
+  const history = new Telemetry(new ManualClock());
+  history.listenTo(silentLog).info('the overload has ended', { refused: 7, busiestCallers: 'ann' });
+  assert.deepEqual(history.since(-1).lines[0]?.fields, { refused: '7' });
 });
 
 test('samples of other nodes are read with and without missing entries, if those are numbers', () => {

@@ -110,7 +110,9 @@ export class Telemetry {
   #remember(level: HistoryLine['level'], message: string, fields: LogFields): void {
     // One dead node causes hundreds of elections in keyspaces, which would push out all other lines.
     if (fields['event'] === logEvents.roleChanged && isPlaced(Number(fields['shard']))) return;
-    this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(fields) });
+    // The role `anonymous` may read the history, but not who causes the load.
+    const { busiestCallers: _, ...open } = fields;
+    this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(open) });
     if (this.#lines.length > LINES_MAX) this.#lines.shift();
   }
 

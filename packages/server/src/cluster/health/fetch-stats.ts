@@ -97,10 +97,14 @@ export async function fetchHistory(
   try {
     return { nodeId, ...(await peers.call(nodeId, historyCall, { sinceMs }, timeoutMs)), error: undefined };
   } catch (error) {
-    const known = error instanceof PeerCallError ? noAnswerOf(error) : undefined;
-    const why = known !== undefined && 'error' in known ? known.error : String(error);
-    return { nodeId, startedMs: 0, samples: [], lines: [], error: why };
+    return { nodeId, startedMs: 0, samples: [], lines: [], error: whyNoAnswer(error) };
   }
+}
+
+/** A few words for a failed call, to show beside the name of the node. */
+export function whyNoAnswer(error: unknown): string {
+  const known = error instanceof PeerCallError ? noAnswerOf(error) : undefined;
+  return known !== undefined && 'error' in known ? known.error : String(error);
 }
 
 /**

@@ -62,7 +62,14 @@ const stats: Example = {
   refused: [{ nodeId: 0 }, { appliedIndex: -1 }, { lastIndex: 2 ** 53 }],
 };
 
+const load = { reads: 1.5, writes: 2, bytes: 30, refused: 0, work: 14_366 };
+
 const examples: Record<keyof typeof calls, readonly [name: string, request: Example, answer: Example]> = {
+  loadCall: [
+    'load',
+    { body: { clusterId: '00000000000000aa', nodeId: 2, by: 'key' }, refused: [{ by: 'user' }] },
+    { body: { total: load, rows: [{ name: '0 default a', ...load }] } },
+  ],
   presenceCall: ['candidate', promise, empty],
   promiseCall: ['promise', promise, returned],
   releaseCall: ['release', promise, returned],

@@ -11,6 +11,7 @@ import { isTimeMark } from '../../storage/directory/time-marks-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
+import { loadTables } from '../load-report.js';
 import { keyspaceRow, shardRow } from '../../registry/placement-rows.js';
 import { nodeRow } from '../../registry/row-codec.js';
 import {
@@ -352,6 +353,14 @@ export const historyCall = defineCall(
     lines: orElse(list(object(line), 'skip'), []),
   },
 );
+
+/** Each a second. */
+const rates = { reads: number, writes: number, bytes: number, refused: number, work: number };
+const nodeLoad = { total: object(rates), rows: list(object({ name: text, ...rates })) };
+export type NodeLoad = Message<typeof nodeLoad>;
+
+/** Asks the node `nodeId` who causes its load (service/load). */
+export const loadCall = defineCall('load', { clusterId: hexId, nodeId: count(1), by: oneOf(loadTables) }, nodeLoad);
 
 /** Waits until a node has this revision of the rights, and with `mustSave` until that is on its disk. */
 export const rightsCall = defineCall(

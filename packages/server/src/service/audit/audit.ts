@@ -8,8 +8,8 @@ import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import type { ResolvedNodeOptions } from '../../options/node-options.js';
-import { type Caller, isEarly, userOf } from '../../rights/caller.js';
-import { ANONYMOUS, type Rights } from '../../rights/rights.js';
+import { type Caller, namesOf } from '../../rights/caller.js';
+import type { Rights } from '../../rights/rights.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute, type Origin } from '../execute.js';
 import type { Authorizer } from '../authorizer.js';
 import type { Listing, ListOptions, TxnResult } from '../kv-service.js';
@@ -33,8 +33,8 @@ export interface AuditDeps {
   /** Without the audit. */
   readonly execute: Execute;
   readonly rights: { local(): Rights };
-  readonly authorizer: Pick<Authorizer, 'writableKeys'>;
-  readonly hostOf: (connection: object) => string;
+  readonly authorizer: Pick<Authorizer, 'grantedKeys'>;
+  readonly addressOf: (connection: object) => string;
 }
 
 type AnyOperation = Operation<unknown, unknown>;
@@ -117,11 +117,8 @@ export class Audit {
     const { api, connection } = origin;
     const last = this.#senders.get(connection);
     if (last?.caller === caller && last.rights === rights && last.api === api) return last;
-    const user = userOf(rights, caller)?.name ?? ANONYMOUS;
-    const hash = typeof caller === 'string' ? undefined : (isEarly(caller) ? caller.find(rights) : caller)?.tokenHash;
-    const token = hash === undefined ? undefined : rights.tokens.get(hash)?.name;
-    // On a dual-stack socket, an IPv4 address appears as an IPv6 one.
-    const address = last?.address ?? this.#deps.hostOf(connection).replace(/^::ffff:(?=\d+\.)/, '');
+    const { user, token } = namesOf(rights, caller);
+    const address = last?.address ?? this.#deps.addressOf(connection);
     const sender = { user, token, address, api, caller, rights };
     this.#senders.set(connection, sender);
     return sender;
@@ -261,7 +258,7 @@ export class Audit {
     listing.then(
       ({ revision, cursor }) => {
         // Asked only now, because the list has waited for the newest rights.
-        const writable = this.#deps.authorizer.writableKeys(caller, keyspace, range);
+        const writable = this.#deps.authorizer.grantedKeys(caller, 'write', keyspace, range);
         line.outcome = ({ all: 'started', some: 'unknown', none: 'failed' } as const)[writable];
         if (writable !== 'all') line.error = 'PERMISSION_DENIED';
         if (writable === 'none') {

@@ -15,6 +15,7 @@
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
 import type { Warning } from '../../env/warnings.js';
+import type { LoadMeter } from '../load/load-meter.js';
 import { LateConnections, type Outages } from './late-connections.js';
 import { OverloadReport } from './overload-report.js';
 import { Place, type PlaceOwner, type Source } from './place.js';
@@ -57,6 +58,7 @@ export interface GateDeps {
   /** How long the last sync of the log took. */
   readonly lastSyncMs: () => number;
   readonly outages: Outages;
+  readonly meter: Pick<LoadMeter, 'countRefused' | 'busiestCallers'>;
 }
 
 export interface GateOptions {
@@ -101,13 +103,21 @@ export class Gate implements PlaceOwner {
   /**
    * The place says whether the call runs, waits or is refused. Whoever runs it must end the place.
    * @param bytes what the request holds while it waits, unless that is counted elsewhere
+   * @param connection needed if the source is an address
    */
-  enter(source: Source, operations: number, bytes: number, timeoutMs: number | undefined): Place {
+  enter(source: Source, operations: number, bytes: number, timeoutMs: number | undefined, connection = source): Place {
     const nowMs = this.clock.nowMs();
-    const place = new Place(this, { source, operations, bytes: bytes + WAITING_CALL_BYTES, timeoutMs, nowMs });
+    const place = new Place(this, {
+      source,
+      connection,
+      operations,
+      bytes: bytes + WAITING_CALL_BYTES,
+      timeoutMs,
+      nowMs,
+    });
     this.#running.advance(nowMs);
     if (this.#waiting.isEmpty && this.#hasRoom(nowMs)) this.#start(place, nowMs);
-    else if (this.refusesNew(source, timeoutMs, 0)) place.refuse();
+    else if (this.#isTooLate(source, timeoutMs, 0)) this.#refuse(place, nowMs);
     else this.#wait(place, nowMs);
     return place;
   }
@@ -117,6 +127,12 @@ export class Gate implements PlaceOwner {
    * @param unreadMs how long it may have waited in its socket
    */
   refusesNew(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
+    if (!this.#isTooLate(source, timeoutMs, unreadMs)) return false;
+    this.#noteRefusal({ source, connection: source, operations: 1 }, this.clock.nowMs());
+    return true;
+  }
+
+  #isTooLate(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
     if (this.#late.isEmpty && unreadMs < STANDING_MS) return false;
     const nowMs = this.clock.nowMs();
     // Starting fewer calls than are read moves the queue from the socket to the gate, where its delay is known.
@@ -125,9 +141,7 @@ export class Gate implements PlaceOwner {
     if (timeMs === Number.POSITIVE_INFINITY) return false;
     const keptMs = Math.min(timeMs / 4, KEPT_MS_MAX);
     const keptMax = this.#running.startsWithin(keptMs, this.#limits.tight) / this.#waiting.sources;
-    if (unreadMs <= keptMs && this.#waiting.operationsOf(source) <= keptMax) return false;
-    this.#noteRefusal(source, nowMs);
-    return true;
+    return unreadMs > keptMs || this.#waiting.operationsOf(source) > keptMax;
   }
 
   warnings(): readonly Warning[] {
@@ -248,11 +262,19 @@ export class Gate implements PlaceOwner {
 
   #refuseWaiting(place: Place, nowMs: number): void {
     this.#waiting.remove(place);
-    this.#noteRefusal(place.source, nowMs);
+    this.#refuse(place, nowMs);
+  }
+
+  #refuse(place: Place, nowMs: number): void {
+    this.#noteRefusal(place, nowMs);
     place.refuse();
   }
 
-  #noteRefusal(source: Source, nowMs: number): void {
+  #noteRefusal(
+    { source, connection, operations }: Pick<Place, 'source' | 'connection' | 'operations'>,
+    nowMs: number,
+  ): void {
+    if (typeof connection === 'object') this.#deps.meter.countRefused(connection, operations);
     this.#late.noteRefusal(source, nowMs);
     this.#tightUntilMs = nowMs + TIGHT_MS;
     this.#deps.metrics.refusedCalls += 1;

@@ -1,11 +1,20 @@
 /** Tells the operator of an overload: a warning while it lasts, and a line in the log at its start and its end. */
 import type { Clock, Log, Timer } from '../../env/env.js';
 import { type Warning, warn } from '../../env/warnings.js';
+import type { LoadMeter } from '../load/load-meter.js';
 
 /** An overload has ended when no call was refused for this long. */
 export const CALM_MS = 10_000;
 
-const ADVICE = 'Send fewer calls at once, or give the nodes more CPU';
+const ADVICE = 'Send fewer calls at once, or give the nodes more CPU. To see who sends them: kvorum top --by caller';
+/** The line at the start names the callers of these last moments, because a burst is small in a whole minute. */
+const BURST_MS = 3_000;
+
+interface ReportDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly meter: Pick<LoadMeter, 'busiestCallers'>;
+}
 
 interface Overload {
   readonly sinceMs: number;
@@ -18,12 +27,14 @@ interface Overload {
 export class OverloadReport {
   readonly #clock: Clock;
   readonly #log: Log;
+  readonly #meter: ReportDeps['meter'];
   #overload: Overload | undefined;
   #timer: Timer | undefined;
 
-  constructor({ clock, log }: { readonly clock: Clock; readonly log: Log }) {
+  constructor({ clock, log, meter }: ReportDeps) {
     this.#clock = clock;
     this.#log = log;
+    this.#meter = meter;
   }
 
   /** A call was refused, or has missed its deadline because it waited. */
@@ -31,7 +42,8 @@ export class OverloadReport {
     if (this.#overload === undefined) {
       this.#overload = { sinceMs: nowMs, lastMs: nowMs, refused: 0, missed: 0 };
       const effect = what === 'refused' ? 'refuses calls' : 'calls time out while they wait';
-      this.#log.warn(`this node is overloaded, and ${effect}. ${ADVICE}`);
+      const busiestCallers = this.#meter.busiestCallers(BURST_MS);
+      this.#log.warn(`this node is overloaded, and ${effect}. ${ADVICE}`, { busiestCallers });
       this.#endLater(this.#overload, CALM_MS);
     }
     this.#overload[what] += 1;
@@ -57,7 +69,8 @@ export class OverloadReport {
       if (leftMs > 0) return this.#endLater(overload, leftMs);
       this.#overload = undefined;
       const timedOut = missed > 0 ? missed : undefined;
-      this.#log.info('the overload has ended', { ms: Math.round(lastMs - sinceMs), refused, timedOut });
+      const busiestCallers = this.#meter.busiestCallers(this.#clock.nowMs() - sinceMs + BURST_MS);
+      this.#log.info('the overload has ended', { ms: Math.round(lastMs - sinceMs), refused, timedOut, busiestCallers });
     });
   }
 }

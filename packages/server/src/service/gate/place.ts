@@ -43,6 +43,7 @@ export interface PlaceOwner {
 
 interface Arrival {
   readonly source: Source;
+  readonly connection: Source;
   readonly operations: number;
   readonly bytes: number;
   readonly timeoutMs: number | undefined;
@@ -51,6 +52,7 @@ interface Arrival {
 
 export class Place {
   readonly source: Source;
+  readonly connection: Source;
   readonly bytes: number;
   readonly timeoutMs: number | undefined;
   readonly sinceMs: number;
@@ -72,9 +74,10 @@ export class Place {
   #state: 'waiting' | 'running' | 'refused' | 'over' = 'waiting';
   #rejectWait: ((error: KvorumError) => void) | undefined = undefined;
 
-  constructor(owner: PlaceOwner, { source, operations, bytes, timeoutMs, nowMs }: Arrival) {
+  constructor(owner: PlaceOwner, { source, connection, operations, bytes, timeoutMs, nowMs }: Arrival) {
     this.#owner = owner;
     this.source = source;
+    this.connection = connection;
     this.operations = operations;
     this.bytes = bytes;
     this.timeoutMs = timeoutMs;

@@ -9,6 +9,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { DamagedValueError } from '@kvorum/core/kv/errors.js';
 import { type Receiver, roomFor } from '../answer-room.js';
 import type * as Kv from '../kv-service.js';
+import type { Sender } from '../load/sender.js';
 import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
 import { answerFull, outcomeError, tooOldNodes, lostValueError } from '../public-errors.js';
 import {
@@ -50,8 +51,8 @@ export const keyOperations = {
       checkKey(key);
       checkReadOptions(options);
     },
-    run: (service, request, timeoutMs, _owner, receiver) =>
-      service.reader.run(request.options, timeoutMs, new KeyReading(service, request, timeoutMs, receiver)),
+    run: (service, request, timeoutMs, _owner, receiver, sender) =>
+      service.reader.run(request.options, timeoutMs, new KeyReading(service, request, timeoutMs, receiver, sender)),
   }),
 
   put: defineOperation<PutRequest, Kv.PutResult>({
@@ -169,18 +170,22 @@ class KeyReading implements Reading<Found | KvorumError, Kv.GetResult> {
   readonly #request: KeyRequest<Kv.GetOptions>;
   readonly #timeoutMs: number | undefined;
   readonly #receiver: Receiver | undefined;
+  /** Only in `default`: the router counts the values of other keyspaces. */
+  readonly #sender: Sender | undefined;
 
   constructor(
     service: ShardKvService,
     request: KeyRequest<Kv.GetOptions>,
     timeoutMs: number | undefined,
     receiver: Receiver | undefined,
+    sender: Sender | undefined,
   ) {
     this.sinceMs = service.clock.nowMs();
     this.#service = service;
     this.#request = request;
     this.#timeoutMs = timeoutMs;
     this.#receiver = receiver;
+    this.#sender = sender;
   }
 
   /** Returns the error of a damaged value that another replica may have intact. */
@@ -199,7 +204,12 @@ class KeyReading implements Reading<Found | KvorumError, Kv.GetResult> {
     const { result, isExpired, whole } = found;
     this.#service.countRead(result.kv !== undefined && !isExpired);
     if (isExpired) return readAfterDelete(this.#service, this.#request, result, this.#timeoutMs, this.sinceMs);
-    return whole ?? result;
+    return whole === undefined ? this.#counted(result) : whole.then(this.#counted.bind(this));
+  }
+
+  #counted(result: Kv.GetResult): Kv.GetResult {
+    this.#sender?.countValue('', result.kv);
+    return result;
   }
 
   async #askOthers(damage: KvorumError): Promise<Kv.GetResult> {

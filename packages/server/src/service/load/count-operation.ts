@@ -1,0 +1,184 @@
+/** What each operation counts as. The bytes of a request are valid only at its start, so keys are copied then. */
+import type { Transaction, Operation as TxnStep } from '@kvorum/core/kv/transaction.js';
+import type { KeyValue, TxnOperationResult } from '../kv-service.js';
+import { type Operation, touched } from '../operation.js';
+import { operations } from '../operations/operations.js';
+import type { WholeResult } from '../operations/whole-txn.js';
+import type { RangeQuery, RangeRows } from '../range-reader.js';
+import { ignore } from '../streams.js';
+import { type Keys, keysIn, oneKey } from './prefixes.js';
+import type { Sender } from './sender.js';
+
+/** Returns a promise only if the caller must get that instead of `running`. */
+type Count<Request, Result> = (
+  sender: Sender,
+  keyspace: string,
+  request: Request,
+  running: Promise<Result>,
+) => Promise<Result> | void;
+
+type CountOf<Row> = Row extends Operation<infer Request, infer Result> ? Count<Request, Result> : never;
+
+/** About what an encoded row has besides its key and value. */
+const PACKING_BYTES = 14;
+
+const read = (sender: Sender, keyspace: string): void => sender.count('read', keyspace, undefined, 0, 0);
+const write = (sender: Sender, keyspace: string): void => sender.count('write', keyspace, undefined, 0, 0);
+
+const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof operations)[Name]> } = {
+  get: (sender, keyspace, { key }) => sender.count('read', keyspace, key, 0, key.length),
+  put: (sender, keyspace, { key, value }) => sender.count('write', keyspace, key, 0, key.length + value.length),
+  delete: writeKey,
+  increment: writeKey,
+  expire: writeKey,
+  txn: countTxn,
+  wholeTxn: countTxn,
+  count: (sender, keyspace, request) => void readRange(sender, keyspace, operations.count, request),
+  waitUnclaimed: (sender, keyspace, request) => void readRange(sender, keyspace, operations.waitUnclaimed, request),
+  range(sender, keyspace, query, running) {
+    const keys = readRange(sender, keyspace, operations.range, query);
+    running.then((found) => sender.count('more', keyspace, keys, rowsRead(query, found), packedBytes(found)), ignore);
+  },
+  list(sender, keyspace, request, running) {
+    const keys = readRange(sender, keyspace, operations.list, request);
+    return running.then((listing) => ({
+      ...listing,
+      pages: new SeenItems(listing.pages, (rows) => sender.count('more', keyspace, keys, rows.length, bytesOf(rows))),
+    }));
+  },
+  watch(sender, keyspace, request, running) {
+    readRange(sender, keyspace, operations.watch, request);
+    return running.then((watch) => ({
+      ...watch,
+      batches: new SeenItems(watch.batches, ({ events }) => {
+        for (const { kv, prevKv } of events)
+          sender.count('more', keyspace, kv.key, 1, kv.key.length + kv.value.length + (prevKv?.value.length ?? 0));
+      }),
+    }));
+  },
+  grantLease: write,
+  keepLease: write,
+  revokeLease: write,
+  listLeases: read,
+  listLeaseKeys: read,
+  openSession: write,
+  keepSession: write,
+  closeSession: write,
+  position: read,
+  hashRecords: read,
+  compact: write,
+  // Nodes run these by themselves, too.
+  findKeyspace: ignore,
+  backup: ignore,
+};
+
+/** By the name of an operation. The type of `table` has matched each function with its request and result. */
+export const countOperation = table as unknown as Readonly<Record<string, Count<unknown, unknown>>>;
+
+function writeKey(sender: Sender, keyspace: string, { key }: { readonly key: Uint8Array }): void {
+  sender.count('write', keyspace, key, 0, key.length);
+}
+
+function readRange<Request>(
+  sender: Sender,
+  keyspace: string,
+  { ranges }: Pick<Operation<Request, unknown>, 'ranges'>,
+  request: Request,
+): Keys | undefined {
+  const [range] = ranges(request);
+  const keys = range && keysIn(range);
+  sender.count('read', keyspace, keys, 0, 0);
+  return keys;
+}
+
+type StepResult = TxnOperationResult | WholeResult;
+
+interface Branch {
+  readonly succeeded: boolean;
+  readonly results: readonly StepResult[];
+}
+
+function countTxn(sender: Sender, keyspace: string, { txn }: { txn: Transaction }, running: Promise<Branch>): void {
+  running.then(branchCounter(sender, keyspace, txn), () => write(sender, keyspace));
+}
+
+/** A transaction counts as the steps that have run. Without any, it is a read of what it compares first. */
+function branchCounter(sender: Sender, keyspace: string, txn: Transaction): (branch: Branch) => void {
+  const success = txn.success.map((step) => stepCounter(sender, keyspace, step));
+  const failure = txn.failure.map((step) => stepCounter(sender, keyspace, step));
+  const compare = txn.compares[0];
+  const factor = success.length === 0 || failure.length === 0 ? sender.sample(0, 0) : 0;
+  const compared = factor === 0 || compare === undefined ? undefined : keysOfStep(compare);
+  return ({ succeeded, results }) => {
+    if (results.length === 0) sender.count('read', keyspace, compared, 0, 0, factor);
+    results.forEach((result, at) => (succeeded ? success : failure)[at]?.(result));
+  };
+}
+
+/** Undefined if the step is not in the sample. */
+function stepCounter(sender: Sender, keyspace: string, step: TxnStep): ((result: StepResult) => void) | undefined {
+  if (step.kind === 'transaction') {
+    const count = branchCounter(sender, keyspace, step.transaction);
+    return (result) => result.kind === 'transaction' && count(result);
+  }
+  if (step.kind === 'get' || step.kind === 'claim' || (step.kind === 'delete' && step.rangeEnd !== undefined)) {
+    const keys = step.kind === 'claim' ? { ...oneKey(step.prefix), isOne: false } : keysOfStep(step);
+    return (result) => sender.count(step.kind === 'get' ? 'read' : 'write', keyspace, keys, ...sizeOf(step, result));
+  }
+  const bytes = step.key.length + (step.kind === 'put' ? step.value.length : 0);
+  const factor = sender.sample(0, bytes);
+  if (factor === 0) return undefined;
+  const key = oneKey(step.key);
+  return () => sender.count('write', keyspace, key, 0, bytes, factor);
+}
+
+function keysOfStep({ key, rangeEnd }: Pick<RangeQuery, 'key' | 'rangeEnd'>): Keys {
+  return rangeEnd === undefined ? oneKey(key) : keysIn(touched('read', key, rangeEnd));
+}
+
+function sizeOf(step: object, result: StepResult): [rows: number, bytes: number] {
+  if (result.kind === 'claim') return [result.keys.length, bytesOf(result.keys.map(({ kv }) => kv))];
+  if (result.kind === 'delete') return ['deleted' in result ? result.deleted : result.keys, 0];
+  if (result.kind !== 'get') return [0, 0];
+  if ('rows' in result) return [result.rows.length, bytesOf(result.rows)];
+  return [rowsRead(step, result.found), packedBytes(result.found)];
+}
+
+/** To filter or sort, a node reads the whole range. */
+function rowsRead({ filter, sortBy = 'key' }: Partial<RangeQuery>, { rows, count }: RangeRows): number {
+  return filter === undefined && sortBy === 'key' ? rows : count;
+}
+
+function packedBytes({ pages, rows }: RangeRows): number {
+  return Math.max(0, pages.reduce((sum, page) => sum + page.length, 0) - rows * PACKING_BYTES);
+}
+
+function bytesOf(rows: readonly KeyValue[]): number {
+  return rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+}
+
+/** Not a generator, which would make an idle watch much larger, and keep its last item. */
+class SeenItems<Item> implements AsyncIterableIterator<Item> {
+  readonly #source: AsyncIterator<Item>;
+  readonly #see: (item: Item) => void;
+
+  constructor(items: AsyncIterable<Item>, see: (item: Item) => void) {
+    this.#source = items[Symbol.asyncIterator]();
+    this.#see = see;
+  }
+
+  next(): Promise<IteratorResult<Item>> {
+    return this.#source.next().then((next) => {
+      if (next.done !== true) this.#see(next.value);
+      return next;
+    });
+  }
+
+  return(): Promise<IteratorResult<Item>> {
+    return this.#source.return?.() ?? Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+}

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { silentLog } from '../../env/silent-log.js';
+import { ManualClock } from '../../env/testing/manual-clock.js';
+import type { LoadTable } from '../../membership/load-report.js';
+import { NO_RIGHTS } from '../../rights/rights.js';
+import { Counters, NAMES_MAX, noCounts } from './counters.js';
+import { LoadMeter } from './load-meter.js';
+
+function setUp() {
+  const clock = new ManualClock();
+  const rights = { local: () => NO_RIGHTS, keyspaceId: () => 0 };
+  const meter = new LoadMeter({ clock, log: silentLog, nodeId: 1, rights, addressOf: String });
+  const connect = (address: string) => {
+    const connection = [address];
+    const sender = meter.senderOn(connection, 'anonymous');
+    const write = (key: string, times = 1, bytes = 100): void => {
+      const encoded = Buffer.from(key);
+      for (let at = 0; at < times; at += 1) sender.count('write', '', encoded, 0, bytes);
+    };
+    return { connection, sender, write };
+  };
+  const forSeconds = (seconds: number, each: () => void): void => {
+    for (let at = 0; at < seconds; at += 1) {
+      each();
+      clock.advance(1_000);
+    }
+  };
+  const row = (by: LoadTable, part: string) =>
+    meter.report(by).rows.find(({ name }) => name.includes(part)) ?? noCounts();
+  return { clock, meter, connect, forSeconds, row };
+}
+
+function assertNear(actual: number, expected: number, share: number): void {
+  assert.ok(Math.abs(actual - expected) <= share * expected, `${actual} is not near ${expected}`);
+}
+
+test('rates are near the true ones at any load, and exact for quiet callers and large calls', () => {
+  for (const rate of [20, 300, 20_000]) {
+    const { connect, forSeconds, row } = setUp();
+    const [busy, quiet] = [connect('busy'), connect('quiet')];
+    forSeconds(75, () => {
+      busy.write('hot', rate);
+      busy.write('large', 1, 100_000);
+      quiet.write('rare', 2);
+    });
+    assertNear(row('caller', 'busy').writes, rate + 1, 0.1);
+    assertNear(row('key', 'hot').bytes, 100 * rate, 0.1);
+    assertNear(row('key', 'large').bytes, 100_000, 1e-9);
+    assertNear(row('caller', 'quiet').writes, 2, 1e-9);
+  }
+});
+
+test('one list of 5,000 keys outweighs fifty small writes', () => {
+  const { connect, meter } = setUp();
+  connect('writer').write('a', 50);
+  connect('lister').sender.count('read', '', undefined, 5_000, 0);
+  assert.equal(meter.busiestCallers(60_000), 'lister: 86 %, writer: 14 %');
+});
+
+test('a load is forgotten after a minute, also on a node that has run for a year', () => {
+  const { clock, connect, meter, row } = setUp();
+  clock.advance(365 * 86_400_000);
+  connect('ann').write('a/b', 59);
+  clock.advance(59_000);
+  assertNear(row('prefix', 'a/').writes, 1, 1e-9);
+  clock.advance(1_000);
+  assert.deepEqual(meter.report('key'), { total: noCounts(), rows: [] });
+});
+
+test('the log names three callers, and a burst before a steady load', () => {
+  const { connect, forSeconds, meter } = setUp();
+  const steady = connect('steady');
+  forSeconds(54, () => steady.write('a', 5));
+  for (const [name, times] of Object.entries({ burst: 60, third: 15, fourth: 5 })) connect(name).write('a', times);
+  assert.equal(meter.busiestCallers(3_000), 'burst: 60 %, steady: 20 %, third: 15 %');
+});
+
+test('a refusal counts for the last caller and prefix of its connection, and for a key only if that repeats', () => {
+  const { connect, meter, row } = setUp();
+  const [one, many] = [connect('one'), connect('many')];
+  for (const at of [1, 2]) {
+    one.write('hot/key');
+    many.write(`cold/${at}`);
+  }
+  meter.countRefused(one.connection, 7);
+  meter.countRefused(many.connection, 3);
+  meter.countRefused(['new'], 1);
+  const refused = (by: LoadTable, ...parts: string[]) => parts.map((part) => row(by, part).refused);
+  assert.deepEqual(refused('caller', 'one', 'many', 'new'), [7, 3, 1]);
+  assert.deepEqual(refused('prefix', 'hot/', 'cold/'), [7, 3]);
+  assert.deepEqual(refused('key', 'hot/key', 'cold/2'), [7, 0]);
+});
+
+test('a million names take a fixed number of counters, and one that becomes busy late is found', () => {
+  const counters = new Counters();
+  const one = { ...noCounts(), work: 1 };
+  for (let at = 0; at < 1_000_000; at += 1) counters.add(0, at >= 900_000 && at % 100 === 0 ? 'late' : `${at}`, one, 1);
+  assert.ok(counters.since(0).size <= NAMES_MAX);
+  assertNear(counters.since(0).get('late')?.work ?? 0, 1_000, 0.01);
+  for (let period = 1; period < 100; period += 1) counters.add(period, `${period}`, one, 1);
+  assert.equal(counters.since(0).size, 6);
+});
