@@ -111,6 +111,7 @@ test('a user sees only their keys and actions, and signs in again when the token
     'Queues',
     'Coordination',
     'Keyspaces',
+    'Load',
     'Timeline',
     'Charts',
   ]);

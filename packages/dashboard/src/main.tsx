@@ -11,6 +11,7 @@ import { hasDrafts } from './edited-key.js';
 import { Keys } from './keys.js';
 import { KeyspacePage } from './keyspace-page.js';
 import { Keyspaces } from './keyspaces.js';
+import { Load } from './load.js';
 import { grantsFor, type Me, MeContext, startOf, useMe } from './me.js';
 import { Overview } from './overview.js';
 import { type KeyPlace, keyPlaceOf, keyspaceOf } from './place.js';
@@ -28,6 +29,7 @@ const pages = {
   queues: 'Queues',
   coordination: 'Coordination',
   keyspaces: 'Keyspaces',
+  load: 'Load',
   timeline: 'Timeline',
   charts: 'Charts',
   users: 'Users',
@@ -41,6 +43,7 @@ function pagesOf(me: Me): readonly Page[] {
   const mayOpen = (page: Page): boolean => {
     if (page === 'keys') return grants.length > 0;
     if (page === 'queues' || page === 'coordination') return grants.some(({ keyspace }) => maySeeRecipes(me, keyspace));
+    if (page === 'load' && me.enabled && me.user === null) return false;
     return page !== 'users' && me.abilities.includes('observe');
   };
   return (Object.keys(pages) as Page[]).filter((page) => me.isRoot || mayOpen(page));
@@ -223,6 +226,7 @@ function Content({ place, cluster, ...acting }: ContentProps): JSX.Element {
     );
   }
   if (page === 'users') return <Users onFailure={acting.onLateFailure} />;
+  if (page === 'load') return <Load />;
   if (page === 'timeline') return <Timeline />;
   if (page === 'charts') return <Charts />;
   if (cluster === undefined) return <p>Loading …</p>;
