@@ -1,14 +1,18 @@
 /** Three nodes with little CPU, TLS and rights get three times the calls that they can serve. See ../README.md. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withCpuLimit } from '../dull/cpu-limit.mjs';
 import { Burst, lateRate, secondsToRecover } from '../lib/burst.mjs';
+import { kvorum } from '../lib/commands.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 
 const CORES = 0.2;
 const SECONDS = { warmUp: 10, burst: 20, calm: 15 };
 const LOAD = { burst: 3, calm: 0.3 };
 const GOODPUT_MIN = 0.3;
+const TOP_MS_MAX = 5_000;
 const RECOVERY_SECONDS_MAX = 10;
 /** The bystander's writes: the pause between them, their limit, and the share that must meet it. */
 const WRITES = { everyMs: 200, timeoutMs: 2_000, inTimeMin: 0.7 };
@@ -25,7 +29,12 @@ export const overload = {
     await lab.startStatic({ flags, script });
     const rights = { keyspace: 'other', grants: ['readwrite --all'], script, flags: ['--ca', caFile] };
     const { token, asRoot } = await closeCluster(lab, rights);
-    lab.http.headers = { Authorization: `Bearer ${tokenIn(await asRoot('token create operator --for root'))}` };
+    const operator = tokenIn(await asRoot('token create operator --for root'));
+    const tokenFile = join(lab.root, 'token');
+    writeFileSync(tokenFile, operator, { mode: 0o600 });
+    const asOperator = (...words) =>
+      kvorum([...words, '--ca', caFile, '--token-file', tokenFile], { endpoint: lab.anyAddress() });
+    lab.http.headers = { Authorization: `Bearer ${operator}` };
     const burst = new Burst({ addresses: lab.cluster.nodes.map(({ address }) => address), ca, token });
     try {
       await burst.waiting(512, SECONDS.warmUp);
@@ -33,7 +42,7 @@ export const overload = {
       let printed;
       const pids = lab.cluster.nodes.map(({ pid }) => pid);
       await withCpuLimit(pids, CORES, async () => {
-        printed = await runBurst(lab, burst, bystander);
+        printed = await runBurst(lab, burst, bystander, asOperator);
       });
       await lab.requireEqualReplicas();
       return printed;
@@ -43,14 +52,15 @@ export const overload = {
   },
 };
 
-async function runBurst(lab, burst, bystander) {
+async function runBurst(lab, burst, bystander, asOperator) {
   const capacity = await burst.capacity();
   const held = [await bystander.lock('bystander', { ttl: '10s' }), await bystander.lease({ ttl: '10s' })];
   const termsBefore = await termsOf(lab);
-  const [during, inTime, warnings] = await Promise.all([
+  const [during, inTime, warnings, top] = await Promise.all([
     burst.send(LOAD.burst * capacity, SECONDS.burst),
     shareInTime(bystander),
     sleep(SECONDS.burst * 750).then(() => warningsOf(lab)),
+    sleep(SECONDS.burst * 600).then(() => busiestCaller(asOperator)),
   ]);
   const recoverySeconds = secondsToRecover(await burst.send(LOAD.calm * capacity, SECONDS.calm));
   const goodput = lateRate(during, 'answered') / capacity;
@@ -65,7 +75,16 @@ async function runBurst(lab, burst, bystander) {
   const log = lab.cluster.ids.flatMap((id) => lab.logLines(id)).join('\n');
   require(log.includes('this node is overloaded'), 'no node logged the start of the overload');
   require(log.includes('the overload has ended'), 'no node logged its end');
-  return `${percent(goodput)} of ${capacity} calls a second were served, and ${percent(inTime)} of a bystander's writes; quick again after ${recoverySeconds} s`;
+  require(/busiestCallers.{1,4}shop \(token test\) at 127/.test(log), 'no node logged the busiest caller');
+  require(top.user === 'shop' && top.refusedPerS > 0 && top.ms <= TOP_MS_MAX, `top: ${JSON.stringify(top)}`);
+  return `${percent(goodput)} of ${capacity} calls a second were served, and ${percent(inTime)} of a bystander's writes; quick again after ${recoverySeconds} s; top took ${top.ms} ms`;
+}
+
+async function busiestCaller(asOperator) {
+  const startMs = performance.now();
+  const { rows, notCounted } = JSON.parse(await asOperator('top', '--by', 'caller', '--json'));
+  assert.deepEqual(notCounted, []);
+  return { ...rows[0], ms: Math.round(performance.now() - startMs) };
 }
 
 async function shareInTime(client) {

@@ -66,6 +66,7 @@ export const upgradeShards = forReleasesWithShards('upgrade-shards', (commit) =>
     const [first, second, third] = lab.cluster.nodes;
     for (const [node, script] of [[first], [second], [first, old.script], [first], [third]]) {
       await programs.more(ROUNDS);
+      if (node === third) await requireNotCounted(first, third);
       await lab.restart(node, () => node.change({ script }));
     }
     await requireNewestLevel(lab);
@@ -122,6 +123,12 @@ export const oldClients = {
     return `no acknowledged write lost in ${histories.length + 1} new histories; ${refused.length} first writes refused`;
   },
 };
+
+async function requireNotCounted(upgraded, older) {
+  const top = await kvorum(['top', '--by', 'caller'], { endpoint: upgraded.address });
+  assert.match(top, /^Node \d is not counted: it runs kvorum 0.4.0 or older/m);
+  await assert.rejects(kvorum(['top', '--by', 'caller'], { endpoint: older.address }), /0.4.0 or older/);
+}
 
 async function clientsOf(lab, versions) {
   const clients = { current: await lab.client() };

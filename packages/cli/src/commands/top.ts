@@ -1,11 +1,12 @@
-/** `kvorum top`: the dashboard's first page in a terminal. */
+/** `kvorum top`: the dashboard's first page in a terminal, or with `--by` who causes the load. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ReadStream } from 'node:tty';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
 import { isPlaced } from '@kvorum/server/internal/registry/placement.js';
-import { Command } from 'commander';
-import { showOnOneLine } from '../bytes-text.js';
+import { loadTables, type LoadTable } from '@kvorum/server/internal/membership/load-report.js';
+import { Command, Option } from 'commander';
+import { showJson, showOnOneLine } from '../bytes-text.js';
 import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory, type SeenKeyspace } from '../client/cluster.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
@@ -14,6 +15,7 @@ import { formatTable, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 import { describeHealth } from './health.js';
+import { describeLoad, fetchLoad } from './top-by.js';
 
 const EVERY_MS = 1_000;
 const LINES_MAX = 10;
@@ -23,37 +25,57 @@ const CLEAR = '\u001b[H\u001b[J';
 
 export function topCommand(terminal: Terminal): Command {
   const command = new Command('top')
-    .summary('show the cluster live in the terminal')
+    .summary('show the cluster live, or who causes its load')
     .description(
       'Prints the health, load, keyspaces and latest events of all nodes each second until you press q or Ctrl-C. If the output is not a terminal, prints them once.',
+    )
+    .addOption(
+      new Option('--by <what>', 'show the ten busiest of the last minute instead; --json prints them once').choices(
+        loadTables,
+      ),
     );
   return addClientFlags(
     command,
     'how long to wait for the answers of the nodes (default: 2s, or 6s for a connected node)',
   )
-    .addHelpText('after', '\nExamples:\n  kvorum top\n  kvorum top > report.txt')
-    .action((flags: ClientFlags) => top(terminal, flags));
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum top\n  kvorum top --by caller\n  kvorum top --by key --json\n  kvorum top > report.txt',
+    )
+    .action(({ by, ...flags }: ClientFlags & { readonly by?: LoadTable }) =>
+      by === undefined ? top(terminal, flags) : topBy(terminal, flags, by),
+    );
 }
 
-async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
+async function topBy(terminal: Terminal, flags: ClientFlags, by: LoadTable): Promise<void> {
+  if (flags.json === true) printLines(terminal.stdout, [showJson((await fetchLoad(terminal, flags, by)).raw)]);
+  else await showLive(terminal, async () => describeLoad(by, (await fetchLoad(terminal, flags, by)).shown));
+}
+
+function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
+  let history: SeenHistory | undefined;
+  return showLive(terminal, async (round) => {
+    // The history changes only every ten seconds.
+    if (history === undefined || round % 10 === 0) history = await fetchHistory(terminal, flags);
+    return look(terminal, flags, history, terminal.isTty ? widthOf(terminal.stdout) : Infinity);
+  });
+}
+
+/** Only once if the output is not a terminal. */
+async function showLive(terminal: Terminal, read: (round: number) => Promise<readonly string[]>): Promise<void> {
   const { stdout, isTty, control } = terminal;
   if (!isTty) {
-    printLines(stdout, await look(terminal, flags, await fetchHistory(terminal, flags)));
+    printLines(stdout, await read(0));
     return;
   }
   const stop = listenForStop(control, false);
   const keys = listenForQuit(terminal);
   const signal = AbortSignal.any([stop.signal, keys.signal]);
   let shown = '';
-  let history: SeenHistory | undefined;
   try {
     for (let round = 0; !signal.aborted; round += 1) {
       // If no node answers, show the error in place of the report and keep trying.
-      const lines = await (async () => {
-        // The history changes only every ten seconds.
-        if (history === undefined || round % 10 === 0) history = await fetchHistory(terminal, flags);
-        return look(terminal, flags, history, widthOf(stdout));
-      })().catch((error: unknown) => {
+      const lines = await read(round).catch((error: unknown) => {
         const hint = error instanceof CommandError && error.hint !== undefined ? [error.hint] : [];
         return [...wordsOf(error).split('\n'), ...hint, 'trying again …'];
       });
@@ -92,7 +114,7 @@ async function look(
   terminal: Terminal,
   flags: ClientFlags,
   history: SeenHistory,
-  width = Infinity,
+  width: number,
 ): Promise<readonly string[]> {
   const { shown: health } = await fetchHealth(terminal, flags);
   const events = eventsOf(history, health).map((line) => (line.length > width ? `${line.slice(0, width - 1)}…` : line));
