@@ -112,6 +112,19 @@ test('a part whose inputs change while it runs is recorded neither for the old n
   assert.equal(await due(), 'b');
 });
 
+test('a shard can fail its part, but not pass it', { skip }, async (t) => {
+  const { write, start, due } = makeRepository(t);
+  write('scripts/ci/parts.mjs', `${STAND_INS['scripts/ci/parts.mjs']} parts.a = { tests: [''], shards: 2 };`);
+  assert.deepEqual(JSON.parse((await start('--matrix a b').ended).output), ['a --shard 1/2', 'a --shard 2/2', 'b']);
+  assert.equal((await start('b --shard 1/2').ended).code, 2);
+  assert.match((await start('a --shard 1/2').ended).output, /npm run test .*--part a --shard 1\/2/);
+  assert.equal(await due(), 'a b c d');
+  await start('a').ended;
+  assert.equal(await due(), 'b c d');
+  assert.match((await start('a --shard 2/2', 'exit 1').ended).output, /--seed 7 a --shard 2\/2/);
+  assert.equal(await due(), 'a b c d');
+});
+
 test('a record that cannot be written fails no run', { skip }, async (t) => {
   const { write, start } = makeRepository(t);
   write('.ci/passed.json/in-the-way', '');

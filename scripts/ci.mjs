@@ -4,18 +4,20 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { chooseParts, commandsOf, extra, seedOfCode, usual } from './ci/choose.mjs';
+import { chooseParts, commandsOf, extra, jobsOf, seedOfCode, shardFilter, usual } from './ci/choose.mjs';
 import { parts } from './ci/parts.mjs';
 import { changedInputs, dueParts, hashFiles, hashOfInputs, writeRow } from './ci/passed.mjs';
 import { install, PATH } from './ci/programs.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 
-const USAGE = `usage: .ci/run [--list] [--seed N] [all | extra | due | changed COMMIT | PART…]
+const USAGE = `usage: .ci/run [--list | --matrix] [--seed N] [--shard I/N] [all | extra | due | changed COMMIT | PART…]
 
   PART      usual, and the default: ${usual.join(' ')}
             extra: ${extra.join(' ')}
   due       the parts that have not passed with today's files
   --list    only print the chosen parts, and what each runs
+  --matrix  only print their jobs for a workflow, as JSON
+  --shard   run only the Ith of N shares of the files of long
   --seed N  for all random tests (default: derived from the committed folder packages)`;
 const MINUTES_MAX = 40;
 const TIMED_OUT = 124;
@@ -24,17 +26,30 @@ const TICKS_PER_SECOND = 100;
 
 function readOptions() {
   try {
-    const options = { list: { type: 'boolean' }, seed: { type: 'string' }, help: { type: 'boolean', short: 'h' } };
+    const options = {
+      list: { type: 'boolean' },
+      matrix: { type: 'boolean' },
+      seed: { type: 'string' },
+      shard: { type: 'string' },
+      help: { type: 'boolean', short: 'h' },
+    };
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     if (!/^\d{1,9}$/.test(values.seed ?? '0')) throw new Error('--seed takes an integer of up to nine digits');
     const isDue = positionals.includes('due');
     if (isDue && positionals.length > 1) throw new Error('"due" takes no parts');
     const names = isDue ? dueParts(chooseParts(['all']), hashFiles()) : chooseParts(positionals);
+    if (values.shard !== undefined) checkShard(values.shard, names);
     return { ...values, isDue, names, seed: Number(values.seed ?? seedOfCode()) };
   } catch (error) {
     console.error(`ci: ${error.message}\n${USAGE}`);
     return process.exit(2);
   }
+}
+
+function checkShard(shard, names) {
+  shardFilter(shard);
+  const whole = names.find((name) => parts[name].shards === undefined);
+  if (whole !== undefined) throw new Error(`the part "${whole}" cannot be divided; run it without --shard`);
 }
 
 /** The command that runs now. `timeout` passes a signal on to all processes of its group. */
@@ -51,12 +66,12 @@ async function runCommand(command, minutes, seed) {
 }
 
 /** All commands run, so that one failure hides no other. */
-async function runPart(name, seed) {
+async function runPart(name, seed, shard) {
   const { needs = [], minutesMax = MINUTES_MAX } = parts[name];
   const problems = await install(needs);
   for (const problem of problems) console.log(`ci: ${problem}`);
   let isGood = problems.length === 0;
-  for (const command of commandsOf(name, seed)) isGood = (await runCommand(command, minutesMax, seed)) && isGood;
+  for (const command of commandsOf(name, seed, shard)) isGood = (await runCommand(command, minutesMax, seed)) && isGood;
   return isGood;
 }
 
@@ -80,7 +95,7 @@ function record({ name, isGood, seconds, cpuSeconds }, seed, files) {
   }
 }
 
-async function runParts({ names, seed }) {
+async function runParts({ names, seed, shard }) {
   console.log(`ci: node ${process.version}, seed ${seed}, parts: ${names.join(' ')}`);
   const files = hashFiles();
   await preparePackage();
@@ -89,14 +104,15 @@ async function runParts({ names, seed }) {
     const started = process.uptime();
     console.log(`\nci: part ${name}, after ${started.toFixed(0)} s`);
     const cpuBefore = cpuSecondsOfChildren();
-    const isGood = await runPart(name, seed);
+    const isGood = await runPart(name, seed, shard);
     const result = {
       name,
       isGood,
       seconds: process.uptime() - started,
       cpuSeconds: cpuSecondsOfChildren() - cpuBefore,
     };
-    record(result, seed, files);
+    // One shard can fail its part, but not pass it.
+    if (shard === undefined || !isGood) record(result, seed, files);
     results.push(result);
   }
   console.log();
@@ -105,7 +121,8 @@ async function runParts({ names, seed }) {
   console.log(`ci: done after ${process.uptime().toFixed(0)} s`);
   const failed = results.filter(({ isGood }) => !isGood).map(({ name }) => name);
   if (failed.length === 0) return;
-  console.log(`ci: to repeat the failed parts: .ci/run --seed ${seed} ${failed.join(' ')}`);
+  const words = shard === undefined ? failed : [...failed, '--shard', shard];
+  console.log(`ci: to repeat the failed parts: .ci/run --seed ${seed} ${words.join(' ')}`);
   process.exitCode = 1;
 }
 
@@ -117,6 +134,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
 }
 const options = readOptions();
 if (options.help) console.log(USAGE);
+else if (options.matrix) console.log(JSON.stringify(jobsOf(options.names)));
 else if (options.list) for (const name of options.names) console.log(`${name.padEnd(17)} ${parts[name].about}`);
 else if (options.names.length > 0) await runParts(options);
 else console.log(options.isDue ? 'ci: no part is due' : 'ci: these changes call for no extra part');

@@ -18,9 +18,15 @@ for (const { name, args, env, expected } of [
   },
   {
     name: 'missing public files still skip',
-    args: ['--no-skips', 'raft/scenario/scenario.test'],
+    args: ['--no-skips', 'linearizability/check-text.long'],
     env: { KVORUM_SHARED: 'nowhere' },
     expected: [0, '0 failed, 1 skipped'],
+  },
+  {
+    name: 'a shard leaves out the files of the others',
+    args: ['--shard', '1/2', 'scripts/ci/programs', 'scripts/workflows'],
+    env: withoutPrograms,
+    expected: [0, '0 failed, 0 skipped'],
   },
 ]) {
   test(name, async () => {

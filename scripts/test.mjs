@@ -1,12 +1,13 @@
 // `npm test [-- FILTER…]`: installs and builds what is missing, then runs the short test files, or all whose path
 // contains one of the filters. `--long` runs the long files instead, `--all` both; `--skip FILTER` leaves files out.
 // `--part NAME` runs the files of a part of `.ci/run`. With `--no-skips`, a test that lacks a program fails.
+// `--shard I/N` runs only the Ith of N shares of the chosen files.
 // Prints a line per file with its notes (`t.diagnostic`), the reason of each skip, the details of each failure, and in
 // the end `N passed, N failed, N skipped`. Exit code 1 if a test failed or none was found.
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { partOfTest } from './ci/choose.mjs';
+import { partOfTest, shardFilter } from './ci/choose.mjs';
 import { folderInMemory } from './lib/folder-in-memory.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 import { isAllowedSkip } from './lib/skips.mjs';
@@ -117,16 +118,26 @@ async function runAll(paths, failsSkips) {
   return results;
 }
 
+function inShard(paths, shard = '1/1') {
+  try {
+    return paths.filter(shardFilter(shard));
+  } catch (error) {
+    console.error(error.message);
+    return process.exit(2);
+  }
+}
+
 await preparePackage();
 // Test files run in their own process groups, so that a hanging one can be killed completely. When this process ends,
 // it ends them, too (see test-file.mjs).
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
 
-const options = { skip: { type: 'string', multiple: true }, part: { type: 'string' } };
+const options = { skip: { type: 'string', multiple: true }, part: { type: 'string' }, shard: { type: 'string' } };
 const { values: flags, positionals: filters } = parseArgs({ options, strict: false });
 const set = ['all', 'long'].find((name) => flags[name]) ?? (filters.length === 0 && !flags.part ? 'short' : 'all');
 const found = testFiles(set, filters, flags.skip);
-const paths = flags.part ? found.filter((path) => partOfTest(label(path)) === flags.part) : found;
+const chosen = flags.part ? found.filter((path) => partOfTest(label(path)) === flags.part) : found;
+const paths = inShard(chosen, flags.shard);
 if (paths.length === 0)
   console.log(`no test file${filters.length === 0 ? '' : ` with ${filters.join(' or ')} in its path`}`);
 const ending = set === 'short' ? `. To include the ${testFiles('long').length} long test files: npm run test:all` : '';

@@ -1,4 +1,4 @@
-# `.ci/run`, for the other workflows.
+# `.ci/run`, for the other workflows: one job for each part of scripts/ci/parts.mjs, or for each of its shards.
 name: linux
 on:
   workflow_call:
@@ -9,7 +9,31 @@ on:
 permissions:
   contents: read
 jobs:
+  plan:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    outputs:
+      jobs: ${{ steps.matrix.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - id: matrix
+        run: |
+          jobs=$(bash .ci/run --matrix ${PARTS:+"$PARTS"})
+          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
+        env:
+          PARTS: ${{ inputs.parts }}
   run:
+    name: ${{ matrix.job }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        job: ${{ fromJSON(needs.plan.outputs.jobs) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
@@ -28,6 +52,6 @@ jobs:
           cache: false
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --system safe.directory '*'
-      - run: bash .ci/run ${PARTS:+"$PARTS"}
+      - run: echo "$JOB" | xargs bash .ci/run
         env:
-          PARTS: ${{ inputs.parts }}
+          JOB: ${{ matrix.job }}

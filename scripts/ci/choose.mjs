@@ -42,10 +42,31 @@ export function partOfTest(path) {
   return starts.filter(({ start }) => path.startsWith(start)).sort((a, b) => b.start.length - a.start.length)[0].name;
 }
 
+/** The jobs of a workflow for these parts, each as the arguments of `.ci/run`. */
+export function jobsOf(names) {
+  return names.flatMap((name) => {
+    const { shards } = parts[name];
+    return shards === undefined
+      ? [name]
+      : Array.from({ length: shards }, (_, at) => `${name} --shard ${at + 1}/${shards}`);
+  });
+}
+
+/**
+ * Reads `I/N`, and returns a filter for a sorted list of test files. Neighbours cost about the same, so they go to
+ * different shards. Throws an error for users.
+ */
+export function shardFilter(text) {
+  const [, index, count] = /^([1-9]\d{0,2})\/([1-9]\d{0,2})$/.exec(text)?.map(Number) ?? [];
+  if (index === undefined || index > count) throw new Error('--shard takes I/N, such as 2/4, with 1 <= I <= N <= 999');
+  return (_path, at) => at % count === index - 1;
+}
+
 /** Each command is a program and its arguments. */
-export function commandsOf(name, seed) {
+export function commandsOf(name, seed, shard) {
   const { tests, scenarios, scripts } = parts[name];
-  const lines = [...(tests === undefined ? [] : [`test --no-skips --part ${name}`]), ...(scripts?.(seed) ?? [])];
+  const files = shard === undefined ? `--part ${name}` : `--part ${name} --shard ${shard}`;
+  const lines = [...(tests === undefined ? [] : [`test --no-skips ${files}`]), ...(scripts?.(seed) ?? [])];
   if (scenarios !== undefined) {
     const named = all.flatMap((other) => (other === name ? [] : (parts[other].scenarios ?? [])));
     const chosen = scenarios === OTHERS ? named.map((scenario) => `--skip ${scenario}`) : scenarios;

@@ -9,7 +9,8 @@ import { scenarios } from '../../test/cluster/scenarios/all.mjs';
 import { root } from '../lib/root.mjs';
 import { run } from '../lib/run.mjs';
 import { listFiles } from '../lib/source.mjs';
-import { chooseParts, commandsOf, partOfTest, partsAfter, seedOfCode } from './choose.mjs';
+import { label, testFiles } from '../lib/test-files.mjs';
+import { chooseParts, commandsOf, jobsOf, partOfTest, partsAfter, seedOfCode, shardFilter } from './choose.mjs';
 import { parts } from './parts.mjs';
 import { programNames } from './programs.mjs';
 
@@ -24,6 +25,30 @@ const namesOf = (list) => list.map(({ name }) => name).sort();
 
 test('all parts together run each scenario once, except soak and overwrite', () => {
   assert.deepEqual([...namesOf(scenariosOf(['all'])), 'overwrite', 'soak'].sort(), namesOf(scenarios));
+});
+
+test('each test file is in exactly one job of the workflows', () => {
+  const files = testFiles('all').map(label);
+  const jobs = jobsOf(chooseParts(['all'])).map((job) => job.split(' --shard '));
+  const inJobs = jobs.flatMap(([name, shard = '1/1']) =>
+    files.filter((path) => partOfTest(path) === name).filter(shardFilter(shard)),
+  );
+  assert.deepEqual(inJobs.sort(), files.sort());
+  assert.deepEqual([...new Set(jobs.map(([name]) => name))], chooseParts(['all']));
+  assert.equal(jobsOf(['long']).length, 4);
+});
+
+test('a shard is one of up to 999', () => {
+  for (const text of ['1/1', '999/999']) shardFilter(text);
+  for (const text of ['0/4', '5/4', '1/0', '1/1000', '2', '', '1/4 x'])
+    assert.throws(() => shardFilter(text), /takes I\/N/);
+});
+
+test('a part whose scenarios make a network installs the programs for that itself', () => {
+  for (const [name, { needs = [] }] of Object.entries(parts)) {
+    const hasNetwork = scenariosOf([name]).some((scenario) => scenario.needs.includes('network'));
+    assert.ok(!hasNetwork || (needs.includes('iproute2') && needs.includes('nftables')), name);
+  }
 });
 
 test('the usual parts build one old release', () => {

@@ -1,9 +1,10 @@
 // The parts of `.ci/run`, in the order in which they run. A part can have:
 //
 // - `about`: what it runs, for `--list`. Every part has this.
-// - `needs`: programs of `programs.mjs`.
+// - `needs`: programs of `programs.mjs`. Name all: in the workflows, no other part has run before it.
 // - `tests`: beginnings of the paths of its long test files. The longest match decides, so a file has exactly one part.
 //   Files named `*.slow.test.*` belong to `slow`, wherever they are.
+// - `shards`: into how many jobs the workflows divide it. Only for a part that has nothing but `tests`.
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `scripts(seed)`: npm scripts with their arguments.
 // - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
@@ -73,6 +74,7 @@ export const parts = {
     about: 'the long tests of packages, benchmarks and the runner, with the data of every release',
     needs: ['curl', 'strace', 'procps', 'fish', 'zsh'],
     tests: ['packages/', 'scripts/ci.', 'scripts/lib/test-file.', 'bench/'],
+    shards: 4,
     reads: MANUAL,
   },
   // Ten seeds have each kind of run twice.
@@ -163,7 +165,7 @@ export const parts = {
   },
   'off-site': {
     about: 'backups to MinIO and rclone, and a restore after the loss of all disks',
-    needs: ['s3-servers'],
+    needs: ['iproute2', 's3-servers'],
     tests: ['test/off-site/'],
     scenarios: ['off-site', 'off-site-rclone'],
     after: [
