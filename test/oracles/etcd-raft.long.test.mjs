@@ -1,11 +1,12 @@
 // Compares our Raft core with etcd's, version 3.7: the same commands must give the same output, log lines included.
 // Skipped without Go and its modules.
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { describeDifference } from '../../packages/core/dist/raft/scenario/difference.js';
 import { parseScenario } from '../../packages/core/dist/raft/scenario/parser.js';
 import { runScenario } from '../../packages/core/dist/raft/scenario/run.js';
 import { buildGo } from './lib/build-go.mjs';
@@ -34,6 +35,19 @@ function askEtcd(scenarios) {
   assert.ok(stdout.length > 0, stderr.toString());
   return JSON.parse(stdout);
 }
+
+test('the scenario files of etcd-io/raft have exactly the expected output', { skip }, async () => {
+  const options = { cwd: join(import.meta.dirname, 'etcd-raft'), encoding: 'utf8' };
+  const source = execFileSync('go', ['list', '-m', '-f', '{{.Dir}}', 'go.etcd.io/raft/v3'], options).trim();
+  const names = (await readdir(source, { recursive: true })).filter((name) => /testdata.*\.txt$/.test(name));
+  assert.ok(names.length >= 41, `only ${names.length} files in ${source}`);
+  for (const name of names) {
+    const results = runScenario(await readFile(join(source, name), 'utf8'));
+    assert.ok(results.length > 0, `${name} has no cases`);
+    for (const result of results)
+      assert.ok(result.isExact, `${name}:${result.line} ${result.directive}\n${describeDifference(result)}`);
+  }
+});
 
 test('the core prints the same as etcd-io/raft', { skip }, () => {
   const scenarios = Array.from({ length: SCENARIOS }, (_, n) => randomScenario(n));

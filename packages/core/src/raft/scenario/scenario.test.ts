@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -10,8 +10,6 @@ import { runScenario } from './run.js';
 /** The folder of this package. Tests run in `dist/raft/scenario`. */
 const packageFolder = fileURLToPath(new URL('../../../', import.meta.url));
 const ownFiles = join(packageFolder, 'testdata', 'raft');
-const shared = process.env['KVORUM_SHARED'] ?? join(packageFolder, '..', '..', '..', 'shared');
-const sharedFiles = join(shared, 'raft-scenarios');
 
 function checkFiles(folder: string): number {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.txt'));
@@ -27,11 +25,6 @@ function checkFiles(folder: string): number {
 
 test('our own scenario files, for what the public ones don’t cover, have exactly the expected output', () => {
   assert.ok(checkFiles(ownFiles) >= 12);
-});
-
-const absent = existsSync(sharedFiles) ? false : `no scenario files at ${sharedFiles} (set KVORUM_SHARED)`;
-test('the public scenario files have exactly the expected output', { skip: absent }, () => {
-  assert.ok(checkFiles(sharedFiles) >= 27);
 });
 
 test('the parser reads comments, continued lines, nested lists and blank lines between double separators', () => {
