@@ -151,6 +151,7 @@ function tick(node: WholeNode, limiter: LogLimiter): void {
   node.repairWait.tick();
   node.spaceGuard.tick();
   node.faults.tick();
+  node.meter.tick();
   node.recentHealth.tick();
 }
 

@@ -110,7 +110,8 @@ async function authenticate(call: MethodCall, name: string, password: string) {
     const { token } = await call.auth.signInRenewably(name, password, hostOf(call.server.connection));
     return { header: header(call), token };
   } catch (error) {
-    throw error instanceof KvorumError && error.code === 'UNAUTHENTICATED' ? etcdError('authFailed', error) : error;
+    if (!(error instanceof KvorumError) || error.code !== 'UNAUTHENTICATED') throw error;
+    throw etcdError('authFailed', call.publicError(error));
   }
 }
 

@@ -59,7 +59,7 @@ export interface MethodCall extends StreamReceiver {
   has(access: Access): boolean;
   /** For the `ownerId` of a lease. */
   ownerName(id: number | undefined): string | undefined;
-  /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */
+  /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. A missing right counts as a refusal. */
   publicError(cause: unknown): KvorumError;
   /**
    * For a call that does not end by itself. `close` must make it end, and runs at least once: when the call is over,

@@ -330,6 +330,7 @@ export class Exchange implements Receiver, Origin {
     this.response.destroy();
   }
 
+  /** Also notes the error for the audit, and counts a missing right as a refusal. */
   publicError(cause: unknown): KvorumError {
     this.#context.meter?.countFailure(this.connection, this.caller, cause);
     this.#noteError(cause);

@@ -131,6 +131,18 @@ test('a denied call counts for its user, and a failed sign-in only for its addre
   );
 });
 
+test("a failed sign-in by etcd's API counts", async (t) => {
+  const { node, rights } = await startWithRights(t, open);
+  await addUser(rights, 'ann', 'observe');
+  await enable(rights);
+  await send(node, 'POST /v3/auth/authenticate', undefined, '{"name":"ann","password":"wrong"}');
+  const { rows } = await loadOf(node, 'caller', 'ann');
+  assert.deepEqual(
+    rows.map(({ user, refusedPerS }) => [user, refusedPerS > 0]),
+    [[undefined, true]],
+  );
+});
+
 test('the keys of a dropped keyspace are not shown for a new one of its name', async (t) => {
   const { node } = await startWithRights(t, open);
   await node.cluster.keyspaces.create('shop');

@@ -58,8 +58,16 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
   },
   grantLease: write,
   keepLease: write,
-  revokeLease: write,
-  listLeases: read,
+  revokeLease(sender, keyspace, _request, running) {
+    write(sender, keyspace);
+    running.then(({ deleted }) => sender.count('more', keyspace, undefined, deleted, 0), ignore);
+  },
+  listLeases(sender, keyspace, _request, running) {
+    read(sender, keyspace);
+    return running.then(
+      (pages) => new SeenItems(pages, ({ leases }) => sender.count('more', keyspace, undefined, leases.length, 0)),
+    );
+  },
   listLeaseKeys: read,
   openSession: write,
   keepSession: write,
@@ -91,7 +99,7 @@ function readRange<Request>(
   return keys;
 }
 
-type StepResult = TxnOperationResult | WholeResult;
+type StepResult = TxnOperationResult | WholeResult | undefined;
 
 interface Branch {
   readonly succeeded: boolean;
@@ -99,19 +107,24 @@ interface Branch {
 }
 
 function countTxn(sender: Sender, keyspace: string, { txn }: { txn: Transaction }, running: Promise<Branch>): void {
-  running.then(branchCounter(sender, keyspace, txn), () => write(sender, keyspace));
+  const count = branchCounter(sender, keyspace, txn);
+  running.then(count, () => count(undefined));
 }
 
-/** A transaction counts as the steps that have run. Without any, it is a read of what it compares first. */
-function branchCounter(sender: Sender, keyspace: string, txn: Transaction): (branch: Branch) => void {
+/**
+ * A transaction counts as the steps that have run. Without any, it is a read of what it compares first. After an error,
+ * such as a timeout, it counts as its first branch.
+ */
+function branchCounter(sender: Sender, keyspace: string, txn: Transaction): (branch: Branch | undefined) => void {
   const success = txn.success.map((step) => stepCounter(sender, keyspace, step));
   const failure = txn.failure.map((step) => stepCounter(sender, keyspace, step));
   const compare = txn.compares[0];
   const factor = success.length === 0 || failure.length === 0 ? sender.sample(0, 0) : 0;
   const compared = factor === 0 || compare === undefined ? undefined : keysOfStep(compare);
-  return ({ succeeded, results }) => {
-    if (results.length === 0) sender.count('read', keyspace, compared, 0, 0, factor);
-    results.forEach((result, at) => (succeeded ? success : failure)[at]?.(result));
+  return (branch) => {
+    const steps = branch?.succeeded === false ? failure : success;
+    if (steps.length === 0) sender.count('read', keyspace, compared, 0, 0, factor);
+    steps.forEach((count, at) => count?.(branch?.results[at]));
   };
 }
 
@@ -119,7 +132,7 @@ function branchCounter(sender: Sender, keyspace: string, txn: Transaction): (bra
 function stepCounter(sender: Sender, keyspace: string, step: TxnStep): ((result: StepResult) => void) | undefined {
   if (step.kind === 'transaction') {
     const count = branchCounter(sender, keyspace, step.transaction);
-    return (result) => result.kind === 'transaction' && count(result);
+    return (result) => count(result?.kind === 'transaction' ? result : undefined);
   }
   if (step.kind === 'get' || step.kind === 'claim' || (step.kind === 'delete' && step.rangeEnd !== undefined)) {
     const keys = step.kind === 'claim' ? { ...oneKey(step.prefix), isOne: false } : keysOfStep(step);
@@ -137,9 +150,9 @@ function keysOfStep({ key, rangeEnd }: Pick<RangeQuery, 'key' | 'rangeEnd'>): Ke
 }
 
 function sizeOf(step: object, result: StepResult): [rows: number, bytes: number] {
-  if (result.kind === 'claim') return [result.keys.length, bytesOf(result.keys.map(({ kv }) => kv))];
-  if (result.kind === 'delete') return ['deleted' in result ? result.deleted : result.keys, 0];
-  if (result.kind !== 'get') return [0, 0];
+  if (result?.kind === 'claim') return [result.keys.length, bytesOf(result.keys.map(({ kv }) => kv))];
+  if (result?.kind === 'delete') return ['deleted' in result ? result.deleted : result.keys, 0];
+  if (result?.kind !== 'get') return [0, 0];
   if ('rows' in result) return [result.rows.length, bytesOf(result.rows)];
   return [rowsRead(step, result.found), packedBytes(result.found)];
 }

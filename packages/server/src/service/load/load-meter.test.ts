@@ -68,6 +68,24 @@ test('a load is forgotten after a minute, also on a node that has run for a year
   assert.deepEqual(meter.report('key'), { total: noCounts(), rows: [] });
 });
 
+test('a connection is counted exactly again after its burst', () => {
+  const { clock, connect, meter, row } = setUp();
+  const { write } = connect('ann');
+  write('burst', 100_000);
+  clock.advance(3_600_000);
+  meter.tick();
+  write('calm', 50);
+  assertNear(row('key', 'calm').writes, 1, 1e-9);
+});
+
+test('a transaction that times out counts as its first branch', async () => {
+  const { connect, meter, row } = setUp();
+  const put = { kind: 'put', key: Buffer.from('jobs/1'), value: Buffer.alloc(94) };
+  const txn = { compares: [], success: [put, put], failure: [] };
+  await assert.rejects(meter.count(connect('ann').sender, 'txn', '', { txn }, Promise.reject(new Error('timeout'))));
+  assert.deepEqual([row('prefix', 'jobs/').writes, row('prefix', 'jobs/').bytes], [2, 200]);
+});
+
 test('the log names three callers, and a burst before a steady load', () => {
   const { connect, forSeconds, meter } = setUp();
   const steady = connect('steady');

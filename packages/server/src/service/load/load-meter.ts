@@ -28,7 +28,7 @@ export interface LoadMeterDeps {
   readonly addressOf: (connection: object) => string;
 }
 
-/** One per node. It has no timer. */
+/** One per node. */
 export class LoadMeter implements SenderOwner {
   period = 0;
   readonly #deps: LoadMeterDeps;
@@ -45,6 +45,11 @@ export class LoadMeter implements SenderOwner {
   constructor(deps: LoadMeterDeps) {
     this.#deps = deps;
     this.#startMs = deps.clock.nowMs();
+  }
+
+  /** Without it, a connection that has become quiet would be sampled like a busy one. */
+  tick(): void {
+    this.#advance();
   }
 
   /** Also notes that the caller uses this connection now. */

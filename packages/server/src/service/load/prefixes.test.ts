@@ -23,6 +23,7 @@ test('a prefix is the folder of an application, without ids', () => {
     ['orders/550e8400-e29b-41d4-a716-446655440000/items', 'orders/'],
     ['api/v2/users', 'api/v2/'],
     ['keyv::my cache:a', 'keyv::my cache:'],
+    ['shop2024/k8s-prod-01/a', 'shop2024/k8s-prod-01/'],
     ['17/cart', ''],
     ['counter', ''],
     ['///', ''],
@@ -34,7 +35,7 @@ test('ids that are words are found by their number, and a busy one keeps its row
   const words = Array.from({ length: 80 }, (_, at) => String.fromCharCode(97 + (at % 20), 97 + Math.floor(at / 20)));
   const carts = words.map((word) => `user:${word}:cart`);
   assert.deepEqual(rowsOf([...carts, 'config/a']), { 'user:': 80, 'config/': 1 });
-  assert.deepEqual(rowsOf([...carts, ...words.map(() => 'user:bot:cart')]), { 'user:': 80, 'user:bot:': 80 });
+  assert.deepEqual(rowsOf([...carts, ...Array<string>(5).fill('user:bot:cart')]), { 'user:': 80, 'user:bot:': 5 });
   assert.deepEqual(rowsOf(words.map((word) => `${word}/cart`)), { '': 80 });
   assert.deepEqual(rowsOf(['queues/a/x', 'queues/b/x']), { 'queues/a/': 1, 'queues/b/': 1 });
 });

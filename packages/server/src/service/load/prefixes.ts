@@ -7,7 +7,7 @@
  */
 import { Buffer } from 'node:buffer';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
-import { addCounts, type Counts } from './counters.js';
+import { addCounts, busiestFirst, type Counts } from './counters.js';
 
 /** One key, or some of those that begin with `text`. */
 export interface Keys {
@@ -20,11 +20,12 @@ export const KEY_BYTES_KEPT = 256;
 
 const TWO_PARTS = /^([/:]*[^/:]+[/:]+)([^/:]+[/:]+)?/;
 const HEAD = new RegExp(TWO_PARTS, 'y');
-/** No letter, three digits, an address of email, or very long. */
-const ID = /^[^a-z\x80-\xff]*$|\d\D*\d\D*\d|.@|.{64}/is;
+/** No letter, five digits, an email address, or very long. */
+const ID = /^[^a-z\x80-\xff]*$|(?:\d\D*){5}|.@|.{64}/is;
 /** With more prefixes than this directly below it, a prefix stands for the small ones. The first is for the empty one. */
 const CHILDREN_MAX = { first: 64, second: 16 };
-const SMALL_SHARE = 0.1;
+/** One is not small if it has this share of their work, and this many times the work of a usual one. */
+const LARGE = { share: 0.02, times: 5 };
 /** A copy costs less than a view. */
 const scratch = Buffer.alloc(KEY_BYTES_KEPT);
 
@@ -69,7 +70,7 @@ export function readName(name: string): { keyspaceId: number; keyspace: string; 
 /** Takes sums that include those of longer prefixes. In the result, each call is in only one row. */
 export function choosePrefixes(sums: ReadonlyMap<string, Counts>): Map<string, Counts> {
   const children = new Map<string | undefined, [string, Counts][]>();
-  for (const [name, counts] of sums) {
+  for (const [name, counts] of busiestFirst(sums)) {
     const { keyspaceId, keyspace, text } = readName(name);
     const above = prefixesOf(text).map((prefix) => nameOf(keyspaceId, keyspace, prefix));
     const parent = above.findLast((other) => other !== name && sums.has(other));
@@ -81,13 +82,15 @@ export function choosePrefixes(sums: ReadonlyMap<string, Counts>): Map<string, C
   const choose = (name: string, whole: Counts): void => {
     const below = children.get(name) ?? [];
     const areIds = below.length > CHILDREN_MAX[readName(name).text === '' ? 'first' : 'second'];
+    const usual = below[below.length >> 1]?.[1].work ?? 0;
+    const workMin = areIds ? Math.max(LARGE.share * whole.work, LARGE.times * usual) : 0;
     const rest = { ...whole };
     for (const [child, counts] of below) {
-      if (areIds && counts.work < SMALL_SHARE * whole.work) continue;
+      if (counts.work < workMin) continue;
       addCounts(rest, counts, -1);
       choose(child, counts);
     }
-    // Less is an error of rounding.
+    // Less is a rounding error.
     if (rest.work > whole.work * 1e-9) rows.set(name, rest);
   };
   for (const [name, counts] of children.get(undefined) ?? []) choose(name, counts);

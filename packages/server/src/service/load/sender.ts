@@ -24,7 +24,7 @@ const ONE_IN_MAX = 128;
 export type Kind = 'read' | 'write' | 'more';
 
 export interface SenderOwner {
-  /** The number of the period of the last sample. */
+  /** The number of the present one. */
   readonly period: number;
   isOneIn(n: number): boolean;
   add(caller: string, keyspace: string, keys: Keys | undefined, counts: Counts, factor: number): void;
