@@ -17,7 +17,7 @@ const KEYS = 1_000;
 const TIMEOUT_MS = 10_000;
 /** The user may already be killing nodes. */
 const ATTEMPTS_MAX = 3;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 export class DemoKeyspace {
   readonly #terminal: Terminal;
@@ -49,7 +49,7 @@ export class DemoKeyspace {
           return;
         }
       }
-      await sleep(LOOK_MS, undefined, { ref: false });
+      await sleep(POLL_MS, undefined, { ref: false });
     }
   }
 
@@ -69,7 +69,7 @@ export class DemoKeyspace {
         if (planned.length > 0 && text !== before) this.#screen.note(text);
         if (held.length === planned.length) return;
         before = text;
-        await sleep(LOOK_MS, undefined, { ref: false });
+        await sleep(POLL_MS, undefined, { ref: false });
       }
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;

@@ -33,8 +33,8 @@ const LOST_GRACE_PART = 0.08;
 /** The time from SIGTERM to SIGKILL for processes that a stopped command has left behind. */
 const LEFT_BEHIND_GRACE_MS = 10_000;
 /** The time between two looks at the processes doubles between these bounds, and starts over after each event. */
-const LOOK_MS_MIN = 10;
-const LOOK_MS_MAX = 1_000;
+const POLL_MS_MIN = 10;
+const POLL_MS_MAX = 1_000;
 /** Lets a program that handles Ctrl-Z finish stopping itself before it is continued. */
 const RESUME_MS = 250;
 
@@ -107,7 +107,7 @@ export class LockedCommand {
     this.#processes.first.once('exit', (code, signal) => this.#onFirstExit(code, signal));
     held.signal.addEventListener('abort', this.#onLost);
     // In a session of its own, a process stays recognizable without its parent.
-    this.#lookAfter(background === undefined ? LOOK_MS_MIN : LOOK_MS_MAX);
+    this.#lookAfter(background === undefined ? POLL_MS_MIN : POLL_MS_MAX);
   }
 
   get first(): ChildProcess {
@@ -198,14 +198,14 @@ export class LockedCommand {
       else this.#lookAfter(0);
       return;
     }
-    if (this.#code !== undefined && pids?.[0] !== undefined && lastDelayMs === LOOK_MS_MAX) {
+    if (this.#code !== undefined && pids?.[0] !== undefined && lastDelayMs === POLL_MS_MAX) {
       const which = pids.length === 1 ? `process ${pids[0]}` : `${pids.length} processes, such as ${pids[0]},`;
       this.#reportOnce(
         'left',
         `${this.#program} has ended, but left ${which} running: ${this.#name} is still held. To start a service, see kvorum lock --help`,
       );
     }
-    this.#lookAfter(Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, 2 * lastDelayMs)));
+    this.#lookAfter(Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, 2 * lastDelayMs)));
   }
 
   /** Undefined if it is unknown which processes run. */

@@ -24,8 +24,8 @@ import {
   isTooSlow,
   isTooStale,
   isUnauthenticated,
-  moreTelling,
-  naming,
+  moreInformative,
+  withServer,
 } from '../servers/failure.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
@@ -429,7 +429,7 @@ export class Dispatcher {
 
   /** Handles a failed attempt. Returns true if the call must be retried after a delay. */
   #fail(operation: Operation, unnamed: Failure, endpoint: Endpoint): boolean {
-    const failure = naming(unnamed, endpoint.address);
+    const failure = withServer(unnamed, endpoint.address);
     if (operation.kind === 'get' && failure.isAnswer && failure.error.code === 'KEY_NOT_FOUND') {
       operation.resolve(undefined);
       this.#settle(operation);
@@ -440,7 +440,7 @@ export class Dispatcher {
     const isOnce = session !== undefined || lane === Lane.lease;
     const call = { isWrite: !isRead(operation), isOnce, isMaybeDone };
     const decision = decideRetry(call, failure);
-    operation.lastFailure = moreTelling(operation.lastFailure, failure);
+    operation.lastFailure = moreInformative(operation.lastFailure, failure);
     if (isTooSlow(failure)) operation.shortAttempts += 1;
     if (!failure.isNotDone) operation.isMaybeDone = true;
     if (failure.error.code === 'SESSION_EXPIRED' && session !== undefined)

@@ -8,7 +8,7 @@ import { ClientError } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import { Lane } from '../servers/endpoint.js';
-import { failureOf, isOfServer, naming } from '../servers/failure.js';
+import { failureOf, isOfServer, withServer } from '../servers/failure.js';
 import type { ListDeps } from './list.js';
 
 /** The feature level from which a transaction can claim. */
@@ -120,7 +120,7 @@ async function ask(
     return isFound ? 'found' : 'ended';
   } catch (cause) {
     if (signal.aborted) return 'ended';
-    const failure = naming(failureOf(cause), endpoint.address);
+    const failure = withServer(failureOf(cause), endpoint.address);
     servers.failed(endpoint, failure, shard);
     const { code, message: text, details } = failure.error;
     if (isOfServer(failure) || code === 'HISTORY_CHANGED') return 'away';

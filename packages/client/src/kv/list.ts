@@ -24,7 +24,7 @@ import { errorOf } from '../calls/call-errors.js';
 import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
-import { failureOf, isOfServer, isTooStale, naming } from '../servers/failure.js';
+import { failureOf, isOfServer, isTooStale, withServer } from '../servers/failure.js';
 import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
@@ -383,7 +383,7 @@ async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, 
   const { clock, random } = list.deps;
   if (listing.signal.aborted) throw cancelled(list, listing);
   if (cause instanceof ClientError) throw cause;
-  const failure = naming(failureOf(cause), endpoint.address);
+  const failure = withServer(failureOf(cause), endpoint.address);
   list.servers.failed(endpoint, failure, list.servers.shards?.ofKeys(listing));
   if (isTooStale(failure)) listing.staleAnswers += 1;
   const isFinal = decideRetry(readCall, failure) === 'fail' || failure.error.details.field === 'cursor';

@@ -42,7 +42,7 @@ export function failureOfResult(code: number, message: string, detail: ErrorDeta
 }
 
 /** Replaces "this node" in the message with the server's address, since the application can't tell which it was. */
-export function naming(failure: Failure, server: string): Failure {
+export function withServer(failure: Failure, server: string): Failure {
   const { code, message, details, cause } = failure.error;
   if (!message.includes('this node')) return failure;
   return { ...failure, error: new KvorumError(code, message.replaceAll('this node', server), details, cause) };
@@ -52,7 +52,7 @@ export function naming(failure: Failure, server: string): Failure {
  * Which of two failures to report: the later one. But an answer from a server beats a connection error, and a TLS error
  * beats a timeout.
  */
-export function moreTelling(before: Failure | undefined, later: Failure): Failure {
+export function moreInformative(before: Failure | undefined, later: Failure): Failure {
   return before !== undefined && weightOf(before) > weightOf(later) ? before : later;
 }
 

@@ -11,7 +11,7 @@ import { backoffMs } from '../base/backoff.js';
 import type { AttemptOptions, ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, type ClientErrorCode, closedError } from '../base/errors.js';
 import type { Endpoint } from './endpoint.js';
-import { endsHistory, type Failure, failureOf, isUnauthenticated, moreTelling, naming } from './failure.js';
+import { endsHistory, type Failure, failureOf, isUnauthenticated, moreInformative, withServer } from './failure.js';
 import { hasLeader, serverListOf, type ServersResponse } from './server-list.js';
 import type { ServerAnswer, Servers } from './servers.js';
 
@@ -113,7 +113,7 @@ export class Resolver {
       if (outcome === 'answered' && !this.#isClosed) return;
       // The last attempt may get only a millisecond. Its timeout must not replace the error of the others.
       const isNews = outcome !== 'answered' && outcome !== tooLate && (reason === undefined || !isSilence(outcome));
-      if (isNews) reason = moreTelling(reason, outcome);
+      if (isNews) reason = moreInformative(reason, outcome);
       if (reason !== undefined) throwIfFinal(reason);
       const waitMs = backoffMs(attempt, this.#deps.random);
       if (this.#isClosed || this.#deps.clock.nowMs() + waitMs >= untilMs) break;
@@ -147,7 +147,7 @@ export class Resolver {
       else if (outcome !== undefined) {
         if (isEarly && isNoKeyspace(outcome)) continue;
         throwIfFinal(outcome);
-        last = moreTelling(last === 'answered' ? undefined : last, outcome);
+        last = moreInformative(last === 'answered' ? undefined : last, outcome);
       }
       const pauseMs = Math.min(leftMs(), backoffMs(attempt, random));
       if (this.#servers.featureLevel < level) await this.#firstOf([], pauseMs, signal);
@@ -302,7 +302,7 @@ export class Resolver {
       servers.isCache = answer.isCache;
       return { kind: 'ours', hasLeader: hasLeader(list) };
     } catch (cause) {
-      const failure = naming(failureOf(cause), endpoint.address);
+      const failure = withServer(failureOf(cause), endpoint.address);
       if (failure.isAnswer) this.#answering = endpoint.address;
       if (this.#isClosed) return { kind: 'failed', failure };
       if (!servers.isNamed || !endsHistory(failure)) {
@@ -355,8 +355,8 @@ function outcomeOf(replies: readonly Reply[]): Outcome {
   if (has('ours') && !has('other')) return 'answered';
   let failure = tooLate;
   for (const reply of replies) {
-    if (reply.kind === 'failed') failure = moreTelling(failure, reply.failure);
-    if (reply.kind === 'other') failure = moreTelling(failure, otherHistory(reply.answer));
+    if (reply.kind === 'failed') failure = moreInformative(failure, reply.failure);
+    if (reply.kind === 'other') failure = moreInformative(failure, otherHistory(reply.answer));
   }
   return failure;
 }

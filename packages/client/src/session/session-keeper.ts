@@ -10,7 +10,7 @@ import { attemptTimes, doubledLimit } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
-import { type Failure, failureOf, isTooSlow, isUnauthenticated, moreTelling } from '../servers/failure.js';
+import { type Failure, failureOf, isTooSlow, isUnauthenticated, moreInformative } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
 import { Session } from './session.js';
@@ -155,7 +155,7 @@ export class SessionKeeper {
     if (this.#isClosed) return;
     this.#failures += 1;
     this.#wasTooShort = isTooSlow(failure);
-    this.lastFailure = moreTelling(this.lastFailure, failure);
+    this.lastFailure = moreInformative(this.lastFailure, failure);
     if (failure.isAnswer && !failure.error.retryable && failure.error.code !== 'HISTORY_CHANGED') {
       this.#waiter.onNoSession(failure);
       return;

@@ -11,7 +11,7 @@ import type { ClientDeps } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { Lane } from '../servers/endpoint.js';
-import { failureOf, naming } from '../servers/failure.js';
+import { failureOf, withServer } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { KeyChoice } from '../servers/shard-map.js';
 import { ResumePace } from './resume-pace.js';
@@ -84,7 +84,7 @@ export class Watches {
         servers.learnHistoryId(historyId, endpoint);
       },
       failed: (cause) => {
-        const failure = naming(failureOf(cause), address);
+        const failure = withServer(failureOf(cause), address);
         servers.failed(endpoint, failure, shard);
         const { code, message, details } = failure.error;
         const { compactRevision, field } = details;

@@ -65,7 +65,7 @@ export interface AutopilotDeps {
   readonly fail: (error: unknown) => void;
 }
 
-export interface AutopilotOptions extends Omit<ShardAutopilotOptions, 'lookMs'> {
+export interface AutopilotOptions extends Omit<ShardAutopilotOptions, 'pollMs'> {
   readonly electionTimeoutMs: number;
 }
 
@@ -108,15 +108,15 @@ export class Autopilot {
     const { clock, registry } = this.#deps;
     // Two checks per election timeout, because after each timeout the Raft core forgets which members it has heard
     // from.
-    const lookMs = this.#options.electionTimeoutMs / 2;
+    const pollMs = this.#options.electionTimeoutMs / 2;
     for (const shard of this.#all.replicas) {
-      const keeper = this.#keeperOf(shard, lookMs);
+      const keeper = this.#keeperOf(shard, pollMs);
       this.#keepers.set(shard.shard, keeper);
       this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
     }
     this.#keepPlaced();
     this.#endings.push(this.#all.onLeadingSystem(() => this.#registryTask.ask()));
-    const timer = clock.setInterval(lookMs, () => this.#look(), lookMs / 4);
+    const timer = clock.setInterval(pollMs, () => this.#look(), pollMs / 4);
     this.#endings.push(
       () => timer.cancel(),
       registry.onChange(() => this.#wake()),
@@ -137,13 +137,13 @@ export class Autopilot {
     await Promise.all(running.map((one) => one.close()));
   }
 
-  #keeperOf(shard: Replica, lookMs: number): ShardAutopilot {
+  #keeperOf(shard: Replica, pollMs: number): ShardAutopilot {
     const { loop, gossipStateOf } = this.#deps;
     const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
     const recentIndex = this.#recentIndex;
     return new ShardAutopilot(
       { ...this.#deps, shard, requests: loop.requests(shard.shard), isAlive, all: this.#all, recentIndex },
-      { ...this.#options, lookMs },
+      { ...this.#options, pollMs },
     );
   }
 

@@ -16,7 +16,7 @@ test('after a lost connection, a report counts again only if it is repeated, and
       tell: () => assert.fail('this disk works'),
       fail: assert.ifError,
     },
-    { self, lookMs: 100, periodMs: 1_000 },
+    { self, pollMs: 100, periodMs: 1_000 },
   );
   const report = () => disks.answer({ ...self, nodeId: 2, isHung: true });
   const states = [report, () => disks.look(), () => peers.pop() && disks.look(), report].map((step) => {

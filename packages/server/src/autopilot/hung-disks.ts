@@ -45,7 +45,7 @@ export interface HungDisksDeps {
 export interface HungDisksOptions {
   readonly self: Omit<DiskReport, 'isHung'>;
   /** Between two looks. */
-  readonly lookMs: number;
+  readonly pollMs: number;
   /** Between two reports. */
   readonly periodMs: number;
 }
@@ -85,14 +85,14 @@ export class HungDisks {
     return !this.hangs(nodeId) && (this.#deps.ownDisk() !== 'hung' || this.#working.has(nodeId));
   }
 
-  /** Call it every `lookMs`. */
+  /** Call it every `pollMs`. */
   look(): void {
     const { clock, connected, ownDisk } = this.#deps;
     for (const [nodeId, report] of this.#reports) {
       // A node that starts again does not take back its report. If it repeats it, only the connection was lost.
       if (!connected().some((node) => node.nodeId === nodeId)) report.isInDoubt = true;
       if (clock.nowMs() >= report.untilMs) this.#reports.delete(nodeId);
-      else if (ownDisk() === 'working') report.hungMs += this.#options.lookMs;
+      else if (ownDisk() === 'working') report.hungMs += this.#options.pollMs;
     }
     if (this.#isReportDue()) this.#task.ask();
   }

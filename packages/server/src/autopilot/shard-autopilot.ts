@@ -37,7 +37,7 @@ export interface ShardAutopilotDeps {
 export interface ShardAutopilotOptions {
   readonly nodeId: number;
   /** Time between two checks. */
-  readonly lookMs: number;
+  readonly pollMs: number;
   readonly deadNodeGraceMs: number;
   /** Time limit of one change. */
   readonly timeoutMs: number;
@@ -58,7 +58,7 @@ export class ShardAutopilot {
     this.#steps = new StepProposer({ ...deps, replica: deps.shard, onCompared }, options.timeoutMs);
   }
 
-  /** Call it every `lookMs`. */
+  /** Call it every `pollMs`. */
   look(): void {
     const { shard: replica } = this.#deps;
     if (!replica.isLeader) return;
@@ -75,7 +75,7 @@ export class ShardAutopilot {
   #silentMs(nodeId: number): number | undefined {
     if (nodeId === this.#options.nodeId) return undefined;
     const intervals = this.#lastContact.intervalsOf(nodeId);
-    return intervals === undefined ? undefined : intervals * this.#options.lookMs;
+    return intervals === undefined ? undefined : intervals * this.#options.pollMs;
   }
 
   /**
@@ -88,7 +88,7 @@ export class ShardAutopilot {
     if (silentMs === undefined || ofDisk === 'dead') return ofDisk;
     const { registry, isAlive } = this.#deps;
     const isReplaced = successorsOf(registry.local(), nodeId).some((id) => this.#silentMs(id) === undefined);
-    return memberState(silentMs, isReplaced ? Math.min(graceMs, 2 * this.#options.lookMs) : graceMs, isAlive(nodeId));
+    return memberState(silentMs, isReplaced ? Math.min(graceMs, 2 * this.#options.pollMs) : graceMs, isAlive(nodeId));
   }
 
   close(): Promise<void> {

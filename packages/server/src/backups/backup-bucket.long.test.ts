@@ -271,8 +271,8 @@ for (const backupDir of ['s3://saved', 'folder']) {
     const names = endings.map((ending) => `NAME${ending}`).join(' and ');
     test(`${backupDir}: with ${backupRecipients.length} recipients, a backup that became ${names} counts for the schedule`, async (t) => {
       const rig = await Rig.create(t);
-      const lookMs = backupDir === 'folder' ? 60_000 : HOUR;
-      const options = { backupDir, backupEvery: 3 * lookMs };
+      const pollMs = backupDir === 'folder' ? 60_000 : HOUR;
+      const options = { backupDir, backupEvery: 3 * pollMs };
       await rig.start(options);
       const { newestWallMs } = rig.schedule.metrics();
       const [path = ''] = [...rig.s3.files.keys(), ...rig.disk.files().map((file) => file.path)];
@@ -282,13 +282,13 @@ for (const backupDir of ['s3://saved', 'folder']) {
         else rig.s3.files.set(path + ending, whole);
       }
       const { saved } = rig;
-      await rig.pass(lookMs);
+      await rig.pass(pollMs);
       assert.equal(rig.saved, saved, 'while the node runs');
       await rig.start({ ...options, backupRecipients });
-      await rig.pass(lookMs);
+      await rig.pass(pollMs);
       assert.deepEqual([rig.saved, rig.warned], [saved, ''], 'after a restart');
       assert.deepEqual(rig.schedule.metrics(), { newestWallMs, isOverdue: false });
-      await rig.pass(lookMs);
+      await rig.pass(pollMs);
       assert.equal(rig.saved, `${saved} 2${backupRecipients.length === 0 ? '' : '.age'}`);
     });
   }

@@ -31,7 +31,7 @@ export interface BackupBucketDeps extends OwnerDeps, Pick<Env, 'clock' | 'disk' 
 
 export class BackupBucket implements BackupPlace {
   /** Requests cost money. */
-  readonly lookMs = 60 * 60_000;
+  readonly pollMs = 60 * 60_000;
   readonly slowPart = 'the speed of the storage';
   readonly #deps: BackupBucketDeps;
   readonly #address: BucketAddress;

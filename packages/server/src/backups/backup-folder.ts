@@ -30,7 +30,7 @@ export interface BackupFolderDeps extends OwnerDeps {
 }
 
 export class BackupFolder implements BackupPlace {
-  readonly lookMs = 60_000;
+  readonly pollMs = 60_000;
   readonly slowPart = 'the disk of backupDir';
   readonly #deps: BackupFolderDeps;
   readonly #path: string;

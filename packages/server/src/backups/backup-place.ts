@@ -22,7 +22,7 @@ export type NextBackup = Pick<SavedBackup, 'number' | 'wallMs'>;
 /** One call at a time. It never touches the files of others. */
 export interface BackupPlace {
   /** Files can disappear and the clock can jump, so the place is scanned this often. */
-  readonly lookMs: number;
+  readonly pollMs: number;
   /** What to check if a backup does not end. */
   readonly slowPart: string;
   /** The backups of this node, in any order. Rejects rather than leave some out. */

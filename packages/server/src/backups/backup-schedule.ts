@@ -151,8 +151,8 @@ export class BackupSchedule {
   /** Resolves with the time until the next step. */
   async #step(): Promise<number> {
     const { clock, isReady } = this.#deps;
-    const { lookMs } = this.#place;
-    const isScanFresh = this.#scannedMs !== undefined && clock.nowMs() < this.#scannedMs + lookMs;
+    const { pollMs } = this.#place;
+    const isScanFresh = this.#scannedMs !== undefined && clock.nowMs() < this.#scannedMs + pollMs;
     if (isScanFresh && clock.nowMs() >= this.#dueMs && !isReady()) return RETRY_MS_MIN;
     const found = (await this.#place.scan(this.#closing.signal)).toSorted((a, b) => b.number - a.number);
     const saved = found.filter(({ isArchived }) => !isArchived);
@@ -166,7 +166,7 @@ export class BackupSchedule {
     }
     this.#problem = undefined;
     this.#retryMs = RETRY_MS_MIN;
-    return Math.min(Math.max(this.#dueMs - clock.nowMs(), 0), lookMs);
+    return Math.min(Math.max(this.#dueMs - clock.nowMs(), 0), pollMs);
   }
 
   /** A file from the future has an unknown age, so the next one is due at once. */

@@ -38,7 +38,7 @@ export const HISTORY_PER_LIVE_BYTE = 4;
 /** The same for the most live bytes within the history, so that a large delete does not remove its own history. */
 const HISTORY_PER_PEAK_BYTE = 2;
 /** Time between two checks, in milliseconds. */
-export const HISTORY_LOOK_MS = 1_000;
+export const HISTORY_POLL_MS = 1_000;
 /** Compactions within one retention period. */
 const COMPACTIONS_PER_PERIOD = 10;
 /**
@@ -76,7 +76,7 @@ export class HistoryKeeper {
   }
 
   start(): void {
-    const timer = this.#deps.clock.setInterval(HISTORY_LOOK_MS, () => this.#look(), HISTORY_LOOK_MS / 4);
+    const timer = this.#deps.clock.setInterval(HISTORY_POLL_MS, () => this.#look(), HISTORY_POLL_MS / 4);
     this.#stop = () => timer.cancel();
   }
 

@@ -2,14 +2,14 @@
 import type { Clock } from './env.js';
 
 /** Default interval, in milliseconds. */
-const LOOK_MS_DEFAULT = 50;
+const POLL_MS_DEFAULT = 50;
 
 /** Resolves with true as soon as `isDone` returns true, with false at `untilMs`. `isDone` must not throw. */
 export function waitUntil(
   clock: Pick<Clock, 'nowMs' | 'setInterval'>,
   untilMs: number,
   isDone: () => boolean,
-  lookMs = LOOK_MS_DEFAULT,
+  pollMs = POLL_MS_DEFAULT,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     const isOver = (): boolean => {
@@ -19,7 +19,7 @@ export function waitUntil(
       return true;
     };
     if (isOver()) return;
-    const interval = clock.setInterval(lookMs, () => {
+    const interval = clock.setInterval(pollMs, () => {
       if (isOver()) interval.cancel();
     });
   });

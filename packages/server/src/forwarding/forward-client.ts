@@ -9,7 +9,7 @@ import type { Message } from './messages.js';
 import { type AnyOperation, ReplicaFailure } from './replica-failure.js';
 
 /** How often deadlines are checked, and silence, in milliseconds. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** A node that needs longer to accept the connection counts as silent, in milliseconds. */
 const CONNECT_MS = 1_000;
@@ -117,7 +117,7 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
       const waiting: Waiting = { kind: 'waiting', id, operation, call, isSent: false, resolve, reject };
       (call === undefined ? this.#reads : this.#calls).set(id, waiting);
       this.#messages.send(waiting);
-      this.#looker ??= this.#clock.setInterval(LOOK_MS, () => this.#look(), LOOK_MS / 2);
+      this.#looker ??= this.#clock.setInterval(POLL_MS, () => this.#look(), POLL_MS / 2);
     });
   }
 

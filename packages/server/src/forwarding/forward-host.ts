@@ -28,7 +28,7 @@ const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 export const UNREAD_STREAM_MS = 300_000;
 
 /** How often a stopping node checks whether its calls are answered, in milliseconds. */
-const DRAIN_LOOK_MS = 5;
+const DRAIN_POLL_MS = 5;
 
 const operationsByName = new Map(Object.entries(operations) as [string, AnyOperation][]);
 
@@ -64,7 +64,7 @@ export class ForwardHost {
     const { clock } = this.deps;
     this.isStopping = true;
     if (!this.#hasAccepted) return;
-    await waitUntil(clock, clock.nowMs() + timeoutMs, () => this.runningCalls === 0, DRAIN_LOOK_MS);
+    await waitUntil(clock, clock.nowMs() + timeoutMs, () => this.runningCalls === 0, DRAIN_POLL_MS);
     // The answers leave at the end of the turn.
     await new Promise<void>((resolve) => clock.defer(resolve));
   }

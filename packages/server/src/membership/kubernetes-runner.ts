@@ -26,7 +26,7 @@ export interface KubernetesRunnerDeps {
 
 /** How long a removed pod can take to stop. */
 const STOP_MS_MAX = 60_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** Scaling is retried, because others may change the StatefulSet at the same time. */
 const SCALE_TRIES_MAX = 5;
 /** The shortest wait before a request is sent again to a busy API server. */
@@ -94,7 +94,7 @@ class Pods {
         const message = `node ${nodeId} is not removed yet, because its pod ${this.#nameOf(ordinal)} is still stopping; when the pod is gone, remove the node again`;
         throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
       }
-      await this.#sleep(LOOK_MS);
+      await this.#sleep(POLL_MS);
     }
     await cluster.remove(nodeId);
   }

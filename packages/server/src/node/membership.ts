@@ -253,7 +253,7 @@ export class NodeMembership {
     const tell: HungDisksDeps['tell'] = (to, report) => askPeer(env, 2 * periodMs)(to, diskCall, report);
     return new HungDisks(
       { ...env, ownDisk, connected, incarnationOf, tell, fail: lifecycle.fail },
-      { self: { clusterId, incarnation, nodeId }, lookMs: options.electionTimeoutMs / 2, periodMs },
+      { self: { clusterId, incarnation, nodeId }, pollMs: options.electionTimeoutMs / 2, periodMs },
     );
   }
 

@@ -18,7 +18,7 @@ export const ACKNOWLEDGE_MS = 3_000;
 /** After a barrier that failed. */
 const RENEW_PAUSE_MS = 50;
 /** Between looks at the wall clock while a token has an end, because that clock can jump in both directions. */
-const EXPIRY_LOOK_MS = 1_000;
+const EXPIRY_POLL_MS = 1_000;
 
 export interface LocalRightsDeps {
   readonly clock: Clock;
@@ -192,7 +192,7 @@ export class LocalRights {
     const { clock } = this.#deps;
     this.#expiryTimer?.cancel();
     if (![fromMs, untilMs].some(Number.isFinite) || this.#isClosed) return;
-    this.#expiryTimer = clock.setTimer(Math.max(1, Math.min(untilMs - clock.wallMs(), EXPIRY_LOOK_MS)), () => {
+    this.#expiryTimer = clock.setTimer(Math.max(1, Math.min(untilMs - clock.wallMs(), EXPIRY_POLL_MS)), () => {
       const wallMs = clock.wallMs();
       if (fromMs <= wallMs && wallMs < untilMs) return this.#awaitExpiry(fromMs, untilMs);
       this.#shownFrom = undefined;

@@ -18,7 +18,7 @@ import { damageError, failureError, readError, staleError } from './public-error
 import { ReadTurns, type Sliced } from './read-turns.js';
 
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
 /** A new cluster may stay without a history id, if a member is away or old. */
 const BEGINNING_MS_MAX = 500;
@@ -103,7 +103,7 @@ export class ShardReader {
     };
     if (hasBegun()) return true;
     const untilMs = Math.min(deadlineMs, this.#clock.nowMs() + BEGINNING_MS_MAX);
-    return (await waitUntil(this.#clock, untilMs, hasBegun, LOOK_MS)) || untilMs < deadlineMs;
+    return (await waitUntil(this.#clock, untilMs, hasBegun, POLL_MS)) || untilMs < deadlineMs;
   }
 
   /**
@@ -125,7 +125,7 @@ export class ShardReader {
       return typeof machine === 'string' || now === undefined || areDeleted(machine, now);
     };
     const untilMs = sinceMs + (timeoutMs ?? this.#requestTimeoutMs);
-    if (await waitUntil(this.#clock, untilMs, isDone, LOOK_MS))
+    if (await waitUntil(this.#clock, untilMs, isDone, POLL_MS))
       return Math.max(1, Math.ceil(untilMs - this.#clock.nowMs()));
     throw new KvorumError(
       'TIMEOUT',

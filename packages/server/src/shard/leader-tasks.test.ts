@@ -112,7 +112,7 @@ test('a leader proposes deleting expired keys and leases: in small entries, each
         return state.term;
       },
     },
-    guard: { contradicted: () => assert.fail('nothing is corrupt') },
+    guard: { reportDamage: () => assert.fail('nothing is corrupt') },
   };
   const expiry = new KeyExpiry(replica, {
     propose: (batches) => {
@@ -149,7 +149,7 @@ test('remaining expirations are proposed as soon as the previous entries are app
   const apply = (shardTimeMs: number, commands: readonly Uint8Array[]): void => {
     machine.apply(buildBatch({ shardTimeMs, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
   };
-  const guard = { contradicted: () => assert.fail('nothing is corrupt') };
+  const guard = { reportDamage: () => assert.fail('nothing is corrupt') };
   let nowMs = 10;
   let waiting: (readonly Uint8Array[])[] = [];
   const sizes: number[] = [];
@@ -201,7 +201,7 @@ test('the longest keys expire in entries that fit into the log, within the reser
     machine.apply(batch, machine.appliedIndex + 1, 1);
     return batch.length;
   };
-  const guard = { contradicted: () => assert.fail('nothing is corrupt') };
+  const guard = { reportDamage: () => assert.fail('nothing is corrupt') };
   const expiry = new KeyExpiry(
     { machine, isLeader: true, raw: { term: 1 }, guard, time: timeOf(() => 10) },
     {

@@ -113,7 +113,7 @@ const nothing = { index: 0, term: 0, now: { shardMs: 0, keyMs: 0 } };
 /** The replica whose keys expire. */
 interface ExpiringReplica extends TimedReplica {
   readonly raw: Pick<RawNode, 'term'>;
-  readonly guard: Pick<Replica['guard'], 'contradicted'>;
+  readonly guard: Pick<Replica['guard'], 'reportDamage'>;
 }
 
 /** Proposes deleting expired keys and revoking expired leases, and keeps the evictions of a cache going. */
@@ -162,7 +162,7 @@ export class KeyExpiry {
       ];
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
-      this.#replica.guard.contradicted(error);
+      this.#replica.guard.reportDamage(error);
       return [];
     }
   }

@@ -165,7 +165,7 @@ export class ShardRequests {
 
   /** A read found a contradiction in the state: the replica stops serving, unless it keeps damaged values. */
   foundCorrupt(error: CorruptError): void {
-    if (!this.#replica.isRemoved) this.#loop.guard(() => this.#replica.guard.contradicted(error));
+    if (!this.#replica.isRemoved) this.#loop.guard(() => this.#replica.guard.reportDamage(error));
   }
 
   /**

@@ -5,7 +5,7 @@ import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { PROTOCOL_MAX } from './handshake-codec.js';
-import { CLOSE_SHARDS_MIN, FRAME_WAIT_MS } from './shared-frames.js';
+import { INTERLEAVED_WRITES_MIN, FRAME_WAIT_MS } from './shared-frames.js';
 import { at, Cluster, turn } from './testing/cluster.js';
 import { identityOf, incarnationOf, makeNode, type TestNode } from './testing/rig.js';
 
@@ -258,7 +258,7 @@ for (const { name, shards, gapMs, waits } of [
       transport.flush();
       return (transport.countersOf(2)?.sentFrames ?? 0) - before;
     };
-    for (let write = 0; write <= CLOSE_SHARDS_MIN; write += 1) {
+    for (let write = 0; write <= INTERLEAVED_WRITES_MIN; write += 1) {
       await cluster.pass(gapMs);
       assert.equal(send(false), 1);
     }

@@ -8,9 +8,9 @@ import type { Clock, Timer } from '../env/env.js';
 /** The most that a message waits. */
 export const FRAME_WAIT_MS = 10;
 /** Messages wait after this many close writes in a row. A client that awaits a follower's watch is seldom delayed. */
-export const CLOSE_SHARDS_MIN = 8;
-/** A pause takes back `CLOSE_SHARDS_MIN` writes, so a long run goes on after one or two pauses. */
-const CLOSE_SHARDS_MAX = 3 * CLOSE_SHARDS_MIN;
+export const INTERLEAVED_WRITES_MIN = 8;
+/** A pause takes back `INTERLEAVED_WRITES_MIN` writes, so a long run goes on after one or two pauses. */
+const INTERLEAVED_WRITES_MAX = 3 * INTERLEAVED_WRITES_MIN;
 
 /** One per peer. */
 export class SharedFrames {
@@ -18,7 +18,7 @@ export class SharedFrames {
   readonly #flush: () => void;
   #lastShard = -1;
   #lastMs = Number.NEGATIVE_INFINITY;
-  #closeShards = 0;
+  #interleavedWrites = 0;
   /** Since when a message waits. */
   #sinceMs: number | undefined;
   /** Not cancelled by a flush: one timer serves several messages. */
@@ -32,13 +32,13 @@ export class SharedFrames {
   /** Call it for each queued Raft message. True if the message waits; `flush` is called when its time is over. */
   waits(shard: number, { type }: Pick<Message, 'type'>, mayWait: boolean): boolean {
     const isOtherWrite = shard !== this.#lastShard && (type === 'MsgApp' || type === 'MsgAppResp');
-    if (mayWait ? this.#closeShards < CLOSE_SHARDS_MIN : !isOtherWrite) return false;
+    if (mayWait ? this.#interleavedWrites < INTERLEAVED_WRITES_MIN : !isOtherWrite) return false;
     const nowMs = this.#clock.nowMs();
     const isClose = nowMs - this.#lastMs < FRAME_WAIT_MS;
     if (!mayWait) {
-      this.#closeShards = Math.max(
+      this.#interleavedWrites = Math.max(
         0,
-        Math.min(CLOSE_SHARDS_MAX, this.#closeShards + (isClose ? 1 : -CLOSE_SHARDS_MIN)),
+        Math.min(INTERLEAVED_WRITES_MAX, this.#interleavedWrites + (isClose ? 1 : -INTERLEAVED_WRITES_MIN)),
       );
       this.#lastShard = shard;
       this.#lastMs = nowMs;

@@ -46,8 +46,8 @@ export class LongCall {
       try {
         return await work();
       } catch (error) {
-        const isToTell = isOutage(error) && wantsLeader(call) && call.info.position().leader === undefined;
-        throw isToTell ? etcdError('noLeader', error) : error;
+        const reportsNoLeader = isOutage(error) && wantsLeader(call) && call.info.position().leader === undefined;
+        throw reportsNoLeader ? etcdError('noLeader', error) : error;
       }
     });
   }

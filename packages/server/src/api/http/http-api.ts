@@ -23,7 +23,7 @@ import type { RouteDeps } from './route.js';
 import { HttpWatches } from './watch-streams.js';
 
 /** Interval of checks for running requests while draining, in milliseconds. */
-const DRAIN_LOOK_MS = 5;
+const DRAIN_POLL_MS = 5;
 
 export type HttpApiDeps = Omit<
   RouteDeps,
@@ -136,7 +136,7 @@ export class HttpApi {
     });
     const { clock, metrics } = this.#deps;
     const untilMs = clock.nowMs() + this.#options.drainTimeoutMs;
-    await waitUntil(clock, untilMs, () => metrics.openRequests === 0, DRAIN_LOOK_MS);
+    await waitUntil(clock, untilMs, () => metrics.openRequests === 0, DRAIN_POLL_MS);
     server.closeAllConnections();
     await closed;
   }

@@ -14,7 +14,7 @@ import type { NodeAnswer } from './diagnose.js';
 const OTHER_NODE = 'OTHER_NODE';
 const TOO_LATE = 'no answer in time';
 /** How often to look whether a late node is still connected. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** A comparison of clocks can be wrong by half of the time that the answer took. */
 const CLOCK_ANSWER_MS_MAX = 2_000;
 
@@ -78,7 +78,7 @@ async function fetchWhileConnected(
   let timer: Timer | undefined;
   const silence = new Promise<NodeAnswer>((resolve) => {
     const look = (): void => {
-      if (peers.isConnected(member.nodeId)) timer = clock.setTimer(LOOK_MS, look);
+      if (peers.isConnected(member.nodeId)) timer = clock.setTimer(POLL_MS, look);
       else resolve({ error: TOO_LATE, absence: 'unheard' });
     };
     timer = clock.setTimer(HEALTH_MS_DEFAULT, look);

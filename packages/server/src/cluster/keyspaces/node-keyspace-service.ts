@@ -57,7 +57,7 @@ import { ReplicaReports } from './replica-reports.js';
 import { withSplits } from './split-view.js';
 
 /** How often a change looks whether it is done, in milliseconds. */
-const LOOK_MS = 25;
+const POLL_MS = 25;
 /** The pause between two calls to the nodes of a new keyspace doubles up to this. */
 const PAUSE_MS_MAX = 500;
 /** A new keyspace can serve while its leader cannot write its row. */
@@ -253,7 +253,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     mayBeDone = (): boolean => true,
   ): Promise<KeyspaceInfo> {
     const { clock } = this.#parts;
-    for (let pauseMs = LOOK_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+    for (let pauseMs = POLL_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       await this.#wait(Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), mayBeDone);
       const registry = this.#parts.registry.local();
       const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
@@ -305,7 +305,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   /** For the effect of a change; false at `untilMs`. It must not keep the process of a stopped node alive. */
   async #wait(untilMs: number, isDone: () => boolean): Promise<boolean> {
     const { clock, shards } = this.#parts;
-    const hasEnded = await waitUntil(clock, untilMs, () => shards.haveStopped() || isDone(), LOOK_MS);
+    const hasEnded = await waitUntil(clock, untilMs, () => shards.haveStopped() || isDone(), POLL_MS);
     if (!shards.haveStopped()) return hasEnded;
     const message =
       'this node has stopped, but the cluster continues the change; to see its state, ask another node: kvorum keyspace list';
@@ -365,13 +365,13 @@ export async function requireKeyspaceLevel(
   const old = () => nodesWith((level = needed) => level < needed);
   const away = () => nodesWith((level) => level === undefined);
   const isOver = (): boolean => isReady() || old().length > 0 || shards.haveStopped();
-  await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isOver, LOOK_MS);
-  await waitUntil(clock, untilMs, () => isOver() || away().length > 0, LOOK_MS);
+  await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isOver, POLL_MS);
+  await waitUntil(clock, untilMs, () => isOver() || away().length > 0, POLL_MS);
   if (isReady()) {
     // A node that is joining applies the registry before the change that adds it.
     const isIn = (): boolean => shards.isMember(shards.systemShard) || shards.haveStopped();
     const endMs = Math.min(untilMs || Number.POSITIVE_INFINITY, clock.nowMs() + REGISTRY_WAIT_MS);
-    if (isIn() || (await waitUntil(clock, endMs, isIn, LOOK_MS))) return;
+    if (isIn() || (await waitUntil(clock, endMs, isIn, POLL_MS))) return;
     const message = 'this node is joining or leaving the cluster; try again in a moment, or ask another node';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }

@@ -50,7 +50,7 @@ const COPY_MS = 10_000;
 
 /** How long {@link ClusterGossip.meet} waits for addresses that neither answer nor refuse, in milliseconds. */
 const MEET_MS_MAX = 2_000;
-const MEET_LOOK_MS = 20;
+const MEET_POLL_MS = 20;
 
 export class ClusterGossip {
   /** Undefined if gossip is not encrypted. Open as long as gossip is. */
@@ -143,7 +143,7 @@ export class ClusterGossip {
     const awaited = new Set(addresses.map(formatAddress).filter((address) => address !== this.#own));
     this.#awaited = awaited;
     this.join(addresses);
-    await waitUntil(this.#clock, this.#clock.nowMs() + MEET_MS_MAX, () => awaited.size === 0, MEET_LOOK_MS);
+    await waitUntil(this.#clock, this.#clock.nowMs() + MEET_MS_MAX, () => awaited.size === 0, MEET_POLL_MS);
   }
 
   /** Addresses of the latest {@link ClusterGossip.join} that did not answer, each with the reason. */

@@ -15,7 +15,7 @@ import { findOldStores, type OldStores } from '../../storage/directory/kept-data
 import type { NodeParts } from '../node-parts.js';
 
 /** How often it looks at the folders, and asks the other nodes, in milliseconds. */
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 const NAMES_MAX = 10;
 
 type OldDataRoomDeps = Pick<NodeParts, 'data' | 'env' | 'lifecycle' | 'options'> & {
@@ -38,7 +38,7 @@ export class OldDataRoom {
     const { env, lifecycle, options, recentHealth } = this.#deps;
     if (!lacksRoom) this.#found = [];
     else if (options.storage === 'disk' && env.clock.nowMs() >= this.#lookAtMs) this.#look().catch(lifecycle.fail);
-    this.#lastSurvey = this.#found.length > 0 ? recentHealth.get(LOOK_MS) : undefined;
+    this.#lastSurvey = this.#found.length > 0 ? recentHealth.get(POLL_MS) : undefined;
   }
 
   warnings(dataDir: string): readonly Warning[] {
@@ -62,7 +62,7 @@ export class OldDataRoom {
       // Such as too many open files. The warning stays as it is until a later try succeeds.
       if (!(error instanceof DiskError)) throw error;
     }
-    this.#lookAtMs = env.clock.nowMs() + LOOK_MS;
+    this.#lookAtMs = env.clock.nowMs() + POLL_MS;
   }
 
   /** Why the old data may still be needed. */

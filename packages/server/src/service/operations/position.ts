@@ -41,7 +41,7 @@ export interface Positions {
 
 /** A replica that has just started hears the time with the next heartbeat. */
 const TIME_MS_MAX = 1_000;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
 export const position = defineOperation<PositionRequest, Positions>({
   name: 'position',
@@ -59,7 +59,7 @@ export const position = defineOperation<PositionRequest, Positions>({
     const { currentRevision: revision, featureLevel } = reader.machine();
     if (ageMs === 0) return { before: { revision, ageMs }, after: undefined, isCompacted: false };
     if (featureLevel < KEY_TIME_LEVEL) throw tooOldNodes();
-    if (!(await waitUntil(clock, clock.nowMs() + TIME_MS_MAX, () => shard.knowsTime(), LOOK_MS)))
+    if (!(await waitUntil(clock, clock.nowMs() + TIME_MS_MAX, () => shard.knowsTime(), POLL_MS)))
       throw new KvorumError('UNAVAILABLE', 'this node has not heard the time from the leader yet; try again');
     const { compactRevision } = reader.machine();
     return positionsAt(shard.timeMarks(), compactRevision, reader.time().keyMs, ageMs, (ms) =>

@@ -16,7 +16,7 @@ test('a backup of a store with a damaged meta row fails and releases its reader'
     },
   };
   const guard = {
-    async *whileSound(chunks: AsyncIterable<Uint8Array>) {
+    async *untilCorrupt(chunks: AsyncIterable<Uint8Array>) {
       yield* chunks;
     },
   };

@@ -35,7 +35,7 @@ export interface ShardBackup {
 /** What a backup needs from its replica. */
 export interface BackedUpReplica extends Pick<Replica, 'shard'> {
   readonly state: Pick<Replica['state'], 'flush' | 'openSnapshot'>;
-  readonly guard: Pick<Replica['guard'], 'whileSound'>;
+  readonly guard: Pick<Replica['guard'], 'untilCorrupt'>;
   readonly time: Pick<Replica['time'], 'now'>;
 }
 
@@ -113,7 +113,7 @@ export class BackupSource {
     progress: { readMs: number },
   ): AsyncGenerator<Uint8Array> {
     const { clock, failpoints } = this.#deps;
-    const chunks = this.#replica.guard.whileSound(encodeSnapshot(clock, source, this.#replica.shard, options));
+    const chunks = this.#replica.guard.untilCorrupt(encodeSnapshot(clock, source, this.#replica.shard, options));
     try {
       while (this.#running.has(end)) {
         const next = await chunks.next();

@@ -43,7 +43,7 @@ function setup(end: 'installed' | 'refused' | 'lost' | ((snapshot: OutgoingSnaps
       firstIndex: () => world.firstIndex,
     },
     guard: {
-      async *whileSound(chunks: AsyncIterable<Uint8Array>) {
+      async *untilCorrupt(chunks: AsyncIterable<Uint8Array>) {
         // As if the store were large.
         for await (const chunk of chunks) yield* Array.from({ length: 30 }, () => chunk);
       },

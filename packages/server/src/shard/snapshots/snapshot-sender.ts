@@ -18,7 +18,7 @@ export interface SnapshotSource extends Pick<Replica, 'shard' | 'notifyCore'> {
   readonly state: Pick<Replica['state'], 'flushedIndex' | 'flush' | 'openSnapshot'>;
   readonly confHistory: Pick<Replica['confHistory'], 'lastIndex'>;
   readonly log: Pick<Replica['log'], 'offerSnapshot' | 'firstIndex'>;
-  readonly guard: Pick<Replica['guard'], 'whileSound'>;
+  readonly guard: Pick<Replica['guard'], 'untilCorrupt'>;
 }
 
 type SnapshotSenderDeps = Pick<ReplicaDeps, 'clock' | 'log' | 'transport' | 'fail' | 'snapshotSlots'>;
@@ -204,7 +204,7 @@ export class SnapshotSender {
     this.#aborts.add(tooSlow);
     try {
       const encoded = encodeSnapshot(clock, source, shard, { sendMsMax: Number.POSITIVE_INFINITY });
-      const chunks = this.#logged(message, guard.whileSound(encoded));
+      const chunks = this.#logged(message, guard.untilCorrupt(encoded));
       const isPlaced = snapshotSlots !== undefined;
       return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal, isPlaced });
     } finally {

@@ -111,14 +111,14 @@ export class CorruptionGuard {
     if (first === undefined || this.#found !== undefined || this.#replica.machine === undefined) return;
     const record = this.#deps.store.store.get(first.main, first.sub);
     if (record === undefined || isContentIntact(first.main, first.sub, record)) this.#forgetFirst();
-    else this.contradicted(first);
+    else this.reportDamage(first);
   }
 
   /** Stops a replica that was marked as corrupt before this start, and takes what the start has found. */
   start(damagedValues: readonly DamagedValueError[] = []): void {
     const { corruption } = this.#deps.store;
     if (corruption !== undefined) this.#stop(corruption, []);
-    for (const found of damagedValues) this.contradicted(found);
+    for (const found of damagedValues) this.reportDamage(found);
   }
 
   /** Carries out the results of a comparison. */
@@ -144,7 +144,7 @@ export class CorruptionGuard {
           break;
         case 'stop': {
           const { accusation, index, suspects } = output;
-          this.#condemn(
+          this.#markCorrupt(
             {
               cause: accusation.cause,
               index,
@@ -158,7 +158,7 @@ export class CorruptionGuard {
   }
 
   /** A read, a backup, a compaction or the background check found a contradiction in the replica's data. */
-  contradicted(error: Error): void {
+  reportDamage(error: Error): void {
     this.#isRepairHarmful = undefined;
     if (!(error instanceof DamagedValueError) || !this.keepsDamagedValues) this.stopFor(error.message);
     else if (noteDamagedValue(this.#damagedValues, error))
@@ -171,14 +171,14 @@ export class CorruptionGuard {
   /** Stops the replica, even if it is the only one. */
   stopFor(detail: string, more?: Pick<Corruption, 'hasLostWrites'>): void {
     if (this.#replica.isRemoved) return;
-    this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail, ...more }, []);
+    this.#markCorrupt({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail, ...more }, []);
   }
 
   /**
    * Passes on the chunks of a snapshot; fails once the replica is found corrupt, so that corrupt data does not spread.
    * Damage that the encoder finds starts the repair.
    */
-  async *whileSound(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  async *untilCorrupt(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
     try {
       for await (const chunk of chunks) {
         if (this.#found !== undefined)
@@ -186,7 +186,7 @@ export class CorruptionGuard {
         yield chunk;
       }
     } catch (error) {
-      if (isStoreDamage(error)) this.contradicted(error.cause instanceof CorruptError ? error.cause : error);
+      if (isStoreDamage(error)) this.reportDamage(error.cause instanceof CorruptError ? error.cause : error);
       throw error;
     }
   }
@@ -204,7 +204,7 @@ export class CorruptionGuard {
     this.#replica.notifyCore((raw) => raw.storageReady());
   }
 
-  #condemn(corruption: Corruption, suspects: readonly number[]): void {
+  #markCorrupt(corruption: Corruption, suspects: readonly number[]): void {
     if (this.#found !== undefined) return;
     this.#stop(corruption, suspects);
     const { store, fail } = this.#deps;

@@ -112,7 +112,7 @@ export class ReplicaState {
   beginCheck(limits: StepLimits): StoreCheck | undefined {
     const { clock, store } = this.#deps;
     const { guard } = this.#replica;
-    const onDamagedValue = guard.keepsDamagedValues ? (error: Error) => guard.contradicted(error) : undefined;
+    const onDamagedValue = guard.keepsDamagedValues ? (error: Error) => guard.reportDamage(error) : undefined;
     if (this.#machine !== undefined)
       this.#check = new StoreCheck({ clock, store: store.store, onDamagedValue }, limits);
     return this.#check;
@@ -137,7 +137,7 @@ export class ReplicaState {
       this.#compactSlice(machine, records);
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
-      this.#replica.guard.contradicted(error);
+      this.#replica.guard.reportDamage(error);
     }
     this.#flusher.noteApplied();
   }

@@ -129,7 +129,7 @@ export class SplitCopy implements RunningSplit {
     const { guard, state } = this.#deps.parent;
     const meta = this.#storedMeta();
     const from = state.store.store;
-    const common = { ...options, storeBytes: from.sizeBytes(), onDamagedValue: guard.contradicted.bind(guard) };
+    const common = { ...options, storeBytes: from.sizeBytes(), onDamagedValue: guard.reportDamage.bind(guard) };
     const halfOf = (store: RevisionStore | undefined): Half => {
       // Records up to the revision of a saved index are not indexed.
       const savedRevision = store === undefined ? meta.currentRevision : undefined;

@@ -89,7 +89,7 @@ export class StoreChecker {
     } catch (error) {
       if (!isStoreDamage(error)) throw error;
       const found = new CorruptError(`the background check found damage in the store: ${error.message}`);
-      if (isWanted()) replica.guard.contradicted(found);
+      if (isWanted()) replica.guard.reportDamage(found);
     } finally {
       state.endCheck();
     }
