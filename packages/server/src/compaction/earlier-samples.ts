@@ -1,6 +1,9 @@
 /**
  * Reads the sizes of a shard at the revisions before its state machine was opened. The stored history has them: each
  * record names the one that it has replaced. So they are known after a crash, a snapshot, a split or an upgrade.
+ *
+ * For example, a shard is opened at revision 9 with 500 live bytes. That revision has replaced a record of 100 bytes by
+ * one of 30. So revision 8 had 570 live bytes, and 100 superseded bytes less.
  */
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';

@@ -4,6 +4,9 @@
  * The registry may be older than the stores, so a store counts also without a row. Shard ids only rise: of two keyspaces
  * with the same name, the later one has the higher ids, and of two shards with the same slot, the successor or child
  * has.
+ *
+ * For example, the registry lists shard 5 with all slots of `carts`, but that has split into 8 and 9 since. The given
+ * directories have stores of 5 and 8. The plan takes 8 for its half of the slots, and the older 5 for the other half.
  */
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { slotCount } from '@kvorum/protocol';
@@ -37,37 +40,21 @@ export function planKeyspaces(
   acceptCorrupt: boolean,
 ): readonly KeyspacePlan[] {
   const { keyspaces: rows = [], shards: shardRows = [], ended = [] } = placement ?? {};
-  const stored = directories
-    .flatMap(({ shards }) => shards)
-    .filter(({ shard, keyspace }) => isPlaced(shard) && keyspace !== '')
-    .sort((a, b) => Number(a.isUnrecorded === true) - Number(b.isUnrecorded === true) || b.shard - a.shard);
+  const stored = storesOf(directories);
   const copies = stored.filter(({ shard }) => !isEnded({ ended }, shard));
   const names = [...new Set([...rows.map(({ name }) => name), ...copies.map(({ keyspace }) => keyspace)])].sort();
   return names.flatMap((name) => {
-    const latest = copies.find(({ keyspace }) => keyspace === name);
-    const own = copies.filter(({ keyspace, keyspaceId }) => keyspace === name && keyspaceId === latest?.keyspaceId);
-    const listed = rows.find((one) => one.name === name);
-    const isSame = latest === undefined || listed?.id === latest.keyspaceId;
-    const row =
-      isSame || listed?.shards.length === 0 || listed?.shards.some((id) => id >= latest.shard) ? listed : undefined;
+    const found = findKeyspace(name, rows, copies);
+    const { own, row, isSame } = found;
     if (row?.state === 'dropping' || own.some(({ isSealed }) => isSealed === true)) return [];
     const ownRows = isSame ? shardRows.filter(({ keyspace }) => keyspace === name) : [];
     const ranges = narrowestRanges([...own, ...ownRows].map(({ slots = ALL_SLOTS }) => slots));
-    const id = latest?.keyspaceId ?? row?.id;
-    const related = stored.filter(({ keyspace, keyspaceId }) => keyspace === name && keyspaceId === id);
-    const shards = ranges.map((range) => {
-      const has = ({ slots = ALL_SLOTS }: { readonly slots?: Slots }): boolean => containsSlots(slots, range);
-      const isAncestor = ({ slots = ALL_SLOTS }: ShardSurvey): boolean => !areSameSlots(slots, range);
-      const holders = ownRows.filter(has).flatMap((one) => one.holders);
-      // Even an ancestor that has ended is better than nothing.
-      const youngest = own.find(has) ?? related.filter(has).find(isAncestor);
-      return { slots: range, ...chooseCopy(directories, youngest?.shard, holders, acceptCorrupt) };
+    const settings = settingsFor(found, ranges.length);
+    return ranges.map((slots) => {
+      const holders = ownRows.filter(having(slots)).flatMap((one) => one.holders);
+      const chosen = chooseCopy(directories, youngestShard(found, stored, slots), holders, acceptCorrupt);
+      return { ...settings, slots, ...chosen, isUnlisted: row === undefined };
     });
-    const replicas = row?.replicas ?? Math.min(Math.max(1, ...own.map(({ voters }) => voters.length)), REPLICAS_MAX);
-    const isSharded = ranges.length > 1 || (isSame ? row : latest)?.isSharded;
-    const limits = isSame && row !== undefined ? row : { quota: latest && wholeQuota(latest) };
-    const settings = settingsOf({ ...limits, name, replicas, isSharded });
-    return shards.map((shard) => ({ ...settings, ...shard, isUnlisted: row === undefined }));
   });
 }
 
@@ -86,6 +73,55 @@ export function planKept(
   ];
   // A quota could evict keys, or refuse them.
   return all.map(({ quota: _, ...plan }) => ({ ...plan, name: `kept-${plan.name}`.slice(0, NAME_LENGTH_MAX) }));
+}
+
+/** The stores of placed shards: the youngest first, but unrecorded ones last. */
+function storesOf(directories: readonly DirectorySurvey[]): readonly ShardSurvey[] {
+  const rank = ({ isUnrecorded }: ShardSurvey): number => (isUnrecorded === true ? 1 : 0);
+  return directories
+    .flatMap(({ shards }) => shards)
+    .filter(({ shard, keyspace }) => isPlaced(shard) && keyspace !== '')
+    .sort((a, b) => rank(a) - rank(b) || b.shard - a.shard);
+}
+
+/** What the stores and the registry have of the latest keyspace with a name. */
+interface Found {
+  readonly name: string;
+  /** Its stores, in the order of {@link storesOf}. */
+  readonly own: readonly ShardSurvey[];
+  /** Undefined if the registry has none, or only that of an earlier keyspace. */
+  readonly row: PlacementSurvey['keyspaces'][number] | undefined;
+  /** False if the stores are of another keyspace than the one in the registry. */
+  readonly isSame: boolean;
+}
+
+function findKeyspace(name: string, rows: PlacementSurvey['keyspaces'], copies: readonly ShardSurvey[]): Found {
+  const latest = copies.find(({ keyspace }) => keyspace === name);
+  const own = copies.filter(({ keyspace, keyspaceId }) => keyspace === name && keyspaceId === latest?.keyspaceId);
+  const listed = rows.find((one) => one.name === name);
+  const isSame = latest === undefined || listed?.id === latest.keyspaceId;
+  const isCurrent = isSame || listed?.shards.length === 0 || listed?.shards.some((id) => id >= latest.shard);
+  return { name, own, row: isCurrent ? listed : undefined, isSame };
+}
+
+function settingsFor({ name, own, row, isSame }: Found, shards: number): KeyspaceSettings {
+  const [latest] = own;
+  const replicas = row?.replicas ?? Math.min(Math.max(1, ...own.map(({ voters }) => voters.length)), REPLICAS_MAX);
+  const isSharded = shards > 1 || (isSame ? row : latest)?.isSharded;
+  const limits = isSame && row !== undefined ? row : { quota: latest && wholeQuota(latest) };
+  return settingsOf({ ...limits, name, replicas, isSharded });
+}
+
+/** The id of the youngest stored shard with these slots. Even an ancestor that has ended is better than nothing. */
+function youngestShard({ name, own, row }: Found, stored: readonly ShardSurvey[], range: Slots): number | undefined {
+  const id = own[0]?.keyspaceId ?? row?.id;
+  const isAncestor = ({ keyspace, keyspaceId, slots = ALL_SLOTS }: ShardSurvey): boolean =>
+    keyspace === name && keyspaceId === id && !areSameSlots(slots, range);
+  return (own.find(having(range)) ?? stored.filter(having(range)).find(isAncestor))?.shard;
+}
+
+function having(range: Slots): (shard: { readonly slots?: Slots }) => boolean {
+  return ({ slots = ALL_SLOTS }) => containsSlots(slots, range);
 }
 
 function wholeQuota({ quota, slots: [first, end] = ALL_SLOTS }: ShardSurvey): Quota | undefined {

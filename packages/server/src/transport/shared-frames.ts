@@ -1,6 +1,9 @@
 /**
  * Lets notices of commits, and their answers, wait for the next frame to a peer. They would double the frames of single
  * writes to many shards. They wait only while writes to different shards follow each other closely.
+ *
+ * For example, a client writes to shards 2, 3, 4 and so on, 2 ms apart. After eight such writes, the notice that one is
+ * committed leaves in the frame of the next. The last notice leaves alone, after 10 ms.
  */
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { Clock, Timer } from '../env/env.js';

@@ -1,4 +1,10 @@
-/** The steps of a transaction for its audit line. They are made at once, because the caller reuses its bytes. */
+/**
+ * The steps of a transaction for its audit line. They are made at once, because the caller reuses its bytes.
+ *
+ * For example, take "if `a` exists, delete `old/`, else put `b`" with `audit: writes`. `noteTxn` notes the delete and
+ * the put, but not the comparison, which is a read. If `a` existed, `stepsOf` then gives the delete with its number of
+ * keys. After a timeout it gives both, because either may have run.
+ */
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import type { Operation, Transaction } from '@kvorum/core/kv/transaction.js';
 import { endOfPrefix } from '@kvorum/core/kv/claims/claim.js';

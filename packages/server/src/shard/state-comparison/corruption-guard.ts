@@ -2,16 +2,20 @@
  * Stops a corrupt replica from serving: it gets the results of comparisons and reads, stops the replica, and marks it
  * on disk, so that it also stops after a restart. The data stays as it is.
  *
- * A replica without which its shard has no majority could not be repaired. So a damaged value does not stop it: only
- * the requests for that value fail.
+ * A replica is *needed* if its shard has no majority without it, so that it could not be repaired. One of `default` is
+ * also needed while joining anew would take a replica from a keyspace that needs it, such as one of only two.
  *
- * The same holds for `default` while joining anew would take a replica from a keyspace that needs it, such as one of
- * only two. The repair begins when the other voters are back, or that keyspace has three replicas. A leader with a
- * damaged value hands over when a member needs a snapshot.
+ * | finding | a needed replica | any other |
+ * |---|---|---|
+ * | a damaged value | goes on; only the requests for that value fail | stops |
+ * | a committed write needs that value | stops | stops |
+ * | damage outside a value, in a record without a checksum, or in the system shard | stops | stops |
+ * | a comparison of replicas decides against it | stops | stops |
+ * | the mark of an earlier finding, at a start | stops | stops |
  *
- * Such a replica still stops if the damage is outside a value, in a record without a checksum, or in the system shard.
- * It also stops if a committed write needs the value. It refuses such writes beforehand, except those that were sent to
- * another member, and comparisons of the values in a range.
+ * One that goes on stops for its repair when it is no longer needed. Until then it refuses writes that need the value,
+ * except those that were sent to another member, and comparisons of the values in a range. As a leader, it hands over
+ * when a member needs a snapshot.
  */
 import { logEvents } from '../log-events.js';
 import { CorruptError, DamagedValueError, DecodeError } from '@kvorum/core/kv/errors.js';
