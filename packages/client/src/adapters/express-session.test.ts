@@ -291,3 +291,59 @@ test('wrong arguments are refused', () => {
   assert.throws(make(session, 'localhost', { ttl: 'long' }), /ttl is "long"; allowed:/);
   assert.throws(make(session, 'localhost', { ttll: 1 }), /unknown option ttll; allowed: prefix, ttl/);
 });
+
+/** A session of @fastify/session. */
+const ofGeneration = (generation: string, hours = 1) => ({
+  cookie: { expires: inHours(hours) },
+  __fastifySessionMetadata: { generation },
+});
+
+test('the store inherits nothing from a memory store', async (t) => {
+  const store = kvorumStore({ ...session, ...{ MemoryStore: Store } }, await memoryKv(t));
+  assert.equal(Object.getPrototypeOf(store), EventEmitter.prototype);
+});
+
+test("compareAndSet saves only over its generation, with the cookie's lifetime", async (t) => {
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
+  await assert.rejects(store.compareAndSet('a', 'a', ofGeneration('a')), { code: 'ENOENT' });
+  await store.set('a', { cookie: {} });
+  await called((done) => store.compareAndSet('a', 'a', ofGeneration('g', 2), done));
+  await assert.rejects(store.compareAndSet('a', 'a', ofGeneration('a')), { code: 'ENOENT' });
+  assert.equal(await hoursLeft(kv, 'a'), 2);
+  await store.compareAndSet('a', 'g', { ...ofGeneration('g'), cookie: {} });
+  assert.equal(await hoursLeft(kv, 'a'), 24);
+  await store.compareAndSet('a', 'g', ofGeneration('g', 1e6));
+  assert.deepEqual([await hoursLeft(kv, 'a'), await store.length()], [undefined, 1]);
+  await store.compareAndSet('a', 'g', ofGeneration('g', -1));
+  assert.equal(await store.length(), 0);
+});
+
+test('compareAndSet never undoes a sign-out or a new generation between its read and its write', async (t) => {
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
+  const read = kv.get.bind(kv);
+  const get = t.mock.method(kv, 'get');
+  for (const isFirstSave of [true, false]) {
+    for (const next of [undefined, 'f', 'g2', 'g"', 'g ', 'h']) {
+      await store.set('a', ofGeneration('g'));
+      if (!isFirstSave) await store.compareAndSet('a', 'g', ofGeneration('g'));
+      get.mock.mockImplementationOnce(async (key: Parameters<Kv['get']>[0]) => {
+        const found = await read(key);
+        await (next === undefined ? store.destroy('a') : store.compareAndSet('a', 'g', ofGeneration(next, 5)));
+        return found;
+      });
+      await assert.rejects(store.compareAndSet('a', 'g', ofGeneration('g')), { code: 'ENOENT' });
+      assert.equal(await hoursLeft(kv, 'a'), next && 5);
+    }
+  }
+});
+
+test('300 requests that save one session at once need at most two writes each', async (t) => {
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
+  await store.set('a', ofGeneration('g'));
+  const txn = t.mock.method(kv, 'txn');
+  await Promise.all(Array.from({ length: 300 }, () => store.compareAndSet('a', 'g', ofGeneration('g'))));
+  assert.ok(txn.mock.callCount() <= 600, String(txn.mock.callCount()));
+});

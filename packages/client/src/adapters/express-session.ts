@@ -1,13 +1,14 @@
 /**
- * A session store for express-session.
+ * A session store for express-session and @fastify/session.
  *
  * Requests extend a session, but it can end 1 % earlier than its cookie. Extending never restores a destroyed session
  * or overwrites newer data. `touch` with an earlier `cookie.expires` shortens it.
  */
+import { EventEmitter } from 'node:events';
 import { callbackify, isDeepStrictEqual } from 'node:util';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
-import { type Duration, durationMs } from '../kv/call-options.js';
+import { type Duration, durationMs, TTL_MS_MAX } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 import { keysOf, type KvOrTarget, setFor } from './keys-of.js';
 
@@ -42,6 +43,11 @@ export interface KvorumSessions {
   get<Data = SessionData>(id: string, callback?: Callback<Data | null>): Promise<Data | null>;
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
   /**
+   * For `@fastify/session`: like `set`, but fails with the code ENOENT if the session has ended, or was regenerated since
+   * it had this generation.
+   */
+  compareAndSet(id: string, generation: string, session: SessionData, callback?: Callback): Promise<void>;
+  /**
    * Extends or shortens the session to its cookie's new expiry time. Does nothing if the session was destroyed, or its
    * cookie was changed, since `session` was read. The unchanged object from `get` never shortens it.
    */
@@ -62,23 +68,29 @@ const optionNames: ReadonlySet<string> = new Set(['prefix', 'ttl']);
  * has passed.
  */
 const TOUCHED_SHARE = 0.01;
-/** How often `touch` tries to store a changed cookie while other requests write the session. */
-const TOUCH_ATTEMPTS_MAX = 100;
+/** How often a conditional write is tried while other requests write the session. */
+const ATTEMPTS_MAX = 100;
+/** Where @fastify/session keeps the generation. A session without one has its id as its generation. */
+const METADATA = '__fastifySessionMetadata';
 
 /**
- * Creates a store for express-session.
- * @param session the `express-session` module
+ * Creates a store for express-session or `@fastify/session`.
+ * @param session the module of that library
  * @param given a client, a node, or a target for `connect()`
  * @example
  * app.use(session({ store: kvorumStore(session, 'kvorum://10.0.0.1'), secret, resave: false, saveUninitialized: false }));
  */
 export function kvorumStore<Store extends object>(
-  session: { readonly Store: abstract new () => Store },
+  // The types of @fastify/session declare its class as an instance.
+  session: { readonly Store: (abstract new () => Store) | { readonly compareAndSet: unknown } },
   given?: KvOrTarget,
   options: KvorumStoreOptions = {},
 ): Store & KvorumSessions {
   if (typeof session?.Store !== 'function') {
-    throw invalidArgument('session', 'the first argument must be the express-session module: kvorumStore(session, …)');
+    throw invalidArgument(
+      'session',
+      'the first argument must be the express-session module, or @fastify/session: kvorumStore(session, …)',
+    );
   }
   checkOptions(options, optionNames);
   const ttlMs = durationMs('ttl', options.ttl ?? '1d');
@@ -87,6 +99,8 @@ export function kvorumStore<Store extends object>(
   const store: KvorumSessions = {
     get: (id, callback) => notifyCallback(sessions.get(id), callback),
     set: (id, data, callback) => notifyCallback(sessions.set(id, data), callback),
+    compareAndSet: (id, generation, data, callback) =>
+      notifyCallback(sessions.compareAndSet(id, generation, data), callback),
     touch: (id, data, callback) => notifyCallback(sessions.touch(id, data), callback),
     destroy: (id, callback) => notifyCallback(sessions.destroy(id), callback),
     all: (callback) => notifyCallback(sessions.all(), callback),
@@ -94,8 +108,11 @@ export function kvorumStore<Store extends object>(
     clear: (callback) => notifyCallback(sessions.clear(), callback),
     close,
   };
+  // Fastify's `Store` is its memory store. A method inherited from it would lose sessions without an error.
+  const Base: unknown =
+    'MemoryStore' in session && session.MemoryStore === session.Store ? EventEmitter : session.Store;
   // `Store` is abstract only in its types; the methods are added below.
-  const base: Store & BaseStore = new (session.Store as new () => Store)();
+  const base: Store & BaseStore = new (Base as new () => Store)();
   const create = base.createSession?.bind(base);
   if (create !== undefined) base.createSession = (request, data) => sessions.convert(data, () => create(request, data));
   return Object.assign(base, store);
@@ -147,6 +164,34 @@ class Sessions {
     this.#remember(data, cookie);
   }
 
+  /**
+   * Fastify saves the session after every request, so with a condition on the revision, the requests of one page would
+   * fail each other. Instead the JSON begins with the generation, and the condition is that it still does.
+   */
+  async compareAndSet(id: string, generation: string, data: SessionData): Promise<void> {
+    const key = this.#prefix + id;
+    const value = JSON.stringify({ [METADATA]: undefined, ...data });
+    const start = JSON.stringify({ [METADATA]: { generation } }).slice(0, -'}}'.length);
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
+      const found = await this.#kv.get(key);
+      const metadata = found?.json<{ [METADATA]?: { generation?: unknown } } | null>()?.[METADATA];
+      if (found === undefined || (metadata?.generation ?? id) !== generation)
+        throw Object.assign(new Error('the session has ended, or was regenerated'), { code: 'ENOENT' });
+      const txn = this.#kv.txn();
+      // A comma or a brace follows, and both sort before the tilde.
+      if (found.text().startsWith(start)) txn.if(key, 'value', '>', start).if(key, 'value', '<', `${start}~`);
+      else txn.if(key, 'modRevision', '=', found.modRevision);
+      const ms = this.#msLeft(data);
+      if (ms <= 0) txn.delete(key);
+      else txn.set(key, value, ms <= TTL_MS_MAX ? { ttl: ms } : {});
+      if ((await txn.commit()).succeeded) return;
+    }
+    throw new ClientError(
+      'CONDITION_FAILED',
+      'the session was not saved, because other requests keep writing it; try again',
+    );
+  }
+
   async touch(id: string, session: SessionData): Promise<void> {
     const key = this.#prefix + id;
     const [before, cookie] = [this.#cookies.get(session), cookieOf(session)];
@@ -171,7 +216,7 @@ class Sessions {
         return;
       } catch (error) {
         const isOvertaken = error instanceof ClientError && error.code === 'CONDITION_FAILED';
-        if (!isOvertaken || attempt === TOUCH_ATTEMPTS_MAX) throw error;
+        if (!isOvertaken || attempt === ATTEMPTS_MAX) throw error;
         // The other write has set the expiry time, so only a changed cookie is left to store.
         if (!isChanged) return;
       }
