@@ -7,13 +7,16 @@ import type { Clock } from '../../env/env.js';
 import type { HttpResponse } from './exchange.js';
 import { invalidWith } from './invalid.js';
 import { HEADER_BYTES_MAX, LINGER_MS } from './limits.js';
+import { refuseRedisClient } from './redis-client.js';
 
-/** Answers once, then closes. `code` is from Node's parser. */
-export function answerBadRequest(code: string | undefined, socket: Duplex, clock: Clock): void {
+/** Answers once, then closes. `cause` is from Node's parser. */
+export function answerBadRequest(cause: NodeJS.ErrnoException, socket: Duplex, clock: Clock): void {
+  const { code } = cause;
   if (!socket.writable || code === 'ECONNRESET' || hasAnswerUnderWay(socket)) {
     socket.destroy();
     return;
   }
+  if (refuseRedisClient(cause, socket, clock)) return;
   const error = describe(code);
   const { http } = errorTable[error.code];
   const body = `${JSON.stringify(errorBody(error))}\n`;

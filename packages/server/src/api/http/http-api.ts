@@ -121,7 +121,7 @@ export class HttpApi {
     server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
       if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && isLongUpload(socket)) return;
       this.#deps.metrics.badRequests += 1;
-      answerBadRequest(error.code, socket, this.#deps.clock);
+      answerBadRequest(error, socket, this.#deps.clock);
     });
     return server;
   }
