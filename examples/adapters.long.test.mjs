@@ -1,18 +1,21 @@
 // Tests the adapters with the real libraries, and their examples, in a folder outside the repository with the packed kvorum.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { Redis } from 'ioredis';
 import { startNode } from 'kvorum';
 import { npmCommand, run, tool } from '../scripts/lib/run.mjs';
 import { isOfAdapter, snippetsOf } from '../test/docs/snippets.mjs';
 
 /** Each adapter is assigned to the type that its library declares. */
 const TYPED = `
+import fastifySession, { type SessionStore } from '@fastify/session';
 import session from 'express-session';
 import { Keyv, type KeyvStoreAdapter } from 'keyv';
 import { connect } from 'kvorum/client';
@@ -25,6 +28,7 @@ const client = await connect(process.argv[2]);
 const adapter: KeyvStoreAdapter = new KeyvKvorum(client);
 const driver: Driver = kvorumDriver({ kv: client });
 const store: session.Store = kvorumStore(session, client);
+const forFastify: SessionStore = kvorumStore(fastifySession, client);
 const keyv = new Keyv({ store: adapter, namespace: 'a' });
 const storage = createStorage({ driver });
 await keyv.set('b', { c: [1] });
@@ -65,16 +69,38 @@ const skip = await install(
   'keyv@5',
   'unstorage@1',
   '@types/express-session@1',
+  'fastify@5',
+  ...['cookie@11', 'session@11', 'rate-limit@11'].map((name) => `@fastify/${name}`),
+  ...['core@12', 'common@12', 'platform-express@12', 'throttler@6'].map((name) => `@nestjs/${name}`),
 );
 
-test('adapters with their libraries', { skip }, async (t) => {
+async function start(t) {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
+  return node;
+}
+
+function copyOf(name) {
+  cpSync(join(folder, name), join(application, name), { recursive: true });
+  return join(application, name);
+}
+
+const main = (name) => join(copyOf(name), 'main.mjs');
+
+/** Starts a web server that prints its address first. */
+async function serve(t, file, { clientAddress }) {
+  const env = { ...process.env, KVORUM_ENDPOINTS: clientAddress };
+  const child = spawn(process.execPath, [file, '0', clientAddress], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  t.after(() => child.kill('SIGKILL'));
+  const exited = once(child, 'exit');
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const nextLine = async () => (await lines.next()).value;
+  return { url: await nextLine(), nextLine, stop: () => child.kill('SIGTERM') && exited };
+}
+
+test('adapters with their libraries', { skip }, async (t) => {
+  const node = await start(t);
   const address = node.clientAddress;
-  const main = (name) => {
-    cpSync(join(folder, name), join(application, name), { recursive: true });
-    return join(application, name, 'main.mjs');
-  };
 
   await t.test('the adapters match the types of the libraries, and work', async () => {
     writeFileSync(join(application, 'typed.ts'), TYPED);
@@ -112,13 +138,7 @@ test('adapters with their libraries', { skip }, async (t) => {
 
   await t.test('express sessions: two processes share sessions', async () => {
     const urls = [];
-    for (const _ of [1, 2]) {
-      const child = spawn(process.execPath, [main('express-sessions'), '0', address], {
-        stdio: ['ignore', 'pipe', 'inherit'],
-      });
-      t.after(() => child.kill('SIGKILL'));
-      urls.push((await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next()).value);
-    }
+    for (const _ of [1, 2]) urls.push((await serve(t, main('express-sessions'), node)).url);
     const first = await fetch(urls[0]);
     const [cookie] = first.headers.get('set-cookie').split(';');
     const answers = [await first.text()];
@@ -127,4 +147,60 @@ test('adapters with their libraries', { skip }, async (t) => {
     }
     assert.deepEqual(answers, ['visit 1\n', 'visit 2\n', 'visit 3\n', 'bye\n', 'visit 1\n']);
   });
+});
+
+function assertLimited({ status, headers }) {
+  const seconds = Number(headers.get('retry-after'));
+  assert.ok(status === 429 && seconds > 0 && seconds <= 60, `${status}, retry after ${seconds} s`);
+}
+
+test('fastify: two processes share sessions and rate limits', { skip }, async (t) => {
+  const node = await start(t);
+  const [a, b] = [await serve(t, main('fastify'), node), await serve(t, main('fastify'), node)];
+  const visit = async (url, headers) => {
+    const answer = await fetch(url, { headers });
+    headers.cookie = answer.headers.get('set-cookie')?.split(';')[0] ?? headers.cookie;
+    return (await answer.text()).trim();
+  };
+  const ann = {};
+  for (const [at, { url }] of [a, b, a, b].entries()) assert.equal(await visit(url, ann), `visit ${at + 1}`);
+  const [{ key }] = await node.list({ prefix: 'session/' }).toArray();
+  const { ttlMs } = await node.get(key);
+  assert.ok(ttlMs > 3_000_000 && ttlMs <= 3_600_000, String(ttlMs));
+  const beforeLogin = { ...ann };
+  assert.equal(await visit(`${a.url}/login`, ann), 'welcome');
+  assert.deepEqual([await visit(b.url, beforeLogin), await visit(b.url, ann)], ['visit 1', 'visit 5']);
+  assert.deepEqual([await visit(`${a.url}/logout`, { ...ann }), await visit(b.url, ann)], ['bye', 'visit 1']);
+  for (const { url } of [b, a]) assert.equal(await visit(`${url}/login`, {}), 'welcome');
+  assertLimited(await fetch(`${b.url}/login`));
+  assert.equal((await fetch(a.url)).headers.get('x-ratelimit-remaining'), '91');
+  assert.deepEqual(await a.stop(), [0, null]);
+});
+
+test("nestjs: a job ends before its process, and the next process has the throttler's count", { skip }, async (t) => {
+  const node = await start(t);
+  const project = copyOf('nestjs');
+  assert.equal((await run(process.execPath, [tool('typescript', 'bin', 'tsc'), '-p', project])).output, '');
+  const post = ({ url }) => fetch(`${url}/emails/ann`, { method: 'POST' });
+  const first = await serve(t, join(project, 'dist', 'main.js'), node);
+  assert.equal((await post(first)).status, 201);
+  assert.equal(await first.nextLine(), 'sending to ann');
+  await first.stop();
+  assert.equal(await first.nextLine(), 'sent to ann');
+  assert.deepEqual(await node.queue('emails').counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });
+  const second = await serve(t, join(project, 'dist', 'main.js'), node);
+  for (const left of ['1', '0']) assert.equal((await post(second)).headers.get('x-ratelimit-remaining'), left);
+  assertLimited(await post(second));
+  await second.stop();
+});
+
+test('ioredis shows that kvorum is not Redis, with both versions of the protocol', async (t) => {
+  const node = await start(t);
+  for (const protocol of [2, 3]) {
+    const redis = new Redis(`redis://${node.clientAddress}`, { protocol }).on('error', () => undefined);
+    await assert.rejects(
+      redis.get('a').finally(() => redis.disconnect()),
+      /NOTREDIS this is kvorum/,
+    );
+  }
 });

@@ -115,6 +115,8 @@ test('every example is tested, and is in README.md', async () => {
     assert.ok(readme.includes(`(${name}`), `${name} is not in README.md`);
   }
   const { code, output } = await run(process.execPath, [join(folder, '..', 'scripts', 'example.mjs'), 'nothing']);
-  const inJavaScript = names.map(({ name }) => name).filter((name) => !['go', 'python'].includes(name));
+  const inJavaScript = names
+    .map(({ name }) => name)
+    .filter((name) => !['django', 'go', 'nestjs', 'python'].includes(name));
   assert.deepEqual([code, output.trim().split(/\s+/).slice(-inJavaScript.length)], [2, inJavaScript]);
 });

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { startNode } from 'kvorum';
 import { eventually } from '../packages/cli/dist/testing/demo-process.js';
 import { root } from '../scripts/lib/root.mjs';
-import { mustRun } from '../scripts/lib/run.mjs';
+import { mustRun, run } from '../scripts/lib/run.mjs';
 
 const PROTOS = join('packages', 'protocol', 'proto');
 const skipWithout = (...programs) => {
@@ -67,6 +67,64 @@ test('python: a job keeps its 64-bit number, has a result, or fails with its exc
   assert.equal(result, 'sent order 9007199254740993 to ann@example.org in attempt 1');
   const { error } = await node.queue('emails').get('order-8');
   assert.equal(error, 'exit code 1: ValueError: nobody is no e-mail address');
+});
+
+/** Follows the settings in the manual. */
+const DJANGO_SITE = `
+import django
+from django.conf import settings
+from django.core.cache import cache
+from django.http import HttpResponse
+from django.test import Client
+from django.urls import path
+
+def visit(request):
+    request.session["visits"] = request.session.get("visits", 0) + 1
+    return HttpResponse(request.session["visits"])
+
+urlpatterns = [
+    path("", visit),
+    path("login", lambda request: HttpResponse(request.session.cycle_key() or "welcome")),
+    path("logout", lambda request: HttpResponse(request.session.flush() or "bye")),
+]
+settings.configure(
+    CACHES=CACHES, SESSION_ENGINE=SESSION_ENGINE, SECRET_KEY="test", ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"],
+    MIDDLEWARE=["django.contrib.sessions.middleware.SessionMiddleware"],
+)
+django.setup()
+client = Client()
+print(*[client.get(url).content.decode() for url in ["/", "/", "/login", "/", "/logout", "/"]])
+key = "a/../b ?%+"
+print(cache.add(key, 1, None), cache.add(key, 2), cache.get(key), cache.delete(key), cache.delete(key), cache.get(key, 3))
+`;
+
+test('python with its libraries', {
+  skip: spawnSync('python3', ['-m', 'pip', '--version']).status !== 0 && 'needs python3 with pip',
+}, async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const cwd = copyOf(t, 'django');
+  await mustRun('python3', ['-m', 'pip', 'install', '--no-compile', '--target', cwd, 'django~=5.2', 'redis~=8.0']);
+  const python = async (code) => (await run('python3', ['-c', code], { cwd })).output;
+
+  await t.test('django keeps its sessions for two weeks, and reports a wrong keyspace', async () => {
+    const [settings] = /(?<=```python\n).*?(?=```)/s.exec(readFileSync(join(root, 'docs', 'frameworks.md'), 'utf8'));
+    const visit = (address) => python(settings.replace('localhost:2379', address) + DJANGO_SITE);
+    assert.equal(await visit(node.clientAddress), '1 2 welcome 3 bye 1\nTrue False 1 True False 3\n');
+    const rows = await node.list({ prefix: 'django/', lifetimes: true }).toArray();
+    assert.deepEqual(
+      rows.map(({ expiresAtMs }) => Math.round((expiresAtMs - Date.now()) / 86_400_000)),
+      [14],
+    );
+    assert.match(await visit(`${node.clientAddress}/ks/missing`), /OSError: kvorum: .*missing/);
+  });
+
+  await t.test('redis-py shows that kvorum is not Redis, with both versions of the protocol', async () => {
+    for (const protocol of [2, 3]) {
+      const code = `import redis; redis.from_url("redis://${node.clientAddress}", protocol=${protocol}).get("a")`;
+      assert.match(await python(code), /NOTREDIS this is kvorum.*\n$/);
+    }
+  });
 });
 
 test('go: the generated client stores the result of a job', {

@@ -235,9 +235,9 @@ export const parts = {
   },
   languages: {
     about: 'the examples in Python and Go; Go code from all .proto files',
-    needs: ['curl', 'python3', 'protobuf-compiler', 'go-example'],
+    needs: ['curl', 'python3', 'python3-pip', 'protobuf-compiler', 'go-example'],
     tests: ['examples/languages.'],
-    after: [...QUEUE, ...within('examples', 'python/ go/'), 'packages/protocol/proto/'],
+    after: [...QUEUE, ...within('examples', 'python/ django/ go/'), 'packages/protocol/proto/'],
   },
   dashboard: {
     about: 'the other tests in Chromium',

@@ -1,4 +1,5 @@
 // The pages of queues, and the dead letters in the overview. Each test has its own keyspace.
+// Longer than 400 lines because its tests share their helpers and one browser.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkLooks, node, open, press, skip, useNode } from './browser.mjs';
