@@ -38,7 +38,7 @@ async function upload(job) {
       await sleep((2_000 * chunk.length) / size);
       yield chunk;
       bytes += chunk.length;
-      job.progress(Math.floor((100 * bytes) / size));
+      await job.progress(Math.floor((100 * bytes) / size));
     }
   }
   const source = createReadStream(job.value.file, { highWaterMark: Math.min(65_536, 1 + Math.floor(size / 20)) });

@@ -99,7 +99,7 @@ async function attempt(job, version, notes) {
   if (notes.running.has(value) || notes.endedBy.has(name)) notes.problems.push(`${name} runs twice`);
   notes.running.add(value);
   notes.attempts += 1;
-  if (version === 'new') job.progress(job.id);
+  if (version === 'new') void job.progress(job.id);
   await sleep(40);
   notes.running.delete(value);
   const isBad = value.startsWith('bad');

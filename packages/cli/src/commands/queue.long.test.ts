@@ -189,7 +189,7 @@ test('replaces a job, runs it now, shows its progress, and prints its result wit
   let shown: string[] = [];
   await queue.work(
     async (job) => {
-      job.progress(0);
+      void job.progress(0);
       for await (const _ of queue.progress('a')) break;
       stop.abort();
       shown = await Promise.all(['queue show q', 'queue show q a', 'export'].map((line) => ok(line)));

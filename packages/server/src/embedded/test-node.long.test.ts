@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { type TestNode, testNode } from './test-node.js';
@@ -64,6 +65,52 @@ test('one advance runs a delayed job and all its retries', async (t) => {
   assert.equal((await queue.deadLetters()).length, 1);
   stop.abort();
   await worked;
+});
+
+test('with waitForJobs, attempts that await real I/O take none of the time, also under fake timers', async (t) => {
+  const kv = await start(t);
+  t.mock.timers.enable();
+  await kv.cluster.keyspaces.create('own', { shards: 2 });
+  const queue = kv.keyspace('own').queue('q');
+  const errors: string[] = [];
+  const run = async ({ attempt }: { readonly attempt: number }): Promise<number> => {
+    for (let reads = 0; reads < 20; reads += 1) await readFile(new URL(import.meta.url));
+    if (attempt < 3) throw new Error('no');
+    return attempt;
+  };
+  void queue.work(run, { timeLimit: 100, keep: '1h', onError: (error) => errors.push(String(error)) });
+  const id = await queue.add(1);
+  await kv.advance('3s', { waitForJobs: '1m' });
+  assert.deepEqual([errors, await queue.get(id)], [['Error: no', 'Error: no'], undefined]);
+  assert.equal(await queue.result(id), 3);
+});
+
+test('waitForJobs names a job that does not end, and passes those that are overdue or have crashed', async (t) => {
+  const kv = await start(t);
+  const program = kv.prefix('app/');
+  const queue = program.queue('emails', { attempts: 1 });
+  void queue.work(() => new Promise(() => undefined), { timeLimit: '1s', onError: () => undefined });
+  for (const [id, end] of [
+    ['a', () => kv.advance('1s')],
+    ['b', () => program.close()],
+  ] as const) {
+    await queue.add(1, { id });
+    const message = new RegExp(`job ${id} of the queue emails is still running`);
+    await assert.rejects(kv.advance('1h', { waitForJobs: 5 }), { code: 'TIMEOUT', message });
+    await end();
+    await kv.advance(1, { waitForJobs: true });
+  }
+  for (const options of [{ waitForJobs: 'long' }, { jobs: true }])
+    await assert.rejects(kv.advance(0, options as never), { code: 'INVALID_ARGUMENT' });
+});
+
+test('progress shows its latest value while the time stands still', async (t) => {
+  const kv = await start(t);
+  const id = await kv.queue('q').add(1);
+  const job = await kv.queue('q').take();
+  for (const percent of [10, 50, 90]) await job?.progress(percent);
+  await kv.advance(0);
+  assert.equal((await kv.queue('q').get(id))?.progress, 90);
 });
 
 test('a job can move the time itself', async (t) => {

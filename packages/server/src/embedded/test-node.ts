@@ -1,10 +1,16 @@
 /** The package `kvorum/testing`: a real node in memory for the tests of applications, whose time the test moves. */
 import type { ClientClock, ClientDeps, ClientOptions, Duration, Kv } from '@kvorum/client';
-import { closedError } from '@kvorum/client/internal/base/errors.js';
+import { checkOptions } from '@kvorum/client/internal/base/call-options-check.js';
+import { ClientError, closedError } from '@kvorum/client/internal/base/errors.js';
 import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
+import type { Hold } from '@kvorum/client/internal/recipes/queue/hold.js';
+import { jobsOfTestNodes } from '@kvorum/client/internal/recipes/queue/test-jobs.js';
 import { assert } from '@kvorum/core/base/assert.js';
+import { startTimer } from '@kvorum/grpc/internal/node/real-clock.js';
+import { performance } from '@kvorum/grpc/internal/node/real-time.js';
+import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../env/client-clock.js';
 import type { Clock, Env } from '../env/env.js';
 import { noProbe } from '../env/no-probe.js';
@@ -30,8 +36,22 @@ export interface TestNode extends Kv {
    * expired, waits have ended, and workers have run their jobs as far as these wait only for this node. Held locks and
    * kept leases stay. `advance(0)` only waits for that work.
    */
-  advance(duration: Duration): Promise<void>;
+  advance(duration: Duration, options?: AdvanceOptions): Promise<void>;
 }
+
+/** The options of a test node's `advance`. */
+export interface AdvanceOptions {
+  /**
+   * For jobs of `work` that await real I/O or timers: waits until none is running, before each step of the clock and at
+   * the end. The duration limits each such wait in real time; true means 4 s. After it, `advance` rejects with TIMEOUT.
+   */
+  readonly waitForJobs?: boolean | Duration | undefined;
+}
+
+/** Below the 5 s after which Vitest and Jest fail a test, so that the error names the job. */
+const JOBS_WAIT_MS = 4_000;
+const JOBS_POLL_MS = 1;
+const advanceNames: ReadonlySet<string> = new Set(['waitForJobs']);
 
 /**
  * Starts an empty node in memory. It opens no port and no file, and does not keep the process alive.
@@ -80,11 +100,13 @@ class SteppedNode extends Client implements TestNode {
   /** Settles after the last `advance`. Calls that overlap run one after the other. */
   #advanced: Promise<unknown> = Promise.resolve();
   #isClosed = false;
+  readonly #running = new Set<Hold>();
 
   constructor(parts: Parts, deps: ClientDeps, options: ResolvedClientOptions) {
     super(deps, [ADDRESS], options, neverSuspended(parts.time.upkeep));
     this.#parts = parts;
     this.#deps = deps;
+    jobsOfTestNodes.set(deps.clock, this.#running);
     const { node, time } = parts;
     const { keyspaces } = node.cluster;
     this.cluster = {
@@ -101,9 +123,10 @@ class SteppedNode extends Client implements TestNode {
     };
   }
 
-  async advance(duration: Duration): Promise<void> {
+  async advance(duration: Duration, options?: AdvanceOptions): Promise<void> {
     const ms = durationMs('duration', duration, 0);
-    const advanced = this.#advanced.then(() => this.#advance(ms));
+    const jobsMs = jobsWaitMsOf(options);
+    const advanced = this.#advanced.then(() => this.#advance(ms, jobsMs));
     this.#advanced = Promise.allSettled([advanced]);
     await advanced;
   }
@@ -114,16 +137,45 @@ class SteppedNode extends Client implements TestNode {
     await this.#parts.node.close();
   }
 
-  async #advance(ms: number): Promise<void> {
+  async #advance(ms: number, jobsMs: number | undefined): Promise<void> {
     const { loop, time } = this.#parts;
     await time.idle();
+    if (jobsMs !== undefined) await this.#waitForJobs(jobsMs);
     let leftMs = ms;
     while (leftMs > 0 && !this.#isClosed) {
       const replicas = [...loop.all].filter((replica) => replica !== loop.shard(SYSTEM_SHARD));
       leftMs -= await time.step(leftMs, { replicas, keptLeases: this.keptLeases });
+      if (jobsMs !== undefined) await this.#waitForJobs(jobsMs);
     }
     if (this.#isClosed) throw closedError(this.#deps);
   }
+
+  /** Call it when idle. The job of a closed view has crashed, so it does not count. */
+  async #waitForJobs(limitMs: number): Promise<void> {
+    const endMs = performance.now() + limitMs;
+    while (!this.#isClosed) {
+      const hold = [...this.#running].find(({ isLost }) => !isLost);
+      if (hold === undefined) return;
+      if (performance.now() >= endMs) throw stillRunning(hold, limitMs);
+      await new Promise<void>((resolve) => startTimer(JOBS_POLL_MS, resolve));
+      await this.#parts.time.idle();
+    }
+  }
+}
+
+function jobsWaitMsOf(options: AdvanceOptions | undefined): number | undefined {
+  // Released programs may pass the index of `durations.map(advance)`.
+  if (options === undefined || typeof options === 'number') return undefined;
+  checkOptions(options, advanceNames);
+  const { waitForJobs = false } = options;
+  if (waitForJobs === false) return undefined;
+  return waitForJobs === true ? JOBS_WAIT_MS : durationMs('waitForJobs', waitForJobs);
+}
+
+function stillRunning({ keys, claim, attempt }: Hold, limitMs: number): ClientError {
+  const queue = untaggedName(claim.shared.prefix.slice(recipeFolders.queue.length, -1));
+  const message = `advance() has waited ${limitMs} ms of real time, but job ${keys.id} of the queue ${queue} is still running, in attempt ${attempt}. Give waitForJobs a longer time, or leave it out if the job waits for the test or for the node's time`;
+  return new ClientError('TIMEOUT', message);
 }
 
 /** Without a wall clock, the client does not check four times a second whether the machine was suspended. */

@@ -76,7 +76,7 @@ export class ResultQueue {
     const run = { id: job.id, value: job.value, attempt: job.attempt, worker: name };
     this.#calls.runs.push(run);
     if (program.isCalm) return run;
-    if (chance(random, 0.5)) job.progress(run);
+    if (chance(random, 0.5)) void job.progress(run);
     await program.sleep(exponential(random, JOB_MS));
     if (chance(random, FAIL_SHARE)) await (chance(random, 0.5) ? job.bury('it failed') : job.retry({ delay: 700 }));
     return run;

@@ -11,7 +11,7 @@ import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
 import type { Holder } from './holder.js';
 import { jsonBytes } from './job-json.js';
-import { Progress } from './progress.js';
+import { nextTurn, Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
 
 /** Options of a job's `retry`. */
@@ -79,13 +79,16 @@ export class Job<T = unknown> {
 
   /**
    * Tells how far this attempt is, as JSON of up to 16 KiB. Call it as often as you like: only the latest value is stored,
-   * up to four times a second. It never throws; the first value that cannot be stored is reported to `onError`.
+   * up to four times a second. It never fails; the first value that cannot be stored is reported to `onError`.
+   * Resolves after one turn of the event loop, without waiting for the write. Await it in a loop that only computes, so
+   * that the progress is sent and the worker keeps its job.
    */
-  progress(value: unknown): void {
+  progress(value: unknown): Promise<void> {
     const { deps, hold, report } = this.#parts;
-    if (hold.isEnding || hold.isOver) return;
+    if (hold.isEnding || hold.isOver) return nextTurn(deps.clock);
     hold.progress ??= new Progress(deps, hold.keys.progress, hold.claim.shared.lease, (error) => report(error, this));
     hold.progress.set(value);
+    return nextTurn(deps.clock);
   }
 
   /**

@@ -229,15 +229,12 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Yields the latest progress of a job whenever it changes. Ends when the job is done, dead or gone. Values can be skipped,
-   * including the last.
+   * including the last. `return()` ends it at once, also while `next()` waits.
    * @example
    * for await (const percent of uploads.progress<number>(id)) console.log(`${percent} %`);
    */
-  async *progress<Value = unknown>(id: string, options: CallOptions = {}): AsyncGenerator<Value, undefined, undefined> {
-    checkCallOptions(options);
-    const texts = followProgress(waiterDeps(this.#deps), this.#name, checkId(id), new Deadline(this.#deps, options));
-    for await (const json of texts) yield jsonOrText(json) as Value;
-    return undefined;
+  progress<Value = unknown>(id: string, options: CallOptions = {}): AsyncGenerator<Value, undefined, undefined> {
+    return followProgress(waiterDeps(this.#deps), this.#name, id, options);
   }
 
   /** Stops all workers from taking jobs, until `resume`. Running jobs go on, and jobs can still be added. */

@@ -57,7 +57,7 @@ async function setUp(t: TestContext) {
   const work = (): void =>
     void queue.work(
       async (job) => {
-        job.progress('half');
+        void job.progress('half');
         await new Promise<void>((resolve) => clock.schedule(500, resolve));
         return job.value;
       },

@@ -116,7 +116,7 @@ test('results and progress fill a quota, but never exceed it', async (t) => {
   const errors: ClientError[] = [];
   void queue.work(
     (job) => {
-      job.progress(job.value === 19 ? text(10_000) : 1);
+      void job.progress(job.value === 19 ? text(10_000) : 1);
       return text(10_000);
     },
     { keep: KEEP, concurrency: 3, onError: (error) => errors.push(error as ClientError) },
@@ -153,16 +153,16 @@ test('a tight loop of progress costs few writes, and others read and follow the 
   const following = follow();
   const job = await queue.take();
   assert.equal(Object.hasOwn((await queue.get(id)) ?? {}, 'progress'), false);
-  for (let step = 0; step <= 100_000; step += 1) job?.progress({ step });
+  for (let step = 0; step <= 100_000; step += 1) void job?.progress({ step });
   await node.advance('1s');
   const last = { step: 100_000 };
   assert.equal((await kv.get(`queues/q/progress/${id}`))?.version, 2);
   assert.deepEqual([(await queue.get(id))?.progress, (await queue.list('active')).jobs[0]?.progress], [last, last]);
   await job?.retry();
-  job?.progress('too late');
+  void job?.progress('too late');
   const again = await queue.take();
   assert.equal((await queue.get(id))?.progress, undefined);
-  again?.progress('again');
+  void again?.progress('again');
   await node.advance('1s');
   await again?.done();
   await following;
@@ -174,7 +174,7 @@ test('progress goes with its attempt, while the lease stays or after a crash', a
   await queue.addMany(numbers(20));
   const worker = start(
     (job) => {
-      job.progress(job.value);
+      void job.progress(job.value);
       return job.value === 0 && never();
     },
     { concurrency: 20 },
@@ -192,7 +192,7 @@ test('progress that is too large is reported once, and the job goes on', async (
   const id = await queue.add(1);
   start(async (job) => {
     for (const more of [1, 1, 0]) {
-      job.progress(text(PROGRESS_BYTES_MAX + more));
+      void job.progress(text(PROGRESS_BYTES_MAX + more));
       await takeTime('1s');
     }
   });

@@ -9,13 +9,15 @@ import type { Scheduled } from '../../base/deps.js';
 import { isTransient } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
+import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
-import type { Deadline } from './deadline.js';
+import { Deadline } from './deadline.js';
 import { type JobKeys, keysOf, pointerOf, resultOf } from './job-keys.js';
 import { revisionOf } from './job-lists.js';
+import { checkId } from './new-job.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from './queue-prefix.js';
 import { findJob } from './stored-jobs.js';
-import { letterOf } from './stored-values.js';
+import { jsonOrText, letterOf } from './stored-values.js';
 
 /** Enough to wait for a job. */
 export interface WaiterDeps extends ProducerDeps {
@@ -26,7 +28,7 @@ export interface WaiterDeps extends ProducerDeps {
 /** The keys of an id at one revision. */
 interface Look extends Record<'dead' | 'result' | 'progress', KeyValue | undefined> {
   /** Not its value, which thousands of callers would keep in memory while they wait. */
-  readonly job: { readonly isLarge: boolean } | undefined;
+  readonly job: { readonly bytes: number } | undefined;
   readonly revision: number;
   readonly keys: JobKeys | undefined;
 }
@@ -35,6 +37,8 @@ interface Look extends Record<'dead' | 'result' | 'progress', KeyValue | undefin
 const LARGE_JOB_BYTES = 128 * 1024;
 /** A smaller job stays there only beside a reason of hundreds of KiB. That is noticed after this time. */
 const LOOK_EVERY_MS = 60_000;
+/** Reading such a job at each step of its progress costs less than counting it. */
+const TINY_JOB_BYTES = 256;
 const RETRY_MS = 1_000;
 
 export function waiterDeps(deps: RecipeDeps): WaiterDeps {
@@ -56,20 +60,45 @@ export async function waitForResult(deps: WaiterDeps, name: string, id: string, 
   throw new ClientError('JOB_NOT_FOUND', message, { field: 'id' });
 }
 
-/** Yields the progress as JSON whenever it differs from the last, until the job has ended. */
-export async function* followProgress(
+/** Yields the progress whenever it differs from the last, until the job has ended. */
+export function followProgress<Value>(
   deps: WaiterDeps,
   name: string,
   id: string,
-  deadline: Deadline,
-): AsyncGenerator<string, undefined, undefined> {
-  let last: string | undefined;
-  for await (const { job, progress } of looksAt(deps, name, id, deadline, true)) {
-    if (job === undefined || progress === undefined || progress.text() === last) continue;
-    last = progress.text();
-    yield last;
+  options: CallOptions,
+): AsyncGenerator<Value, undefined, undefined> {
+  const stop = new AbortController();
+  let hasReturned = false;
+  async function* follow(): AsyncGenerator<Value, undefined, undefined> {
+    checkCallOptions(options);
+    const { signal, timeoutMs } = options;
+    const deadline = new Deadline(deps, { signal: stop.signal, timeoutMs });
+    const stopListening = signal && deps.aborts.listen(signal, () => stop.abort(signal.reason));
+    let last: string | undefined;
+    try {
+      for await (const { job, progress } of looksAt(deps, name, checkId(id), deadline, true)) {
+        if (job === undefined || progress === undefined || progress.text() === last) continue;
+        last = progress.text();
+        yield jsonOrText(last) as Value;
+      }
+    } catch (error) {
+      if (!hasReturned) throw error;
+    } finally {
+      stopListening?.();
+    }
+    return undefined;
   }
-  return undefined;
+  const values = follow();
+  // A generator runs these only after an open `next()`, which can wait for hours. `Readable.from` ends it with `throw`.
+  for (const method of ['return', 'throw'] as const) {
+    const end = values[method].bind(values);
+    values[method] = (value: Parameters<typeof end>[0]) => {
+      hasReturned = true;
+      stop.abort();
+      return end(value);
+    };
+  }
+  return values;
 }
 
 /** Yields now and after each change. The last look has no job, or a dead letter. Goes on after an outage or a restore. */
@@ -94,7 +123,7 @@ async function* looksAt(
       const { keys, job, dead, revision } = look;
       if (keys === undefined || job === undefined || dead !== undefined) return undefined;
       if (history !== deps.history()) continue;
-      const others = [job.isLarge ? keys.dead : [], withProgress ? keys.progress : []];
+      const others = [job.bytes > LARGE_JOB_BYTES ? keys.dead : [], withProgress ? keys.progress : []];
       const changed = await firstChange(call, [keys.job, ...others.flat()], keys.dead, revision);
       // A slow reader of the progress skips to the latest.
       if (!withProgress) changedAt = changed;
@@ -119,12 +148,13 @@ async function lookAt(
   const { keys } = await findJob(call, id, revision);
   const get = async (key: string | undefined): Promise<KeyValue | undefined> =>
     key === undefined ? undefined : deps.kv.get(key, { revision, ...deadline.step() });
-  // A large value is read only once.
+  // A count leaves out the value, but shares no request with other callers.
+  const rereadBytesMax = withProgress ? TINY_JOB_BYTES : LARGE_JOB_BYTES;
   const known = last?.keys?.name === keys?.name ? last?.job : undefined;
   const getJob = async (): Promise<Look['job']> => {
-    if (keys === undefined || known?.isLarge !== true) {
+    if (keys === undefined || known === undefined || known.bytes <= rereadBytesMax) {
       const row = await get(keys?.job);
-      return row && { isLarge: row.value.length > LARGE_JOB_BYTES };
+      return row && { bytes: row.value.length };
     }
     const range = { prefix, start: keys.job, end: `${keys.job}\0`, revision };
     return (await deps.kv.count({ ...range, ...deadline.step() })) === 0 ? undefined : known;

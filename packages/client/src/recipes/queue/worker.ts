@@ -12,6 +12,7 @@ import { Leftovers } from './leftovers.js';
 import type { WorkRate } from './rate.js';
 import { reasonOf } from './reason.js';
 import type { Taker, Wish } from './taker.js';
+import { jobsOfTestNodes } from './test-jobs.js';
 import { Turns } from './turns.js';
 
 /** Options of `queue`. They are not stored: each worker applies its own. */
@@ -263,6 +264,7 @@ export class Consumer<T> {
   /** True if the job is left to be deleted. `run` may end the job itself, for example with `bury()`. */
   async #runJob({ run, report, timeLimitMs }: Worker<T>, taken: Taken<T>): Promise<boolean> {
     const { job, hold, parts } = taken;
+    const running = jobsOfTestNodes.get(this.#deps.clock)?.add(hold);
     try {
       const result = await (timeLimitMs === undefined
         ? run(job)
@@ -276,6 +278,8 @@ export class Consumer<T> {
           failing(parts, error, (backoffMs) => backoffMs ?? this.#delayAfter(job, error, report)),
         );
       return false;
+    } finally {
+      running?.delete(hold);
     }
     // If its own `retry()` or `bury()` has failed, the job is not done. It has been given back.
     return !hold.isEnding && !hold.isOver;

@@ -210,7 +210,7 @@ test('a job is replaced, run now, read with its progress, and gives its result w
       async (job) => {
         if (job.value === 'fail') throw new Error('no paper');
         if (job.value === 'nothing') return undefined;
-        job.progress({ page: 2 });
+        void job.progress({ page: 2 });
         for await (const _ of queue.progress(job.id)) break;
         active = await read(at('job'));
         return new JsonText(job.json);
