@@ -107,12 +107,33 @@ test('a test node', async () => {
 ${REAL_NODE}`;
 
 export const VITEST = `
+import { createServer } from 'node:http';
 import * as kvorum from 'kvorum';
 import { ClientError, connect } from 'kvorum/client';
 import { KeyvKvorum } from 'kvorum/keyv';
 import { testNode } from 'kvorum/testing';
 import { expect, test, vi as runner } from 'vitest';
-${TESTS}`;
+${TESTS}
+test.each([...Array(50).keys()])('a job that fetches fails twice, and then succeeds: run %i', async () => {
+  let requests = 0;
+  const server = createServer((_, response) => response.writeHead(++requests < 3 ? 503 : 200).end('sent'));
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const kv = await testNode();
+  const queue = kv.queue('q');
+  const send = async ({ signal }) => {
+    const response = await fetch('http://127.0.0.1:' + server.address().port, { signal });
+    if (!response.ok) throw new Error('unavailable');
+    return response.text();
+  };
+  const worker = queue.work(send, { timeLimit: '30s', keep: '1h', onError() {} });
+  const id = await queue.add(1);
+  await kv.advance('1m', { waitForJobs: '30s' });
+  expect([requests, await queue.get(id)]).toEqual([3, undefined]);
+  expect(await queue.result(id)).toBe('sent');
+  await kv.close();
+  await worker;
+  server.close();
+});`;
 
 /** Compiles only if the types are found, and are not `any`. */
 export const TYPED_ANYWHERE = `
