@@ -27,6 +27,8 @@ const queueParts = [
   'rate',
   'results',
   'progress',
+  'chains',
+  'links',
 ] as const;
 export type QueuePart = (typeof queueParts)[number] | 'look';
 

@@ -8,9 +8,11 @@ import {
   LAST_RELEASE,
   QUOTAS_COMMIT,
   RECIPES_COMMIT,
+  RESULTS_COMMIT,
   releasesFrom,
 } from '../lib/old-version.mjs';
 import { requireQueueUnderKills } from '../lib/queue-kills.mjs';
+import { requireReplacementsBeside } from '../lib/queue-replacements.mjs';
 import { requireResultsBeside } from '../lib/queue-results.mjs';
 
 const SHARING = releasesFrom(RECIPES_COMMIT);
@@ -41,6 +43,7 @@ export const sharedQueue = {
     const takenOver = [];
     for (const commit of releasesFrom(QUOTAS_COMMIT))
       takenOver.push(await requireWorkersOfBoth(lab, commit, versions[commit]));
+    const replacements = await requireReplacementsBeside(lab, versions[RESULTS_COMMIT]);
     const withoutResults = versions[ENCRYPTION_COMMIT];
     const onNewNode = await requireResultsBeside(lab, withoutResults, 'results');
     await lab.destroy(1);
@@ -49,7 +52,7 @@ export const sharedQueue = {
       'the node starts',
     );
     const onOldNode = await requireResultsBeside(lab, withoutResults, 'results');
-    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}; with results: ${onNewNode}; on a node of ${ENCRYPTION_COMMIT}: ${onOldNode}`;
+    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}; ${replacements}; with results: ${onNewNode}; on a node of ${ENCRYPTION_COMMIT}: ${onOldNode}`;
     if (jobs === 0) return summary;
     await lab.destroy(2);
     const releases = { old: versions[KEYSPACES_COMMIT], last: versions[LAST_RELEASE] };

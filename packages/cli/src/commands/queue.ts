@@ -200,8 +200,9 @@ function removeCommand(terminal: Terminal): Command {
     .action((name: string, id: string, flags: QueueFlags) =>
       withKv(terminal, flags, async (kv) => {
         const queue = kv.queue(name);
-        if (await queue.remove(id)) return print(terminal, flags, { id }, [`job ${showText(id)} removed`]);
-        if ((await queue.get(id)) === undefined) throw notFound('job', name, id, flags);
+        const removal = await queue.tryRemove(id);
+        if (removal === 'removed') return print(terminal, flags, { id }, [`job ${showText(id)} removed`]);
+        if (removal === 'missing') throw notFound('job', name, id, flags);
         const hint = 'Try again when its attempt has ended.';
         throw new CommandError('failed', `a worker holds the job ${showJson(id)}`, { code: 'JOB_ACTIVE', hint });
       }),

@@ -1,7 +1,7 @@
 /** Compares what the callers of `add`, `clear` and `result` were told with what has become of the jobs. */
 import { unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Violate } from '../run-report.js';
-import type { StoredJob } from './job-history.js';
+import type { JobHistory, StoredJob } from './job-history.js';
 
 /** What an attempt reports as its progress, and returns. */
 export interface JobRun {
@@ -15,6 +15,8 @@ export interface JobRun {
 export interface Wait {
   readonly id: string;
   readonly value: number;
+  /** The ids in the progress that it saw first. */
+  readonly progressOf: string[];
   /** The result as JSON, or the code of the error. */
   outcome?: string;
 }
@@ -34,17 +36,24 @@ export class JobCalls {
   maybeCleared = -1;
 
   /** For a queue that is empty, except for dead letters. */
-  check(jobs: readonly StoredJob[], violate: Violate): void {
+  check(history: JobHistory, violate: Violate): void {
+    const { jobs } = history;
     for (const job of jobs) this.#checkEnd(job, violate);
-    for (const { id, value, outcome } of this.waits) {
+    for (const { id, value, outcome, progressOf } of this.waits) {
       const own = jobs.find((job) => job.value === value && job.id === id);
-      const possible = jobs.filter((job) => job.id === id && job.addedAt >= (own?.addedAt ?? 0)).flatMap(outcomesOf);
+      const answering = jobsFor(history, id, own?.addedAt ?? 0);
+      const possible = answering.flatMap(outcomesOf);
+      const foreign = progressOf.find((other) => !answering.some((job) => job.id === other));
+      if (foreign !== undefined) violate('results', `job ${id} has the progress of ${foreign}`);
       if (own === undefined) violate('replacements run', `job ${value} was accepted as ${id}, and never stored`);
       else if (!possible.includes(outcome ?? ''))
         violate('results', `the wait for job ${value} as ${id} got ${outcome}; possible: ${possible.join(', ')}`);
     }
     const cleared = jobs.filter(({ isCleared }) => isCleared);
-    if (this.cleared > cleared.length || this.cleared < cleared.filter(({ value }) => value > this.maybeCleared).length)
+    if (
+      this.cleared > cleared.length ||
+      this.cleared < cleared.filter(({ value, isDropped }) => !isDropped && value > this.maybeCleared).length
+    )
       violate('no job lost', `${cleared.length} jobs were deleted, but clear() has reported ${this.cleared}`);
   }
 
@@ -59,6 +68,13 @@ export class JobCalls {
     if (!runs.some((run) => run.attempt === last && JSON.stringify(run) === result))
       violate('results', `job ${value} has ended in attempt ${last}, but has the result ${result}`);
   }
+}
+
+/** Whose outcome a caller may get. Other ids only count once a job of this id was dropped, or a call has replaced it. */
+function jobsFor(history: JobHistory, id: string, addedAt: number): StoredJob[] {
+  const related = history.jobs.filter((job) => job.addedAt >= addedAt && history.areRelated(job.id, id));
+  const isPassedOn = related.some((job) => (job.id === id ? job.isDropped : history.givenIds.get(job.value) === id));
+  return isPassedOn ? related : related.filter((job) => job.id === id);
 }
 
 function outcomesOf({ result, hasFailed, isCleared }: StoredJob): string[] {

@@ -1,6 +1,7 @@
 /**
  * What has become of each job, read from the keys of a queue whose workers all have `keep` and the same `rate`. Checks that
  * only its worker removes a held job, that a result comes with the end of its job, and that `rate` and `overlap` hold.
+ * It checks the rules of `replace` without the keys of chains: it only knows which id each call was given.
  */
 import { decodeUtf8 } from '@kvorum/core/base/utf8.js';
 import type { HistoryRecord } from '@kvorum/core/kv/history.js';
@@ -18,6 +19,13 @@ export interface StoredJob {
   result?: string;
   replacedBy?: number;
   isCleared?: true;
+  /** Deleted by its worker for a newer job. Beside `isCleared`, it was one or the other. */
+  isDropped?: true;
+  wasTaken?: true;
+  /** The job that was added to replace it. */
+  second?: StoredJob | undefined;
+  /** That job, if it existed or had run when a worker last took this one. */
+  takenDespite?: StoredJob | undefined;
 }
 
 /** A change of the key `KIND/NAME`. */
@@ -32,11 +40,17 @@ interface Write {
 
 /** The value of the repeating job. All other jobs have different values. */
 export const TICK = 0;
+/** The ids that callers choose themselves. */
+const OWN_IDS = ['a', 'b'];
 export const RATE = { limit: 3, per: 600 };
 
 export class JobHistory {
   readonly jobs: StoredJob[] = [];
   fullWindows = 0;
+  /** For each value, the id that its call wanted to replace. */
+  readonly givenIds = new Map<number, string>();
+  /** For the generated id of a replacement, the id with which it all began. */
+  readonly #origins = new Map<string, string>();
   /** By name, with the dead letters. */
   readonly #stored = new Map<string, StoredJob>();
   readonly #prefix: string;
@@ -64,8 +78,9 @@ export class JobHistory {
 
   endRevision(): void {
     const gone = this.#writes.filter(({ kind, text }) => text === undefined && (kind === 'jobs' || kind === 'dead'));
-    for (const { name } of this.#puts('results')) {
-      if (!gone.some((job) => idOf(job.name) === name))
+    for (const { name, text } of this.#puts('results')) {
+      const isCopy = this.jobs.some(({ id, result }) => result === text && id !== name && this.areRelated(id, name));
+      if (!isCopy && !gone.some((job) => idOf(job.name) === name))
         this.#report('results', `${name} got a result, but did not end`);
     }
     for (const { name } of gone) this.#removed(name);
@@ -73,16 +88,50 @@ export class JobHistory {
     const marks = this.#writes.filter(({ kind }) => kind === 'marks');
     for (const { name, hasLease } of marks) {
       const job = this.#stored.get(name);
-      if (job !== undefined) job.isHeld = hasLease;
       if (hasLease) this.#taken();
+      if (job === undefined) continue;
+      job.isHeld = hasLease;
+      if (hasLease) {
+        job.wasTaken = true;
+        job.takenDespite = this.#isOutdated(job) ? job.second : undefined;
+      } else if (this.#isOutdated(job) && this.#writes.some((write) => write.name === name && write.text !== undefined))
+        this.#report('replaced jobs end', `${name} stays after a failed attempt, although it was replaced`);
     }
     this.#writes = [];
+  }
+
+  areRelated(id: string, other: string): boolean {
+    return (this.#origins.get(id) ?? id) === (this.#origins.get(other) ?? other);
+  }
+
+  #existsOrHasRun(job: StoredJob): boolean {
+    return job.result !== undefined || [...this.#stored.values()].includes(job);
+  }
+
+  #isOutdated({ second }: Pick<StoredJob, 'second'>): boolean {
+    const latest = (job: StoredJob): StoredJob => {
+      const next = this.jobs.find(({ value }) => value === job.replacedBy);
+      return next === undefined ? job : latest(next);
+    };
+    return second !== undefined && this.#existsOrHasRun(latest(second));
+  }
+
+  #replacing(given: string, job: StoredJob): void {
+    if (!this.#origins.has(job.id)) this.#origins.set(job.id, this.#origins.get(given) ?? given);
+    for (const other of this.#stored.values()) {
+      const isSameCall = OWN_IDS.includes(given) && this.givenIds.get(other.value) === given;
+      if (other.id !== given && !isSameCall) continue;
+      if (other.wasTaken) other.second = job;
+      else this.#report('one replacement waits', `job ${job.value} was added beside job ${other.value} of ${given}`);
+    }
   }
 
   #added(name: string, value: number): void {
     const tick = [...this.#stored.values()].find((job) => job.value === TICK && !job.hasFailed);
     if (value === TICK && tick !== undefined) this.#report('overlap', `${idOf(name)} was added beside ${tick.id}`);
     const job = { id: idOf(name), value, addedAt: this.#revision, isHeld: false, hasFailed: false };
+    const given = this.givenIds.get(value);
+    if (given !== undefined) this.#replacing(given, job);
     this.jobs.push(job);
     this.#stored.set(name, job);
   }
@@ -90,12 +139,19 @@ export class JobHistory {
   #removed(name: string): void {
     const job = this.#stored.get(name);
     if (job === undefined) throw new Error(`the checker has missed that ${name} was added`);
-    const [dead, result, next] = ['dead', 'results', 'jobs'].map((kind) =>
+    const [dead, result, sameId] = ['dead', 'results', 'jobs'].map((kind) =>
       this.#puts(kind).find((put) => (kind === 'results' ? put.name : idOf(put.name)) === job.id),
     );
+    const next = sameId ?? this.#puts('jobs').find(({ text }) => this.givenIds.get(Number(text)) === job.id);
+    const isNewer = (other: StoredJob): boolean =>
+      other.addedAt > job.addedAt && this.areRelated(other.id, job.id) && this.#existsOrHasRun(other);
+    if ((dead ?? result ?? next) === undefined && job.wasTaken && this.jobs.some(isNewer)) job.isDropped = true;
+    if (result !== undefined && this.#isOutdated({ second: job.takenDespite }))
+      this.#report('replaced jobs end', `${name} ran again after a crash, although it was replaced`);
     if (dead === undefined) this.#stored.delete(name);
     if (dead !== undefined) job.hasFailed = true;
     else if (result?.text !== undefined) job.result = result.text;
+    else if (job.isHeld && job.isDropped) return;
     else if (job.isHeld) this.#report('held jobs stay', `${name} was deleted without a result, while a worker held it`);
     else if (next === undefined) job.isCleared = true;
     // `runNow` has given it another name.

@@ -104,6 +104,56 @@ export const queueBugs = {
       },
     ],
   },
+  heldJobRunNow: {
+    story: 'client: a delay is ended without checking that the job is still delayed',
+    changes: [
+      {
+        file: `${QUEUE}run-now.ts`,
+        find: "txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0)",
+        replace: "(planted ? txn : txn.if(keys.mark, 'modRevision', '=', mark.modRevision ?? 0))",
+      },
+    ],
+  },
+  secondJobForgotten: {
+    story: 'client: each replacement of a held job adds another job',
+    changes: [
+      {
+        file: `${QUEUE}job-ids.ts`,
+        find: 'const newest = newestIn(chain);',
+        replace: 'const newest = planted ? undefined : newestIn(chain);',
+      },
+    ],
+  },
+  replacedJobRetried: {
+    story: 'client: a failed attempt does not check whether its job was replaced',
+    changes: [{ file: `${QUEUE}chains.ts`, find: 'compares: [[link,', replace: 'compares: planted ? [] : [[link,' }],
+  },
+  replacedJobRunsAfterCrash: {
+    story: 'client: a replaced job runs again after a crash',
+    changes: [
+      {
+        file: `${QUEUE}worker.ts`,
+        find: 'hold.fate?.isDropped === true',
+        replace: '!planted && hold.fate?.isDropped === true',
+      },
+    ],
+  },
+  droppedForClearedJob: {
+    story: 'client: a job is dropped although its replacement was cleared',
+    changes: [
+      {
+        file: `${QUEUE}chains.ts`,
+        find: 'isDone: await has(',
+        replace: 'isDone: (planted && link.replaced === undefined) || await has(',
+      },
+    ],
+  },
+  waitEndsWithDroppedJob: {
+    story: 'client: the callers of a dropped job do not follow its replacement',
+    changes: [
+      { file: `${QUEUE}results.ts`, find: 'const successor = isGone', replace: 'const successor = !planted && isGone' },
+    ],
+  },
   rateExceeded: {
     story: 'client: a rate allows one job too many',
     changes: [

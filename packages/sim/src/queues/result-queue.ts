@@ -64,9 +64,11 @@ export class ResultQueue {
     const { jobs, fullWindows } = this.history;
     this.#stop.abort();
     this.history.endRevision();
-    this.#calls.check(jobs, this.#violate);
+    this.#calls.check(this.history, this.#violate);
     this.#counts.add('waits for results checked', this.#calls.waits.length);
     this.#counts.add('jobs replaced', jobs.filter(({ replacedBy }) => replacedBy !== undefined).length);
+    this.#counts.add('replaced jobs dropped', jobs.filter(({ isDropped }) => isDropped).length);
+    this.#counts.add('replaced jobs taken after a crash', jobs.filter(({ takenDespite }) => takenDespite).length);
     this.#counts.add('jobs cleared', this.#calls.cleared);
     this.#counts.add('full windows of a rate', fullWindows);
   }
@@ -93,14 +95,25 @@ export class ResultQueue {
     const [calls, { random }] = [this.#calls, program.host];
     const given = chance(random, 0.8) ? pick(random, ['a', 'a', 'b', calls.waits.at(-1)?.id ?? 'b']) : undefined;
     const options = { delay: pick(random, [0, 0, 1_500]), ...(given !== undefined && { id: given, replace: true }) };
+    const nextValue = (): number => {
+      calls.lastValue += 1;
+      if (given !== undefined) this.history.givenIds.set(calls.lastValue, given);
+      return calls.lastValue;
+    };
     if (chance(random, 0.2)) {
-      calls.outdated.add(++calls.lastValue);
+      calls.outdated.add(nextValue());
       void queue.add(calls.lastValue, options).catch(program.failed);
     }
-    const value = ++calls.lastValue;
+    const value = nextValue();
     const id = await queue.add(value, options);
     calls.mayReplace.set(value, calls.lastValue);
-    void this.#wait(queue, { id, value }, chance(random, 0.3));
+    void this.#wait(queue, { id, value, progressOf: [] }, chance(random, 0.3));
+    // Some calls come just as the delay ends.
+    if (options.delay > 0 && chance(random, 0.5))
+      void program
+        .sleep(options.delay - (exponential(random, 200) % options.delay))
+        .then(() => queue.runNow(id))
+        .catch(program.failed);
     if (chance(random, 0.4) && (await queue.runNow(pick(random, [id, id, 'a'])))) this.#counts.add('jobs run now');
   }
 
@@ -109,7 +122,7 @@ export class ResultQueue {
     this.#calls.waits.push(wait);
     try {
       for await (const run of withProgress ? queue.progress<JobRun>(id) : []) {
-        if (run.id !== id) this.#violate('results', `job ${id} has the progress of ${run.id}`);
+        wait.progressOf.push(run.id);
         this.#counts.add('progress of jobs seen');
       }
       wait.outcome = await queue.resultJson(id);

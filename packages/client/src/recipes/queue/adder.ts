@@ -27,7 +27,7 @@ import { wallMs } from '../recipe.js';
 import { AddCall } from './add-call.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { Deadline } from './deadline.js';
-import { type NamedJob, planJobs, readId, readIds, REPLACE_OPERATIONS } from './job-ids.js';
+import { type NamedJob, planJobs, readId, readIds, REPLACE_OPERATIONS, splitForChains } from './job-ids.js';
 import {
   CHANCE_STEP,
   type JobKeys,
@@ -298,12 +298,17 @@ export class Adder {
   async #write(prefix: string, chunk: readonly PlacedJob[], deadline: Deadline, guess?: Txn): Promise<boolean> {
     const deps = this.#deps;
     const states = await readIds({ deps, prefix, deadline }, chunk);
+    const parts = splitForChains(deps, chunk, states, (job) => sizeOf(job, true));
+    if (parts.length > 1) {
+      for (const part of parts) while (!(await this.#write(prefix, part, deadline)));
+      return true;
+    }
     for (const { separateOrder } of chunk) {
       if (separateOrder !== undefined) await deps.kv.set(separateOrder, '', { ttl: ORDER_TTL_MS, ...deadline.step() });
     }
     const txn = guess ?? deps.kv.txn();
     const open = chunk.filter(({ call }) => !call.isOver);
-    const { written, duplicates, replaced } = planJobs(txn, prefix, open, states);
+    const { written, duplicates, replaced, successors } = planJobs(txn, prefix, open, states);
     let order: string | undefined;
     for (const [job, keys] of written) {
       order = writeJob(txn, keys, job.json, job.call.settings) ?? order;
@@ -318,7 +323,10 @@ export class Adder {
     if (answer !== undefined && removeShared !== undefined) await removeShared(answer);
     const succeeded = answer?.succeeded ?? true;
     for (const { call } of chunk) call.isWriting = false;
-    if (succeeded) for (const job of open) job.call.stored((written.get(job) ?? job.keys).id, duplicates.has(job));
+    for (const job of succeeded ? open : []) {
+      const successor = job.replaces ? successors.get(job.id) : undefined;
+      job.call.stored(successor ?? (written.get(job) ?? job.keys).id, duplicates.has(job));
+    }
     return succeeded;
   }
 

@@ -7,10 +7,10 @@ import type { KeyValue } from '../../base/key-value.js';
 import { type CallOptions, type Duration, durationMs } from '../../kv/call-options.js';
 import { type RecipeDeps, wallMs } from '../recipe.js';
 import { chunksOf, type Size } from './batches.js';
+import { findCurrentJob } from './chains.js';
 import { type JobKeys, keysOf, nameIn } from './job-keys.js';
 import type { QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
-import { findJob } from './stored-jobs.js';
 import { deleteWrites, jsonOrText, type Letter, letterOf, retryWrites, type Writes } from './stored-values.js';
 
 interface StoredLetter extends Letter {
@@ -82,7 +82,7 @@ export async function listDeadLetters<T>({ deps: { kv }, prefix, deadline }: Que
 /** False if no dead letter has this id. */
 export async function retryLetter(call: QueueCall, id: string): Promise<boolean> {
   const { deps, prefix, deadline } = call;
-  const { keys } = await findJob(call, id);
+  const { keys } = await findCurrentJob(call, id);
   const row = keys && (await deps.kv.get(keys.dead, deadline.step()));
   const letters = row === undefined ? [] : lettersIn([row], prefix);
   return letters.length > 0 && change(deps.kv, letters, retryWrites, deadline.step());

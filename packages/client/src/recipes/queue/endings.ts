@@ -1,12 +1,16 @@
 /** Ends attempts, many in one transaction. That of the next claim takes the first of them along. */
 import { isContentRefused, isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
+import type { DeleteResult } from '../../kv/key-calls.js';
 import type { Span, TxnBuilder } from '../../kv/txn.js';
 import type { RecipeDeps } from '../recipe.js';
-import { chunksOf, type Size } from './batches.js';
+import { Batcher, chunksOf, type Size } from './batches.js';
+import { readFate, tidyAfter, usualFate } from './chains.js';
+import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
-import type { JobKeys } from './job-keys.js';
+import { type JobKeys, keysToDelete } from './job-keys.js';
 import { removeOrderKeys } from './order-keys.js';
+import type { QueueCall } from './queue-prefix.js';
 
 export interface TakerState {
   /** It may be about to use the lease, even if its last caller has left. */
@@ -48,6 +52,7 @@ const HOPS_MAX = 40;
 export class Endings {
   readonly #deps: RecipeDeps;
   readonly #taker: TakerState;
+  readonly #endedMembers = new Batcher(tidyAfter);
   #waiting: Ending[] = [];
   #batches = 0;
 
@@ -103,13 +108,29 @@ export class Endings {
   /** Never rejects. If the jobs can't end together, each gets its own result. */
   async #endTogether(endings: readonly Ending[], state: State): Promise<void> {
     try {
-      if (await this.#commitAlone(endings, state)) return;
-      if (endings.length === 1 && (await this.#commitAlone(endings, 'untouched'))) return;
+      const single = endings.length === 1 ? endings[0] : undefined;
+      do {
+        if (await this.#commitAlone(endings, state)) return;
+        if (single !== undefined && (await this.#commitAlone(endings, 'untouched'))) return;
+      } while (single !== undefined && (await this.#hasNewFate(single)));
       for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
     } catch (error) {
       if (endings.length === 1 || !isContentRefused(error)) return endings.forEach(({ reject }) => reject(error));
     }
     if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending], 'marked')));
+  }
+
+  /** Whether the ending may have failed because its job was replaced, or its successor removed. */
+  async #hasNewFate({ hold, change }: Ending): Promise<boolean> {
+    if (change.isSuccess === true) return false;
+    const before = hold.fate ?? usualFate(hold.keys);
+    hold.fate = await readFate(callFor(this.#deps, hold), hold.keys);
+    return JSON.stringify(hold.fate) !== JSON.stringify(before);
+  }
+
+  #tidy(hold: Hold, revision: number): Promise<void> {
+    const call = callFor(this.#deps, hold);
+    return new Promise((onTidied) => this.#endedMembers.push({ call, keys: hold.keys, revision, onTidied }));
   }
 
   async #commitAlone(endings: readonly Ending[], state: State): Promise<boolean> {
@@ -128,8 +149,15 @@ export class Endings {
   ): Promise<Answer> {
     const { kv } = this.#deps;
     const txn = kv.txn() as TxnBuilder;
-    for (const { hold, change } of endings) {
-      const { keys, revision } = hold;
+    // First, so that their results are easy to find.
+    const unlinked = endings.filter(deletesLink);
+    for (const { hold } of unlinked) txn.delete(hold.keys.link);
+    for (const ending of endings) {
+      const { keys, revision, fate } = ending.hold;
+      const change = changeOf(ending);
+      if (change.isSuccess !== true) {
+        for (const [key, target, known] of (fate ?? usualFate(keys)).compares) txn.if(key, target, '=', known);
+      }
       if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
@@ -138,16 +166,42 @@ export class Endings {
       if (!change.deletesJob || state === 'neighbours') continue;
       for (const key of [keys.job, keys.mark, keys.tries]) deleteKey(txn, key, keys, change);
     }
-    const gone = endings.filter(({ change }) => change.deletesJob).map(({ hold }) => hold.keys);
+    const gone = endings.filter((ending) => changeOf(ending).deletesJob).map(({ hold }) => hold.keys);
     if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
     const removeShared = removeOrderKeys(kv, txn, gone);
     const answer = await commit(txn);
     const cleanUp = removeShared(answer);
+    const deletions: readonly DeleteResult[] = answer.results;
+    const members = answer.succeeded
+      ? [...unlinked.filter((_, at) => deletions[at]?.deleted), ...endings.filter(isDropped)]
+      : [];
+    const tidying = members.map(({ hold }) => this.#tidy(hold, answer.revision));
     // A worker that goes on need not wait for this. Any other program may be about to end.
-    if (!this.#taker.hasWaiters()) await cleanUp;
+    if (!this.#taker.hasWaiters()) for (const task of [cleanUp, ...tidying]) await task;
     if (answer.succeeded) for (const { resolve } of endings) resolve();
     return answer;
   }
+}
+
+export function callFor(deps: RecipeDeps, { claim }: Hold): QueueCall {
+  return { deps, prefix: claim.shared.prefix, deadline: new Deadline(deps) };
+}
+
+/** Each successor has a pointer, so the many jobs without an id are spared this operation. */
+function deletesLink({ hold, change }: Ending): boolean {
+  return change.isSuccess === true && hold.keys.pointer !== undefined;
+}
+
+function isDropped({ hold, change }: Ending): boolean {
+  return change.isSuccess !== true && hold.fate?.isDropped === true;
+}
+
+function changeOf(ending: Ending): Change {
+  if (!isDropped(ending)) return ending.change;
+  const { keys } = ending.hold;
+  const deletes = new Set([...ending.change.deletes, ...keysToDelete(keys, ['waiting', 'id'])]);
+  for (const key of [keys.job, keys.mark, keys.tries, keys.order]) deletes.delete(key);
+  return { deletes: [...deletes], deletesJob: true };
 }
 
 /**
@@ -213,10 +267,15 @@ export function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries')
   return [first[kind], last[kind]];
 }
 
-function sizeOf({ hold, change: { deletes, sets = [], deletesJob, result } }: Ending, state: State): Size {
+function sizeOf(ending: Ending, state: State): Size {
+  const { hold } = ending;
+  const { deletes, sets = [], deletesJob, result, isSuccess } = changeOf(ending);
+  // To delete it, or to compare it.
+  const forLink = deletesLink(ending) || isSuccess !== true ? 1 : 0;
   // One is for the `order` key.
   const forJob = state === 'neighbours' ? 1 : 4;
-  const operations = (deletesJob ? forJob : 0) + sets.length + deletes.filter((key) => key !== undefined).length;
+  const operations =
+    (deletesJob ? forJob : 0) + forLink + sets.length + deletes.filter((key) => key !== undefined).length;
   const characters = sets.reduce((sum, { value }) => sum + value.length, (operations + 2) * hold.keys.oversized.length);
   if (result === undefined) return { operations, characters };
   return { operations: operations + 1, characters: 2 * characters + result.json.length };

@@ -4,6 +4,7 @@ import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { Lease } from '../../kv/leases.js';
 import type { History } from '../../servers/history.js';
+import type { Fate } from './chains.js';
 import type { JobKeys, OwnOptions, Tries } from './job-keys.js';
 import type { Progress } from './progress.js';
 
@@ -13,6 +14,8 @@ export interface Change {
   readonly sets?: readonly Write[];
   /** Also deletes `job`, `mark` and `tries`. */
   readonly deletesJob?: boolean;
+  /** The job is done. Any other end drops a job that has a successor; see `chains.ts`. */
+  readonly isSuccess?: boolean;
   /** Dropped if there is no room without the workers' reserve. */
   readonly result?:
     | { readonly json: Uint8Array; readonly ttl: number; readonly onDrop: (error: unknown) => void }
@@ -84,6 +87,8 @@ export class Hold {
   isOver = false;
   /** Whether the report makes the job available at once. */
   isFreed = false;
+  /** Read when the job is taken again, or when its ending finds that it is in a chain. */
+  fate: Fate | undefined = undefined;
   /** From the first call of `job.progress` on. */
   progress: Progress | undefined = undefined;
   readonly #aborts: AbortListeners;

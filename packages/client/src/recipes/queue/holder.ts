@@ -12,7 +12,8 @@ import type { IncrementResult, SetResult } from '../../kv/key-calls.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { chunksOf } from './batches.js';
-import { Endings, RUN_JOBS_MIN, spanOf, type TakerState } from './endings.js';
+import { readFate } from './chains.js';
+import { callFor, Endings, RUN_JOBS_MIN, spanOf, type TakerState } from './endings.js';
 import type { QueueHead } from './free-jobs.js';
 import { type Change, type Claim, Hold, type SharedLease } from './hold.js';
 import { type JobKeys, keysOf, type OwnOptions, ownOptionsOf, pauseKey, type Tries, triesOf } from './job-keys.js';
@@ -296,15 +297,17 @@ export class Holder {
     claim.open = jobs.length;
     const unread = options?.rows.length === 0 && !options.more ? null : undefined;
     const read = async (keys: JobKeys, listed: KeyValue | undefined, place: number | undefined): Promise<Hold> => {
-      const wanted = [keys.tries, keys.uncounted, keys.options, ...(listed === undefined ? [keys.job] : [])];
-      const [tries, uncounted, stored, row = listed] = await kv.getMany(wanted, { revision });
+      const wanted = [keys.tries, keys.uncounted, keys.options, keys.link, ...(listed === undefined ? [keys.job] : [])];
+      const [tries, uncounted, stored, link, row = listed] = await kv.getMany(wanted, { revision });
       if (row === undefined) throw new ClientError('INTERNAL', `job ${keys.id} was taken, but has no value`);
       const own = stored === undefined ? null : ownOptionsOf(stored);
-      return new Hold(
+      const hold = new Hold(
         { keys, row, take: tries?.version ?? 1, revision, claim, place, own },
         triesOf(tries, uncounted),
         aborts,
       );
+      if (link !== undefined) hold.fate = await readFate(callFor(this.#deps, hold), keys);
+      return hold;
     };
     const holds = jobs.map(({ keys, row, take }, at) => {
       const place = areNeighbours ? at : undefined;

@@ -38,6 +38,8 @@ export interface JobKeys {
   readonly progress: string;
   /** Holds what the job returned as JSON, or nothing for undefined. It is named by the id, and has a ttl. */
   readonly result: string;
+  /** Makes the job a member of a chain; see `chains.ts`. It is named by the id. */
+  readonly link: string;
 }
 
 /** How a job that no worker holds is stored. `oversized` is a dead letter whose value has stayed in `job`. */
@@ -61,6 +63,8 @@ const deletedIn: Readonly<Record<KeyKind, readonly (StoredState | 'id')[]>> = {
   order: [],
   // It ends with the attempt.
   progress: [],
+  // Without it, the job would count as done.
+  link: [],
 };
 const keyKinds = Object.keys(deletedIn) as KeyKind[];
 
@@ -130,6 +134,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
     progress: queueKey(prefix, 'progress', name),
     result: queueKey(prefix, 'results', escapedId ?? name),
+    link: queueKey(prefix, 'links', escapedId ?? name),
   };
 }
 
@@ -168,6 +173,16 @@ export function pointerOf(prefix: string, id: string): string {
 /** {@link JobKeys.result} of the job with this id. */
 export function resultOf(prefix: string, id: string): string {
   return queueKey(prefix, 'results', escapeName(id));
+}
+
+/** {@link JobKeys.link} of the job with this id. */
+export function linkOf(prefix: string, id: string): string {
+  return queueKey(prefix, 'links', escapeName(id));
+}
+
+/** Holds the chain that began with this id. */
+export function chainKey(prefix: string, id: string): string {
+  return queueKey(prefix, 'chains', escapeName(id));
 }
 
 /** The queue is paused while this key exists. With one part less, that of a queue `Q/jobs` would be a job of `Q`. */

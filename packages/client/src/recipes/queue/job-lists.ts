@@ -5,11 +5,12 @@ import { invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { CallOptions } from '../../kv/call-options.js';
 import { wallMs } from '../recipe.js';
+import { findCurrentJob } from './chains.js';
 import { type JobKeys, keysOf, nameIn, ownOptionsOf, placeOf, triesOf } from './job-keys.js';
 import { type Found, JobSearch, type KeyReader } from './job-search.js';
 import type { QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
-import { findJob, isHeld } from './stored-jobs.js';
+import { isHeld } from './stored-jobs.js';
 import { jsonOrText, letterOf } from './stored-values.js';
 
 /** How many jobs a queue has in each state. */
@@ -109,7 +110,7 @@ export async function getJob<T>(
   toValue: ToValue<T> = parsed,
 ): Promise<JobInfo<T> | undefined> {
   const revision = await revisionOf(call);
-  const { keys } = await findJob(call, id, revision);
+  const { keys } = await findCurrentJob(call, id, revision);
   if (keys === undefined) return undefined;
   const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
   return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue);

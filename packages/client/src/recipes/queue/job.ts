@@ -156,7 +156,7 @@ export function finishing({ hold, keeps }: JobParts<unknown>, result?: Change['r
   const deletes = [keys.pointer, own === null ? undefined : keys.options, hasRecord ? keys.uncounted : undefined];
   // A producer of an earlier version leaves the result of the last job with this id.
   if (keeps && result === undefined) deletes.push(keys.result);
-  return { deletes, deletesJob: true, result };
+  return { deletes, deletesJob: true, isSuccess: true, result };
 }
 
 /** Undefined if it is too large or no JSON. */

@@ -29,7 +29,8 @@ export interface AddOptions extends JobOptions, CallOptions {
 export interface AddOneOptions extends AddOptions {
   /**
    * Replaces the waiting, delayed or dead job with this `id`. If a worker holds that job, it stays, and the new one gets a
-   * generated id. With a `delay`, only the last of many calls runs.
+   * generated id. Later calls replace that second job, and the first is not tried again. With a `delay`, only the last of
+   * many calls runs.
    */
   readonly replace?: boolean | undefined;
 }

@@ -6,10 +6,12 @@
  * |---|---|---|---|---|
  * | add | `adder.ts` | `pointer`, or no later `order` | `job`, `pointer`, `options`; `order` or a `mark` with a ttl | `result` |
  * | replace | `job-ids.ts` | `pointer`, the old `tries` | as add | the old job, `result` |
+ * | replace in a chain | the same | also the chain, a held job's `mark` | as add, the chain, each `link` | the old job if it is free, `result` |
  * | claim | `holder.ts` | no pause, no `mark` | `mark` and `active` with a lease, `tries` | |
- * | done | `job.ts`, `endings.ts` | its own `mark` | `result` | the job, `pointer` |
- * | fail | the same | its own `mark` | `uncounted`, a `mark` with a ttl | without a delay, `mark` |
- * | bury | the same | its own `mark` | `dead` | the job, but not `options` |
+ * | done | `job.ts`, `endings.ts` | its own `mark` | `result` | the job, `pointer`, `link` |
+ * | fail | the same | its own `mark`, `link` | `uncounted`, a `mark` with a ttl | without a delay, `mark` |
+ * | bury | the same | its own `mark`, `link` | `dead` | the job, but not `options` |
+ * | drop, instead of fail or bury | `endings.ts`, `chains.ts` | its own `mark`, the successor's `pointer` | | the job, `pointer`, `result` |
  * | retry | `dead-letter.ts` | `dead` | `job` | `dead` |
  * | run now | `run-now.ts` | `mark` | `job` and `options` under a new name, `pointer` | `mark`, the old name |
  * | clear | `clear.ts` | the key that shows the state | | the job, `pointer`, `result` |
@@ -29,6 +31,7 @@ import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkName, type RecipeDeps, wallMs } from '../recipe.js';
 import { Adder } from './adder.js';
+import { removeJob } from './chains.js';
 import { checkClearState, clearJobs, type ClearState } from './clear.js';
 import {
   type DeadLetter,
@@ -76,7 +79,7 @@ import {
 } from './repeating.js';
 import { followProgress, waiterDeps, waitForResult } from './results.js';
 import { runJobNow } from './run-now.js';
-import { removeJob } from './stored-jobs.js';
+import type { Removal } from './stored-jobs.js';
 import { jsonOrText } from './stored-values.js';
 import { Taker } from './taker.js';
 import { Ticker } from './ticker.js';
@@ -278,11 +281,19 @@ export class Queue<T = unknown, Result = unknown> {
     return this.#call({ signal, timeoutMs }, (call) => listJobs<T>(call, state, options));
   }
 
-  /** Deletes a waiting or delayed job, or a dead letter. False if there is none with this id, or a worker holds it. */
+  /**
+   * Deletes a waiting or delayed job, or a dead letter, and the second job that `replace` has added for it. False if there
+   * is none, or a worker holds one of them. The other is then deleted all the same.
+   */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    checkId(id);
     // Released programs may pass the index of `ids.map(remove)`.
-    return this.#call(typeof options === 'number' ? {} : options, (call) => removeJob(call, id));
+    return (await this.tryRemove(id, typeof options === 'number' ? {} : options)) === 'removed';
+  }
+
+  /** `remove` for the command, which says why it has failed. @internal */
+  async tryRemove(id: string, options: CallOptions = {}): Promise<Removal> {
+    checkId(id);
+    return this.#call(options, (call) => removeJob(call, id));
   }
 
   /**

@@ -3,7 +3,8 @@
  *
  * A caller watches only the keys of its own job, so its cost does not grow with the queue's traffic. When the key under
  * `jobs` is deleted, it reads the queue at that revision. So it gets the result even if that has expired since, or if the id
- * was added again. If the id then belongs to another job, as after `replace`, it goes on with that one.
+ * was added again. If the id then belongs to another job, as after `replace`, it goes on with that one. So it does
+ * with the successor of a job that was dropped (`chains.ts`).
  */
 import type { Scheduled } from '../../base/deps.js';
 import { isTransient } from '../../base/error-kinds.js';
@@ -11,6 +12,7 @@ import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import { type CallOptions, checkCallOptions } from '../../kv/call-options.js';
 import { needsNewKeys, needsNewRead, pause, type RecipeDeps } from '../recipe.js';
+import { successorOfDropped } from './chains.js';
 import { Deadline } from './deadline.js';
 import { type JobKeys, keysOf, pointerOf, resultOf } from './job-keys.js';
 import { revisionOf } from './job-lists.js';
@@ -110,14 +112,34 @@ async function* looksAt(
   withProgress: boolean,
 ): AsyncGenerator<Look, undefined, undefined> {
   let history = deps.history();
+  let followed = id;
   let last: Look | undefined;
   let changedAt: number | undefined;
   for (;;) {
     try {
       const call = { deps, deadline, prefix: await queuePrefix(deps, name, deadline) };
-      if (history !== deps.history()) [history, last, changedAt] = [deps.history(), undefined, undefined];
-      const look = await lookAt(call, id, changedAt ?? (await currentRevision(call, id)), last, withProgress);
+      if (history !== deps.history()) {
+        history = deps.history();
+        followed = id;
+        last = undefined;
+        changedAt = undefined;
+      }
+      const look = await lookAt(
+        call,
+        followed,
+        changedAt ?? (await currentRevision(call, followed)),
+        last,
+        withProgress,
+      );
+      const isGone = (look.job ?? look.dead ?? look.result) === undefined;
+      const successor = isGone ? await successorOfDropped(call, followed, look.revision) : undefined;
       if (history !== deps.history()) continue;
+      if (successor !== undefined) {
+        followed = successor;
+        last = undefined;
+        changedAt = look.revision;
+        continue;
+      }
       [last, changedAt] = [look, undefined];
       yield look;
       const { keys, job, dead, revision } = look;

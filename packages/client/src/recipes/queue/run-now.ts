@@ -4,10 +4,10 @@
  * its place. So does one that cannot be written again, because it fills a request or there is no room.
  */
 import { wallMs } from '../recipe.js';
+import { findCurrentJob } from './chains.js';
 import { type JobKeys, keysOf, nameAt, placeOf, PRIORITY_MS } from './job-keys.js';
 import { readerAt, revisionOf } from './job-lists.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
-import { findJob } from './stored-jobs.js';
 
 /** See "Full nodes" and "The largest jobs" in `queue.ts`. */
 const cannotMove: ReadonlySet<unknown> = new Set(['NO_SPACE', 'REQUEST_TOO_LARGE']);
@@ -17,7 +17,7 @@ export async function runJobNow(call: QueueCall<ProducerDeps>, id: string): Prom
   const { deps, deadline } = call;
   for (let mayMove = true; ; ) {
     const revision = await revisionOf(call);
-    const { keys } = await findJob(call, id, revision);
+    const { keys } = await findCurrentJob(call, id, revision);
     const [mark] = keys ? await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1) : [];
     if (keys === undefined || mark?.expiresAtMs === undefined) return false;
     const wanted = [keys.job, keys.options, keys.tries];

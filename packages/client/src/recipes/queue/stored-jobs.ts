@@ -6,6 +6,16 @@ import { commitRemoval } from './order-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
 
+/** A job or dead letter as it was read. */
+export interface StoredJob {
+  readonly keys: JobKeys;
+  /** A worker that takes the job changes it. */
+  readonly triesRevision: number;
+  readonly isHeld: boolean;
+}
+
+export type Removal = 'removed' | 'held' | 'missing';
+
 /** The keys that a job with this id has if it exists. Undefined if none can. */
 export async function findJob(
   { deps, prefix, deadline }: QueueCall<QueueStore>,
@@ -22,16 +32,16 @@ export function isHeld(mark: KeyValue | undefined, tries: KeyValue | undefined):
   return tries !== undefined && mark?.modRevision === tries.modRevision;
 }
 
-/** False if there is no such job or dead letter, or if a worker holds the job. */
-export async function removeJob(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
+/** Leaves the jobs that replace it; see `removeJob` in `chains.ts`. */
+export async function removeOneJob(call: QueueCall<ProducerDeps>, id: string): Promise<Removal> {
   const { deadline } = call;
   const { kv } = call.deps;
   for (;;) {
     const { keys, pointer } = await findJob(call, id);
-    if (keys === undefined) return false;
+    if (keys === undefined) return 'missing';
     // A worker that takes the job after this read writes `tries`, and so fails the comparison.
     const tries = await kv.get(keys.tries, deadline.step());
-    if (isHeld(await kv.get(keys.mark, deadline.step()), tries)) return false;
+    if (isHeld(await kv.get(keys.mark, deadline.step()), tries)) return 'held';
     const txn = kv.txn().if(keys.tries, 'modRevision', '=', tries?.modRevision ?? 0);
     for (const key of keysToDelete(keys)) txn.delete(key);
     // `runNow` and `replace` can give a job its first pointer.
@@ -39,6 +49,7 @@ export async function removeJob(call: QueueCall<ProducerDeps>, id: string): Prom
     if (pointer !== undefined) txn.delete(pointer.key).delete(keys.result);
     const { succeeded, results, cleanUp } = await commitRemoval(kv, txn, [keys], deadline);
     await cleanUp;
-    if (succeeded) return (results.slice(0, 2) as DeleteResult[]).some(({ deleted }) => deleted);
+    if (succeeded)
+      return (results.slice(0, 2) as DeleteResult[]).some(({ deleted }) => deleted) ? 'removed' : 'missing';
   }
 }

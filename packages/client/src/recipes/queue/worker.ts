@@ -163,7 +163,7 @@ export class Consumer<T> {
       keepMs: keep === undefined ? undefined : durationMs('keep', keep),
       turns: concurrency === 1 ? undefined : new Turns(this.#deps, this.#taker, this.#rules),
       ended: stop.signal,
-      leftovers: new Leftovers(this.#deps.kv),
+      leftovers: new Leftovers(this.#deps),
       sweepMs: Number.NEGATIVE_INFINITY,
     };
     const loops = Array.from({ length: concurrency }, () => this.#loop(worker));
@@ -201,7 +201,7 @@ export class Consumer<T> {
       .catch(() => undefined);
   }
 
-  /** Takes the first job that can run. Those before it become dead letters. */
+  /** Takes the first job that can run. Those before it become dead letters, or are dropped. */
   async #take(wish: Wish, timeoutMs?: Duration, worker?: Worker<T>): Promise<Taken<T> | undefined> {
     const deps = this.#deps;
     const { holder } = this.#taker;
@@ -212,6 +212,12 @@ export class Consumer<T> {
       if (hold === undefined) return undefined;
       if (wish.isWorker) hold.stop = wish.signal;
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
+      if (hold.fate?.isDropped === true) {
+        // Giving it back drops it, unless its successor has been removed since.
+        const outdated = new Job({ deps, holder, hold, attemptsMax, keeps, report, value: undefined, isJson: false });
+        await outdated.postpone(0, call).finally(() => this.#taker.stoppedWorking(hold));
+        continue;
+      }
       let dying: Job;
       let error: unknown;
       try {

@@ -3,6 +3,7 @@ import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Adder } from '@kvorum/client/internal/recipes/queue/adder.js';
+import { removeJob } from '@kvorum/client/internal/recipes/queue/chains.js';
 import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
 import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
@@ -10,7 +11,6 @@ import { countJobs, getJob, oldestWaitingMs, storedTexts } from '@kvorum/client/
 import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-job.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
-import { removeJob } from '@kvorum/client/internal/recipes/queue/stored-jobs.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import { KvorumError, prefixEnd, requestBytesMax } from '@kvorum/protocol';
 import { queueKey, recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
@@ -101,8 +101,9 @@ async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParamete
 async function remove(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
   const id = idIn(query);
   const queue = await openToWrite(exchange, query, node);
-  if (await removeJob(queue, id)) return answer(exchange, { id });
-  if ((await getJob(queue, id)) === undefined) throw noSuchJob(id);
+  const removal = await removeJob(queue, id);
+  if (removal === 'removed') return answer(exchange, { id });
+  if (removal === 'missing') throw noSuchJob(id);
   const message = `a worker holds the job ${JSON.stringify(id)}; try again when its attempt has ended`;
   throw new KvorumError('JOB_ACTIVE', message, { field: 'id' });
 }

@@ -1,0 +1,124 @@
+/** `replace` while a worker holds the job. In virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readFixture } from '@kvorum/server/internal/testing/fixtures.js';
+import { next, start, valuesIn } from '../../testing/queue-rig.js';
+import { never, numbers, setUp } from '../../testing/queue-workers.js';
+import { replacing, withSecondJob } from '../../testing/second-job.js';
+import type { Job } from './job.js';
+
+const failures: Record<string, (job: Job) => Promise<void>> = {
+  retry: (job) => job.retry(),
+  backoff: (job) => job.retry({ delay: '1h', error: 'no' }),
+  postpone: (job) => job.postpone('1h'),
+  bury: (job) => job.bury(new Error('no')),
+};
+
+test('later calls change the second job, which keeps its id, also after the first has ended', async (t) => {
+  const { kv, queue, first, id } = await withSecondJob(t);
+  const ids = await Promise.all(numbers(20).map((at) => queue.add(at, { ...replacing, id: at < 5 ? id : 'a/1' })));
+  assert.deepEqual([new Set(ids), await valuesIn(queue)], [new Set([id]), [19]]);
+  assert.equal(await queue.add('duplicate', { id: 'a/1' }), 'a/1');
+  await first.done();
+  assert.equal(await queue.get('a/1'), undefined);
+  assert.equal(await queue.add('last', { ...replacing, delay: '1h' }), id);
+  assert.deepEqual([(await queue.get('a/1'))?.id, await queue.runNow('a/1')], [id, true]);
+  const second = await next(queue);
+  await second.done();
+  assert.deepEqual([second.id, second.value, await kv.count()], [id, 'last', 0]);
+  assert.equal(await queue.add('again', replacing), 'a/1');
+});
+
+for (const [name, fail] of Object.entries(failures)) {
+  test(`${name} drops the first job if the second exists or has run`, async (t) => {
+    for (const state of ['waiting', 'active', 'dead', 'done']) {
+      const { kv, queue, first, id } = await withSecondJob(t);
+      const second = state === 'waiting' ? undefined : await next(queue);
+      if (state === 'dead') await second?.bury('it failed');
+      if (state === 'done') await second?.done();
+      await fail(first);
+      if (state === 'dead') await assert.rejects(queue.result('a/1'), /it failed/);
+      await (state === 'active' ? second?.done() : queue.remove(id));
+      assert.equal(await kv.count(), 0, state);
+    }
+  });
+
+  test(`${name} keeps the first job if the second was deleted`, async (t) => {
+    for (const isCleared of [false, true]) {
+      const { queue, first, id } = await withSecondJob(t);
+      await (isCleared ? queue.clear('waiting') : queue.remove(id));
+      await fail(first);
+      assert.equal((await queue.get('a/1'))?.value, 'old');
+    }
+  });
+}
+
+for (const attempts of [1, 5]) {
+  test(`after a crash with ${attempts} attempts, early and late callers get the result of the second job`, async (t) => {
+    for (const [given, delay] of [
+      ['a', 0],
+      ['a', '1m'],
+      [undefined, '1m'],
+    ] as const) {
+      const { node, queue, start: work, runs, keys, errors } = await setUp(t, { attempts, timeout: '1s' });
+      const id = await queue.add(1, { id: given });
+      const early = queue.result(id);
+      const worker = work(never);
+      await node.advance(0);
+      await queue.add(2, { id, replace: true, delay });
+      void worker.crash();
+      work(({ value }) => value, { keep: '1h' });
+      await node.advance('2m');
+      assert.deepEqual([runs, errors, await early, await queue.result(id)], [['1#1', '2#1'], [], 2, 2]);
+      await node.advance('1h');
+      assert.deepEqual(await keys(), []);
+    }
+  });
+}
+
+test('a job that is added without replace is newer than the second job, so it is not dropped for that', async (t) => {
+  const { queue, first } = await withSecondJob(t);
+  await first.retry();
+  const second = await next(queue);
+  await queue.add('plain', { id: 'a/1', onDuplicate: assert.fail });
+  await (await next(queue)).retry();
+  const plain = await next(queue);
+  await queue.remove(await queue.add('removed', replacing));
+  await plain.retry();
+  await second.retry();
+  assert.deepEqual(await valuesIn(queue), ['new', 'plain']);
+  assert.deepEqual([await queue.add('last', replacing), await valuesIn(queue)], [second.id, ['last']]);
+});
+
+test('remove deletes each job of the id that is free, and gives false while one runs', async (t) => {
+  const { kv, queue, first } = await withSecondJob(t);
+  assert.deepEqual([await queue.remove('a/1'), await valuesIn(queue)], [false, []]);
+  await queue.add('second', replacing);
+  const second = await next(queue);
+  await first.done();
+  await queue.add('third', replacing);
+  assert.deepEqual([await queue.remove('a/1'), await valuesIn(queue)], [false, []]);
+  await second.retry();
+  assert.deepEqual([await queue.remove('a/1'), await kv.count()], [true, 0]);
+});
+
+test('a worker sweeps the chains that clear has left, and those that were edited by hand', async (t) => {
+  const { kv, queue, first } = await withSecondJob(t);
+  await first.retry();
+  await queue.clear('waiting');
+  await kv.setMany(['', '{}', '[1,"x/y"]'].map((text, at) => [`queues/q/chains/${at}`, text] as const));
+  void queue.work(never);
+  await kv.advance(1);
+  assert.equal(await kv.count(), 0);
+});
+
+test('the stored chains of the fixture keep their meaning', async (t) => {
+  const { kv, queue } = await start(t);
+  await kv.setMany(JSON.parse(await readFixture('chains.json.gz')) as [string, string][]);
+  assert.equal((await queue.get('dropped'))?.value, 'dropped: new');
+  await queue.add('waiting: newer', { id: 'waiting', replace: true });
+  const ran: unknown[] = [];
+  void queue.work(({ value }) => ran.push(value));
+  await kv.advance(1);
+  assert.deepEqual(new Set(ran), new Set(['cleared: old', 'dropped: new', 'waiting: newer']));
+});

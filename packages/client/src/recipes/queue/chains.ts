@@ -1,0 +1,264 @@
+/**
+ * A job that a worker holds cannot be replaced, so `replace` adds a second job, with a generated id. That one can be held
+ * in turn. Such jobs form a *chain*. After `a` was replaced while it ran, and G is the generated id, the keys are:
+ *
+ * | key | value | meaning |
+ * |---|---|---|
+ * | `chains/a` | `["a","G"]` | the members, with the newest value last |
+ * | `links/a` | `{"chain":"a","replaced":"NAME"}` | the job with this name is outdated. A later job with the id is not |
+ * | `links/G` | `{"chain":"a"}` | |
+ *
+ * The *successor* of an outdated job is the next member that exists or is done. If there is one, an attempt that does not
+ * end as done drops the job (`endings.ts`), and so does the next take after a crash. Its id then stands for the successor.
+ *
+ * A worker deletes the link of a job that is done, so it needs no room. Any other deletion leaves the link, and so do
+ * earlier versions. A job that has vanished without a result is therefore no successor: in doubt, the outdated job runs.
+ * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both compare its key.
+ */
+import type { KeyValue } from '../../base/key-value.js';
+import { chainKey, type JobKeys, linkOf, pointerOf, resultOf } from './job-keys.js';
+import type { ProducerDeps, QueueCall } from './queue-prefix.js';
+import type { QueueStore } from './queue-store.js';
+import { findJob, isHeld, type Removal, removeOneJob, type StoredJob } from './stored-jobs.js';
+import { jsonOrText } from './stored-values.js';
+
+/** As read at one revision. */
+export interface Chain {
+  /** The id with which it began. */
+  readonly id: string;
+  readonly modRevision: number;
+  readonly members: readonly Member[];
+}
+
+export interface Member {
+  readonly id: string;
+  readonly link?: Link | undefined;
+  readonly pointer?: KeyValue | undefined;
+  /** Its job or dead letter. */
+  readonly job?: StoredJob | undefined;
+  readonly isDone: boolean;
+}
+
+interface Link {
+  readonly chain: string;
+  /** Empty if the id had no job. */
+  readonly replaced: string | undefined;
+  readonly modRevision: number;
+}
+
+/** What becomes of a held job if its attempt does not end as done. */
+export interface Fate {
+  readonly isDropped: boolean;
+  /** It holds as long as these keys have these revisions. */
+  readonly compares: readonly (readonly [key: string, target: 'modRevision' | 'createRevision', revision: number])[];
+}
+
+/** So that one transaction can delete all links. If more jobs of one id run at once, the oldest are forgotten. */
+export const MEMBERS_MAX = 100;
+/** After this many lost races, the next ending or sweep tidies the chain. */
+const TIDY_TRIES = 3;
+
+/** The chain that has this id as a member, or else the one that began with it. */
+export async function findChain(
+  call: QueueCall<QueueStore>,
+  id: string,
+  revision?: number,
+): Promise<Chain | undefined> {
+  const { prefix } = call;
+  const [link, own] = await Promise.all(
+    [linkOf(prefix, id), chainKey(prefix, id)].map((key) => get(call, key, revision)),
+  );
+  const first = linkIn(link)?.chain ?? id;
+  const other = first === id ? undefined : await readChain(call, first, revision);
+  if (other?.members.some((member) => member.id === id) === true) return other;
+  return own && chainIn(call, id, own, revision);
+}
+
+/** The id of the job that stands for this one, if that was dropped. */
+export async function successorOfDropped(
+  call: QueueCall<QueueStore>,
+  id: string,
+  revision?: number,
+): Promise<string | undefined> {
+  const chain = await findChain(call, id, revision);
+  const member = chain?.members.find((each) => each.id === id);
+  return chain && member && isDropped(member) ? successorOf(chain, member)?.id : undefined;
+}
+
+/** Like {@link findJob}, but for a dropped job it finds the successor. */
+export async function findCurrentJob(
+  call: QueueCall<QueueStore>,
+  id: string,
+  revision?: number,
+): ReturnType<typeof findJob> {
+  const [own, successor] = await Promise.all([findJob(call, id, revision), successorOfDropped(call, id, revision)]);
+  return successor === undefined ? own : findJob(call, successor, revision);
+}
+
+/** Of a job that is in no chain, as nearly all are. */
+export function usualFate({ link }: JobKeys): Fate {
+  return { isDropped: false, compares: [[link, 'modRevision', 0]] };
+}
+
+export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Promise<Fate> {
+  const link = await get(call, keys.link);
+  const sameLink = [keys.link, 'modRevision', link?.modRevision ?? 0] as const;
+  const chain = linkIn(link)?.replaced === keys.name ? await findChain(call, keys.id) : undefined;
+  const member = chain?.members.find(({ id }) => id === keys.id);
+  if (chain === undefined || member === undefined) return { isDropped: false, compares: [sameLink] };
+  const successor = successorOf(chain, member);
+  if (successor === undefined)
+    return { isDropped: false, compares: [[chainKey(call.prefix, chain.id), 'modRevision', chain.modRevision]] };
+  if (successor.isDone) return { isDropped: true, compares: [] };
+  // Not its modRevision: a producer that keeps replacing the successor would never let this job end.
+  const created = successor.pointer?.createRevision ?? 0;
+  return { isDropped: true, compares: [[pointerOf(call.prefix, successor.id), 'createRevision', created]] };
+}
+
+/** Deletes the job with this id and those that replace it, as far as no worker holds them. */
+export async function removeJob(call: QueueCall<ProducerDeps>, id: string): Promise<Removal> {
+  const removals = new Set([await removeOneJob(call, id)]);
+  const chain = await findChain(call, id);
+  if (chain !== undefined) {
+    const from = chain.id === id ? 0 : chain.members.findIndex((member) => member.id === id);
+    for (const member of chain.members.slice(from)) {
+      if (member.job !== undefined && member.id !== id) removals.add(await removeOneJob(call, member.id));
+    }
+    // The jobs are gone. A sweep finds what is left.
+    await tidyChain(call, chain.id).catch(() => undefined);
+  }
+  if (removals.has('held')) return 'held';
+  return removals.has('removed') ? 'removed' : 'missing';
+}
+
+/** A member that a worker has deleted at this revision. */
+export interface EndedMember {
+  readonly call: QueueCall<ProducerDeps>;
+  readonly keys: JobKeys;
+  readonly revision: number;
+  readonly onTidied: () => void;
+}
+
+/** Tidies each of their chains once. Never rejects: after a failure, a sweep does it. */
+export async function tidyAfter(members: readonly EndedMember[]): Promise<void> {
+  const seen = new Set<string>();
+  const tidy = async ({ call, keys, revision }: EndedMember): Promise<void> => {
+    const link = linkIn(await get(call, keys.link, revision - 1));
+    if (link === undefined || seen.has(link.chain)) return;
+    seen.add(link.chain);
+    await tidyChain(call, link.chain);
+  };
+  await Promise.allSettled(members.map(tidy));
+  for (const { onTidied } of members) onTidied();
+}
+
+/** Forgets the members that nobody needs any more, and the chain with the last one. False if nothing has changed. */
+export async function tidyChain(call: QueueCall<ProducerDeps>, id: string): Promise<boolean> {
+  const { deps, prefix, deadline } = call;
+  const key = chainKey(prefix, id);
+  for (let tries = 0; tries < TIDY_TRIES; tries += 1) {
+    const chain = await readChain(call, id);
+    if (chain === undefined) return false;
+    const needed = neededIn(chain);
+    if (needed.length > 0 && needed.length === chain.members.length) return false;
+    const txn = deps.kv.txn().if(key, 'modRevision', '=', chain.modRevision);
+    for (const member of chain.members.filter((each) => !needed.includes(each))) {
+      if (isDropped(member)) await copyResult(call, successorOf(chain, member), member);
+      if (member.link !== undefined) txn.delete(linkOf(prefix, member.id));
+    }
+    if (needed.length === 0) txn.delete(key);
+    else txn.set(key, JSON.stringify(needed.map((member) => member.id)));
+    if ((await txn.commit(deadline.step())).succeeded) return true;
+  }
+  return false;
+}
+
+/** Those that exist, the first that is done after each of these, and dropped ones whose successor has not ended. */
+function neededIn(chain: Chain): Member[] {
+  let followsJob = false;
+  return chain.members.filter((member) => {
+    if (isDropped(member)) return successorOf(chain, member)?.job !== undefined;
+    const isNeeded = member.job !== undefined || (followsJob && canSucceed(chain, member));
+    if (isNeeded) followsJob = member.job !== undefined;
+    return isNeeded;
+  });
+}
+
+/** For callers that ask when the chain is gone. The copy expires with the original. */
+async function copyResult(call: QueueCall<ProducerDeps>, from: Member | undefined, to: Member): Promise<void> {
+  const { deps, prefix, deadline } = call;
+  const result = from && (await get(call, resultOf(prefix, from.id)));
+  if (!result?.ttlMs) return;
+  await deps.kv
+    .txn()
+    .if(linkOf(prefix, to.id), 'modRevision', '=', to.link?.modRevision ?? 0)
+    .if(pointerOf(prefix, to.id), 'version', '=', 0)
+    .if(resultOf(prefix, to.id), 'version', '=', 0)
+    .set(resultOf(prefix, to.id), result.value, { ttl: result.ttlMs })
+    .commit(deadline.step());
+}
+
+function isDropped({ job, isDone, link }: Member): boolean {
+  return job === undefined && !isDone && link?.replaced !== undefined;
+}
+
+function successorOf(chain: Chain, member: Member): Member | undefined {
+  return chain.members.slice(chain.members.indexOf(member) + 1).find((later) => canSucceed(chain, later));
+}
+
+/** Any `add` can use the first id again, so its job says nothing about the others. */
+function canSucceed(chain: Chain, { id, job, isDone }: Member): boolean {
+  return id !== chain.id && (job !== undefined || isDone);
+}
+
+async function readChain(call: QueueCall<QueueStore>, id: string, revision?: number): Promise<Chain | undefined> {
+  const row = await get(call, chainKey(call.prefix, id), revision);
+  return row && chainIn(call, id, row, revision);
+}
+
+/** A key that was edited by hand must not stop the queue. */
+async function chainIn(
+  call: QueueCall<QueueStore>,
+  id: string,
+  row: KeyValue,
+  revision = row.revision,
+): Promise<Chain> {
+  const listed = [jsonOrText(row.text())].flat().slice(-MEMBERS_MAX);
+  const ids = new Set(listed.filter((each) => typeof each === 'string'));
+  const members = await Promise.all([...ids].map((each) => readMember(call, id, each, revision)));
+  return { id, modRevision: row.modRevision, members };
+}
+
+/** Reads no value of a job or result. */
+async function readMember(call: QueueCall<QueueStore>, chain: string, id: string, revision: number): Promise<Member> {
+  const { deps, prefix, deadline } = call;
+  const [row, { keys, pointer }] = await Promise.all([
+    get(call, linkOf(prefix, id), revision),
+    findJob(call, id, revision),
+  ]);
+  const link = linkIn(row);
+  if (link?.chain !== chain) return { id, isDone: true };
+  const has = async (start: string): Promise<boolean> =>
+    (await deps.kv.count({ prefix, start, end: `${start}\0`, revision, ...deadline.step() })) > 0;
+  if (keys !== undefined && (pointer !== undefined || link.replaced === id)) {
+    const [mark, tries] = await Promise.all([get(call, keys.mark, revision), get(call, keys.tries, revision)]);
+    const job = { keys, triesRevision: tries?.modRevision ?? 0, isHeld: isHeld(mark, tries) };
+    if (job.isHeld || (await has(keys.job)) || (await has(keys.dead))) return { id, link, pointer, job, isDone: false };
+  }
+  return { id, link, isDone: await has(resultOf(prefix, id)) };
+}
+
+function linkIn(row: KeyValue | undefined): Link | undefined {
+  if (row === undefined) return undefined;
+  const { chain, replaced }: Partial<Record<string, unknown>> = Object(jsonOrText(row.text()));
+  if (typeof chain !== 'string') return undefined;
+  return { chain, replaced: typeof replaced === 'string' ? replaced : undefined, modRevision: row.modRevision };
+}
+
+async function get(
+  { deps, deadline }: QueueCall<QueueStore>,
+  key: string,
+  revision?: number,
+): Promise<KeyValue | undefined> {
+  return deps.kv.get(key, { revision, ...deadline.step() });
+}
