@@ -8,13 +8,11 @@ import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
 import type { Hold } from '@kvorum/client/internal/recipes/queue/hold.js';
 import { jobsOfTestNodes } from '@kvorum/client/internal/recipes/queue/test-jobs.js';
 import { assert } from '@kvorum/core/base/assert.js';
-import { startTimer } from '@kvorum/grpc/internal/node/real-clock.js';
-import { performance } from '@kvorum/grpc/internal/node/real-time.js';
 import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clientClock } from '../env/client-clock.js';
 import type { Clock, Env } from '../env/env.js';
 import { noProbe } from '../env/no-probe.js';
-import { Turn } from '../env/real-clock.js';
+import { createRealClock, Turn } from '../env/real-clock.js';
 import { createRealDisk } from '../env/real-disk.js';
 import { createRealNetwork } from '../env/real-network.js';
 import { createRealRandom } from '../env/real-random.js';
@@ -152,12 +150,13 @@ class SteppedNode extends Client implements TestNode {
 
   /** Call it when idle. The job of a closed view has crashed, so it does not count. */
   async #waitForJobs(limitMs: number): Promise<void> {
-    const endMs = performance.now() + limitMs;
+    const realClock = createRealClock(new Turn());
+    const endMs = realClock.nowMs() + limitMs;
     while (!this.#isClosed) {
       const hold = [...this.#running].find(({ isLost }) => !isLost);
       if (hold === undefined) return;
-      if (performance.now() >= endMs) throw stillRunning(hold, limitMs);
-      await new Promise<void>((resolve) => startTimer(JOBS_POLL_MS, resolve));
+      if (realClock.nowMs() >= endMs) throw stillRunning(hold, limitMs);
+      await new Promise<void>((resolve) => realClock.setTimer(JOBS_POLL_MS, resolve));
       await this.#parts.time.idle();
     }
   }

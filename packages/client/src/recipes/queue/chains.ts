@@ -13,6 +13,7 @@
  *
  * A worker deletes the link of a job that is done, so it needs no room. Any other deletion leaves the link, and so do
  * earlier versions. A job that has vanished without a result is therefore no successor: in doubt, the outdated job runs.
+ * A first job that was added without an id keeps its link, so if it is done without a result, it looks dropped.
  * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both compare its key.
  */
 import type { KeyValue } from '../../base/key-value.js';

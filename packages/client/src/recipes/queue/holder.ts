@@ -301,11 +301,8 @@ export class Holder {
       const [tries, uncounted, stored, link, row = listed] = await kv.getMany(wanted, { revision });
       if (row === undefined) throw new ClientError('INTERNAL', `job ${keys.id} was taken, but has no value`);
       const own = stored === undefined ? null : ownOptionsOf(stored);
-      const hold = new Hold(
-        { keys, row, take: tries?.version ?? 1, revision, claim, place, own },
-        triesOf(tries, uncounted),
-        aborts,
-      );
+      const take = tries?.version ?? 1;
+      const hold = new Hold({ keys, row, take, revision, claim, place, own }, triesOf(tries, uncounted), aborts);
       if (link !== undefined) hold.fate = await readFate(callFor(this.#deps, hold), keys);
       return hold;
     };
