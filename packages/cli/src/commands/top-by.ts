@@ -24,9 +24,17 @@ const report = z.object({
 type Report = z.infer<typeof report>;
 
 const tables = {
-  caller: { plural: 'callers', columns: ['ADDRESS', 'USER'], others: '(others)' },
-  prefix: { plural: 'prefixes', columns: ['KEYSPACE', 'PREFIX'], others: '(others, or hidden)' },
-  key: { plural: 'keys', columns: ['KEYSPACE', 'KEY'], others: '(others, lists, or hidden)' },
+  caller: { plural: 'callers', columns: ['ADDRESS', 'USER'], notes: [] },
+  prefix: {
+    plural: 'prefixes',
+    columns: ['KEYSPACE', 'PREFIX'],
+    notes: ['The others include any that you may not read.'],
+  },
+  key: {
+    plural: 'keys',
+    columns: ['KEYSPACE', 'KEY'],
+    notes: ['The others include lists, and any keys that you may not read.'],
+  },
 };
 
 export async function fetchLoad(terminal: Terminal, flags: ClientFlags, by: LoadTable): Promise<ShownAnswer<Report>> {
@@ -44,11 +52,11 @@ export async function fetchLoad(terminal: Terminal, flags: ClientFlags, by: Load
 export function describeLoad(by: LoadTable, { rows, others, notCounted }: Report): readonly string[] {
   const table = tables[by];
   const cells = rows.map((each) => [...showFigures(each), ...showName(by, each)]);
-  if (others.share > 0) cells.push([...showFigures(others), '-', table.others]);
+  if (others.share > 0) cells.push([...showFigures(others), '-', '(others)']);
   const header = ['SHARE', 'READS/S', 'WRITES/S', 'BYTES/S', 'REFUSED/S', ...table.columns];
   return [
     `The busiest ${table.plural} of the last minute. All figures are estimates.`,
-    ...(by === 'caller' ? [] : ['Those that you may not read are hidden.']),
+    ...table.notes,
     ...notCounted.map(({ nodeId, reason }) => `Node ${nodeId} is not counted: ${showText(reason)}.`),
     '',
     ...(cells.length === 0 ? ['No calls.'] : formatTable(header, cells)),

@@ -59,16 +59,20 @@ export class Counters {
   /** The rank of the busiest name that the newest period has dropped. */
   #missed = 0;
 
-  /** @param period never lower than before */
-  add(period: number, name: string, more: Counts, factor: number): void {
+  /**
+   * @param period never lower than before
+   * @param firstFactor instead of `factor`, if the name has no counter
+   */
+  add(period: number, name: string, more: Counts, factor: number, firstFactor = factor): void {
     const counters = this.#periods.get(period) ?? this.#begin(period);
-    let counter = counters.get(name);
-    if (counter === undefined) {
+    const known = counters.get(name);
+    if (known !== undefined) addCounts(known, more, factor);
+    else {
       if (counters.size === NAMES_MAX) this.#dropHalf(counters);
-      counter = { reads: 0, writes: 0, bytes: 0, refused: 0, work: 0, missed: this.#missed };
+      const counter = { reads: 0, writes: 0, bytes: 0, refused: 0, work: 0, missed: this.#missed };
       counters.set(name, counter);
+      addCounts(counter, more, firstFactor);
     }
-    addCounts(counter, more, factor);
   }
 
   since(first: number): Map<string, Counts> {

@@ -51,6 +51,13 @@ test('rates are near the true ones at any load, and exact for quiet callers and 
   }
 });
 
+test('a single sample makes no key look hot', () => {
+  const { connect, meter } = setUp();
+  const { write } = connect('ann');
+  for (let at = 0; at < 20_000; at += 1) write(`session/${at}`);
+  assert.equal(meter.report('key').rows[0]?.writes, 1);
+});
+
 test('one list of 5,000 keys outweighs fifty small writes', () => {
   const { connect, meter } = setUp();
   connect('writer').write('a', 50);

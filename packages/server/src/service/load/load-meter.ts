@@ -111,7 +111,7 @@ export class LoadMeter implements SenderOwner {
     const shown = rows.slice(0, LOGGED_CALLERS).map(({ name, work }) => {
       const { user, token, address }: CallerName = JSON.parse(name);
       const who = token === undefined ? user : `${user} (token ${token})`;
-      return `${who === undefined ? '' : `${who} at `}${address}: ${Math.round((100 * work) / total.work)} %`;
+      return `${who === undefined ? '' : `${who} at `}${address}: ${Math.round((100 * work) / total.work) || '<1'} %`;
     });
     return shown.join(', ');
   }
@@ -135,8 +135,8 @@ export class LoadMeter implements SenderOwner {
     if (keys === undefined || id === undefined) return;
     const names = this.#namesOfPrefixes(id, keyspace, headOf(keys.text));
     for (const name of names) this.#tables.prefix.add(period, name, counts, factor);
-    // The first is the name of the empty prefix.
-    if (keys.isOne) this.#tables.key.add(period, names[0] + keys.text, counts, factor);
+    // The first name is that of the empty prefix. A key's first sample counts once, or chance would make it look hot.
+    if (keys.isOne) this.#tables.key.add(period, names[0] + keys.text, counts, factor, 1);
   }
 
   #namesOfPrefixes(id: number, keyspace: string, head: string): readonly string[] {
