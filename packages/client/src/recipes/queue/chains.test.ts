@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readFixture } from '@kvorum/server/internal/testing/fixtures.js';
+import { ClientError } from '../../base/errors.js';
+import { TxnBuilder } from '../../kv/txn.js';
 import { next, start, valuesIn } from '../../testing/queue-rig.js';
 import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import { replacing, withSecondJob } from '../../testing/second-job.js';
@@ -88,6 +90,27 @@ test('a job that is added without replace is newer than the second job, so it is
   await second.retry();
   assert.deepEqual(await valuesIn(queue), ['new', 'plain']);
   assert.deepEqual([await queue.add('last', replacing), await valuesIn(queue)], [second.id, ['last']]);
+});
+
+test('a first job that is done does not stand for the second, even if its link has stayed', async (t) => {
+  const { queue } = await start(t);
+  const id = await queue.add('old');
+  const first = await next(queue);
+  await queue.add('new', { id, replace: true });
+  await first.done();
+  assert.equal(await queue.get(id), undefined);
+  await assert.rejects(queue.result(id), { code: 'JOB_NOT_FOUND' });
+});
+
+test('a job is dropped even if its link has no room, as on a full disk', async (t) => {
+  const { queue, first } = await withSecondJob(t);
+  const { mock } = t.mock.method(TxnBuilder.prototype, 'set');
+  // The first two writes expect a job without a chain.
+  mock.mockImplementationOnce(() => {
+    throw new ClientError('NO_SPACE', 'the disk is full');
+  }, 2);
+  await first.retry();
+  assert.deepEqual([mock.calls[2]?.arguments[0], await valuesIn(queue)], ['queues/q/links/a%2F1', ['new']]);
 });
 
 test('remove deletes each job of the id that is free, and gives false while one runs', async (t) => {

@@ -9,11 +9,11 @@
  * | `links/G` | `{"chain":"a"}` | |
  *
  * The *successor* of an outdated job is the next member that exists or is done. If there is one, an attempt that does not
- * end as done drops the job (`endings.ts`), and so does the next take after a crash. Its id then stands for the successor.
+ * end as done drops the job (`endings.ts`), and so does the next take after a crash. That empties `replaced`, and
+ * the id then stands for the successor. Without room for this write, the job is just gone ("Full nodes" in `queue.ts`).
  *
  * A worker deletes the link of a job that is done, so it needs no room. Any other deletion leaves the link, and so do
  * earlier versions. A job that has vanished without a result is therefore no successor: in doubt, the outdated job runs.
- * A first job that was added without an id keeps its link, so if it is done without a result, it looks dropped.
  * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both compare its key.
  */
 import type { KeyValue } from '../../base/key-value.js';
@@ -42,7 +42,7 @@ export interface Member {
 
 interface Link {
   readonly chain: string;
-  /** Empty if the id had no job. */
+  /** Empty once the id stands for its successor. */
   readonly replaced: string | undefined;
   readonly modRevision: number;
 }
@@ -50,6 +50,8 @@ interface Link {
 /** What becomes of a held job if its attempt does not end as done. */
 export interface Fate {
   readonly isDropped: boolean;
+  /** The value of its link after that. */
+  readonly link?: string | undefined;
   /** It holds as long as these keys have these revisions. */
   readonly compares: readonly (readonly [key: string, target: 'modRevision' | 'createRevision', revision: number])[];
 }
@@ -110,10 +112,11 @@ export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Prom
   const successor = successorOf(chain, member);
   if (successor === undefined)
     return { isDropped: false, compares: [[chainKey(call.prefix, chain.id), 'modRevision', chain.modRevision]] };
-  if (successor.isDone) return { isDropped: true, compares: [] };
+  const dropped = { isDropped: true, link: JSON.stringify({ chain: chain.id, replaced: '' }) };
+  if (successor.isDone) return { ...dropped, compares: [sameLink] };
   // Not its modRevision: a producer that keeps replacing the successor would never let this job end.
   const created = successor.pointer?.createRevision ?? 0;
-  return { isDropped: true, compares: [[pointerOf(call.prefix, successor.id), 'createRevision', created]] };
+  return { ...dropped, compares: [sameLink, [pointerOf(call.prefix, successor.id), 'createRevision', created]] };
 }
 
 /** Deletes the job with this id and those that replace it, as far as no worker holds them. */
@@ -200,7 +203,7 @@ async function copyResult(call: QueueCall<ProducerDeps>, from: Member | undefine
 }
 
 function isDropped({ job, isDone, link }: Member): boolean {
-  return job === undefined && !isDone && link?.replaced !== undefined;
+  return job === undefined && !isDone && link?.replaced === '';
 }
 
 function successorOf(chain: Chain, member: Member): Member | undefined {

@@ -107,14 +107,18 @@ export class Endings {
 
   /** Never rejects. If the jobs can't end together, each gets its own result. */
   async #endTogether(endings: readonly Ending[], state: State): Promise<void> {
+    const single = endings.length === 1 ? endings[0] : undefined;
     try {
-      const single = endings.length === 1 ? endings[0] : undefined;
       do {
         if (await this.#commitAlone(endings, state)) return;
         if (single !== undefined && (await this.#commitAlone(endings, 'untouched'))) return;
       } while (single !== undefined && (await this.#hasNewFate(single)));
       for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
     } catch (error) {
+      if (single?.hold.fate?.link !== undefined && isContentRefused(error)) {
+        single.hold.fate = { ...single.hold.fate, link: undefined };
+        return this.#endTogether(endings, state);
+      }
       if (endings.length === 1 || !isContentRefused(error)) return endings.forEach(({ reject }) => reject(error));
     }
     if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending], 'marked')));
@@ -125,7 +129,7 @@ export class Endings {
     if (change.isSuccess === true) return false;
     const before = hold.fate ?? usualFate(hold.keys);
     hold.fate = await readFate(callFor(this.#deps, hold), hold.keys);
-    return JSON.stringify(hold.fate) !== JSON.stringify(before);
+    return JSON.stringify(hold.fate.compares) !== JSON.stringify(before.compares);
   }
 
   #tidy(hold: Hold, revision: number): Promise<void> {
@@ -198,10 +202,11 @@ function isDropped({ hold, change }: Ending): boolean {
 
 function changeOf(ending: Ending): Change {
   if (!isDropped(ending)) return ending.change;
-  const { keys } = ending.hold;
+  const { keys, fate } = ending.hold;
   const deletes = new Set([...ending.change.deletes, ...keysToDelete(keys, ['waiting', 'id'])]);
   for (const key of [keys.job, keys.mark, keys.tries, keys.order]) deletes.delete(key);
-  return { deletes: [...deletes], deletesJob: true };
+  const sets = fate?.link === undefined ? [] : [{ key: keys.link, value: fate.link }];
+  return { sets, deletes: [...deletes], deletesJob: true };
 }
 
 /**

@@ -11,7 +11,7 @@
  * | done | `job.ts`, `endings.ts` | its own `mark` | `result` | the job, `pointer`, `link` |
  * | fail | the same | its own `mark`, `link` | `uncounted`, a `mark` with a ttl | without a delay, `mark` |
  * | bury | the same | its own `mark`, `link` | `dead` | the job, but not `options` |
- * | drop, instead of fail or bury | `endings.ts`, `chains.ts` | its own `mark`, the successor's `pointer` | | the job, `pointer`, `result` |
+ * | drop, instead of fail or bury | `endings.ts`, `chains.ts` | its own `mark`, `link`, the successor's `pointer` | `link` | the job, `pointer`, `result` |
  * | retry | `dead-letter.ts` | `dead` | `job` | `dead` |
  * | run now | `run-now.ts` | `mark` | `job` and `options` under a new name, `pointer` | `mark`, the old name |
  * | clear | `clear.ts` | the key that shows the state | | the job, `pointer`, `result` |
