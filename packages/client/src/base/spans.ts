@@ -41,8 +41,15 @@ interface Caller extends Api {
 }
 
 type Method = (...args: unknown[]) => unknown;
+/** `wrap` passes on three arguments. */
 type MethodName<Target, Result> = string &
-  { [Name in keyof Target]: Target[Name] extends (...args: never[]) => Result ? Name : never }[keyof Target];
+  {
+    [Name in keyof Target]: Target[Name] extends (...args: infer Args extends readonly unknown[]) => Result
+      ? Args['length'] extends 0 | 1 | 2 | 3
+        ? Name
+        : never
+      : never;
+  }[keyof Target];
 
 const globals = globalThis as { readonly [API]?: Partial<Api> };
 
@@ -104,10 +111,10 @@ function wrap<Target extends object>(
     const bound = args.map((arg) => (typeof arg === 'function' ? bindTo(caller, arg as Method) : arg));
     return around(caller, () => method.apply(target, bound), target);
   };
-  // It has no closure, so that a call without a span allocates nothing.
-  function wrapped(this: Target, ...args: unknown[]): unknown {
+  // It has no closure and no list of arguments, so that a call without a span allocates nothing.
+  function wrapped(this: Target, a: unknown, b: unknown, c: unknown): unknown {
     const caller = findCaller();
-    return caller === undefined ? method.apply(this, args) : callFor(caller, this, ...args);
+    return caller === undefined ? method.call(this, a, b, c) : callFor(caller, this, a, b, c);
   }
   Object.defineProperties(wrapped, { name: { value: name }, length: { value: method.length } });
   Reflect.set(prototype, name, wrapped);
