@@ -1,5 +1,5 @@
 /** Load from callers that each make their next call when the last one is answered (closed loop). */
-import { createChance } from '../../test/crash/lib/chance.mjs';
+import { createChance } from '../../test/lib/chance.mjs';
 import { medians } from './comparison.mjs';
 import { cpuMicrosOf } from './node-processes.mjs';
 import { percentile } from './report.mjs';

@@ -31,7 +31,7 @@ const PACKAGE = [
   'package-lock.json',
   ...within('scripts', 'package.mjs lib/entries.mjs lib/command-files.mjs'),
 ];
-const CLUSTER_RIGS = within('test', 'cluster/ crash/ failover/');
+const CLUSTER_RIGS = within('test', 'cluster/ crash/ failover/ lib/');
 const MEMBERSHIP = [
   ...inPackages(
     'core/src/raft/ core/src/swim/ client/src/servers/ client/src/calls/ cli/src/recovery/ cli/src/backup/',
@@ -207,7 +207,7 @@ export const parts = {
     about: 'npm run memory-test, also with --keys-last',
     scripts: () => ['memory-test', 'memory-test --keys-last'],
     after: [
-      ...within('test', 'memory/ crash/lib/'),
+      ...within('test', 'memory/ lib/'),
       ...inPackages('core/src/kv/ grpc/'),
       ...inServer('api/ compaction/ env/ node/ options/ service/ shard/'),
     ],
@@ -216,7 +216,7 @@ export const parts = {
     about: 'the leak test, with its planted leak',
     needs: ['gcc', 'libc6-dev'],
     scripts: () => ['leak-test'],
-    after: [...within('test', 'leaks/ cluster/lib/ crash/lib/'), ...inPackages('core/ grpc/ server/')],
+    after: [...within('test', 'leaks/ cluster/lib/ lib/'), ...inPackages('core/ grpc/ server/')],
     minutesMax: 90,
   },
   oracles: {

@@ -1,6 +1,6 @@
 /** The command line of the cluster test. */
 import { parseArgs } from 'node:util';
-import { readInteger, readSeed } from '../crash/lib/command.mjs';
+import { readInteger, readSeed } from '../lib/command.mjs';
 import { phases } from './dull/phases.mjs';
 import { RELEASES } from './lib/old-version.mjs';
 import { scenarios } from './scenarios/all.mjs';

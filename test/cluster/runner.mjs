@@ -1,5 +1,5 @@
 /** Runs scenarios one after the other and prints a line for each. */
-import { createChance } from '../crash/lib/chance.mjs';
+import { createChance } from '../lib/chance.mjs';
 import { Lab } from './lib/lab.mjs';
 import { isMissingProgram } from './lib/network.mjs';
 import { seconds } from './lib/words.mjs';

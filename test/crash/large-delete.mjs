@@ -1,7 +1,7 @@
 /** One range delete of many keys, during which each of three nodes is killed in another step, and started again. */
 import { GATHER_SLICE_ROWS } from '../../packages/server/dist/storage/gathered-batch.js';
-import { nodeEnvironment, startCluster, until } from './lib/cluster.mjs';
-import { HttpClient } from './lib/http-client.mjs';
+import { nodeEnvironment, startCluster, until } from '../lib/cluster.mjs';
+import { HttpClient } from '../lib/http-client.mjs';
 import { requireEqualReplicas, requireSameNodes } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
 

@@ -2,8 +2,8 @@
  * `npm run crash-test`: kills three real processes under load; see README.md. Then the same with nodes that acknowledge
  * before they write, to check the test itself. Exit code 0 only if the first lose nothing and the second are caught.
  */
-import { createChance } from './lib/chance.mjs';
-import { runCommand } from './lib/command.mjs';
+import { createChance } from '../lib/chance.mjs';
+import { runCommand } from '../lib/command.mjs';
 import { planIncidents } from './lib/incidents.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { caughtWords, problemLines, roundLine, summaryLines } from './report.mjs';

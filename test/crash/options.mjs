@@ -1,6 +1,6 @@
 /** The command line of the crash test. */
 import { parseArgs } from 'node:util';
-import { readInteger, readSeed } from './lib/command.mjs';
+import { readInteger, readSeed } from '../lib/command.mjs';
 
 export const USAGE = `usage: npm run crash-test -- [--rounds N] [--seed N] [--switch NAME] [--no-mutant]
 

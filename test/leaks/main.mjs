@@ -11,8 +11,8 @@
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { folderInMemory } from '../../scripts/lib/folder-in-memory.mjs';
-import { createChance } from '../crash/lib/chance.mjs';
-import { readInteger, runCommand } from '../crash/lib/command.mjs';
+import { createChance } from '../lib/chance.mjs';
+import { readInteger, runCommand } from '../lib/command.mjs';
 import { PROBED_SCRIPT } from './probe.mjs';
 
 const USAGE = `usage: npm run leak-test -- [--times N] [KIND…]

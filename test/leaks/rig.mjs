@@ -1,7 +1,7 @@
 /** The cluster of the leak test: three nodes with TLS and rights, whose logs and histories are full at once. */
 import assert from 'node:assert/strict';
 import { useTls } from '../cluster/lib/rights.mjs';
-import { until } from '../crash/lib/cluster.mjs';
+import { until } from '../lib/cluster.mjs';
 import { buildAddon } from './probe.mjs';
 
 export const USER = { user: 'shop', password: 'the password of this test' };

@@ -6,7 +6,7 @@ import { connect as connectSocket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { connect } from '../../packages/client/dist/index.js';
-import { HttpClient } from '../crash/lib/http-client.mjs';
+import { HttpClient } from '../lib/http-client.mjs';
 
 /** For each node, far above what it can count on. They keep this program alive if a node allows everything. */
 const SOCKETS_MAX = 4_000;

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { kvorum } from '../cluster/lib/commands.mjs';
-import { nodeEnvironment, until } from '../crash/lib/cluster.mjs';
-import { HttpClient } from '../crash/lib/http-client.mjs';
-import { NodeProcess } from '../crash/lib/node-process.mjs';
+import { nodeEnvironment, until } from '../lib/cluster.mjs';
+import { HttpClient } from '../lib/http-client.mjs';
+import { NodeProcess } from '../lib/node-process.mjs';
 
 export const ROOT = { user: 'root', password: 'root-password' };
 

@@ -1,6 +1,6 @@
 /** `npm run memory-test`: real nodes with 512 MiB under a load without end. */
 import { parseArgs } from 'node:util';
-import { readInteger, runCommand } from '../crash/lib/command.mjs';
+import { readInteger, runCommand } from '../lib/command.mjs';
 
 const usage = `usage: npm run memory-test -- [--seconds N] [--keys-last] | --key-bytes N
 

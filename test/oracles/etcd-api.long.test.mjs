@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { startNode } from '../../packages/server/dist/node/start.js';
+import { createChance } from '../lib/chance.mjs';
 import { ApiClient } from './etcd/api-client.mjs';
 import { RandomRequests } from './etcd/random-requests.mjs';
 import { prepareEtcd, startEtcd } from './etcd/server.mjs';
-import { createChance } from '../crash/lib/chance.mjs';
 
 const { OPERATIONS = '2000', SEED = '1' } = process.env;
 /** Requests between two compactions. */

@@ -9,10 +9,10 @@ import { inspect } from 'node:util';
 import { checkCommand } from '../../packages/core/dist/kv/entry-codec.js';
 import { transactionProblem } from '../../packages/core/dist/kv/transaction.js';
 import { encodeTransaction } from '../../packages/core/dist/kv/transaction-codec.js';
+import { createChance } from '../lib/chance.mjs';
 import { OurShard } from './etcd/our-shard.mjs';
 import { LEASES, randomTransaction } from './etcd/random-transaction.mjs';
 import { prepareEtcd, startEtcd } from './etcd/server.mjs';
-import { createChance } from '../crash/lib/chance.mjs';
 
 const { TRANSACTIONS = '1000', SEED = '1' } = process.env;
 /** Revisions whose keys are compared at the end. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect } from '@kvorum/client';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { mustRun } from '../../scripts/lib/run.mjs';
-import { NodeProcess, SCRIPT } from '../crash/lib/node-process.mjs';
+import { NodeProcess, SCRIPT } from '../lib/node-process.mjs';
 
 const KEYS_PER_ROUND = 100;
 /** An emulated node is many times slower. */

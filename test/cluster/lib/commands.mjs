@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { hasOnlySlowDisks } from '../../../packages/cli/dist/testing/slow-disks.js';
 import { run } from '../../../scripts/lib/run.mjs';
-import { nodeEnvironment } from '../../crash/lib/cluster.mjs';
-import { SCRIPT } from '../../crash/lib/node-process.mjs';
+import { nodeEnvironment } from '../../lib/cluster.mjs';
+import { SCRIPT } from '../../lib/node-process.mjs';
 
 /**
  * Resolves with the output; fails if the exit code is not `code`, unless `health` warns only of slow disks.

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
-import { until } from '../../crash/lib/cluster.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
+import { until } from '../../lib/cluster.mjs';
 
 export const MUTEX_PROGRAM = 'etcd-mutex';
 const KILLS = 10;

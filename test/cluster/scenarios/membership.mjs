@@ -1,8 +1,8 @@
 /** Nodes that join, fail, are replaced and return, in clusters that manage their own membership. */
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
-import { until } from '../../crash/lib/cluster.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
+import { until } from '../../lib/cluster.mjs';
 import { joinFlags } from '../lib/places.mjs';
 import { seconds } from '../lib/words.mjs';
 

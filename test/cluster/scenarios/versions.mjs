@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { SCRIPT } from '../../crash/lib/node-process.mjs';
+import { SCRIPT } from '../../lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireKeyspace, requireKeyspaceRefusal, requireNewestLevel } from '../lib/newer-operations.mjs';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createChance } from './chance.mjs';
+import { createChance } from '../../lib/chance.mjs';
 import { planIncidents, runIncident } from './incidents.mjs';
 
 /** Three nodes that only record what happens to them. */

@@ -8,8 +8,8 @@ import { root } from '../../../scripts/lib/root.mjs';
 import { run } from '../../../scripts/lib/run.mjs';
 import { KeyspaceLoad } from '../../cluster/lib/keyspace-load.mjs';
 import { Load } from '../../cluster/lib/load.mjs';
-import { createChance } from '../../crash/lib/chance.mjs';
 import { Problems } from '../../failover/problems.mjs';
+import { createChance } from '../../lib/chance.mjs';
 import { TypedCommands } from './typed-commands.mjs';
 
 const POLL_MS = 250;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { startNode } from '../../../packages/server/dist/node/start.js';
 import { freePorts } from '../../../packages/server/dist/testing/free-ports.js';
-import { until as pollUntil } from '../../crash/lib/cluster.mjs';
+import { until as pollUntil } from '../../lib/cluster.mjs';
 
 /**
  * Starts it in memory, with its own cluster, and ends it with the test. `alive`: the number of living members that it

@@ -1,6 +1,6 @@
 // Random scenarios for the Raft core from a seed, in the language of the scenario files. They use only commands that
 // both cores support.
-import { createChance } from '../../crash/lib/chance.mjs';
+import { createChance } from '../../lib/chance.mjs';
 
 const NODES = 5;
 

@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** The `kvorum` command of the last build. */
-export const SCRIPT = fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url));
+export const SCRIPT = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
 const LOG_TAIL_LINES = 6;
 /** Longer than a node waits for active requests. */
 const STOP_MS = 15_000;

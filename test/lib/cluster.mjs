@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
-import { freePorts } from '../../../packages/server/dist/testing/free-ports.js';
+import { logEvents } from '../../packages/server/dist/shard/log-events.js';
+import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { NodeProcess } from './node-process.mjs';
 
 const IDS = [1, 2, 3];

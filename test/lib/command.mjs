@@ -2,7 +2,7 @@
  * Runs a test of real processes as a command: reads numbers from the command line, sets the exit code, and leaves no
  * node behind.
  */
-import { prepare } from '../../../scripts/lib/prepare.mjs';
+import { prepare } from '../../scripts/lib/prepare.mjs';
 
 /**
  * Builds, then runs `run(options, onStarted)`. Exit code 0 if it resolves with true, 1 if not or if a signal ends it, 2
