@@ -16,7 +16,7 @@ import { scenarios } from './scenarios/all.mjs';
 import { judgeKills } from './scenarios/speed.mjs';
 import { Faults } from './soak/faults.mjs';
 import { growthOf } from './soak/growth.mjs';
-import { eventually } from './soak/timeouts.mjs';
+import { retry } from './soak/timeouts.mjs';
 import { judgeUsage, RESOURCES } from './soak/usage.mjs';
 
 const names = (args) => readOptions(args).scenarios.map(({ name }) => name);
@@ -149,7 +149,7 @@ test('a soak does not try again after INTERNAL', async () => {
   for (const bug of [{ code: 'INTERNAL' }, { message: '{"code":"INTERNAL"}' }, { message: 'exit code 70' }]) {
     const errors = [new Error('not yet'), Object.assign(new Error(), bug)];
     await assert.rejects(
-      eventually(() => errors.length > 0 && Promise.reject(errors.shift()), 0),
+      retry(() => errors.length > 0 && Promise.reject(errors.shift()), 0),
       bug,
     );
   }

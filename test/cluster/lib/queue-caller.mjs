@@ -12,8 +12,8 @@ console.log(JSON.stringify(await (state === undefined ? wait() : clear())));
 await client.close();
 
 async function wait() {
-  const waitFor = async (_, value) => assert.deepEqual(await queue.result(String(value)), { of: value });
-  await Promise.all(Array.from({ length: waiters }, waitFor));
+  const requireResult = async (_, value) => assert.deepEqual(await queue.result(String(value)), { of: value });
+  await Promise.all(Array.from({ length: waiters }, requireResult));
   return { peakBytes: process.resourceUsage().maxRSS * 1024, cpuMs: process.cpuUsage().user / 1000 };
 }
 

@@ -26,7 +26,8 @@ export async function requireResultsBeside(lab, release, name) {
     (await queueOf()).work((job) => attempt(job, 'new', notes), { ...options, keep: '1h' }),
   ];
   const waits = [];
-  const waitFor = (id, value) => waits.push(outcomeOf(newQueue, id, notes).then((outcome) => ({ value, outcome })));
+  const collectOutcome = (id, value) =>
+    waits.push(outcomeOf(newQueue, id, notes).then((outcome) => ({ value, outcome })));
   const replaced = [];
   try {
     for (let round = 0; round < ROUNDS; round += 1) {
@@ -34,16 +35,16 @@ export async function requireResultsBeside(lab, release, name) {
       await adder.add(`first ${round}`, { id, delay: round % 4 === 0 ? '1h' : 0 });
       await sleep(10 * (round % 5));
       const updateId = await newQueue.add(`update ${round}`, { id, replace: true });
-      waitFor(updateId, `update ${round}`);
-      if (updateId !== id) waitFor(id, `first ${round}`);
+      collectOutcome(updateId, `update ${round}`);
+      if (updateId !== id) collectOutcome(id, `first ${round}`);
       if (round % 4 === 0) replaced.push(`first ${round}`);
 
       const value = `${round % 7 === 0 ? 'bad' : 'early'} ${round}`;
       const earlyId = await adder.add(value, { delay: '1h', ...(round % 2 === 0 && { id: `early/${round}` }) });
-      waitFor(earlyId, value);
+      collectOutcome(earlyId, value);
       assert.equal(await newQueue.runNow(earlyId), true);
 
-      waitFor(await adder.add(`cleared ${round}`, { delay: '1h' }), `cleared ${round}`);
+      collectOutcome(await adder.add(`cleared ${round}`, { delay: '1h' }), `cleared ${round}`);
       assert.equal(await newQueue.clear('delayed'), 1);
       // With a backlog, `replace` would meet no held job.
       if (round % 2 === 0) await Promise.all(waits);

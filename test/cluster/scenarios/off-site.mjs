@@ -80,7 +80,7 @@ async function backUpAndRestore(lab, storage, { megabytes, isMinio }) {
       await storage.createBucket();
       if (isMinio) await killDuringUpload(lab, storage, megabytes);
       const hasBackup = (id) => lab.logLines(id).some((line) => line.includes('backup written and verified'));
-      await waitFor(lab, () => lab.cluster.ids.every(hasBackup));
+      await untilOrAbort(lab, () => lab.cluster.ids.every(hasBackup));
     },
   });
   const { backups } = JSON.parse(await kvorum(['backup', 'list', PLACE, '--json', ...storage.flags]));
@@ -122,7 +122,7 @@ function manual(lab, storage) {
 
 async function killDuringUpload(lab, storage, megabytes) {
   const part = `part.${Math.ceil(megabytes / 8 / 4)}`;
-  await waitFor(lab, () => storage.uploadFiles().some((path) => path.endsWith(part)));
+  await untilOrAbort(lab, () => storage.uploadFiles().some((path) => path.endsWith(part)));
   await storage.kill();
   await requireWarning(lab, /connection to the storage failed/);
   assert.ok(storage.uploadFiles().length > 0, 'an upload was interrupted');
@@ -186,7 +186,7 @@ async function requireWarning(lab, expected) {
 }
 
 /** Until the time of the scenario is over. */
-function waitFor(lab, isSo) {
+function untilOrAbort(lab, isSo) {
   return until(Number.POSITIVE_INFINITY, () => {
     lab.signal.throwIfAborted();
     return isSo() || undefined;

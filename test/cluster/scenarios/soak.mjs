@@ -14,7 +14,7 @@ import { EtcdWatch } from '../soak/etcd-watch.mjs';
 import { incidentAt, KINDS, requireSettled } from '../soak/incidents.mjs';
 import { Ledger } from '../soak/ledger.mjs';
 import { LASTING, SHARDED, setUp, startUntilReady, upgrade, VICTIMS } from '../soak/set-up.mjs';
-import { attempt, eventually, LASTING_TTL_MS, pause } from '../soak/timeouts.mjs';
+import { attempt, LASTING_TTL_MS, pause, retry } from '../soak/timeouts.mjs';
 import { describeSample, heldBy, judgeUsage, usageOf } from '../soak/usage.mjs';
 import { kindsOfWork } from '../soak/work.mjs';
 
@@ -48,7 +48,7 @@ export const soak = {
       await upgrade(parts, id, backupFlags(lab, id, backupMs));
       say(`upgraded node ${id}`);
     }
-    await eventually(() => requireNewestLevel(lab));
+    await retry(() => requireNewestLevel(lab));
 
     const [samples, underLoad] = await Promise.all([
       runRounds(parts, reader, minutes, roundMs),
@@ -105,7 +105,7 @@ async function startClients(parts, reader, older) {
     await attemptEach('ledgers', ledgers, (ledger) => ledger.require(reader));
     await attemptEach('lasting lock', witnesses, (witness) => witness.requireLock());
     await attemptEach('watch', [...witnesses, ...etcdWatches], ({ kv = reader, seen }) =>
-      eventually(async () => assert.ok(await hasSeenAll({ kv, seen }), 'a watch has seen all changes')),
+      retry(async () => assert.ok(await hasSeenAll({ kv, seen }), 'a watch has seen all changes')),
     );
     await attemptEach('close', [...witnesses, ...etcdWatches], (watch) => watch.close());
     await attemptEach('close', [...clients, olderClient], (client) => client.close());
@@ -154,7 +154,7 @@ function runIncident(parts, incident) {
 
 /** `default` has only `keys`. All clients have gone, except `reader` with at most one connection to each node. */
 function requireNothingLeft(lab, reader, keys) {
-  return eventually(async () => {
+  return retry(async () => {
     for (const node of lab.cluster.nodes) {
       const held = await heldBy(lab, node, reader);
       const left = { ...held, keys: held.keys - keys, connections: Math.max(0, held.connections - 1) };

@@ -56,7 +56,7 @@ export const splits = forReleasesWithShards('splits', (commit) => ({
       [killed] = await Promise.all([killInSplit(lab), writer.growTo(keys * 0.4), addNodes(lab)]);
       await programs.more(3);
       await Promise.all([untilSplit(lab).then(() => backUp('during')), writer.growTo(keys)]);
-      shards = await waitFor(lab, 400, async () => {
+      shards = await untilOrProblem(lab, 400, async () => {
         const all = await placedShards(lab);
         return (
           all?.every(({ bytes, leader, movesLeft }) => leader !== null && bytes <= splitAt && movesLeft === 0) && all
@@ -69,7 +69,7 @@ export const splits = forReleasesWithShards('splits', (commit) => ({
     assert.equal(new Set(shards.flatMap(({ replicas }) => replicas)).size, 5, 'nodes with replicas');
     for (const witness of witnesses) {
       await witness.requireLock();
-      await waitFor(lab, 400, () => hasSeenAll(witness));
+      await untilOrProblem(lab, 400, () => hasSeenAll(witness));
       await witness.close();
     }
     await backUp('after');
@@ -84,7 +84,7 @@ export const splits = forReleasesWithShards('splits', (commit) => ({
 }));
 
 /** Resolves with the first truthy result. Ends with the scenario's time, or at its first problem. */
-async function waitFor(lab, pauseMs, look) {
+async function untilOrProblem(lab, pauseMs, look) {
   for (;;) {
     assert.ok(lab.problems.isClean, 'the scenario ends at its first problem');
     const found = await look();
@@ -112,7 +112,9 @@ class Writer {
 
   async growTo(keys) {
     for (; this.keys < keys; this.keys += STEP_KEYS) {
-      await waitFor(this.#lab, 10, () => this.#witnesses.every(({ seen }) => seen.size + AHEAD_KEYS > this.keys));
+      await untilOrProblem(this.#lab, 10, () =>
+        this.#witnesses.every(({ seen }) => seen.size + AHEAD_KEYS > this.keys),
+      );
       const step = this.keys / STEP_KEYS;
       const write = async (_, at) => {
         const kv = this.#clients[(step + at) % 2];
@@ -131,7 +133,7 @@ class Writer {
 function untilSplit(lab) {
   const before = new Map(lab.cluster.nodes.map((node) => [node, splitEvents(lab, node).length]));
   const isSplitting = (node) => splitEvents(lab, node).slice(before.get(node)).at(-1)?.event === logEvents.splitStarted;
-  return waitFor(lab, 10, () => [...before.keys()].find(isSplitting));
+  return untilOrProblem(lab, 10, () => [...before.keys()].find(isSplitting));
 }
 
 /** The log of the dead process proves that it was in a split. If that had just ended, the next split gets a kill. */

@@ -4,7 +4,7 @@ import { linkSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { kvorum } from '../lib/commands.mjs';
 import { LASTING, SHARDED, startUntilReady } from './set-up.mjs';
-import { eventually } from './timeouts.mjs';
+import { retry } from './timeouts.mjs';
 
 const KEEP = 2;
 /** The share of the planned backups that must have been written. One waits while a shard has no leader. */
@@ -21,7 +21,7 @@ export async function requireSchedule(lab, planned) {
   for (const id of LASTING) {
     const count = Math.max(...filesOf(lab, id).map(({ number }) => number));
     assert.ok(count >= planned * WRITTEN_MIN, `node ${id} wrote ${count} of ${planned} backups`);
-    await eventually(() => assert.equal(readdirSync(folderOf(lab, id)).length, KEEP, `the backups of node ${id}`));
+    await retry(() => assert.equal(readdirSync(folderOf(lab, id)).length, KEEP, `the backups of node ${id}`));
     written += count;
   }
   return written;
@@ -72,7 +72,7 @@ export async function requireRestore({ lab, flags, asRoot, newClient }, { path, 
 function keepNext(lab, name) {
   const now = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
   const path = join(lab.root, `${name}.backup`);
-  return eventually(() => {
+  return retry(() => {
     const file = LASTING.flatMap((id) => filesOf(lab, id)).find(({ began }) => began > now);
     assert.ok(file, `no backup after ${now}`);
     linkSync(file.path, path);

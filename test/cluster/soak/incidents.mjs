@@ -7,7 +7,7 @@ import { KeyspaceLoad } from '../lib/keyspace-load.mjs';
 import { requireBalance, splitEvents } from '../lib/placement.mjs';
 import { LEDGER_BYTES } from './ledger.mjs';
 import { read, SHARDED, startUntilReady, VICTIMS } from './set-up.mjs';
-import { eventually, STALL_MS } from './timeouts.mjs';
+import { retry, STALL_MS } from './timeouts.mjs';
 
 /** Longer than an election takes. */
 const DOWN_MS = 4_000;
@@ -26,7 +26,7 @@ export function incidentAt(n) {
 
 /** Five members, three voters, and all replicas in their places. */
 export function requireSettled(lab) {
-  return eventually(async () => {
+  return retry(async () => {
     await requireBalance(lab);
     const { members } = await lab.members(lab.cluster.ids, { voters: 3, timeoutMs: 0 });
     assert.equal(members.length, lab.cluster.ids.length, `the members: ${JSON.stringify(members)}`);
@@ -35,9 +35,7 @@ export function requireSettled(lab) {
 
 async function splitBySize({ lab, asRoot }) {
   // Between a half and a quarter of the data.
-  await eventually(() =>
-    asRoot(`keyspace alter ${SHARDED} --split-at ${Math.round((0.45 * LEDGER_BYTES) / 1_024)}KiB`),
-  );
+  await retry(() => asRoot(`keyspace alter ${SHARDED} --split-at ${Math.round((0.45 * LEDGER_BYTES) / 1_024)}KiB`));
   await requireShards(lab, SHARDED, 4);
   return 'split by size into 4 shards';
 }
@@ -46,11 +44,11 @@ async function killInSplit({ lab, asRoot, faults }) {
   const node = lab.node(lab.chance.pick(VICTIMS));
   const before = splitEvents(lab, node).length;
   const kill = async () => {
-    await eventually(() => assert.ok(splitEvents(lab, node).length > before, `node ${node.id} begins a split`), 10);
+    await retry(() => assert.ok(splitEvents(lab, node).length > before, `node ${node.id} begins a split`), 10);
     faults.begin();
     await node.kill();
   };
-  await Promise.all([kill(), eventually(() => asRoot(`keyspace alter ${SHARDED} --shards 8`))]);
+  await Promise.all([kill(), retry(() => asRoot(`keyspace alter ${SHARDED} --shards 8`))]);
   const { event, shard } = splitEvents(lab, node).at(-1);
   await startUntilReady(lab, node);
   await requireShards(lab, SHARDED, 8);
@@ -62,7 +60,7 @@ async function killInSplit({ lab, asRoot, faults }) {
 async function replaceDisk({ lab, asRoot, faults }) {
   const node = lab.node(lab.chance.pick(VICTIMS));
   const before = await memberId(lab, node);
-  await eventually(() => asRoot(`can-stop ${before} --erase`), 5_000);
+  await retry(() => asRoot(`can-stop ${before} --erase`), 5_000);
   faults.begin();
   await node.kill();
   rmSync(lab.dataDir(node.id), { recursive: true });
@@ -72,7 +70,7 @@ async function replaceDisk({ lab, asRoot, faults }) {
 
 /** The lasting nodes would soon lead for good, so a victim gets the leadership first. */
 async function killLeader({ lab, asRoot, faults }) {
-  const node = await eventually(async () => {
+  const node = await retry(async () => {
     const { members } = await lab.view();
     const ids = await lab.nodeIds();
     const votes = (id) => members.some(({ nodeId, membership }) => nodeId === ids.get(id) && membership === 'voter');
@@ -89,14 +87,14 @@ async function killLeader({ lab, asRoot, faults }) {
 
 /** Whatever a split leaves behind adds up. */
 async function splitAndDrop({ lab, asRoot, newClient }) {
-  await eventually(() => asRoot(`keyspace create ${TEMPORARY} --shards 1 --if-missing`));
-  await eventually(() => asRoot(`role grant shop readwrite --keyspace ${TEMPORARY} --all`));
+  await retry(() => asRoot(`keyspace create ${TEMPORARY} --shards 1 --if-missing`));
+  await retry(() => asRoot(`role grant shop readwrite --keyspace ${TEMPORARY} --all`));
   const client = await newClient();
   const load = new KeyspaceLoad(lab, client, [TEMPORARY]);
   try {
     await load.fill(LEDGER_BYTES);
     await load.start();
-    await eventually(() => asRoot(`keyspace alter ${TEMPORARY} --shards 2`))
+    await retry(() => asRoot(`keyspace alter ${TEMPORARY} --shards 2`))
       .then(() => requireShards(lab, TEMPORARY, 2))
       .finally(() => load.finish());
     await load.requireData(client);
@@ -110,7 +108,7 @@ async function splitAndDrop({ lab, asRoot, newClient }) {
 }
 
 function requireShards(lab, name, count) {
-  return eventually(async () => {
+  return retry(async () => {
     const text = await read(lab, lab.node(1), `/keyspaces/${name}`);
     assert.equal(JSON.parse(text).shards.length, count, `not ${count} shards: ${text}`);
   });

@@ -1,7 +1,7 @@
 /** A fixed set of keys and counters in one keyspace, which clients write in turn. It knows what was acknowledged. */
 import assert from 'node:assert/strict';
 import { follow } from '../lib/witness.mjs';
-import { eventually } from './timeouts.mjs';
+import { retry } from './timeouts.mjs';
 
 const KEYS = 1_024;
 const COUNTERS = 16;
@@ -35,7 +35,7 @@ export class Ledger {
   /** Resolves when so many more steps have ended. */
   more(count) {
     const wanted = this.#steps + count;
-    return eventually(() => assert.ok(this.#steps >= wanted, `writes to ${this.keyspace} go on`));
+    return retry(() => assert.ok(this.#steps >= wanted, `writes to ${this.keyspace} go on`));
   }
 
   /** Each key has the value of its version, and that is from `least` to `most`: by default, what was acknowledged. */

@@ -4,7 +4,7 @@ import { buildAddon, PROBED_SCRIPT } from '../../leaks/probe.mjs';
 import { joinFlags } from '../lib/places.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 import { Faults } from './faults.mjs';
-import { eventually, PATIENCE_MS, PATIENT } from './timeouts.mjs';
+import { PATIENCE_MS, PATIENT, retry } from './timeouts.mjs';
 
 export const SHARDED = 'carts';
 /** These processes run from the upgrade to the end, because a restart would hide a leak. They write the backups. */
@@ -59,7 +59,7 @@ export async function startUntilReady(lab, node) {
 
 /** Resolves with the body, once the node answers with 200. */
 export function read(lab, node, path) {
-  return eventually(async () => {
+  return retry(async () => {
     const { kind, status, body } = await lab.http.send(node.address, { method: 'GET', path });
     assert.equal(status, 200, `${path} of node ${node.id}: ${kind} ${body}`);
     return body.toString();

@@ -18,7 +18,7 @@ export function isTimeout(error) {
 export const PATIENT = { timeoutMs: PATIENCE_MS, connectTimeoutMs: PATIENCE_MS };
 
 /** Repeats `check` until it does not throw, and resolves with its result. In the end, it throws the last error. */
-export async function eventually(check, pauseMs = 500) {
+export async function retry(check, pauseMs = 500) {
   const startMs = performance.now();
   let noteMs = NOTE_MS;
   for (;;) {

@@ -8,7 +8,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from '@kvorum/client';
 import { SHARDED } from './set-up.mjs';
-import { eventually, isTimeout, LASTING_TTL_MS, PATIENCE_MS, pause, STALL_MS } from './timeouts.mjs';
+import { isTimeout, LASTING_TTL_MS, PATIENCE_MS, pause, retry, STALL_MS } from './timeouts.mjs';
 
 const TTL_MS = 5_000;
 const KEYS_AT_ONCE = 84;
@@ -58,7 +58,7 @@ async function expiringKeys({ lab, newClient, faults, signal }) {
     const steps = await repeat('keys', 3_000, { lab, faults, signal }, (step) =>
       Promise.all(Array.from({ length: KEYS_AT_ONCE }, (_, n) => put(`ttl/${step}/${n}`))),
     );
-    await eventually(() => assert.equal(open.size, 0, 'keys that have not expired'));
+    await retry(() => assert.equal(open.size, 0, 'keys that have not expired'));
     await client.set('ttl/end', '', { ttl: 1 });
     return steps;
   };
@@ -125,7 +125,7 @@ async function jobs({ lab, old, newClient, faults, signal }) {
     await repeat('jobs', 10_000, { lab, faults, signal }, (step) =>
       Promise.all(Array.from({ length: JOBS_AT_ONCE }, (_, n) => add(queues[step % 2], step * JOBS_AT_ONCE + n))),
     );
-    await eventually(() => assert.deepEqual([...open], []));
+    await retry(() => assert.deepEqual([...open], []));
   };
   await Promise.all([produce().finally(() => end.abort()), ...queues.map(work)]);
   assert.deepEqual(await queues[1].counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });

@@ -76,9 +76,9 @@ export function splitsOf(registry: PlanInput, isHeard: (nodeId: number) => boole
     if (placement.isPaused) return { reason: 'paused' };
     if (!haveSameNodes(row.planned, row.voters)) return { reason: 'moving' };
     return (
-      waitFor(row, 'repair', (id) => repairs.some(({ planned }) => planned.includes(id))) ??
-      waitFor(row, 'busy', (id) => busy.has(id)) ??
-      waitFor(row, 'replicas', isAtLimit)
+      blockingVoter(row, 'repair', (id) => repairs.some(({ planned }) => planned.includes(id))) ??
+      blockingVoter(row, 'busy', (id) => busy.has(id)) ??
+      blockingVoter(row, 'replicas', isAtLimit)
     );
   };
   return rows.flatMap((row): Split | [] => {
@@ -169,14 +169,18 @@ function countSplits(row: ShardRow, keyspace: KeyspaceRow | undefined): number {
 /** These reasons also cancel a copy. */
 function waitToCopy(row: ShardRow, isHeard: (nodeId: number) => boolean): Wait | undefined {
   const { voters, wanted, holders, corrupt, splitObstacle } = row;
-  const silent = waitFor(row, 'silent', (id) => !isHeard(id));
+  const silent = blockingVoter(row, 'silent', (id) => !isHeard(id));
   if (silent !== undefined) return silent;
   if (corrupt.length > 0 || !haveSameNodes(voters, wanted) || !haveSameNodes(voters, holders))
     return { reason: 'moving' };
   return splitObstacle !== undefined && voters.includes(splitObstacle.nodeId) ? splitObstacle : undefined;
 }
 
-function waitFor({ voters }: ShardRow, reason: Wait['reason'], holds: (nodeId: number) => boolean): Wait | undefined {
+function blockingVoter(
+  { voters }: ShardRow,
+  reason: Wait['reason'],
+  holds: (nodeId: number) => boolean,
+): Wait | undefined {
   const nodeId = voters.find(holds);
   return nodeId === undefined ? undefined : { reason, nodeId };
 }

@@ -134,10 +134,10 @@ export class SplitRun {
     const ofMirror = { cluster, counts: this.#counts, violate: this.#violate, keyspace: KEYSPACE };
     const mirror = this.#knobs.mirrors > 0 ? new MirrorProgram(ofMirror) : undefined;
     await this.#splitWithFaults(incident === undefined ? targetShards : targetShards / 2);
-    const until = async (isDone: () => boolean): Promise<boolean> =>
+    const drainsInTime = async (isDone: () => boolean): Promise<boolean> =>
       (await signals.waitFor(() => (isDone() ? undefined : 'jobs are left'), WAIT_MS_MAX)) === undefined;
-    await this.#recipes.drain({ cluster, until });
-    if (mirror) await mirror.check(until);
+    await this.#recipes.drain({ cluster, until: drainsInTime });
+    if (mirror) await mirror.check(drainsInTime);
     await this.#load.finish();
     if (incident === undefined) return this.#settle();
     const replicas = replicasFor(incident, cluster.machines.length);
