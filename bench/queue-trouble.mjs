@@ -2,10 +2,10 @@
  * Ordinary trouble, on the queue and on BullMQ with a `redis-server` that syncs every write: a killed worker, a slow
  * repeating job, a pause, and a rate limit with failing jobs. Jobs only sleep, so the figures show rules, not speed.
  */
-import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requireSoon } from '../test/lib/until.mjs';
 import { startCluster } from './lib/node-processes.mjs';
 import { openQueue, TIMEOUT_MS } from './lib/queue-systems.mjs';
 import { redisVersion, withRedis } from './lib/redis-server.mjs';
@@ -13,6 +13,7 @@ import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
 const WAIT_MS_MAX = 60_000;
+const WAIT = { timeoutMs: WAIT_MS_MAX, pollMs: 10 };
 const TROUBLES = {
   [`a worker is killed in 20 jobs of 2 s; its locks last ${TIMEOUT_MS / 1_000} s`]: killWorker,
   'a job repeats every 200 ms, and takes 1 s': repeatSlowJob,
@@ -64,7 +65,7 @@ async function killWorker(queue, server) {
     [running, done] = [running - 1, done + 1];
   };
   await queue.work(run, { concurrency: 20 });
-  await until(() => done === 20);
+  await requireSoon(() => done === 20, 'all jobs', WAIT);
   return [
     ['from the kill until all are done', secondsSince(killedMs), 's'],
     ['from the first new start until then', secondsSince(firstMs), 's'],
@@ -83,7 +84,7 @@ async function repeatSlowJob(queue) {
   const [runs, { waiting }] = [ticks, await queue.counts()];
   const addedMs = performance.now();
   await queue.add(['mail']);
-  await until(() => hasMailed);
+  await requireSoon(() => hasMailed, 'the mail', WAIT);
   return [
     ['runs in 10 s', runs, ''],
     ['jobs that wait by then', waiting, ''],
@@ -95,7 +96,7 @@ async function pauseQueue(queue) {
   const starts = [];
   await queue.repeat(200);
   await queue.work((value) => starts.push({ value, ms: performance.now() }), { concurrency: 10 });
-  await until(() => starts.length > 0);
+  await requireSoon(() => starts.length > 0, 'the first job', WAIT);
   await queue.pause();
   await queue.add(numbers(100));
   starts.length = 0;
@@ -103,7 +104,7 @@ async function pauseQueue(queue) {
   const [during, { waiting }] = [starts.length, await queue.counts()];
   const resumedMs = performance.now();
   await queue.resume();
-  await until(() => starts.filter(({ value }) => value !== 'tick').length === 100);
+  await requireSoon(() => starts.filter(({ value }) => value !== 'tick').length === 100, 'all jobs', WAIT);
   return [
     ['jobs that start in the pause', during, ''],
     ['ticks that wait at its end', waiting - 100, ''],
@@ -120,7 +121,11 @@ async function limitFailingJobs(queue) {
     good.push(performance.now());
   };
   await Promise.all([1, 2].map(() => queue.work(run, { concurrency: 10, perSecond: 10 })));
-  await until(async () => good.length === 30 && (await queue.counts()).dead === 30);
+  await requireSoon(
+    async () => good.length === 30 && (await queue.counts()).dead === 30,
+    'all jobs to be done or dead',
+    WAIT,
+  );
   return [
     ['until the good jobs are done', (good.at(-1) - starts[0]) / 1_000, 's'],
     ['until all have ended', (starts.at(-1) - starts[0]) / 1_000, 's'],
@@ -131,9 +136,4 @@ async function limitFailingJobs(queue) {
       '',
     ],
   ];
-}
-
-async function until(isSo) {
-  for (const endMs = performance.now() + WAIT_MS_MAX; !(await isSo()); await sleep(10))
-    assert.ok(performance.now() < endMs, `not so after ${WAIT_MS_MAX} ms: ${isSo}`);
 }

@@ -1,7 +1,8 @@
 /** Rounds of load, an incident, recovery and checks on one cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startCluster, until } from '../lib/cluster.mjs';
+import { startCluster } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
+import { until } from '../lib/until.mjs';
 import { runIncident } from './lib/incidents.mjs';
 import { verify } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';

@@ -1,13 +1,14 @@
 /** One range delete of many keys, during which each of three nodes is killed in another step, and started again. */
 import { GATHER_SLICE_ROWS } from '../../packages/server/dist/storage/gathered-batch.js';
-import { nodeEnvironment, startCluster, until } from '../lib/cluster.mjs';
+import { nodeEnvironment, startCluster } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
+import { requireSoon } from '../lib/until.mjs';
 import { requireEqualReplicas, requireSameNodes } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
 
 /** Several slices to apply, and two to gather. */
 const KEYS = GATHER_SLICE_ROWS + 3000;
-const WAIT_MS = 30_000;
+const WAIT = { timeoutMs: 30_000 };
 const STEPS = ['applying', 'gathering', 'committing'];
 const RANGE = { key: btoa('old/'), range_end: btoa('old0') };
 const NODE_OPTIONS = `--import=${new URL('lib/kill-in-delete.mjs', import.meta.url).href}`;
@@ -45,7 +46,7 @@ async function deleteAndVerify({ cluster, http, ledger, killed }) {
     const answer = await http.send(cluster.ports.get(id), { method: 'POST', path: `/v3/kv/${call}`, body });
     return answer.status === 200 ? JSON.parse(answer.body.toString()) : undefined;
   };
-  const ask = (id, call, request) => waitFor(`${call} on node ${id}`, () => send(id, call, request));
+  const ask = (id, call, request) => requireSoon(() => send(id, call, request), `${call} on node ${id}`, WAIT);
   const fill = async (_, writer) => {
     for (let first = 100 * writer; first < KEYS; first += 1000) {
       const keys = Array.from({ length: 100 }, (_key, at) => btoa(`old/${first + at}`));
@@ -55,12 +56,16 @@ async function deleteAndVerify({ cluster, http, ledger, killed }) {
   await Promise.all(Array.from({ length: 10 }, fill));
   const before = Number((await ask(1, 'put', { key: btoa('other') })).header.revision);
 
-  await waitFor('a kill in each step', async () => {
-    if (killed.length === 0) await send(1, 'deleterange', RANGE);
-    const areAllKilled = killed.length === STEPS.length;
-    await cluster.startMissing();
-    return areAllKilled ? true : undefined;
-  });
+  await requireSoon(
+    async () => {
+      if (killed.length === 0) await send(1, 'deleterange', RANGE);
+      const areAllKilled = killed.length === STEPS.length;
+      await cluster.startMissing();
+      return areAllKilled ? true : undefined;
+    },
+    'a kill in each step',
+    WAIT,
+  );
 
   // An entry that any node has begun to apply is committed.
   for (const id of cluster.ids) {
@@ -81,10 +86,4 @@ async function deleteAndVerify({ cluster, http, ledger, killed }) {
   }
   await requireEqualReplicas(cluster, ledger);
   await requireSameNodes(cluster, ledger);
-}
-
-async function waitFor(what, probe) {
-  const found = await until(WAIT_MS, probe);
-  if (found === undefined) throw new Error(`waited ${WAIT_MS} ms in vain for ${what}`);
-  return found;
 }

@@ -1,7 +1,7 @@
 /**
  * Checks between rounds, without load: replicas are equal, and every key and its history have the acknowledged writes.
  */
-import { until } from '../lib/cluster.mjs';
+import { until } from '../lib/until.mjs';
 
 const CONVERGE_MS = 30_000;
 /** A shorter wait, used when a problem is already known and only lost writes remain to be counted. */

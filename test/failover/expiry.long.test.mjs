@@ -7,8 +7,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kvorum/client';
-import { startCluster, until } from '../lib/cluster.mjs';
+import { startCluster } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
+import { until } from '../lib/until.mjs';
 
 const ttlMs = Number(process.env.KVORUM_TEST_TTL_MS ?? 12_000);
 const killAfterMs = ttlMs * 0.7;

@@ -1,5 +1,5 @@
 /** Checks that the client spreads its reads over the followers, also over one that was killed. */
-import { until } from '../lib/cluster.mjs';
+import { until } from '../lib/until.mjs';
 
 /** The client avoids a killed node for a while. */
 const RETURN_MS_MAX = 20_000;

@@ -1,6 +1,6 @@
 /** Kills the leader under load, measures how long writers wait, and restarts the node. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../lib/cluster.mjs';
+import { until } from '../lib/until.mjs';
 
 const LEADER_WAIT_MS = 10_000;
 const RESUME_WAIT_MS = 30_000;

@@ -1,10 +1,11 @@
 /** Faults of the kvorum nodes in which Kubernetes itself keeps its state. They need none of the other scenes. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requireSoon } from '../lib/until.mjs';
 import { ELECTION_MS } from './lib/store.mjs';
 import { WatchedObjects } from './lib/watched-objects.mjs';
 
-const PATIENCE_MS = 120_000;
+const WAIT = { timeoutMs: 120_000, pollMs: 100 };
 /** Objects that must be created in each phase. */
 const OBJECTS = 10;
 const BACKUP = '/run/store.backup';
@@ -18,23 +19,27 @@ export const storeScenes = [
       const both = [cached, direct];
       const goesOn = async () => {
         const wanted = both.map(({ created }) => created.size + OBJECTS);
-        await until('new objects', () => both.every(({ created }, at) => created.size >= wanted[at]));
+        await requireSoon(() => both.every(({ created }, at) => created.size >= wanted[at]), 'new objects', WAIT);
         const names = both.map(({ created }) => new Set(created));
-        await until('their events', () => both.every(({ unseen }, at) => !unseen.some((name) => names[at].has(name))));
+        await requireSoon(
+          () => both.every(({ unseen }, at) => !unseen.some((name) => names[at].has(name))),
+          'their events',
+          WAIT,
+        );
       };
       await Promise.all(both.map((objects) => objects.start()));
       await goesOn();
-      const killed = await until('a leader', () => store.leader());
+      const killed = await requireSoon(() => store.leader(), 'a leader', WAIT);
       await store.kill(killed);
       await goesOn();
       store.start(killed);
-      const reconnect = await store.cutOff(await until('all nodes', () => store.leader()));
+      const reconnect = await store.cutOff(await requireSoon(() => store.leader(), 'all nodes', WAIT));
       // The old leader has to notice that it is alone, and to end its watches.
       await Promise.all([sleep(6 * ELECTION_MS), goesOn()]);
       await reconnect();
       await Promise.all(both.map((objects) => objects.stopWriting()));
       for (const objects of both) {
-        await until('the last events', () => objects.unseen.length === 0);
+        await requireSoon(() => objects.unseen.length === 0, 'the last events', WAIT);
         await objects.stopWatching();
         assert.deepEqual((await objects.list()).names, objects.created);
       }
@@ -46,7 +51,7 @@ export const storeScenes = [
     name: 'store: a snapshot of etcdctl is restored under the running API server, and the revision rises',
     async run({ node: { api, store } }) {
       const both = objectsOf(api);
-      const leader = await until('all nodes', () => store.leader());
+      const leader = await requireSoon(() => store.leader(), 'all nodes', WAIT);
       const saved = await Promise.all(both.map((objects) => objects.list()));
       const { code, output } = await store.etcdctl(['snapshot', 'save', BACKUP], [leader]);
       assert.equal(code, 0, output);
@@ -57,10 +62,14 @@ export const storeScenes = [
         assert.deepEqual(names, saved[at].names);
         assert.ok(version > lost[at], `${version} is not above ${lost[at]}`);
         await objects.create('after-the-restore');
-        await until('the cache to follow', async () => {
-          const cache = (await objects.list('&resourceVersion=0')).names;
-          return cache.has('after-the-restore') && !cache.has('after-the-backup');
-        });
+        await requireSoon(
+          async () => {
+            const cache = (await objects.list('&resourceVersion=0')).names;
+            return cache.has('after-the-restore') && !cache.has('after-the-backup');
+          },
+          'the cache to follow',
+          WAIT,
+        );
       }
     },
   },
@@ -69,12 +78,4 @@ export const storeScenes = [
 /** The API server has no cache for the second resource, so that its watches reach the store. */
 function objectsOf(api) {
   return [new WatchedObjects(api, 'configmaps'), new WatchedObjects(api, 'podtemplates', TEMPLATE)];
-}
-
-async function until(what, probe) {
-  for (const untilMs = performance.now() + PATIENCE_MS; ; await sleep(100)) {
-    const found = await probe();
-    if (found) return found;
-    assert.ok(performance.now() < untilMs, `waited ${PATIENCE_MS / 1000} s in vain for ${what}`);
-  }
 }

@@ -5,7 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import { connect } from '@kvorum/client';
-import { USER, waitFor } from './rig.mjs';
+import { requireSoon } from '../lib/until.mjs';
+import { USER, WAIT_MS } from './rig.mjs';
 
 export const kinds = {
   connection: {
@@ -135,9 +136,13 @@ async function createKeyspace({ lab, call }, name, query) {
 }
 
 function requireReplicas({ lab }, name, count) {
-  return waitFor(`${count} replicas of ${name}`, async () => {
-    const statuses = [...(await lab.cluster.statuses()).values()];
-    assert.equal(statuses.length, lab.cluster.ids.length, 'all nodes answer');
-    return statuses.flatMap(({ shards }) => shards).filter(({ keyspace }) => keyspace === name).length === count;
-  });
+  return requireSoon(
+    async () => {
+      const statuses = [...(await lab.cluster.statuses()).values()];
+      assert.equal(statuses.length, lab.cluster.ids.length, 'all nodes answer');
+      return statuses.flatMap(({ shards }) => shards).filter(({ keyspace }) => keyspace === name).length === count;
+    },
+    `${count} replicas of ${name}`,
+    { timeoutMs: WAIT_MS },
+  );
 }

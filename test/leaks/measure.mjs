@@ -1,6 +1,7 @@
 /** Repeats one kind of event, and measures what stays in all nodes together. */
+import { requireSoon } from '../lib/until.mjs';
 import { probe } from './probe.mjs';
-import { LOG_BYTES, waitFor } from './rig.mjs';
+import { LOG_BYTES, WAIT_MS } from './rig.mjs';
 import { judge } from './verdict.mjs';
 
 /** Of one run. */
@@ -61,7 +62,9 @@ async function countLasting(lab, node) {
 
 /** Waits until what the events have left is gone from the data. */
 async function settle({ lab, call, client }) {
-  await waitFor('short leases end', async () => (await client.leases()).every(({ ttlMs }) => ttlMs > 1_000));
+  await requireSoon(async () => (await client.leases()).every(({ ttlMs }) => ttlMs > 1_000), 'short leases to end', {
+    timeoutMs: WAIT_MS,
+  });
   const { revision } = await client.set('settled', '');
   // With a history of one second, the automatic compaction can come first.
   await call(`POST /compact?revision=${revision}`, { allowedCode: 'COMPACTED' });
@@ -83,10 +86,14 @@ async function emptyLogs({ lab, call, client }) {
   for (let bytes = 0; bytes < LOG_BYTES; bytes += json.prefix.length)
     for (const change of ['grant', 'revoke']) await call(`POST /auth/roles/shop/${change}`, { json });
   for (const n of lab.cluster.ids) {
-    await waitFor('all shards are flushed', async () => {
-      const metrics = await call('GET /metrics', { n });
-      const indexes = (name) => metrics.match(new RegExp(`(?<=^kvorum_shard_${name}_index).*`, 'gm')).join();
-      return indexes('flushed') === indexes('applied');
-    });
+    await requireSoon(
+      async () => {
+        const metrics = await call('GET /metrics', { n });
+        const indexes = (name) => metrics.match(new RegExp(`(?<=^kvorum_shard_${name}_index).*`, 'gm')).join();
+        return indexes('flushed') === indexes('applied');
+      },
+      'all shards to be flushed',
+      { timeoutMs: WAIT_MS },
+    );
   }
 }

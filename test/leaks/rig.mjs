@@ -1,13 +1,12 @@
 /** The cluster of the leak test: three nodes with TLS and rights, whose logs and histories are full at once. */
 import assert from 'node:assert/strict';
 import { useTls } from '../cluster/lib/rights.mjs';
-import { until } from '../lib/cluster.mjs';
 import { buildAddon } from './probe.mjs';
 
 export const USER = { user: 'shop', password: 'the password of this test' };
 export const LOG_BYTES = 4_096;
 const RING_BYTES = 4 * 2 ** 20;
-const WAIT_MS = 60_000;
+export const WAIT_MS = 60_000;
 const FLAGS = [
   ...['--wal-segment-bytes', '64KiB', '--log-retain-bytes', String(LOG_BYTES), '--log-retain-bytes-node', '16KiB'],
   ...['--ring-bytes', String(RING_BYTES), '--disk-reserve-bytes', '0', '--request-timeout-ms', String(WAIT_MS)],
@@ -49,8 +48,4 @@ export async function startRig(lab, script) {
   const value = Buffer.alloc(LOG_BYTES);
   for (let bytes = 0; bytes < RING_BYTES; bytes += value.length) await client.set('settled', value);
   return { lab, address, call, options, client };
-}
-
-export async function waitFor(what, isSo) {
-  assert.ok(await until(WAIT_MS, async () => (await isSo()) || undefined), `not within ${WAIT_MS} ms: ${what}`);
 }

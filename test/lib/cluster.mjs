@@ -2,13 +2,12 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../packages/server/dist/shard/log-events.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { NodeProcess } from './node-process.mjs';
+import { until } from './until.mjs';
 
 const IDS = [1, 2, 3];
-const POLL_MS = 40;
 
 // Small segments and a short retention, so that a run has many segment changes, and sends snapshots to nodes that were
 // away.
@@ -136,15 +135,4 @@ export class Cluster {
 
 function defaultShard(status) {
   return status.shards.find(({ keyspace }) => keyspace === 'default');
-}
-
-/** Calls `probe` until it returns something; undefined after the time. */
-export async function until(timeoutMs, probe) {
-  const end = performance.now() + timeoutMs;
-  for (;;) {
-    const found = await probe();
-    if (found !== undefined) return found;
-    if (performance.now() > end) return undefined;
-    await sleep(POLL_MS);
-  }
 }

@@ -4,7 +4,7 @@ import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { until } from '../lib/cluster.mjs';
+import { until } from '../lib/until.mjs';
 import { LimitedNodes } from './limited-nodes.mjs';
 
 const MEBIBYTES = 512;

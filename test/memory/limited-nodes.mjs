@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { kvorum } from '../cluster/lib/commands.mjs';
-import { nodeEnvironment, until } from '../lib/cluster.mjs';
+import { nodeEnvironment } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
 import { NodeProcess } from '../lib/node-process.mjs';
+import { until } from '../lib/until.mjs';
 
 export const ROOT = { user: 'root', password: 'root-password' };
 

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-di
 import { makeCertificateFolder } from '../../packages/cli/dist/testing/tls-node.js';
 import { mustRun } from '../../scripts/lib/run.mjs';
 import { kvorum } from '../cluster/lib/commands.mjs';
-import { until } from '../lib/cluster.mjs';
+import { until } from '../lib/until.mjs';
 import { BUCKET, makeIdentity, program, REGION, SERVERS, Storage, storageProblem } from './storage.mjs';
 
 const WAIT_MS = 60_000;

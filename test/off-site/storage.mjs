@@ -8,7 +8,7 @@ import { PATIENCE, S3Requests } from '@kvorum/server/internal/env/s3-requests.js
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { PATH } from '../../scripts/ci/programs.mjs';
 import { mustRun } from '../../scripts/lib/run.mjs';
-import { until } from '../lib/cluster.mjs';
+import { until } from '../lib/until.mjs';
 
 export const BUCKET = 'backups';
 export const REGION = 'eu-central-1';

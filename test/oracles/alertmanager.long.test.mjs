@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
+import { requireSoon } from '../lib/until.mjs';
 import { endProcess } from './gossip/end-process.mjs';
-import { startWholeNode, until } from './gossip/whole-node.mjs';
+import { GOSSIP_WAIT, startWholeNode } from './gossip/whole-node.mjs';
 
 const PROGRAM = 'prometheus-alertmanager';
 const skip = spawnSync(PROGRAM, ['--version']).status === 0 ? false : `no ${PROGRAM} on this machine`;
@@ -45,17 +46,21 @@ async function startAlertmanager(t, peer) {
 test('Alertmanager and a node see each other, and the node notices its death', { skip }, async (t) => {
   const { alive, port } = await startWholeNode(t, 'memberlist');
   const alertmanager = await startAlertmanager(t, port);
-  await until(async () => (await alertmanager.peers()).includes(`127.0.0.1:${port}`), true, 'Alertmanager to see us');
-  await until(alive, 2, 'the node to see Alertmanager');
+  await requireSoon(
+    async () => (await alertmanager.peers()).includes(`127.0.0.1:${port}`),
+    'Alertmanager to see us',
+    GOSSIP_WAIT,
+  );
+  await requireSoon(async () => (await alive()) === 2, 'the node to see Alertmanager', GOSSIP_WAIT);
   assert.doesNotMatch(alertmanager.log.join(''), /conflict/i);
   await alertmanager.stop();
-  await until(alive, 1, 'the node to see it dead');
+  await requireSoon(async () => (await alive()) === 1, 'the node to see it dead', GOSSIP_WAIT);
 });
 
 test('with the default protocol, both report that they are incompatible', { skip }, async (t) => {
   const { alive, port } = await startWholeNode(t, undefined);
   const alertmanager = await startAlertmanager(t, port);
   const says = () => /gossipProtocol must be the same on all nodes/.test(alertmanager.log.join(''));
-  await until(says, true, 'Alertmanager to be told');
+  await requireSoon(says, 'Alertmanager to be told', GOSSIP_WAIT);
   assert.equal(await alive(), 1);
 });

@@ -6,9 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { timingPresets } from '../../packages/core/dist/swim/options.js';
 import { SERF_VERSIONS } from '../../packages/core/dist/swim/versions.js';
+import { requireSoon } from '../lib/until.mjs';
 import { startOurs } from './gossip/our-member.mjs';
 import { hasSerf, startSerf } from './gossip/serf-member.mjs';
-import { startWholeNode, until } from './gossip/whole-node.mjs';
+import { GOSSIP_WAIT, startWholeNode } from './gossip/whole-node.mjs';
 import { allHear, joinBothWays, killOne, leaveOne, loseDatagrams, partAndHeal } from './gossip/story.mjs';
 
 const skip = hasSerf() ? false : 'no serf on this machine';
@@ -62,7 +63,7 @@ test('a whole node with the default settings gossips with an agent', { skip }, a
   const serf = await startSerf('s1', {});
   t.after(() => serf.kill());
   await serf.join([port]);
-  await until(alive, 2, 'the node to see the agent');
+  await requireSoon(async () => (await alive()) === 2, 'the node to see the agent', GOSSIP_WAIT);
   const plain = await startWholeNode(t, 'memberlist');
   await assert.rejects(serf.join([plain.port]));
   assert.equal(await plain.alive(), 1);

@@ -3,7 +3,7 @@
  * mirror and a worker. Each step writes a key, reads it, and adds a job.
  */
 import assert from 'node:assert/strict';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 
 const ARRIVAL_MS = 30_000;
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { hostBytes } from '../lib/network.mjs';
 import { seconds } from '../lib/words.mjs';
 import { bulkCalls, bulkEntries, measure } from './bulk-calls.mjs';

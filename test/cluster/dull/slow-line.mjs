@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { mustRun, run } from '../../../scripts/lib/run.mjs';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { BRIDGE, NETWORK_RANGE } from '../lib/network.mjs';
 
 /** Of each direction. Packets that would wait longer than the `latency` are dropped. */

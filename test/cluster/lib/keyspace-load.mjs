@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { slotOf } from '@kvorum/protocol';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 
 const VALUE_BYTES = 10_000;
 const FILLERS = 32;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { FEATURE_LEVEL_MAX } from '../../../packages/core/dist/kv/feature-level.js';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { kvorum } from './commands.mjs';
 
 /** How long a call waits for the upgrade before it is refused. */

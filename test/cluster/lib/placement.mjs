@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 
 const SETTLED_MS = 180_000;
 /** Each question makes a node ask all others. */

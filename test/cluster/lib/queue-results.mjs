@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 
 const ROUNDS = 40;
 const RATE = { limit: 4, per: 400 };

@@ -1,7 +1,7 @@
 /** What the scenarios with keyspaces share: three nodes with data, which grow to six and shrink to four under load. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { kvorum } from './commands.mjs';
 import { KeyspaceLoad } from './keyspace-load.mjs';
 import { requireBalance, sentSnapshots } from './placement.mjs';

@@ -1,7 +1,7 @@
 /** How much a new node that must fetch all data slows down the others. */
 import assert from 'node:assert/strict';
 import { latencySummary, openLoop } from '../../../bench/lib/open-loop.mjs';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { seconds } from '../lib/words.mjs';
 
 const DATA_BYTES = 1e9;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { hasReturned } from '../../failover/killer.mjs';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 
 export const MUTEX_PROGRAM = 'etcd-mutex';
 const KILLS = 10;

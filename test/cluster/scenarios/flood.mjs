@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 import { createSecureContext } from 'node:tls';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { useTls } from '../lib/rights.mjs';
 
 const WRITERS = 1_000;

@@ -1,7 +1,7 @@
 /** Graceful restarts of nodes, one by one or all at once. */
 import assert from 'node:assert/strict';
 import { resumption } from '../../failover/killer.mjs';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import {
   requireKeyspace,
   requireKeyspaceRefusal,

@@ -1,7 +1,7 @@
 /** A sharded keyspace that moves while it serves, and is repaired after two of its nodes are lost for good. */
 import assert from 'node:assert/strict';
 import { slotOf } from '@kvorum/protocol';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import { kvorum, printedCommands } from '../lib/commands.mjs';
 import { requireBalance } from '../lib/placement.mjs';
 import { resize, startWithData } from '../lib/resize.mjs';

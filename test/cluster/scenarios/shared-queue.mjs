@@ -1,7 +1,7 @@
 /** A queue during a deployment: programs of released versions and of this one use it together. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../lib/cluster.mjs';
+import { until } from '../../lib/until.mjs';
 import {
   ENCRYPTION_COMMIT,
   KEYSPACES_COMMIT,

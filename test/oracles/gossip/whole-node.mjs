@@ -1,8 +1,9 @@
 // A whole node, as started by `kvorum serve`, as a member of a mixed cluster.
-import assert from 'node:assert/strict';
 import { startNode } from '../../../packages/server/dist/node/start.js';
 import { freePorts } from '../../../packages/server/dist/testing/free-ports.js';
-import { until as pollUntil } from '../../lib/cluster.mjs';
+
+/** For news to reach another member. */
+export const GOSSIP_WAIT = { timeoutMs: 30_000 };
 
 /**
  * Starts it in memory, with its own cluster, and ends it with the test. `alive`: the number of living members that it
@@ -25,10 +26,4 @@ export async function startWholeNode(t, gossipProtocol) {
     return Number(/kvorum_gossip_members\{state="alive"\} (\d+)/.exec(text)?.[1]);
   };
   return { node, alive, port };
-}
-
-/** Waits until `probe` returns `wanted`. */
-export async function until(probe, wanted, what) {
-  const isSo = await pollUntil(30_000, async () => ((await probe()) === wanted ? true : undefined));
-  assert.ok(isSo, `waited in vain for ${what}`);
 }
