@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startNode } from 'kvorum';
-import { eventually } from '../packages/cli/dist/testing/demo-process.js';
+import { PROCESS_WAIT } from '../packages/cli/dist/testing/demo-process.js';
+import { waitFor } from '../packages/grpc/dist/node/testing/wait-for.js';
 import { root } from '../scripts/lib/root.mjs';
 import { mustRun, run } from '../scripts/lib/run.mjs';
 
@@ -41,9 +42,10 @@ async function play(t, name, isDone) {
   t.after(() => child.kill('SIGKILL'));
   const closed = once(child, 'close');
   child.stdout.on('data', (chunk) => (output += chunk));
-  await eventually(
-    () => `the jobs; output: ${output}`,
+  await waitFor(
     () => isDone(node),
+    () => `the jobs; output: ${output}`,
+    PROCESS_WAIT,
   );
   const laterOutput = await mustRun('sh', ['-ec', later], options);
   child.kill('SIGINT');

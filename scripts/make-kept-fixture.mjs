@@ -4,8 +4,9 @@
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitFor } from '../packages/grpc/dist/node/testing/wait-for.js';
 import { hasWarning } from '../packages/server/dist/env/warnings.js';
-import { startCluster, waitFor } from '../packages/server/dist/testing/cluster.js';
+import { startCluster } from '../packages/server/dist/testing/cluster.js';
 import { misreadPut } from '../packages/server/dist/testing/misread.js';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 
@@ -18,7 +19,9 @@ const node = cluster.nodes.get(2);
 await node.ready(20_000);
 await node.cluster.keyspaces.create('orders');
 for (const text of ['first', 'second']) await node.keyspace('orders').put(Buffer.from(text), Buffer.from(text));
-await waitFor(() => hasWarning(cluster.nodes.get(1).status(), 'DATA_KEPT') || undefined, 'the repair', 30_000);
+await waitFor(() => hasWarning(cluster.nodes.get(1).status(), 'DATA_KEPT') || undefined, 'the repair', {
+  timeoutMs: 30_000,
+});
 const folder = readdirSync(cluster.dataDir(1)).find((name) => name.startsWith('kept-'));
 writeFixture('kept', readDataFiles(join(cluster.dataDir(1), folder)));
 await cluster.close();

@@ -9,9 +9,9 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { FoundCredentials } from '@kvorum/server/internal/env/s3-found-credentials.js';
 import { MockS3 } from '@kvorum/server/internal/env/testing/mock-s3.js';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { root } from '../../scripts/lib/root.mjs';
 

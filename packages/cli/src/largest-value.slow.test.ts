@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '@kvorum/client';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { requestBytesCeiling } from '@kvorum/protocol';
 import { post } from '@kvorum/server/internal/api/etcd/testing/gateway-client.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
-import { defaultShardOf, startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { defaultShardOf, startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from './testing/run.js';
 
@@ -35,7 +36,9 @@ test('the largest value survives', { timeout: 180_000 }, async (t) => {
   };
   const storedAt = async (id: number) => {
     const { revision } = defaultShardOf(await cluster.leader());
-    await waitFor(() => defaultShardOf(node(id)).revision >= revision || undefined, 'the replica', 60_000);
+    await waitFor(() => defaultShardOf(node(id)).revision >= revision || undefined, 'the replica', {
+      timeoutMs: 60_000,
+    });
     return (await node(id).kv.get(key, { consistency: 'serializable' })).kv?.value;
   };
   const leader = await cluster.leader();
@@ -64,7 +67,9 @@ test('the largest value survives', { timeout: 180_000 }, async (t) => {
     },
     'a snapshot': async () => {
       const { appliedIndex } = defaultShardOf(node(2));
-      await waitFor(() => defaultShardOf(node(2)).flushedIndex >= appliedIndex || undefined, 'a flush', 60_000);
+      await waitFor(() => defaultShardOf(node(2)).flushedIndex >= appliedIndex || undefined, 'a flush', {
+        timeoutMs: 60_000,
+      });
       await cluster.start(3);
       const stored = await storedAt(3);
       assert.match(lines.join('\n'), /snapshot installed/);

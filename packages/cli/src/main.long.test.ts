@@ -8,9 +8,10 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from './exit-codes.js';
-import { eventually, script } from './testing/demo-process.js';
+import { PROCESS_WAIT, script } from './testing/demo-process.js';
 
 const node = [script, 'dev', '--memory', '--json', '--log-level', 'info', '--client-address', '127.0.0.1:0'];
 
@@ -114,7 +115,10 @@ test('Ctrl-S blocks the terminal, not the node, which stops cleanly when the ter
   await causeLine(address);
   assert.equal((await fetch(`http://${address}/livez`, { signal: AbortSignal.timeout(30_000) })).status, 200);
   terminal.kill('SIGKILL');
-  assert.equal(await eventually('the end of the node', () => existsSync(end) && readFileSync(end, 'utf8')), '0\n');
+  assert.equal(
+    await waitFor(() => existsSync(end) && readFileSync(end, 'utf8'), 'the end of the node', PROCESS_WAIT),
+    '0\n',
+  );
 });
 
 test('a command ends when its reader does, and reports a full disk', () => {

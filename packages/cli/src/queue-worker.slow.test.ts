@@ -1,7 +1,8 @@
 /** Further cases of `queue-worker.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { eventually } from './testing/demo-process.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { PROCESS_WAIT } from './testing/demo-process.js';
 import { family, FAMILY, isRunning, setUp, skip } from './testing/worker-rig.js';
 
 describe('kvorum queue work', { skip, concurrency: 2 }, () => {
@@ -91,7 +92,7 @@ esac`,
       else worker.child.kill('SIGKILL');
       // A process that has left the first one's group is known to the guard only after the next look.
       const ending = how === 'killed' ? pids.filter((_, at) => family[at] !== 'other-group') : pids;
-      await eventually('the end of the processes', () => !ending.some(isRunning));
+      await waitFor(() => !ending.some(isRunning), 'the end of the processes', PROCESS_WAIT);
       if (how !== 'killed') await worker.printed(`kvorum: job a ${words}: stopping ./job\n`);
       if (how !== 'unreachable') return void (await rig.counted({ waiting: 2 }));
       await worker.signalUntil(() => worker.child.exitCode !== null || worker.child.signalCode !== null);
@@ -104,7 +105,7 @@ esac`,
     rig.start('sh', '-c', 'kvorum queue work q --ttl 3s -- ./job 2>&1 | (./wait reader; kill -s KILL 0)');
     const [first] = [await rig.pidOf('first'), await rig.pidOf('reader')];
     await rig.node.close();
-    await eventually('the end of the program', () => !isRunning(first));
+    await waitFor(() => !isRunning(first), 'the end of the program', PROCESS_WAIT);
   });
 
   test('a worker whose user has only another queue exits, and runs nothing', async (t) => {

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect, type Kv } from '@kvorum/client';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { type KvorumNode, startNode } from '@kvorum/server';
-import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from './testing/run.js';
 

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import type { Client } from './client.js';
 import { connect } from './connect.js';

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Log } from '@kvorum/server/internal/env/env.js';
 import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
@@ -11,7 +12,7 @@ import { startNode } from '@kvorum/server/internal/node/start.js';
 import { restoreFrom } from '@kvorum/server/internal/recovery/restore.js';
 import { backupOrigin } from '@kvorum/server/internal/storage/directory/restored-cluster-id.js';
 import { verifyParts } from '@kvorum/server/internal/storage/snapshots/verify-backup.js';
-import { defaultShardOf, waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { defaultShardOf } from '@kvorum/server/internal/testing/cluster.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { connect } from './connect.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { KvorumRateLimitStore } from './adapters/express-rate-limit.js';
 import { kvorumStore } from './adapters/express-session.js';
 import { KeyvKvorum } from './adapters/keyv.js';
@@ -86,14 +86,14 @@ test('recipes, adapters and watches work while the replica moves, directly and t
     assert.equal(held.signal.aborted, false);
   };
   const move = async (): Promise<number> => {
-    await waitFor(() => (rounds >= 4 ? true : undefined), 'the first rounds', PATIENCE_MS);
+    await waitFor(() => (rounds >= 4 ? true : undefined), 'the first rounds', { timeoutMs: PATIENCE_MS });
     await nodeOf(other).cluster.setWantedVoters(3);
     await nodeOf(other).cluster.demote(holder, PATIENCE_MS);
     const holds = (id: number): boolean =>
       nodeOf(id)
         .status()
         .shards.some(({ keyspace }) => keyspace === 'app');
-    await waitFor(() => (holds(holder) ? undefined : true), 'the end of the move', PATIENCE_MS);
+    await waitFor(() => (holds(holder) ? undefined : true), 'the end of the move', { timeoutMs: PATIENCE_MS });
     return [1, 2, 3, 4].find(holds) ?? assert.fail('no replica');
   };
   const [next] = await Promise.all([

@@ -1,7 +1,7 @@
 /** Further cases of `sharded-cluster.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { failure } from './testing/client-error.js';
 import { keysOf, PATIENCE_MS, setUp } from './testing/sharded-client.js';
 
@@ -59,14 +59,14 @@ test('writes happen once while answers are lost and shards move', async (t) => {
     }
   };
   const move = async (): Promise<void> => {
-    await waitFor(() => (rounds >= 4 ? true : undefined), 'the first rounds', PATIENCE_MS);
+    await waitFor(() => (rounds >= 4 ? true : undefined), 'the first rounds', { timeoutMs: PATIENCE_MS });
     await nodeOf(1).cluster.setWantedVoters(3);
     await nodeOf(1).cluster.demote(4, PATIENCE_MS);
     const holds = (): boolean =>
       nodeOf(4)
         .status()
         .shards.some(({ keyspace }) => keyspace === 'app');
-    await waitFor(() => (holds() ? undefined : true), 'the end of the moves', PATIENCE_MS);
+    await waitFor(() => (holds() ? undefined : true), 'the end of the moves', { timeoutMs: PATIENCE_MS });
   };
   await Promise.all([write(), move().finally(() => (isMoving = false))]);
   const last = new Map<string, number>();

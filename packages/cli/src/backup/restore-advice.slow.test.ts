@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { eventually } from '../testing/demo-process.js';
+import { PROCESS_WAIT } from '../testing/demo-process.js';
 import { typeLine } from '../testing/typed-lines.js';
 
 const backup = fileURLToPath(new URL('../../../../test/fixtures/backups/format-2.backup', import.meta.url));
@@ -33,14 +34,15 @@ async function machines(t: TestContext) {
     },
     start: (line: string) => typeLine(t, line),
     serves: async (id: number): Promise<void> => {
-      await eventually(
-        `node ${id}`,
+      await waitFor(
         async () => (await get(id, '/readyz')) !== undefined && (await get(id, '/kv/a')) === 'v4',
+        `node ${id}`,
+        PROCESS_WAIT,
       );
     },
     allVote: async (): Promise<void> => {
       const voters = async () => (await get(1, '/cluster/members'))?.match(/"membership":"voter"/g)?.length;
-      await eventually('three voters', async () => (await voters()) === 3);
+      await waitFor(async () => (await voters()) === 3, 'three voters', PROCESS_WAIT);
     },
   };
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { test } from 'node:test';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { overHttp1, overHttp2, start } from '../testing/neighbours.js';
 
 test("connections without a user, and root's own, make room for new ones", async (t) => {

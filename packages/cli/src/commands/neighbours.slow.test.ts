@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@kvorum/client';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { give, tokenOf } from '@kvorum/server/internal/rights/testing/closed-node.js';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import { makeCertificateFolder } from '../testing/tls-node.js';
 import { overHttp1, overHttp2, start } from '../testing/neighbours.js';
 

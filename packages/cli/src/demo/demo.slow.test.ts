@@ -6,10 +6,11 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from '../exit-codes.js';
-import { eventually, isAlive, script, signalGroup, startDemo } from '../testing/demo-process.js';
+import { isAlive, PROCESS_WAIT, script, signalGroup, startDemo } from '../testing/demo-process.js';
 import { run } from '../testing/run.js';
 
 async function demoArgs(): Promise<{ dir: string; port: number; args: string[] }> {
@@ -155,7 +156,7 @@ test('if the supervisor is killed, its nodes end, and the next demo can start', 
   assert.equal(pids.filter(isAlive).length, 2);
   process.kill(demo.pid, 'SIGKILL');
   await demo.ended;
-  await eventually('the nodes to end', () => !pids.some(isAlive));
+  await waitFor(() => !pids.some(isAlive), 'the nodes to end', PROCESS_WAIT);
   assert.ok(existsSync(join(dir, 'control')) || process.platform === 'win32', 'what it left');
   const gone = await run(['demo', 'kill', '1', '--dir', dir]);
   assert.equal(gone.code, exitCodes.failed.code);
@@ -193,7 +194,7 @@ test('SIGTERM for npx ends the demo', { skip: process.platform === 'win32' }, as
   shell.stdout.setEncoding('utf8').on('data', (chunk: string) => (out += chunk));
   // 'close' fires only after the demo has closed its output, too.
   const ended = once(shell, 'close');
-  await eventually('the demo to start', () => out.includes('Ctrl-C stops all nodes'));
+  await waitFor(() => out.includes('Ctrl-C stops all nodes'), 'the demo to start', PROCESS_WAIT);
   shell.kill();
   await ended;
   assert.match(out, /node 1 stopped\n$/);
@@ -204,12 +205,16 @@ test('exit 130: a second Ctrl-C kills a node that hangs', async (context) => {
   const demo = startDemo(context, [...args, '--json', '--nodes', '1']);
   const [, node = ''] = await demo.printed(/"event":"ready".*"pid":(\d+)/);
   process.kill(Number(node), 'SIGSTOP');
-  await eventually('the node to be killed', () => {
-    // One more signal could reach the demo while it exits, and replace its exit code.
-    if (!isAlive(Number(node))) return true;
-    signalGroup(demo.pid, 'SIGINT');
-    return false;
-  });
+  await waitFor(
+    () => {
+      // One more signal could reach the demo while it exits, and replace its exit code.
+      if (!isAlive(Number(node))) return true;
+      signalGroup(demo.pid, 'SIGINT');
+      return false;
+    },
+    'the node to be killed',
+    PROCESS_WAIT,
+  );
   assert.equal(await demo.ended, exitCodes.interrupted.code);
 });
 

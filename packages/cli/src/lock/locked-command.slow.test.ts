@@ -1,7 +1,8 @@
 /** Further cases of `locked-command.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { eventually } from '../testing/demo-process.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { PROCESS_WAIT } from '../testing/demo-process.js';
 import { CommandProcesses } from './command-processes.js';
 import { codeOf, listFromPs, rowFromProc } from './process-table.js';
 import { family, FAMILY, isRunning, LOCK, setUp, skip, works } from '../testing/lock-rig.js';
@@ -87,7 +88,7 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
       const kvorum = place === 'plain' ? (lock.child.pid ?? 0) : await rig.pidOf('kvorum.pid');
       await rig.node.close();
       await lock.printed('kvorum: a is about to expire: stopping ');
-      await eventually('the end of the command', () => !pids.slice(0, family.length).some(isRunning));
+      await waitFor(() => !pids.slice(0, family.length).some(isRunning), 'the end of the command', PROCESS_WAIT);
       assert.deepEqual(
         names.filter((_, at) => isRunning(pids[at] ?? 0)),
         others,
@@ -164,7 +165,7 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     rig.start('sh', '-c', `${LOCK} --ttl 2s -- ./job 2>&1 | ./worker reader`);
     const [pid, kvorum] = [await rig.pidOf('child'), await rig.pidOf('kvorum.pid')];
     await rig.node.close();
-    await eventually('the end of the command', () => !isRunning(pid));
+    await waitFor(() => !isRunning(pid), 'the end of the command', PROCESS_WAIT);
     process.kill(kvorum, 'SIGKILL');
   });
 
@@ -222,9 +223,9 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     });
     t.after(() => processes.close());
     const pids = await Promise.all(['child', 'other-group', 'detached'].map(rig.pidOf));
-    await eventually('a list of processes', () => unlessLate(() => processes.look()));
+    await waitFor(() => unlessLate(() => processes.look()), 'a list of processes', PROCESS_WAIT);
     processes.signal('SIGKILL');
-    await eventually('the end of the command', () => unlessLate(() => processes.look().length === 0));
+    await waitFor(() => unlessLate(() => processes.look().length === 0), 'the end of the command', PROCESS_WAIT);
     assert.deepEqual(pids.map(isRunning), [false, false, true]);
   });
 });

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import { addUser, enable, tokenOf } from '@kvorum/server/internal/rights/testing/closed-node.js';
-import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import { misreadPut } from '@kvorum/server/internal/testing/misread.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from '../testing/run.js';
@@ -49,7 +50,7 @@ test('the keys of two shards that were set aside can be loaded, and a later repa
   const outvote = async (key: string): Promise<void> => {
     const before = keptShards;
     await kvorum(`put ${key} wrong --keyspace orders`);
-    await waitFor(() => keptShards > before || undefined, `the repair of ${key}`, WAIT_MS);
+    await waitFor(() => keptShards > before || undefined, `the repair of ${key}`, { timeoutMs: WAIT_MS });
   };
   const file = join(await temporaryDirectory(), 'saved');
   const saveCommands = async () =>
@@ -79,5 +80,7 @@ test('the keys of two shards that were set aside can be loaded, and a later repa
   await rm(file);
   assert.match(await kvorum(later), /kept-orders/);
   await rm(later.split(' ').at(-1) ?? '', { recursive: true });
-  await waitFor(() => !hasWarning(node.status(), 'DATA_KEPT') || undefined, 'the end of the warning', WAIT_MS);
+  await waitFor(() => !hasWarning(node.status(), 'DATA_KEPT') || undefined, 'the end of the warning', {
+    timeoutMs: WAIT_MS,
+  });
 });

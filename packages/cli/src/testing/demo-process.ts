@@ -2,12 +2,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 
 /** The bundled command, because a node starts in half the time from few files. */
 export const script = fileURLToPath(new URL('../../../../lib/main.js', import.meta.url));
-const WAIT_MS = 30_000;
+/** For `waitFor`, when another process must act. */
+export const PROCESS_WAIT = { timeoutMs: 30_000, pollMs: 20 };
 
 export interface DemoProcess {
   readonly pid: number;
@@ -38,7 +39,7 @@ export function startDemo(context: TestContext, args: readonly string[]): DemoPr
     err: () => err.text,
     printed: async (pattern) => {
       const what = (): string => `${pattern} in ${JSON.stringify(out.text.slice(seen))} ${err.text}`;
-      const match = await eventually(what, () => pattern.exec(out.text.slice(seen)));
+      const match = await waitFor(() => pattern.exec(out.text.slice(seen)), what, PROCESS_WAIT);
       seen += match.index + match[0].length;
       return match;
     },
@@ -64,21 +65,6 @@ export function isAlive(pid: number): boolean {
     return false;
   }
 }
-
-/** Polls until `find` returns something. */
-export async function eventually<T>(
-  what: string | (() => string),
-  find: () => Found<T> | Promise<Found<T>>,
-): Promise<T> {
-  for (let waited = 0; waited < WAIT_MS; waited += 20) {
-    const found = await find();
-    if (found !== undefined && found !== null && found !== false) return found;
-    await sleep(20);
-  }
-  throw new Error(`waited ${WAIT_MS} ms for ${typeof what === 'string' ? what : what()}`);
-}
-
-type Found<T> = T | undefined | null | false;
 
 function collect(child: ChildProcess, name: 'stdout' | 'stderr'): { text: string } {
   const collected = { text: '' };

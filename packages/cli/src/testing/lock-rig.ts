@@ -6,9 +6,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { connect } from '@kvorum/client';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { startNode } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { eventually, script } from './demo-process.js';
+import { PROCESS_WAIT, script } from './demo-process.js';
 import { hasProc, rowFromProc } from '../lock/process-table.js';
 
 export const works = (...words: string[]): boolean => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
@@ -48,11 +49,11 @@ export async function setUp(t: TestContext, command: string) {
     write('end');
     await kv.close();
     await node.close();
-    await eventually('the end of the workers', () => ![...seen].some(isRunning));
+    await waitFor(() => ![...seen].some(isRunning), 'the end of the workers', PROCESS_WAIT);
   });
   const pidOf = async (name: string): Promise<number> => {
     const path = join(cwd, name);
-    const pid = await eventually(name, () => existsSync(path) && Number(readFileSync(path, 'utf8')));
+    const pid = await waitFor(() => existsSync(path) && Number(readFileSync(path, 'utf8')), name, PROCESS_WAIT);
     seen.add(pid);
     return pid;
   };
@@ -62,7 +63,7 @@ export async function setUp(t: TestContext, command: string) {
     t.after(() => child.kill('SIGKILL'));
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
-    const printed = (text: string) => eventually(text, () => output.includes(text));
+    const printed = (text: string) => waitFor(() => output.includes(text), text, PROCESS_WAIT);
     return { child, printed, code: once(child, 'exit').then(([code]: unknown[]) => code) };
   };
   return {

@@ -5,11 +5,11 @@ import { readFile } from 'node:fs/promises';
 import { Agent, get } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import type { TestContext } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { type StartOptions, startNode } from '@kvorum/server';
 import { addUser, enable, tokenOf } from '@kvorum/server/internal/rights/testing/closed-node.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import { run } from './run.js';
 
 export async function start(t: TestContext, options: StartOptions = {}, ca?: string) {

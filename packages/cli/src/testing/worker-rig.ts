@@ -4,10 +4,11 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { hasProc, rowFromProc } from '../lock/process-table.js';
-import { eventually, script } from './demo-process.js';
+import { PROCESS_WAIT, script } from './demo-process.js';
 
 export const skip = hasProc() && spawnSync('script', ['--version']).status === 0 ? false : 'needs Linux and script';
 
@@ -37,10 +38,10 @@ export async function setUp(t: TestContext, command: string) {
   t.after(async () => {
     write('end');
     await node.close();
-    await eventually('the end of the programs', () => ![...seen].some(isRunning));
+    await waitFor(() => ![...seen].some(isRunning), 'the end of the programs', PROCESS_WAIT);
   });
   const pidOf = async (name: string): Promise<number> => {
-    const pid = await eventually(name, () => existsSync(join(cwd, name)) && Number(read(name)));
+    const pid = await waitFor(() => existsSync(join(cwd, name)) && Number(read(name)), name, PROCESS_WAIT);
     seen.add(pid);
     return pid;
   };
@@ -51,19 +52,20 @@ export async function setUp(t: TestContext, command: string) {
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
     const printed = (text: string) =>
-      eventually(
-        () => `${text} in: ${output}`,
+      waitFor(
         () => output.includes(text),
+        () => `${text} in: ${output}`,
+        PROCESS_WAIT,
       );
     const code = once(child, 'exit').then(([first]: unknown[]) => first);
     /** Signals that follow each other closely count as one. */
     const signalUntil = (isDone: () => boolean) =>
-      eventually('the effect of a signal', () => isDone() || (child.kill('SIGTERM') && false));
+      waitFor(() => isDone() || (child.kill('SIGTERM') && false), 'the effect of a signal', PROCESS_WAIT);
     return { child, printed, code, signalUntil, output: () => output };
   };
   const counted = (wanted: object) => {
     const all = JSON.stringify({ waiting: 0, delayed: 0, active: 0, dead: 0, ...wanted });
-    return eventually(all, async () => JSON.stringify(await queue.counts()) === all);
+    return waitFor(async () => JSON.stringify(await queue.counts()) === all, all, PROCESS_WAIT);
   };
   const work = (line: string) => start('kvorum', 'queue', 'work', 'q', ...line.split(' '));
   return { node, queue, write, read, pidOf, start, work, counted };

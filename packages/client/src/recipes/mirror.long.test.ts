@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { rightsOf } from '../testing/guarded-node.js';
 import { memoryNode, shardedKeyspace } from '../testing/suite-node.js';
-import { entries, setUp, until } from '../testing/mirror-rig.js';
+import { entries, MIRROR_WAIT, setUp } from '../testing/mirror-rig.js';
 
 for (const keyspace of ['default', 'sharded']) {
   test(`${keyspace}: after a compaction, the old copy answers until the new one is complete`, async (t) => {
@@ -16,14 +17,14 @@ for (const keyspace of ['default', 'sharded']) {
     link.isDown = true;
     await kv.deletePrefix('old');
     for (const [key, value] of entries('new', 20)) await kv.set(key, value);
-    await until(() => mirror.isCutOff);
+    await waitFor(() => mirror.isCutOff, 'the mirror to be cut off', MIRROR_WAIT);
     const store = node.keyspace(keyspace);
     const { cursor, revision } = await store.list({ prefix: Uint8Array.of(0) });
     const sizes = new Set<number>();
     link.onMessage = () => sizes.add(mirror.size);
     await store.compact(cursor ?? revision);
     link.isDown = false;
-    await until(() => !mirror.isCutOff);
+    await waitFor(() => !mirror.isCutOff, 'the mirror to be back', MIRROR_WAIT);
     assert.deepEqual([...sizes], [30, 20]);
     assert.ok(link.lists > 1);
   });
@@ -33,7 +34,7 @@ for (const keyspace of ['default', 'sharded']) {
     link.isOldServer = true;
     const mirror = await reader.mirror('');
     await kv.set('a', '1');
-    await until(() => mirror.size === 1);
+    await waitFor(() => mirror.size === 1, 'one key', MIRROR_WAIT);
     await kv.delete('a');
     await mirror.sync();
     assert.deepEqual([mirror.size, mirror.isCutOff, link.lists], [0, false, 2]);
@@ -68,7 +69,7 @@ test('a mirror is cut off while its keyspace is dropped, and follows its restore
   await kv.set('lost', '1');
   const mirror = await kv.mirror('');
   await node.cluster.keyspaces.drop('sharded');
-  await until(() => mirror.isCutOff);
+  await waitFor(() => mirror.isCutOff, 'the mirror to be cut off', MIRROR_WAIT);
   await assert.rejects(mirror.sync({ timeoutMs: 100 }), /Last error: .*sharded/);
   await node.restoreKeyspace('sharded', Readable.from(chunks));
   await mirror.sync();

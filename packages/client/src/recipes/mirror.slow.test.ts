@@ -1,7 +1,8 @@
 /** Further cases of `mirror.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { entries, setUp, until } from '../testing/mirror-rig.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { entries, MIRROR_WAIT, setUp } from '../testing/mirror-rig.js';
 
 for (const keyspace of ['default', 'sharded']) {
   test(`${keyspace}: a transaction that comes in several messages is shown at once`, async (t) => {
@@ -11,7 +12,7 @@ for (const keyspace of ['default', 'sharded']) {
     const sizes: number[] = [];
     link.onMessage = () => sizes.push(mirror.size);
     await kv.txn().deletePrefix('{a}').commit();
-    await until(() => mirror.size === 0);
+    await waitFor(() => mirror.size === 0, 'an empty mirror', MIRROR_WAIT);
     assert.ok(sizes.length > 1);
     assert.deepEqual(
       sizes.filter((size) => size % 12_000 !== 0),
@@ -34,7 +35,7 @@ for (const keyspace of ['default', 'sharded']) {
     await Promise.all(['a1', 'a2', 'a3'].map(write));
     assert.equal(link.lists, lists);
     await Promise.all([cluster.stop(2), cluster.stop(3)]);
-    await until(() => mirror.isCutOff);
+    await waitFor(() => mirror.isCutOff, 'the mirror to be cut off', MIRROR_WAIT);
     await assert.rejects(mirror.sync({ timeoutMs: 100 }), { code: 'TIMEOUT', message: /did not catch up/ });
     assert.equal(mirror.get('a1')?.text(), '30');
   });
@@ -46,7 +47,7 @@ test('a mirror waits at the limit of watches without a new list', async (t) => {
   link.refusals = 9;
   await mirror.sync({ timeoutMs: 30_000 });
   await kv.set('a', '1');
-  await until(() => mirror.size === 1);
+  await waitFor(() => mirror.size === 1, 'one key', MIRROR_WAIT);
   assert.deepEqual([link.lists, link.refusals], [1, -1]);
 });
 
@@ -60,6 +61,6 @@ test('a mirror follows splits without a new list', async (t) => {
     await mirror.sync();
     assert.equal(mirror.size, count);
   }
-  await until(() => idle.size === mirror.size);
+  await waitFor(() => idle.size === mirror.size, 'mirrors of equal size', MIRROR_WAIT);
   assert.equal(link.lists, 2);
 });

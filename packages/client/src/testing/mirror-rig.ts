@@ -1,13 +1,12 @@
 /** Real nodes, and a client whose streams a test can disturb. */
 import type { TestContext } from 'node:test';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import type { Channel, Connections } from '../base/deps.js';
 import { realCluster } from './real-cluster.js';
 
 export const entries = (prefix: string, length: number) =>
   Array.from({ length }, (_, at) => [prefix + at, 'x'.repeat(100)] as const);
-export const until = (isTrue: () => boolean) => waitFor(() => isTrue() || undefined, String(isTrue), 30_000);
+export const MIRROR_WAIT = { timeoutMs: 30_000 };
 
 /** `reader` has streams that the test can disturb through `link`; `kv` has not. */
 export async function setUp(t: TestContext, keyspace: string, size = 1) {

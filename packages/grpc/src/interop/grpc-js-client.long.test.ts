@@ -4,10 +4,11 @@ import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import * as grpc from '@grpc/grpc-js';
 import { Status } from '../grpc/status.js';
+import { waitFor } from '../node/testing/wait-for.js';
 import type { GrpcServerOptions } from '../server/options.js';
 import { FAILURE_DETAILS, FAILURE_TEXT } from './testing/echo-service.js';
 import { startOwnServer } from './testing/own-server.js';
-import { settled, until } from './testing/until.js';
+import { PEER_WAIT, settled } from './testing/waits.js';
 
 const MIB = 2 ** 20;
 const same = (bytes: Buffer): Buffer => bytes;
@@ -138,7 +139,7 @@ test('grpc-js calls our server: the server knows the deadline, and it ends calls
   const { client, log } = await start(context);
   const { error } = await unary(client, 'Wait', Buffer.alloc(0), undefined, { deadline: Date.now() + 150 });
   assert.equal(error?.code, Status.DEADLINE_EXCEEDED);
-  await until(() => log.cancelled.length === 1);
+  await waitFor(() => log.cancelled.length === 1, 'the cancellation', PEER_WAIT);
   const [left] = log.deadlines;
   assert.ok(left !== undefined && left > 0 && left <= 151, `${left}`);
 });
@@ -147,11 +148,11 @@ test('grpc-js calls our server: a cancelled call aborts its handler', async (con
   const { client, log } = await start(context);
   const cancelled = await finished((done) => {
     const call = client.makeUnaryRequest(path('Wait'), same, same, Buffer.alloc(0), done);
-    void until(() => log.deadlines.length === 1).then(() => call.cancel());
+    void waitFor(() => log.deadlines.length === 1, 'the call', PEER_WAIT).then(() => call.cancel());
     return call;
   });
   assert.equal(cancelled.error?.code, Status.CANCELLED);
-  await until(() => log.cancelled.length === 1);
+  await waitFor(() => log.cancelled.length === 1, 'the cancellation', PEER_WAIT);
   assert.deepEqual(log.cancelled, [Status.CANCELLED]);
 });
 
@@ -172,7 +173,7 @@ test('grpc-js calls our server: a slow reader delays only its own stream', async
   call.on('error', () => {});
   call.pause();
   call.read(0);
-  await until(() => log.flooded > 0);
+  await waitFor(() => log.flooded > 0, 'the flood', PEER_WAIT);
   const flooded = await settled(() => log.flooded);
   assert.ok(flooded * 64 * 1024 < 8 * MIB, `${flooded} messages`);
   assert.equal(String((await unary(client, 'Say', Buffer.from('hi'))).value), 'hi');

@@ -11,8 +11,9 @@ import { Status } from '../grpc/status.js';
 import { socketConnector } from '../node/connector.js';
 import { gzip } from '../node/gzip.js';
 import { createRealClock } from '../node/real-clock.js';
+import { waitFor } from '../node/testing/wait-for.js';
 import { echoMethod, FAILURE_DETAILS, FAILURE_TEXT } from './testing/echo-service.js';
-import { settled, until } from './testing/until.js';
+import { PEER_WAIT, settled } from './testing/waits.js';
 
 const MIB = 2 ** 20;
 type Stream = grpc.ServerWritableStream<Buffer, Buffer> | grpc.ServerDuplexStream<Buffer, Buffer>;
@@ -191,14 +192,14 @@ test('our client calls grpc-js: deadlines and cancellation reach the server', as
   await assert.rejects(client.unary(echoMethod('Wait'), EMPTY, { timeoutMs: 150 }), { code: Status.DEADLINE_EXCEEDED });
   const deadline = Number(log.waits[0]);
   assert.ok(deadline > startMs && deadline < startMs + 1_000, `${deadline - startMs}`);
-  await until(() => log.cancelled === 1);
+  await waitFor(() => log.cancelled === 1, 'the first cancellation', PEER_WAIT);
 
   const abort = new AbortController();
   const call = client.unary(echoMethod('Wait'), EMPTY, { signal: abort.signal });
-  await until(() => log.waits.length === 2);
+  await waitFor(() => log.waits.length === 2, 'the second call', PEER_WAIT);
   abort.abort();
   await assert.rejects(call, { code: Status.CANCELLED, delivery: 'unknown' });
-  await until(() => log.cancelled === 2);
+  await waitFor(() => log.cancelled === 2, 'the second cancellation', PEER_WAIT);
   await assert.rejects(client.unary(echoMethod('Wait'), EMPTY, { signal: abort.signal }), { delivery: 'not_sent' });
 });
 
@@ -223,7 +224,7 @@ test('our client calls grpc-js: calls above the limit of streams wait', async (c
   const { client, log } = await start(context);
   const abort = new AbortController();
   const waiting = Array.from({ length: 10 }, () => client.unary(echoMethod('Wait'), EMPTY, { signal: abort.signal }));
-  await until(() => log.waits.length === 10);
+  await waitFor(() => log.waits.length === 10, 'all calls', PEER_WAIT);
   const calls = Array.from({ length: 30 }, (_, at) => client.unary(echoMethod('Say'), Buffer.from(String(at))));
   abort.abort();
   for (const each of await Promise.allSettled(waiting)) assert.equal(each.status, 'rejected');
@@ -239,7 +240,7 @@ test('our client calls grpc-js: after a GOAWAY current calls finish, and new one
     echoMethod('Chat'),
     (async function* () {
       yield Buffer.from('one');
-      await until(() => states.includes('idle'));
+      await waitFor(() => states.includes('idle'), 'an idle channel', PEER_WAIT);
       yield Buffer.from('two');
     })(),
   );
@@ -254,7 +255,7 @@ test('our client calls grpc-js: after a GOAWAY current calls finish, and new one
 test('our client calls grpc-js: after a lost connection the results of its calls are unknown', async (context) => {
   const { client, server, log } = await start(context);
   const call = client.unary(echoMethod('Wait'), EMPTY);
-  await until(() => log.waits.length === 1);
+  await waitFor(() => log.waits.length === 1, 'the call', PEER_WAIT);
   server.forceShutdown();
   await assert.rejects(call, { delivery: 'unknown' });
 });

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Status } from '../grpc/status.js';
+import { waitFor } from '../node/testing/wait-for.js';
 import { FAILURE_DETAILS, FAILURE_TEXT } from './testing/echo-service.js';
 import { startOwnServer } from './testing/own-server.js';
 import { runPython, withoutPython } from './testing/python.js';
-import { until } from './testing/until.js';
+import { PEER_WAIT } from './testing/waits.js';
 
 interface Outcome {
   readonly value: unknown;
@@ -52,7 +53,7 @@ test('Python calls our server with all four kinds of calls', {
   assert.equal(seen['cancelled'], 'CANCELLED');
   assert.ok((log.deadlines[0] ?? 0) > 50 && (log.deadlines[0] ?? 0) <= 201, `${log.deadlines[0]}`);
   assert.equal(log.deadlines[1], undefined);
-  await until(() => log.cancelled.length === 2);
+  await waitFor(() => log.cancelled.length === 2, 'both cancellations', PEER_WAIT);
   // Either side can end the overdue call first: the server at its deadline, or the client with a reset.
   assert.ok([Status.DEADLINE_EXCEEDED, Status.CANCELLED].some((code) => code === log.cancelled[0]));
   assert.equal(log.cancelled[1], Status.CANCELLED);

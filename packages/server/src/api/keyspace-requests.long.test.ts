@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test, type TestContext } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { historyIdHeader } from '@kvorum/protocol';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { startNode } from '../node/start.js';
-import { startCluster, waitFor } from '../testing/cluster.js';
+import { startCluster } from '../testing/cluster.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 
 const KV = 'kvorum.v1.KV';

@@ -12,6 +12,7 @@ import { setImmediate } from 'node:timers/promises';
 import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { FEATURE_LEVEL_MAX, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
@@ -22,7 +23,7 @@ import { type StartOptions, startNode } from '../node/start.js';
 import { restoreBackup } from '../recovery/restore.js';
 import type { User } from '../rights/rights.js';
 import type { RightsStore } from '../rights/rights-store.js';
-import { defaultShardOf, waitFor } from '../testing/cluster.js';
+import { defaultShardOf } from '../testing/cluster.js';
 import { fixturesUrl, readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
@@ -101,7 +102,9 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       const upgraded = await startCluster(t, root, fixture);
       for (const node of upgraded) {
         await requireData(node, fixture);
-        await waitFor(() => defaultShardOf(node).featureLevel === FEATURE_LEVEL_MAX || undefined, 'the level', WAIT_MS);
+        await waitFor(() => defaultShardOf(node).featureLevel === FEATURE_LEVEL_MAX || undefined, 'the level', {
+          timeoutMs: WAIT_MS,
+        });
       }
       await Promise.all(upgraded.map((node) => node.close()));
       const nodes = await startCluster(t, root, fixture);
@@ -155,7 +158,7 @@ async function requireCache(node: KvorumNode): Promise<void> {
 async function requireNewKeyspace(node: KvorumNode, replicas: readonly number[]): Promise<void> {
   // Only connected nodes get a replica at once.
   const areConnected = () => node.status().members.every(({ isConnected }) => isConnected) || undefined;
-  await waitFor(areConnected, 'all connections', WAIT_MS);
+  await waitFor(areConnected, 'all connections', { timeoutMs: WAIT_MS });
   const { shards } = await node.cluster.keyspaces.create('orders');
   assert.deepEqual(shards[0]?.replicas, replicas);
   const key = new TextEncoder().encode('order');
@@ -248,7 +251,7 @@ async function requireWork(t: TestContext, node: KvorumNode, fixture: Fixture): 
   );
   t.after(() => kv.close());
   const lasting = fixture.count - (fixture.featureLevel < LIFETIMES_LEVEL ? 0 : 1);
-  await waitFor(() => defaultShardOf(node).keys === lasting || undefined, 'one key to expire', WAIT_MS);
+  await waitFor(() => defaultShardOf(node).keys === lasting || undefined, 'one key to expire', { timeoutMs: WAIT_MS });
   assert.equal(await kv.get('expires-soon'), undefined);
   assert.ok((await kv.set('new', 'x', { ttl: '1m' })).revision > fixture.revision);
   for (const { part, recipes } of fixture.parts) {

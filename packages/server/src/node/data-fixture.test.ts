@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { startNode } from './start.js';
-import { defaultShardOf, waitFor } from '../testing/cluster.js';
+import { defaultShardOf } from '../testing/cluster.js';
 
 const fixtures = new URL('../../../../test/fixtures/', import.meta.url);
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));

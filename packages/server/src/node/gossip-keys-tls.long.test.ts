@@ -6,11 +6,12 @@ import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
 import { TestAuthority, writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { RING_MS } from '../membership/gossip-keys/ring-exchange.js';
-import { fastTimings, waitFor } from '../testing/cluster.js';
+import { fastTimings } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 

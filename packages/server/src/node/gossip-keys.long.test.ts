@@ -7,9 +7,10 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
-import { fastTimings, waitFor } from '../testing/cluster.js';
+import { fastTimings } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 
 const oldKey = Buffer.alloc(32, 'old').toString('base64');

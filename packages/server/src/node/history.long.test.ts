@@ -1,11 +1,12 @@
 /** Automatic compaction of history, with complete nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { startNode } from './start.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 import { restoreBackup } from '../recovery/restore.js';
-import { defaultShardOf, fastTimings, startCluster, waitFor } from '../testing/cluster.js';
+import { defaultShardOf, fastTimings, startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
@@ -97,7 +98,7 @@ test('a cluster removes old versions automatically, on all nodes; readers on any
     const { revision } = defaultShardOf(leader);
     return nodes.every((node) => defaultShardOf(node).compactRevision === revision);
   };
-  await waitFor(() => isForgotten() || undefined, 'all history to be forgotten', 60_000);
+  await waitFor(() => isForgotten() || undefined, 'all history to be forgotten', { timeoutMs: 60_000 });
   for (const node of nodes) {
     // Compacted versions are deleted from the store in slices.
     while ((await storedVersions(node)) > 10) await node.ready();

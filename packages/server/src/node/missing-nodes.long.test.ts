@@ -1,11 +1,11 @@
 /** A new cluster of fixed peers with a missing node: every status names it, with the reason. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { silentLog } from '../env/silent-log.js';
 import { startNode } from './start.js';
 import { freePorts } from '../testing/free-ports.js';
 import { silentPort } from '../testing/silent-port.js';
-import { waitFor } from '../testing/cluster.js';
 
 const small = { storage: 'memory', clientAddress: '127.0.0.1:0', connectTimeoutMs: 200 } as const;
 const at = (port = 0): string => `127.0.0.1:${port}`;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { Shares } from '@kvorum/core/kv/shares.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { messagesOf } from '../testing/warnings.js';
 import { NO_RIGHTS } from '../rights/rights.js';
-import { waitFor } from '../testing/cluster.js';
 import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
 import { startNode } from './start.js';
 

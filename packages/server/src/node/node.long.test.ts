@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { KvorumError } from '@kvorum/protocol';
 import { messagesOf } from '../testing/warnings.js';
 import { type Disk, DiskError } from '../env/disk.js';
@@ -12,7 +13,7 @@ import type { KvorumNode } from './kvorum-node.js';
 import { PlacedCluster } from './replicas/testing/placed-cluster.js';
 import { startNode } from './start.js';
 import { NodeFailedError } from './errors.js';
-import { defaultShardOf, startCluster, waitFor } from '../testing/cluster.js';
+import { defaultShardOf, startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { Failpoint } from '../env/failpoints.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -13,7 +14,6 @@ import { MemoryNetwork } from '../env/testing/memory-network.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
 import { decodeChecksummed } from '../storage/checksummed-file.js';
-import { waitFor } from '../testing/cluster.js';
 import { copyCrashImage } from '../testing/crash-image.js';
 import { readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -96,7 +96,7 @@ class OldCluster {
       copyCrashImage(this.pathOf(id), rest);
       this.#network.stopHost(`10.0.0.${id}`);
     });
-    await waitFor(() => hits >= count || undefined, `step ${count} of the conversion`, 60_000);
+    await waitFor(() => hits >= count || undefined, `step ${count} of the conversion`, { timeoutMs: 60_000 });
     await this.close(id);
     await this.replace(id, rest);
   }

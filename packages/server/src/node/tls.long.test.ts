@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ConnectionOptions } from 'node:tls';
 import { createRealClock, createRuntime, GrpcClient, socketConnector } from '@kvorum/grpc';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { decodeSetResponse, encodeSetRequest, type SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
 import type { Env, Log } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
@@ -17,7 +18,7 @@ import { askPeer } from '../membership/calls/peer-calls.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
 import { type KeyPair, TestAuthority, writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
-import { startCluster, waitFor } from '../testing/cluster.js';
+import { startCluster } from '../testing/cluster.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
 const runtime = createRuntime(createRealClock());

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { TestAuthority, writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
-import { startCluster, waitFor } from '../testing/cluster.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { type StartOptions, startNode } from './start.js';
@@ -54,7 +55,7 @@ for (const [fault, hasTls] of [
     await first.cluster.keyspaces.alter('single', { replicas: 3 });
     for (const node of cluster.nodes.values()) {
       const copy = () => node.status().shards.find(({ keyspace, keys }) => keyspace === 'single' && keys === 1);
-      await waitFor(copy, 'a copy of the keyspace', 30_000);
+      await waitFor(copy, 'a copy of the keyspace', { timeoutMs: 30_000 });
     }
     await cluster.stop(3);
     const restarted = await cluster.start(3);

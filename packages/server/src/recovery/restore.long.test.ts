@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { clusterIdOf } from '../membership/bootstrap/founder.js';
 import type { LogFields } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
@@ -13,7 +14,7 @@ import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 import { type ReadBackup, restoreBackup } from './restore.js';
 import { createRestoredDirectory } from '../storage/directory/founding-directory.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
-import { defaultShardOf, fastTimings, startCluster, waitFor } from '../testing/cluster.js';
+import { defaultShardOf, fastTimings, startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 

@@ -5,6 +5,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../node/start.js';
 import type { StartDeps } from '../node/start-deps.js';
@@ -68,7 +69,7 @@ export async function startCluster(
       nodes.delete(id);
       await node?.close();
     },
-    leader: () => waitFor(() => agreedLeader(nodes), 'a leader that all nodes know', electionsMs),
+    leader: () => waitFor(() => agreedLeader(nodes), 'a leader that all nodes know', { timeoutMs: electionsMs }),
     async followers() {
       const leader = await cluster.leader();
       return [...nodes.values()].filter((node) => node !== leader);
@@ -80,17 +81,6 @@ export async function startCluster(
   };
   await Promise.all(ports.map((_, i) => start(i + 1)));
   return cluster;
-}
-
-/** Polls until `probe` returns something; fails after `timeoutMs`. For conditions without an event. */
-export async function waitFor<T>(probe: () => T | undefined, what: string, timeoutMs = 10_000): Promise<T> {
-  const until = Date.now() + timeoutMs;
-  for (;;) {
-    const found = probe();
-    if (found !== undefined) return found;
-    if (Date.now() > until) throw new Error(`waited ${timeoutMs} ms in vain for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 function agreedLeader(nodes: ReadonlyMap<number, KvorumNode>): KvorumNode | undefined {

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { defaultShardOf, startCluster, waitFor } from './cluster.js';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { defaultShardOf, startCluster } from './cluster.js';
 
 const VALUE = 'a value that will be damaged';
 
@@ -23,7 +24,9 @@ test('the node finds it in the background, stops, and gets the right value at it
   const { appliedIndex } = defaultShardOf(leader);
   const [victim = assert.fail()] = await cluster.followers();
   const { nodeId } = victim.status();
-  await waitFor(() => defaultShardOf(victim).flushedIndex >= appliedIndex || undefined, 'the flush', 60_000);
+  await waitFor(() => defaultShardOf(victim).flushedIndex >= appliedIndex || undefined, 'the flush', {
+    timeoutMs: 60_000,
+  });
   await damageValue(cluster.dataDir(nodeId));
 
   await assert.rejects(victim.closed, {

@@ -6,10 +6,11 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type Dirent, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { StartOptions } from '../node/start.js';
 import type { RewriteOptions } from '../storage/stores/store-rewriter.js';
-import { type TestCluster, waitFor } from './cluster.js';
+import { type TestCluster } from './cluster.js';
 
 const MIB = 1024 * 1024;
 
@@ -76,7 +77,7 @@ export async function fillDeleteWrite(
     }
     const backMs = Date.now() - sinceMs;
     const isSmall = () => (dataDirs.every((path) => usedBytes(path) < SMALL_BYTES) ? true : undefined);
-    await waitFor(isSmall, 'the files to shrink', SHRUNK_MS_MAX);
+    await waitFor(isSmall, 'the files to shrink', { timeoutMs: SHRUNK_MS_MAX });
     for (let key = 0; key < 8; key += 1) assert.ok(await putIfRoom(node, 'after'), 'there is room for good');
     reports.push({ puts, fullBytes, backMs, emptyBytes: dataDirs.map(usedBytes) });
   }

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { Env, Log } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -13,7 +14,7 @@ import { startNode } from '../node/start.js';
 import { NodeFailedError } from '../node/errors.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
-import { defaultShardOf, startCluster, type TestCluster, waitFor } from './cluster.js';
+import { defaultShardOf, startCluster, type TestCluster } from './cluster.js';
 
 const WINDOW_BYTES = 16 * 1024;
 const value = 'v'.repeat(1000);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { LogAppend, LogWriter } from '../env/disk.js';
 import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
@@ -14,7 +15,7 @@ import { PLACED_FORMAT } from '../storage/directory/member-files.js';
 import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
 import { StoreError, type StoreKind } from '../storage/revision-store.js';
 import { encodeChecksummed } from '../storage/checksummed-file.js';
-import { defaultShardOf, fastTimings, startCluster, waitFor } from './cluster.js';
+import { defaultShardOf, fastTimings, startCluster } from './cluster.js';
 
 const options = { dataDir: 'data', clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * 1024 } as const;
 

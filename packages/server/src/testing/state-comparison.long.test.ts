@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { messagesOf } from './warnings.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -12,7 +13,7 @@ import { DEFAULT_SHARD } from '../registry/placement.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
 import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
 import type { StoreKind } from '../storage/revision-store.js';
-import { defaultShardOf, startCluster, type TestCluster, waitFor } from './cluster.js';
+import { defaultShardOf, startCluster, type TestCluster } from './cluster.js';
 import { misreadPut } from './misread.js';
 
 const often: ComparisonCadence = { entries: 20, ms: 100 };

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { turnLoopUntil } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { Address, Network } from '../env/network.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -48,14 +49,9 @@ async function pair(
     options,
   );
   await one.transport.start(one.handler);
-  await until(one, () => one.transport.isFormed && two.transport.isFormed);
-  await until(two, () => two.transport.isConnected(1));
+  await turnLoopUntil(() => one.transport.isFormed && two.transport.isFormed);
+  await turnLoopUntil(() => two.transport.isConnected(1));
   return [one, two];
-}
-
-/** Waits for the condition, which is checked whenever the node receives something, and each turn. */
-async function until(_node: TestNode, condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 async function closeAll(...nodes: TestNode[]): Promise<void> {
@@ -211,7 +207,7 @@ test('a lost connection fails on both sides; the receiver never takes a part for
   const sending = one.transport.sendSnapshot(2, 0, snapshot(endless()));
   await isStarted;
   await Promise.all([assert.rejects(sending, { code: 'SNAPSHOT_LOST' }), two.transport.close()]);
-  await until(two, () => failure !== undefined);
+  await turnLoopUntil(() => failure !== undefined);
   assert.equal((failure as { code: string }).code, 'SNAPSHOT_LOST');
   await one.transport.close();
 });
@@ -234,7 +230,7 @@ test('a flipped bit, or a missing chunk, fails on both sides', async () => {
       return false;
     };
     await assert.rejects(one.transport.sendSnapshot(2, 0, snapshot(chunksOf(5, 20_000))), { code: 'SNAPSHOT_LOST' });
-    await until(two, () => failure !== undefined);
+    await turnLoopUntil(() => failure !== undefined);
     assert.match(String(failure), /wrong frame checksum|part 3 of a snapshot instead of part 2/);
     await closeAll(one, two);
   }
@@ -256,7 +252,7 @@ test('a failing source fails on both sides', async () => {
     throw new Error('disk');
   }
   await assert.rejects(one.transport.sendSnapshot(2, 0, snapshot(broken())), { code: 'SNAPSHOT_FAILED' });
-  await until(two, () => failure !== undefined);
+  await turnLoopUntil(() => failure !== undefined);
   await closeAll(one, two);
 });
 
@@ -307,7 +303,7 @@ test('messages over real sockets arrive in order during a snapshot', async () =>
     while (!one.transport.send(2, 0, message)) await new Promise((resolve) => setImmediate(resolve));
     if (index % 7 === 0) await new Promise((resolve) => setImmediate(resolve));
   }
-  await until(two, () => two.handler.messages.length === 500);
+  await turnLoopUntil(() => two.handler.messages.length === 500);
   for (const [n, { message }] of two.handler.messages.entries()) {
     assert.equal(message.index, n);
     assert.ok(message.entries[0]?.data.every((byte) => byte === (n & 0xff)));

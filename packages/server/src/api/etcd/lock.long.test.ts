@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Metadata, Status } from '@kvorum/grpc';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { electionMethods } from '@kvorum/protocol/etcd/election.js';
 import { leaseMethods } from '@kvorum/protocol/etcd/lease.js';
 import { lockMethods } from '@kvorum/protocol/etcd/lock.js';
 import { watchMethods } from '@kvorum/protocol/etcd/watch.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
-import { defaultShardOf, startCluster, waitFor } from '../../testing/cluster.js';
+import { defaultShardOf, startCluster } from '../../testing/cluster.js';
 import { LongCall } from './long-call.js';
 import { bytes, startWithClient, StreamClient, text } from './testing/stream-client.js';
 

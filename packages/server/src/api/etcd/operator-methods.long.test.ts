@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { NodeStatus } from '../../service/kv-service.js';
 import { verifyBackup } from '../../storage/snapshots/verify-backup.js';
-import { waitFor } from '../../testing/cluster.js';
 import { freePorts } from '../../testing/free-ports.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { clientAddressOf } from './cluster.js';
@@ -32,7 +32,9 @@ test('members are listed, lead, are promoted and removed', async (t) => {
   const isSettled = ({ members }: NodeStatus): boolean =>
     members.filter(({ membership }) => membership === 'voter').length === 3 &&
     members.filter(({ clientAddress }) => clientAddress !== undefined).length === 4;
-  await waitFor(() => all.every((node) => isSettled(node.status())) || undefined, 'three voters', 60_000);
+  await waitFor(() => all.every((node) => isSettled(node.status())) || undefined, 'three voters', {
+    timeoutMs: 60_000,
+  });
   const other = (kind: string) =>
     all.slice(1).find((node) => node.status().members.some(({ isSelf, membership }) => isSelf && membership === kind));
   const [follower, learner] = [other('voter') ?? assert.fail(), other('learner') ?? assert.fail()];

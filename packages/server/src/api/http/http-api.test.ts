@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
+import { turnLoopUntil } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { KvorumError } from '@kvorum/protocol';
 import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import { createTestApi, readToEnd, readUntil, startTestApi } from './testing/test-api.js';
@@ -21,11 +22,6 @@ function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     socket.on('close', () => resolve());
   });
-}
-
-/** Runs loop turns until `isTrue`; the test runner's timeout ends it if that never happens. */
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 test('a port in use is reported with its number and option', async (t) => {
@@ -67,13 +63,13 @@ test('more than 256 pipelined requests behind a waiting one end the connection',
   const taken = await api.open();
   const answers = readUntil(taken, (text) => text.split('HTTP/1.1 404').length === PIPELINED_REQUESTS_MAX + 2);
   taken.write(get.repeat(PIPELINED_REQUESTS_MAX + 1));
-  await until(() => reads === 1);
+  await turnLoopUntil(() => reads === 1);
   assert.equal(await api.raw(get.repeat(PIPELINED_REQUESTS_MAX + 2)), '');
   assert.equal(reads, 2, 'one read of each connection runs, the others wait their turn');
   gate.release();
   await answers;
   taken.destroy();
-  await until(() => api.metrics.http.openRequests === 0);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 0);
 });
 
 test('a value in many small chunks, with extensions and trailers, is assembled', async (t) => {
@@ -88,9 +84,9 @@ test('a client that disconnects within its body has written nothing', async (t) 
   const api = await startTestApi(t);
   const socket = await api.open();
   socket.write('PUT /kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhalf');
-  await until(() => api.metrics.http.openRequests === 1);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 1);
   socket.destroy();
-  await until(() => api.metrics.http.openRequests === 0);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 0);
   assert.equal(await api.node.revision(), 1);
   assert.equal(api.metrics.http.routes.get('put')?.answers[0], 1);
 });
@@ -101,11 +97,11 @@ test('a client that disconnects while its request waits is counted, and its requ
   api.node.gate = () => gate.promise;
   const socket = await api.open();
   socket.write('GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n');
-  await until(() => api.metrics.http.openRequests === 1);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 1);
   socket.destroy();
-  await until(() => api.metrics.http.openRequests === 0);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 0);
   gate.release();
-  await until(() => api.metrics.http.openConnections === 0);
+  await turnLoopUntil(() => api.metrics.http.openConnections === 0);
   assert.deepEqual(api.logged, []);
 });
 
@@ -113,14 +109,14 @@ test('a connection above connectionsMax is closed at once; when another one clos
   const api = await startTestApi(t, { connectionsMax: 2 });
   const first = await api.open();
   const second = await api.open();
-  await until(() => api.metrics.http.openConnections === 2);
+  await turnLoopUntil(() => api.metrics.http.openConnections === 2);
   const third = await api.open();
   await closed(third);
   assert.equal(api.metrics.http.refusedConnections, 1);
   const leaving = closed(first);
   first.destroy();
   await leaving;
-  await until(() => api.metrics.http.openConnections === 1);
+  await turnLoopUntil(() => api.metrics.http.openConnections === 1);
   assert.equal((await api.call('GET', '/livez')).status, 200);
   second.destroy();
 });
@@ -150,7 +146,7 @@ test('a reset connection does not affect others', async (t) => {
     socket.write('GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\nGET /kv/');
     socket.resetAndDestroy();
   }
-  await until(() => api.metrics.http.openConnections === 0);
+  await turnLoopUntil(() => api.metrics.http.openConnections === 0);
   assert.equal((await api.call('GET', '/livez')).status, 200);
 });
 
@@ -161,7 +157,7 @@ test('close finishes running requests, closes idle connections, and accepts no n
   const idle = await api.open();
   const idleClosed = closed(idle);
   const running = api.call('PUT', '/kv/a', { body: 'v' });
-  await until(() => api.metrics.http.openRequests === 1);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 1);
   const closing = api.clientPort.close();
   assert.equal(api.clientPort.close(), closing, 'close is idempotent');
   await assert.rejects(api.call('GET', '/livez'), /ECONNREFUSED/);
@@ -171,7 +167,7 @@ test('close finishes running requests, closes idle connections, and accepts no n
   assert.equal(answer.headers.connection, 'close');
   await closing;
   await idleClosed;
-  await until(() => api.metrics.http.openConnections === 0);
+  await turnLoopUntil(() => api.metrics.http.openConnections === 0);
 });
 
 test('close ends what still runs after the drain time', async (t) => {
@@ -181,7 +177,7 @@ test('close ends what still runs after the drain time', async (t) => {
   const socket = await api.open();
   const answer = readToEnd(socket);
   socket.write('GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n');
-  await until(() => api.metrics.http.openRequests === 1);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 1);
   await api.clientPort.close();
   assert.equal(await answer, '');
   gate.release();
@@ -194,7 +190,7 @@ test('requests are counted by route and status class, with their duration', asyn
   await api.call('GET', '/kv/b');
   await api.call('GET', '/nowhere');
   const { routes } = api.metrics.http;
-  await until(() => api.metrics.http.openRequests === 0);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 0);
   assert.equal(routes.get('put')?.answers[2], 1);
   assert.deepEqual([routes.get('get')?.answers[2], routes.get('get')?.answers[4]], [1, 1]);
   assert.equal(routes.get('other')?.answers[4], 1);

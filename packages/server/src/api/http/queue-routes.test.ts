@@ -2,18 +2,14 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { type TestContext, test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
+import { turnLoopUntil } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { HttpApiOptions } from './options.js';
 import { startTestApi, type TestApi } from './testing/test-api.js';
 
 const RESULT = '/queues/q/result?id=0';
 const CLEAR = '/queues/q/clear?state=waiting';
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await turn();
-}
 
 /** The ids of the jobs count from 0. */
 async function start(t: TestContext, jobs: number, options?: HttpApiOptions): Promise<TestApi> {
@@ -36,7 +32,7 @@ test('a wait counts as a watch until its time is over, its caller leaves, or the
   ignorePauses(t);
   const api = await start(t, 1, { watchStreamsMax: 1 });
   const watches = (count: number) =>
-    until(() => api.node.openWatches === count && api.metrics.http.openWatches === count);
+    turnLoopUntil(() => api.node.openWatches === count && api.metrics.http.openWatches === count);
   for (const wait of ['30', '60001ms'])
     assert.equal((await api.call('GET', `${RESULT}&wait=${wait}`)).error['field'], 'wait');
   assert.equal((await api.call('GET', `${RESULT}&wait=50ms`)).status, 202);
@@ -104,10 +100,10 @@ test('requests that replace one job at once write once each, and keep their own 
   api.node.gate = (step) => {
     if (step !== 'txn') return undefined;
     writes += 1;
-    return until(() => !isBlocked);
+    return turnLoopUntil(() => !isBlocked);
   };
   const answers = Array.from({ length: 40 }, () => replace());
-  await until(() => writes > 0 && api.metrics.http.openRequests === 40);
+  await turnLoopUntil(() => writes > 0 && api.metrics.http.openRequests === 40);
   const { error } = await replace('&timeout=20');
   isBlocked = false;
   assert.deepEqual([error['code'], error['mayHaveHappened']], ['TIMEOUT', false]);
@@ -129,12 +125,12 @@ test('replacements wait up to a limit, and one whose caller hangs up frees its s
     return writes === 1 ? new Promise<void>((resolve) => (unblock = resolve)) : undefined;
   };
   const first = api.call('POST', `${path}a`, { body: '1' });
-  await until(() => writes === 1);
+  await turnLoopUntil(() => writes === 1);
   const sockets = await Promise.all(Array.from({ length: 45 }, () => api.open()));
   const request = `POST ${path}a HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
   const refusals = () => [...api.metrics.http.routes.values()].reduce((sum, { answers }) => sum + (answers[4] ?? 0), 0);
   for (const socket of sockets) socket.write(request);
-  await until(() => refusals() > 0);
+  await turnLoopUntil(() => refusals() > 0);
   assert.equal(api.metrics.http.openRequests, 1 + 44);
   assert.deepEqual(await probe(), {
     code: 'TOO_MANY_REQUESTS',
@@ -143,7 +139,7 @@ test('replacements wait up to a limit, and one whose caller hangs up frees its s
   });
   assert.equal((await api.call('POST', `${path}other`, { body })).status, 200);
   for (const socket of sockets) socket.destroy();
-  await until(() => api.metrics.http.openRequests === 1);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 1);
   assert.equal((await probe())['code'], 'TIMEOUT');
   const last = api.call('POST', `${path}a`, { body: '2' });
   unblock?.();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
+import { turnLoopUntil } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { KvorumError } from '@kvorum/protocol';
 import { WATCH_HEARTBEAT_MS, WATCH_STOP_MS } from './limits.js';
 import { TestEventSource } from './testing/event-source.js';
@@ -10,10 +11,6 @@ import { readToEnd, readUntil, startTestApi, type TestApi } from './testing/test
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await turn();
-}
 
 /** The content of a chunked body. */
 function bodyOf(answer: string): string {
@@ -34,7 +31,7 @@ test('a watch of a key, byte for byte', async (t) => {
   const socket = await api.open();
   const answer = readUntil(socket, (text) => text.includes('id: 6\n') && text.endsWith('\n\n\r\n'));
   socket.write('GET /kv/a?watch HTTP/1.1\r\nHost: x\r\n\r\n');
-  await until(() => api.node.openWatches === 1);
+  await turnLoopUntil(() => api.node.openWatches === 1);
   await api.node.kv.put(bytes('a'), bytes('zwölf'));
   await api.node.kv.put(bytes('b'), bytes('other'));
   await api.node.kv.put(bytes('a'), Uint8Array.of(0xff));
@@ -84,7 +81,7 @@ test('a watch of a prefix starts at a given revision and reports previous values
     /"prev":\{"value":"1","modRevision":2,"createRevision":2,"version":1\}\}$/,
   );
   source.drop();
-  await until(() => api.node.openWatches === 0);
+  await turnLoopUntil(() => api.node.openWatches === 0);
 });
 
 test('an EventSource that loses its connection repeatedly sees each event once and in order', async (t) => {
@@ -169,7 +166,7 @@ test('a paused reader costs a few pieces of text, and continues later without a 
   const revisions = source.messages.slice(1).map(({ lastEventId }) => Number(lastEventId));
   assert.ok(revisions.every((revision, at) => revision === at + 6));
   source.drop();
-  await until(() => script.open === 0 && api.metrics.http.openRequests === 0);
+  await turnLoopUntil(() => script.open === 0 && api.metrics.http.openRequests === 0);
 });
 
 test('a client that disconnects, before or after its watch has started, leaves nothing open', async (t) => {
@@ -180,15 +177,15 @@ test('a client that disconnects, before or after its watch has started, leaves n
   });
   api.node.gate = (operation) => (operation === 'watch' ? held : undefined);
   const early = new TestEventSource(api.port, '/kv/?watch');
-  await until(() => api.metrics.http.openRequests === 1);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 1);
   early.drop();
-  await until(() => api.metrics.http.openRequests === 0);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 0);
   release();
   const late = new TestEventSource(api.port, '/kv/?watch');
   await late.until(() => late.state === 'open');
   assert.equal(api.node.openWatches, 1);
   late.drop();
-  await until(() => api.node.openWatches === 0);
+  await turnLoopUntil(() => api.node.openWatches === 0);
   assert.equal(api.metrics.http.routes.get('watch')?.answers[0], 2);
   assert.deepEqual(api.logged, []);
 });
@@ -286,7 +283,7 @@ test('a node that stops while a watch is being opened refuses it at once', async
   api.node.gate = () => new Promise(() => undefined);
   const answer = api.call('GET', '/kv/?watch');
   const source = new TestEventSource(api.port, '/kv/?watch');
-  await until(() => api.metrics.http.openRequests === 2);
+  await turnLoopUntil(() => api.metrics.http.openRequests === 2);
   const startMs = performance.now();
   await api.clientPort.close();
   assert.ok(performance.now() - startMs < WATCH_STOP_MS);
@@ -305,7 +302,7 @@ test('a watch above watchStreamsMax is refused; when another one ends, there is 
   await told.until(() => told.types.length === 1 && told.state === 'connecting');
   assert.deepEqual(told.types, ['failure']);
   sources[0]?.drop();
-  await until(() => api.node.openWatches === 1);
+  await turnLoopUntil(() => api.node.openWatches === 1);
   told.reconnect();
   await told.until(() => told.types.includes('progress'));
   for (const source of [...sources, told]) source.drop();

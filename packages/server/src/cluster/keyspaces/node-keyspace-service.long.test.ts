@@ -1,6 +1,7 @@
 /** The keyspace service of real nodes, also through its routes. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { messagesOf } from '../../testing/warnings.js';
 import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
@@ -17,15 +18,10 @@ async function startOne(t: TestContext): Promise<KvorumNode> {
   return node;
 }
 
-/** Asks until the answer fits. */
-async function until<T>(ask: () => Promise<T>, fits: (answer: T) => boolean): Promise<T> {
-  for (;;) {
-    const answer = await ask();
-    if (fits(answer)) return answer;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
+const WAIT = { timeoutMs: 120_000, pollMs: 20 };
 
+const isConnectedToAll = async (node: KvorumNode) =>
+  (await node.cluster.members()).members.every(({ isConnected }) => isConnected);
 const replicasOf = ({ shards }: KeyspaceInfo) => shards.flatMap(({ replicas }) => replicas);
 
 test('a new single node creates, lists, alters and drops keyspaces', async (t) => {
@@ -114,10 +110,7 @@ test('before all nodes are upgraded, create names those to upgrade', async (t) =
   t.after(() => cluster.close());
   await cluster.leader();
   const node = cluster.nodes.get(1) ?? assert.fail();
-  await until(
-    () => node.cluster.members(),
-    ({ members }) => members.every(({ isConnected }) => isConnected),
-  );
+  await waitFor(() => isConnectedToAll(node), 'all connections', WAIT);
   const message = `keyspaces need this version of kvorum on all nodes: upgrade node 3 (${cluster.nodes.get(3)?.peerAddress})`;
   await assert.rejects(node.cluster.keyspaces.create('orders'), { code: 'UNAVAILABLE', message });
   assert.deepEqual((await node.cluster.keyspaces.list()).map(replicasOf), [[1, 2, 3]]);
@@ -128,10 +121,7 @@ test('moves show at once after alter, wait during a pause, and a stopped node is
   t.after(() => cluster.close());
   const node = await cluster.leader();
   const { keyspaces } = node.cluster;
-  await until(
-    () => node.cluster.members(),
-    ({ members }) => members.every(({ isConnected }) => isConnected),
-  );
+  await waitFor(() => isConnectedToAll(node), 'all connections', WAIT);
   assert.equal(replicasOf(await keyspaces.create('orders', { replicas: 1 })).length, 1);
   assert.equal((await keyspaces.pause()).isPaused, true);
   const altered = await keyspaces.alter('orders', { replicas: 3 });
@@ -142,9 +132,13 @@ test('moves show at once after alter, wait during a pause, and a stopped node is
   );
 
   await keyspaces.resume();
-  const grown = await until(
-    () => keyspaces.describe('orders'),
-    ({ movesLeft, toleratedFailures }) => movesLeft === 0 && toleratedFailures > 0,
+  const grown = await waitFor(
+    async () => {
+      const info = await keyspaces.describe('orders');
+      return info.movesLeft === 0 && info.toleratedFailures > 0 && info;
+    },
+    'the new replicas',
+    WAIT,
   );
   assert.deepEqual([replicasOf(grown), grown.toleratedFailures], [[1, 2, 3], 1]);
 

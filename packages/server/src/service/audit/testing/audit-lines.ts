@@ -1,7 +1,7 @@
 /** A log that keeps its audit lines, for tests. */
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { Log } from '../../../env/env.js';
 import { silentLog } from '../../../env/silent-log.js';
-import { waitFor } from '../../../testing/cluster.js';
 import type { Line } from '../line.js';
 
 export type Written = Line & { readonly seq: number; readonly hasPriority: boolean };
