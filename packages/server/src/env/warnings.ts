@@ -212,8 +212,8 @@ export const warningTable = {
     '[Set up certificates](security.md#set-up-certificates), or [trust the network](security.md#close-a-running-cluster).',
   ],
   CERTIFICATE_EXPIRES: [
-    'A certificate or authority ends within 14 days, or has ended.',
-    '[Renew it](operations.md#10-certificates-have-ended).',
+    'A certificate or authority expires within 14 days, or has expired.',
+    '[Renew it](operations.md#10-certificates-have-expired).',
     'KvorumCertificateEnds',
   ],
   CERTIFICATE_INVALID: [
