@@ -236,6 +236,13 @@ test('Delete cancels one job after a question, unless a worker was quicker', { s
   await remove('taken');
   await page.getByRole('alert').getByText('a worker holds the job "taken"').waitFor();
   assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 1, dead: 0 });
+  await page.route(/id=stays/, async (route) => {
+    await queue.take();
+    await queue.add('second', { id: 'stays', replace: true });
+    await route.continue();
+  });
+  await remove('stays');
+  await page.getByRole('alert').getByText('the other job for this id was deleted').waitFor();
 });
 
 test('a queue opens on a state that has jobs, and stays there', { skip }, async (t) => {

@@ -27,8 +27,6 @@ const queueParts = [
   'rate',
   'results',
   'progress',
-  'chains',
-  'links',
 ] as const;
 export type QueuePart = (typeof queueParts)[number] | 'look';
 
@@ -85,7 +83,7 @@ export function sortableHex(number: number | bigint): string {
   return number.toString(16).padStart(16, '0');
 }
 
-/** The result has no slash. */
+/** The result has no slash, and a `2` after each `%`. */
 export function escapeName(name: string): string {
   return name.replaceAll('%', '%25').replaceAll('/', '%2F');
 }

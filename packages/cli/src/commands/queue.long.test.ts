@@ -76,6 +76,9 @@ test('remove cancels one job, and tells a running one from a missing one', async
     running: 'kvorum: a worker holds the job "running"\n  Try again when its attempt has ended.\n',
   }))
     assert.deepEqual(await kvorum(`queue remove q ${id}`), { code: 1, out: '', err });
+  await queue.add('second', { id: 'running', replace: true });
+  const { code, out, err } = await kvorum('queue remove q running --json');
+  assert.match(`${code} ${out}${err}`, /^1 (?=.*the other job for this id was deleted).*"mayHaveHappened":true/);
   assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, active: 1, dead: 0 });
 });
 

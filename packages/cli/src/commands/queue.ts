@@ -203,8 +203,10 @@ function removeCommand(terminal: Terminal): Command {
         const removal = await queue.tryRemove(id);
         if (removal === 'removed') return print(terminal, flags, { id }, [`job ${showText(id)} removed`]);
         if (removal === 'missing') throw notFound('job', name, id, flags);
-        const hint = 'Try again when its attempt has ended.';
-        throw new CommandError('failed', `a worker holds the job ${showJson(id)}`, { code: 'JOB_ACTIVE', hint });
+        const mayHaveHappened = removal === 'partly';
+        const message = `a worker holds the job ${showJson(id)}${mayHaveHappened ? ', but the other job for this id was deleted' : ''}`;
+        const hint = `${mayHaveHappened ? 'For the running one, try' : 'Try'} again when its attempt has ended.`;
+        throw new CommandError('failed', message, { code: 'JOB_ACTIVE', hint, fields: { mayHaveHappened } });
       }),
     );
 }

@@ -133,8 +133,8 @@ export const queueBugs = {
     changes: [
       {
         file: `${QUEUE}worker.ts`,
-        find: 'hold.fate?.isDropped === true',
-        replace: '!planted && hold.fate?.isDropped === true',
+        find: 'hold.fate?.dropsJob === true',
+        replace: '!planted && hold.fate?.dropsJob === true',
       },
     ],
   },

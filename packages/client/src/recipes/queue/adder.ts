@@ -110,10 +110,12 @@ export class Adder {
     // Also true if the job that has this id now ends before the commit.
     if (keys.pointer !== undefined)
       nested.if(keys.pointer, 'modRevision', '<', (state?.isUsed === false ? state.revision : 0) + 1);
+    if (state?.currentPointer !== undefined) nested.if(state.currentPointer, 'version', '=', 0);
     const order = writeJob(nested, keys, job.json, settings);
     if (order !== undefined) nested.set(order, '', { ttl: ORDER_TTL_MS });
-    if (state !== undefined) nested.delete(keys.result);
-    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id), Number(state !== undefined));
+    const stale = [state && keys.result, state?.chain && keys.link].flatMap((key) => key ?? []);
+    for (const key of stale) nested.delete(key);
+    fill(nested as TxnBuilder, () => settings.onDuplicate?.(keys.id), stale.length);
     return keys.id;
   }
 

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
+import { addUser, enable, startWithRights, tokenOf } from '@kvorum/server/internal/rights/testing/closed-node.js';
+import { connect } from '../../index.js';
 import { next, start, valuesIn } from '../../testing/queue-rig.js';
 import { numbers } from '../../testing/queue-workers.js';
 import { replacing, withSecondJob } from '../../testing/second-job.js';
@@ -26,6 +28,45 @@ test('a failure sees a second job that is removed or added before any of its wri
       await first.retry();
       assert.deepEqual(await valuesIn(queue), [left]);
     }
+  }
+});
+
+test('a grant for each folder that 0.4.0 has is enough', async (t) => {
+  const { node, rights } = await startWithRights(t, { clientAddress: '127.0.0.1:0' });
+  const folders =
+    'jobs marks tries dead oversized order ids active options uncounted pause repeat rate results progress look';
+  await addUser(rights, 'app', ...folders.split(' ').map((folder) => ['readwrite', `queues/q/${folder}/`] as const));
+  await enable(rights);
+  const client = await connect(node.clientAddress ?? '', { token: tokenOf('app') });
+  t.after(() => client.close());
+  const queue = client.queue('q');
+  for (const end of [() => queue.remove('a/1'), async () => (await next(queue)).done()]) {
+    assert.equal(await queue.add('old', replacing), 'a/1');
+    const first = await next(queue);
+    for (const value of ['new', 'newer']) await queue.add(value, replacing);
+    await first.retry();
+    assert.equal((await queue.get('a/1'))?.value, 'newer');
+    await end();
+    assert.equal(await client.count({ prefix: 'queues/q/ids/' }), 0);
+  }
+});
+
+test('chains cost an ordinary add no request, and dropped jobs cost none each', async (t) => {
+  const node = await memoryNode(t);
+  const { client, calls } = tappedClient(node.clientAddress ?? '');
+  t.after(() => client.close());
+  const queue = client.queue('q');
+  await client.queue('opens the session').add(1);
+  calls.length = 0;
+  await queue.add('old', { id: 'a/1' });
+  // The end of the queue, the id, and the write.
+  assert.equal(calls.length, 3, calls.join());
+  for (const round of numbers(40)) {
+    const job = await next(queue);
+    calls.splice(0);
+    await queue.add(round, replacing);
+    await job.retry();
+    assert.ok(calls.length < 45, calls.join());
   }
 });
 
@@ -82,7 +123,12 @@ test('over HTTP, callers replace, cancel and await the second job by the first i
   const second = await next(queue);
   assert.deepEqual(new Set(answers.map((text) => JSON.parse(text).id)), new Set([second.id]));
   await first.done();
-  assert.equal((await call('DELETE', 'job?id=a')).status, 409);
+  await replace(10);
+  for (const hasDeleted of [true, false]) {
+    const refusal = await call('DELETE', 'job?id=a');
+    const { message, mayHaveHappened } = JSON.parse(await refusal.text()).error;
+    assert.deepEqual([refusal.status, mayHaveHappened, /was deleted/.test(message)], [409, hasDeleted, hasDeleted]);
+  }
   await replace(11);
   await second.retry();
   assert.equal((await call('GET', 'result?id=a&wait=1ms')).status, 202);

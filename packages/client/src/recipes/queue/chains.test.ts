@@ -7,6 +7,7 @@ import { TxnBuilder } from '../../kv/txn.js';
 import { next, start, valuesIn } from '../../testing/queue-rig.js';
 import { never, numbers, setUp } from '../../testing/queue-workers.js';
 import { replacing, withSecondJob } from '../../testing/second-job.js';
+import { COPIES_MAX } from './chains.js';
 import type { Job } from './job.js';
 
 const failures: Record<string, (job: Job) => Promise<void>> = {
@@ -78,9 +79,88 @@ for (const attempts of [1, 5]) {
   });
 }
 
+for (const way of ['add', 'addTo']) {
+  /** False for a duplicate. */
+  const addsPlain = async ({ kv, queue }: Awaited<ReturnType<typeof withSecondJob>>): Promise<boolean> => {
+    let isAdded = true;
+    const options = { id: 'a/1', onDuplicate: () => (isAdded = false) };
+    const txn = kv.txn();
+    await (way === 'add' ? queue.add('plain', options) : queue.addTo(txn, 'plain', options).then(() => txn.commit()));
+    return isAdded;
+  };
+
+  test(`for ${way}, an id is used exactly while it stands for a job`, async (t) => {
+    for (const story of ['done', 'done and replaced', 'dropped']) {
+      const rig = await withSecondJob(t);
+      const { queue, first } = rig;
+      await (story === 'dropped' ? first.retry() : first.done());
+      if (story === 'done and replaced') await queue.add('newer', replacing);
+      assert.equal(await addsPlain(rig), story === 'done', story);
+      await (await next(queue)).bury('no');
+      assert.equal(await addsPlain(rig), false, story);
+      await queue.clear('dead');
+      assert.equal(await addsPlain(rig), story !== 'done', story);
+    }
+  });
+
+  test(`after ${way} has used a dropped id again, a cancelled job does not get the older result`, async (t) => {
+    const rig = await withSecondJob(t);
+    const { kv, queue, first, id } = rig;
+    await first.retry();
+    // As a worker of 0.4.0 ends the second job: the chain stays.
+    await queue.clear('waiting');
+    await kv.set(`queues/q/results/${id}`, '"older"', { ttl: '1h' });
+    assert.deepEqual([await queue.result('a/1'), await addsPlain(rig)], ['older', true]);
+    const early = assert.rejects(queue.result('a/1'), { code: 'JOB_NOT_FOUND' });
+    await kv.advance(0);
+    await queue.remove('a/1');
+    await early;
+    await assert.rejects(queue.result('a/1'), { code: 'JOB_NOT_FOUND' });
+  });
+}
+
+test('a dropped id that a producer of 0.4.0 has used again leaves its chain', async (t) => {
+  const { kv, queue, first } = await withSecondJob(t);
+  await first.retry();
+  const chain = await kv.list({ prefix: 'queues/q/ids/%' }).toArray();
+  await kv.deletePrefix('queues/q/ids/%');
+  await queue.add('plain', { id: 'a/1', delay: '1h' });
+  await kv.setMany(chain.map(({ key, value }) => [key, value] as const));
+  void queue.work(({ value }) => value, { keep: '1h' });
+  await kv.advance(1);
+  assert.equal(await queue.remove('a/1'), true);
+  await assert.rejects(queue.result('a/1'), { code: 'JOB_NOT_FOUND' });
+});
+
+test('ids that look like the keys of a chain are ordinary ids', async (t) => {
+  const { queue, first } = await withSecondJob(t);
+  const ids = ['%La/1', '%Ca/1', '%La%2F1'];
+  await queue.addMany(ids, { id: String });
+  await first.retry();
+  assert.deepEqual(await valuesIn(queue), ['new', ...ids]);
+});
+
+test('all callers that wait get the result of a long chain, but only a few copies are stored', async (t) => {
+  const { kv, queue, first, id } = await withSecondJob(t);
+  await first.retry();
+  const ids = [id];
+  const waits = [queue.result('a/1')];
+  for (const round of numbers(12)) {
+    const job = await next(queue);
+    waits.push(queue.result(job.id));
+    ids.push(await queue.add(round, { id: job.id, replace: true }));
+    await job.retry();
+  }
+  void queue.work(({ value }) => value, { keep: '1h' });
+  await kv.advance(1);
+  const late = ['a/1', ...ids.slice(-COPIES_MAX - 1)].map((each) => queue.result(each));
+  assert.deepEqual(new Set(await Promise.all([...waits, ...late])), new Set([11]));
+  assert.equal(await kv.count({ prefix: 'queues/q/results/' }), late.length);
+});
+
 test('a job that is added without replace is newer than the second job, so it is not dropped for that', async (t) => {
   const { queue, first } = await withSecondJob(t);
-  await first.retry();
+  await first.done();
   const second = await next(queue);
   await queue.add('plain', { id: 'a/1', onDuplicate: assert.fail });
   await (await next(queue)).retry();
@@ -110,7 +190,7 @@ test('a job is dropped even if its link has no room, as on a full disk', async (
     throw new ClientError('NO_SPACE', 'the disk is full');
   }, 2);
   await first.retry();
-  assert.deepEqual([mock.calls[2]?.arguments[0], await valuesIn(queue)], ['queues/q/links/a%2F1', ['new']]);
+  assert.deepEqual([mock.calls[2]?.arguments[0], await valuesIn(queue)], ['queues/q/ids/%La%2F1', ['new']]);
 });
 
 test('remove deletes each job of the id that is free, and gives false while one runs', async (t) => {
@@ -129,7 +209,7 @@ test('a worker sweeps the chains that clear has left, and those that were edited
   const { kv, queue, first } = await withSecondJob(t);
   await first.retry();
   await queue.clear('waiting');
-  await kv.setMany(['', '{}', '[1,"x/y"]'].map((text, at) => [`queues/q/chains/${at}`, text] as const));
+  await kv.setMany(['', '{}', '[1,"x/y"]'].map((text, at) => [`queues/q/ids/%C${at}`, text] as const));
   void queue.work(never);
   await kv.advance(1);
   assert.equal(await kv.count(), 0);

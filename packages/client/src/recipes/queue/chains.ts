@@ -4,9 +4,9 @@
  *
  * | key | value | meaning |
  * |---|---|---|
- * | `chains/a` | `["a","G"]` | the members, with the newest value last |
- * | `links/a` | `{"chain":"a","replaced":"NAME"}` | the job with this name is outdated. A later job with the id is not |
- * | `links/G` | `{"chain":"a"}` | |
+ * | `ids/%Ca` | `["a","G"]` | the members, with the newest value last |
+ * | `ids/%La` | `{"chain":"a","replaced":"NAME"}` | the job with this name is outdated. A later job with the id is not |
+ * | `ids/%LG` | `{"chain":"a"}` | |
  *
  * The *successor* of an outdated job is the next member that exists or is done. If there is one, an attempt that does not
  * end as done drops the job (`endings.ts`), and so does the next take after a crash. That empties `replaced`, and
@@ -49,7 +49,7 @@ interface Link {
 
 /** What becomes of a held job if its attempt does not end as done. */
 export interface Fate {
-  readonly isDropped: boolean;
+  readonly dropsJob: boolean;
   /** The value of its link after that. */
   readonly link?: string | undefined;
   /** It holds as long as these keys have these revisions. */
@@ -58,6 +58,8 @@ export interface Fate {
 
 /** So that one transaction can delete all links. If more jobs of one id run at once, the oldest are forgotten. */
 export const MEMBERS_MAX = 100;
+/** Besides the first id, so many of the latest dropped jobs get a copy of a result. Callers that wait need none. */
+export const COPIES_MAX = 4;
 /** After this many lost races, the next ending or sweep tidies the chain. */
 const TIDY_TRIES = 3;
 
@@ -83,9 +85,14 @@ export async function successorOfDropped(
   id: string,
   revision?: number,
 ): Promise<string | undefined> {
-  const chain = await findChain(call, id, revision);
+  const current = currentIn(await findChain(call, id, revision), id);
+  return current?.id === id ? undefined : current?.id;
+}
+
+/** The member that an id stands for: its own, or the successor if that was dropped. */
+export function currentIn(chain: Chain | undefined, id: string): Member | undefined {
   const member = chain?.members.find((each) => each.id === id);
-  return chain && member && isDropped(member) ? successorOf(chain, member)?.id : undefined;
+  return chain && member && isDropped(member) ? successorOf(chain, member) : member;
 }
 
 /** Like {@link findJob}, but for a dropped job it finds the successor. */
@@ -100,7 +107,7 @@ export async function findCurrentJob(
 
 /** Of a job that is in no chain, as nearly all are. */
 export function usualFate({ link }: JobKeys): Fate {
-  return { isDropped: false, compares: [[link, 'modRevision', 0]] };
+  return { dropsJob: false, compares: [[link, 'modRevision', 0]] };
 }
 
 export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Promise<Fate> {
@@ -108,11 +115,11 @@ export async function readFate(call: QueueCall<QueueStore>, keys: JobKeys): Prom
   const sameLink = [keys.link, 'modRevision', link?.modRevision ?? 0] as const;
   const chain = linkIn(link)?.replaced === keys.name ? await findChain(call, keys.id) : undefined;
   const member = chain?.members.find(({ id }) => id === keys.id);
-  if (chain === undefined || member === undefined) return { isDropped: false, compares: [sameLink] };
+  if (chain === undefined || member === undefined) return { dropsJob: false, compares: [sameLink] };
   const successor = successorOf(chain, member);
   if (successor === undefined)
-    return { isDropped: false, compares: [[chainKey(call.prefix, chain.id), 'modRevision', chain.modRevision]] };
-  const dropped = { isDropped: true, link: JSON.stringify({ chain: chain.id, replaced: '' }) };
+    return { dropsJob: false, compares: [[chainKey(call.prefix, chain.id), 'modRevision', chain.modRevision]] };
+  const dropped = { dropsJob: true, link: JSON.stringify({ chain: chain.id, replaced: '' }) };
   if (successor.isDone) return { ...dropped, compares: [sameLink] };
   // Not its modRevision: a producer that keeps replacing the successor would never let this job end.
   const created = successor.pointer?.createRevision ?? 0;
@@ -131,7 +138,7 @@ export async function removeJob(call: QueueCall<ProducerDeps>, id: string): Prom
     // The jobs are gone. A sweep finds what is left.
     await tidyChain(call, chain.id).catch(() => undefined);
   }
-  if (removals.has('held')) return 'held';
+  if (removals.has('held')) return removals.has('removed') ? 'partly' : 'held';
   return removals.has('removed') ? 'removed' : 'missing';
 }
 
@@ -166,8 +173,11 @@ export async function tidyChain(call: QueueCall<ProducerDeps>, id: string): Prom
     const needed = neededIn(chain);
     if (needed.length > 0 && needed.length === chain.members.length) return false;
     const txn = deps.kv.txn().if(key, 'modRevision', '=', chain.modRevision);
-    for (const member of chain.members.filter((each) => !needed.includes(each))) {
-      if (isDropped(member)) await copyResult(call, successorOf(chain, member), member);
+    const forgotten = chain.members.filter((member) => !needed.includes(member));
+    const latest = forgotten.filter((member) => isDropped(member) && member.id !== id).slice(-COPIES_MAX);
+    for (const member of forgotten) {
+      if (member.id === id ? isDropped(member) : latest.includes(member))
+        await copyResult(call, successorOf(chain, member), member);
       if (member.link !== undefined) txn.delete(linkOf(prefix, member.id));
     }
     if (needed.length === 0) txn.delete(key);
@@ -202,8 +212,8 @@ async function copyResult(call: QueueCall<ProducerDeps>, from: Member | undefine
     .commit(deadline.step());
 }
 
-function isDropped({ job, isDone, link }: Member): boolean {
-  return job === undefined && !isDone && link?.replaced === '';
+function isDropped({ link, pointer }: Member): boolean {
+  return pointer === undefined && link?.replaced === '';
 }
 
 function successorOf(chain: Chain, member: Member): Member | undefined {
@@ -215,7 +225,12 @@ function canSucceed(chain: Chain, { id, job, isDone }: Member): boolean {
   return id !== chain.id && (job !== undefined || isDone);
 }
 
-async function readChain(call: QueueCall<QueueStore>, id: string, revision?: number): Promise<Chain | undefined> {
+/** The chain that began with this id. */
+export async function readChain(
+  call: QueueCall<QueueStore>,
+  id: string,
+  revision?: number,
+): Promise<Chain | undefined> {
   const row = await get(call, chainKey(call.prefix, id), revision);
   return row && chainIn(call, id, row, revision);
 }
@@ -242,6 +257,8 @@ async function readMember(call: QueueCall<QueueStore>, chain: string, id: string
   ]);
   const link = linkIn(row);
   if (link?.chain !== chain) return { id, isDone: true };
+  // Most members of a long chain end here, after reads that share requests. A job that has used the id again is no member.
+  if (link.replaced === '') return { id, link, pointer, isDone: false };
   const has = async (start: string): Promise<boolean> =>
     (await deps.kv.count({ prefix, start, end: `${start}\0`, revision, ...deadline.step() })) > 0;
   if (keys !== undefined && (pointer !== undefined || link.replaced === id)) {

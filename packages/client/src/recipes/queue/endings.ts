@@ -177,7 +177,7 @@ export class Endings {
     const cleanUp = removeShared(answer);
     const deletions: readonly DeleteResult[] = answer.results;
     const members = answer.succeeded
-      ? [...unlinked.filter((_, at) => deletions[at]?.deleted), ...endings.filter(isDropped)]
+      ? [...unlinked.filter((_, at) => deletions[at]?.deleted), ...endings.filter(dropsJob)]
       : [];
     const tidying = members.map(({ hold }) => this.#tidy(hold, answer.revision));
     // A worker that goes on need not wait for this. Any other program may be about to end.
@@ -196,12 +196,12 @@ function deletesLink({ hold, change }: Ending): boolean {
   return change.isSuccess === true && hold.keys.pointer !== undefined;
 }
 
-function isDropped({ hold, change }: Ending): boolean {
-  return change.isSuccess !== true && hold.fate?.isDropped === true;
+function dropsJob({ hold, change }: Ending): boolean {
+  return change.isSuccess !== true && hold.fate?.dropsJob === true;
 }
 
 function changeOf(ending: Ending): Change {
-  if (!isDropped(ending)) return ending.change;
+  if (!dropsJob(ending)) return ending.change;
   const { keys, fate } = ending.hold;
   const deletes = new Set([...ending.change.deletes, ...keysToDelete(keys, ['waiting', 'id'])]);
   for (const key of [keys.job, keys.mark, keys.tries, keys.order]) deletes.delete(key);

@@ -8,7 +8,7 @@ import { escapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import type { Txn } from '../../kv/txn.js';
 import { chunksOf, type Size } from './batches.js';
-import { type Chain, findChain, MEMBERS_MAX } from './chains.js';
+import { type Chain, currentIn, findChain, MEMBERS_MAX, readChain } from './chains.js';
 import {
   chainKey,
   type JobKeys,
@@ -32,11 +32,13 @@ export interface NamedJob {
 export interface IdState {
   /** The modRevision of the pointer. */
   readonly revision: number;
-  /** Whether a job or dead letter has this id. */
+  /** Whether a job or dead letter has this id, or the id stands for one. */
   readonly isUsed: boolean;
+  /** The pointer of that job, if it is in a chain. */
+  readonly currentPointer?: string | undefined;
   /** Only read for a job that replaces another. These keys may not exist. */
   readonly old?: StoredJob | undefined;
-  /** Only read for a job that replaces another. If none is stored, it has no members. */
+  /** If none is stored, a job that replaces another gets one without members. */
   readonly chain?: Chain | undefined;
 }
 
@@ -74,15 +76,19 @@ export async function readIds(
 ): Promise<Map<string, IdState>> {
   const replaces = new Map<string, boolean>();
   for (const job of jobs) if (job.id !== undefined) replaces.set(job.id, replaces.get(job.id) === true || job.replaces);
-  const reads = [...replaces].map(
-    async ([id, readsOld]) => [id, await (readsOld ? readToReplace(call, id) : readId(call, id))] as const,
-  );
+  const reads = [...replaces].map(async ([id, readsOld]) => [id, await readId(call, id, readsOld)] as const);
   return new Map(await Promise.all(reads));
 }
 
-async function readToReplace(call: QueueCall<ProducerDeps>, id: string): Promise<IdState> {
-  const [state, chain] = await Promise.all([readId(call, id, true), findChain(call, id)]);
-  return { ...state, chain: chain ?? { id, modRevision: 0, members: [] } };
+/** The first reads share a request. Only `replace` follows a generated id to its chain. */
+export async function readId(call: QueueCall<ProducerDeps>, id: string, replaces = false): Promise<IdState> {
+  const [own, chain] = await Promise.all([
+    readOwnJob(call, id, replaces),
+    (replaces ? findChain : readChain)(call, id),
+  ]);
+  if (chain === undefined) return replaces ? { ...own, chain: { id, modRevision: 0, members: [] } } : own;
+  const currentPointer = currentIn(chain, id)?.job?.keys.pointer;
+  return { ...own, chain, currentPointer, isUsed: own.isUsed || currentPointer !== undefined };
 }
 
 /**
@@ -118,7 +124,7 @@ function chainBytes({ prefix }: ProducerDeps, keys: JobKeys, { id }: Chain): num
   return CHAIN_KEYS * keyBytes + MEMBERS_MAX * MEMBER_BYTES;
 }
 
-export async function readId(call: QueueCall<ProducerDeps>, id: string, readsOld = false): Promise<IdState> {
+async function readOwnJob(call: QueueCall<ProducerDeps>, id: string, readsOld: boolean): Promise<IdState> {
   const { deps, deadline } = call;
   const { keys, pointer } = await findJob(call, id);
   const revision = pointer?.modRevision ?? 0;

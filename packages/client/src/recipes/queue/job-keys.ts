@@ -111,6 +111,9 @@ export const CHANCE_STEP = 2 / 36 ** CHANCE_DIGITS;
 export const PRIORITY_MAX = 9;
 /** Five years. A priority is only an earlier time in the name, so workers of all versions obey it. */
 export const PRIORITY_MS = 5 * 365 * 86_400_000;
+/** No escaped id begins like these. They share the folder `ids`, because a role may have a grant for each released folder. */
+const LINK = '%L';
+const CHAIN = '%C';
 const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+))?$/s;
 /** Jobs that follow each other often have the same time. */
 let last = { time: '', orderName: '' };
@@ -134,7 +137,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
     pointer: escapedId && queueKey(prefix, 'ids', escapedId),
     progress: queueKey(prefix, 'progress', name),
     result: queueKey(prefix, 'results', escapedId ?? name),
-    link: queueKey(prefix, 'links', escapedId ?? name),
+    link: queueKey(prefix, 'ids', LINK + (escapedId ?? name)),
   };
 }
 
@@ -177,12 +180,12 @@ export function resultOf(prefix: string, id: string): string {
 
 /** {@link JobKeys.link} of the job with this id. */
 export function linkOf(prefix: string, id: string): string {
-  return queueKey(prefix, 'links', escapeName(id));
+  return queueKey(prefix, 'ids', LINK + escapeName(id));
 }
 
 /** Holds the chain that began with this id. */
 export function chainKey(prefix: string, id: string): string {
-  return queueKey(prefix, 'chains', escapeName(id));
+  return queueKey(prefix, 'ids', CHAIN + escapeName(id));
 }
 
 /** The queue is paused while this key exists. With one part less, that of a queue `Q/jobs` would be a job of `Q`. */

@@ -100,7 +100,10 @@ export class Job<T = unknown> {
     await this.#end(finishing(this.#parts), limitsIn(options));
   }
 
-  /** Returns the job to the queue, or makes it a dead letter if this was the last attempt. */
+  /**
+   * Returns the job to the queue, or makes it a dead letter if this was the last attempt. If `replace` has added a second
+   * job for it, which exists or has run, it is deleted instead.
+   */
   async retry(options: RetryOptions = {}): Promise<void> {
     checkOptions(options, retryNames);
     const { delay = 0, error = NO_REASON } = options;
@@ -108,7 +111,10 @@ export class Job<T = unknown> {
     await this.#end(() => failing(this.#parts, error, () => delayMs), options);
   }
 
-  /** Returns the job to the queue after a delay. It keeps its id and its place, and its attempts start again. */
+  /**
+   * Returns the job to the queue after a delay. It keeps its id and its place, and its attempts start again. A replaced job
+   * is deleted instead, as in `retry`.
+   */
   async postpone(delay: Duration, options: CallOptions = {}): Promise<void> {
     checkCallOptions(options);
     const { hold } = this.#parts;
@@ -116,7 +122,10 @@ export class Job<T = unknown> {
     await this.#end({ sets, deletes: [...deletes, hold.keys.tries, hold.keys.uncounted] }, options);
   }
 
-  /** Makes the job a dead letter, without further attempts. Text is stored as it is, unless there is no room. */
+  /**
+   * Makes the job a dead letter, without further attempts. Text is stored as it is, unless there is no room. A replaced job
+   * is deleted instead, as in `retry`.
+   */
   async bury(error: unknown, options: CallOptions = {}): Promise<void> {
     const reason = typeof error === 'string' ? error : reasonOf(error);
     await this.#end(() => burying(this.#parts, reason, stackOf(error)), limitsIn(options));

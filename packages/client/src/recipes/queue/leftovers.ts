@@ -8,7 +8,7 @@ import type { RecipeDeps } from '../recipe.js';
 import { chunksOf } from './batches.js';
 import { tidyChain } from './chains.js';
 import { Deadline } from './deadline.js';
-import { keysOf, nameIn } from './job-keys.js';
+import { chainKey, keysOf, nameIn } from './job-keys.js';
 
 const parts = ['options', 'uncounted', 'chains'] as const;
 const PAGE_ROWS = 60;
@@ -25,7 +25,7 @@ export class Leftovers {
   /** Ends at the first page without leftovers, so that the cost does not grow with the number of jobs. */
   async sweep(prefix: string, signal: AbortSignal): Promise<void> {
     for (const part of parts) {
-      const folder = queueKey(prefix, part);
+      const folder = part === 'chains' ? chainKey(prefix, '') : queueKey(prefix, part);
       for (let hasMore = true; hasMore; ) {
         const page = { prefix: folder, start: folder + this.#from[part], limit: PAGE_ROWS, keysOnly: true, signal };
         const keys = (await this.#deps.kv.list(page).toArray()).map((row) => row.keyText());

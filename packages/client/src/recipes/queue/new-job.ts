@@ -19,7 +19,7 @@ export interface JobOptions {
 export interface AddOptions extends JobOptions, CallOptions {
   /** How long to wait before the job becomes available to workers. Zero or less means now. */
   readonly delay?: Duration | undefined;
-  /** The job's id, up to 512 bytes. Nothing is added while the queue has a job or dead letter with this id. */
+  /** The job's id, up to 512 bytes. Nothing is added while this id stands for a job or dead letter. */
   readonly id?: string | undefined;
   /** Called for each job that was not added because of its id, just before the call or the commit resolves. */
   readonly onDuplicate?: ((id: string) => void) | undefined;
@@ -29,8 +29,8 @@ export interface AddOptions extends JobOptions, CallOptions {
 export interface AddOneOptions extends AddOptions {
   /**
    * Replaces the waiting, delayed or dead job with this `id`. If a worker holds that job, it stays, and the new one gets a
-   * generated id. Later calls replace that second job, and the first is not tried again. With a `delay`, only the last of
-   * many calls runs.
+   * generated id. Later calls replace that second job. The first is only tried again if the second was deleted before it
+   * was done. With a `delay`, only the last of many calls runs.
    */
   readonly replace?: boolean | undefined;
 }

@@ -4,7 +4,7 @@
  *
  * | step | in | compares | writes | deletes |
  * |---|---|---|---|---|
- * | add | `adder.ts` | `pointer`, or no later `order` | `job`, `pointer`, `options`; `order` or a `mark` with a ttl | `result` |
+ * | add | `adder.ts` | `pointer` and its chain, if any; or no later `order` | `job`, `pointer`, `options`; `order` or a `mark` with a ttl | `result`; in a chain, `link` |
  * | replace | `job-ids.ts` | `pointer`, the old `tries` | as add | the old job, `result` |
  * | replace in a chain | the same | also the chain, a held job's `mark` | as add, the chain, each `link` | the old job if it is free, `result` |
  * | claim | `holder.ts` | no pause, no `mark` | `mark` and `active` with a lease, `tries` | |

@@ -14,7 +14,8 @@ export interface StoredJob {
   readonly isHeld: boolean;
 }
 
-export type Removal = 'removed' | 'held' | 'missing';
+/** `partly`: a worker holds one job of a chain, and another was deleted. */
+export type Removal = 'removed' | 'partly' | 'held' | 'missing';
 
 /** The keys that a job with this id has if it exists. Undefined if none can. */
 export async function findJob(

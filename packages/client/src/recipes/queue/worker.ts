@@ -212,7 +212,7 @@ export class Consumer<T> {
       if (hold === undefined) return undefined;
       if (wish.isWorker) hold.stop = wish.signal;
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
-      if (hold.fate?.isDropped === true) {
+      if (hold.fate?.dropsJob === true) {
         // Giving it back drops it, unless its successor has been removed since.
         const outdated = new Job({ deps, holder, hold, attemptsMax, keeps, report, value: undefined, isJson: false });
         await outdated.postpone(0, call).finally(() => this.#taker.stoppedWorking(hold));

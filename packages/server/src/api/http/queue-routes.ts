@@ -104,8 +104,10 @@ async function remove(exchange: Exchange, query: QueryOf<typeof jobParameters>, 
   const removal = await removeJob(queue, id);
   if (removal === 'removed') return answer(exchange, { id });
   if (removal === 'missing') throw noSuchJob(id);
-  const message = `a worker holds the job ${JSON.stringify(id)}; try again when its attempt has ended`;
-  throw new KvorumError('JOB_ACTIVE', message, { field: 'id' });
+  const mayHaveHappened = removal === 'partly';
+  const rest = mayHaveHappened ? ', but the other job for this id was deleted; for the running one,' : ';';
+  const message = `a worker holds the job ${JSON.stringify(id)}${rest} try again when its attempt has ended`;
+  throw new KvorumError('JOB_ACTIVE', message, { field: 'id', mayHaveHappened });
 }
 
 async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParameters>, node: RouteDeps): Promise<void> {
