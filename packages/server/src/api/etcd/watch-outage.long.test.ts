@@ -34,7 +34,8 @@ function follow({ clock }: JoiningWorld, node: KvorumNode, caller: Caller, heade
   assert.ok(method.kind === 'bidi');
   const { request, response } = watchMethods.watch;
   const create = request.decode(request.encode({ createRequest: { key: bytes('k'), progressNotify: true } }));
-  const call = { metadata: Metadata.fromHeaders(headers), signal: new AbortController().signal } as ServerCall;
+  const { signal } = new AbortController();
+  const call = { connection: {}, metadata: Metadata.fromHeaders(headers), signal } as ServerCall;
   const seen: string[] = [];
   const read = async (): Promise<void> => {
     for await (const message of method.handle(Readable.from([create]), call)) {
