@@ -17,6 +17,7 @@ export const tracedMethods = [
   'get',
   'list',
   'remove',
+  'tryRemove',
   'clear',
   'runNow',
   'deadLetters',
