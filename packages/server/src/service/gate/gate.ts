@@ -128,7 +128,7 @@ export class Gate implements PlaceOwner {
    */
   refusesNew(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
     if (!this.#isTooLate(source, timeoutMs, unreadMs)) return false;
-    this.#noteRefusal({ source, connection: source, operations: 1 }, this.clock.nowMs());
+    this.#noteRefusal(source, source, 1, this.clock.nowMs());
     return true;
   }
 
@@ -266,14 +266,11 @@ export class Gate implements PlaceOwner {
   }
 
   #refuse(place: Place, nowMs: number): void {
-    this.#noteRefusal(place, nowMs);
+    this.#noteRefusal(place.source, place.connection, place.operations, nowMs);
     place.refuse();
   }
 
-  #noteRefusal(
-    { source, connection, operations }: Pick<Place, 'source' | 'connection' | 'operations'>,
-    nowMs: number,
-  ): void {
+  #noteRefusal(source: Source, connection: Source, operations: number, nowMs: number): void {
     if (typeof connection === 'object') this.#deps.meter.countRefused(connection, operations);
     this.#late.noteRefusal(source, nowMs);
     this.#tightUntilMs = nowMs + TIGHT_MS;

@@ -92,10 +92,10 @@ export class LoadMeter implements SenderOwner {
     new Sender(this, name, 'anonymous', true).countRefused(1, 'rights');
   }
 
-  /** The busiest rows, as counts a second. They cover at least `lastMs`, and at most a minute. */
-  report(by: LoadTable, lastMs = Number.POSITIVE_INFINITY): NodeLoad {
+  /** The busiest rows of the last minute, as counts a second. */
+  report(by: LoadTable): NodeLoad {
     const ageMs = this.#advance();
-    const first = Math.max(firstPeriod(this.period), Math.floor((ageMs - lastMs) / PERIOD_MS));
+    const first = firstPeriod(this.period);
     const seconds = Math.max(1, (ageMs - first * PERIOD_MS) / 1_000);
     const rateOf = (counts = noCounts()): Counts => addCounts(noCounts(), counts, 1 / seconds);
     const rows = busiestFirst(this.#tables[by].since(first)).slice(0, REPORTED_ROWS);
@@ -105,10 +105,16 @@ export class LoadMeter implements SenderOwner {
     };
   }
 
-  /** For the log: `shop (token web) at 10.0.0.7: 80 %, 10.0.0.9: 15 %`. */
+  /**
+   * For the log: `shop (token web) at 10.0.0.7: 80 %, 10.0.0.9: 15 %`, for at least `lastMs` and at most a minute. It
+   * makes no rates: the first fraction in `Counts` lets V8 compile the path of requests again, just as CPU runs out.
+   */
   busiestCallers(lastMs: number): string {
-    const { total, rows } = this.report('caller', lastMs);
-    const shown = rows.slice(0, LOGGED_CALLERS).map(({ name, work }) => {
+    const wanted = Math.floor((this.#advance() - lastMs) / PERIOD_MS);
+    const first = Math.max(firstPeriod(this.period), wanted);
+    const total = this.#total.since(first).get('') ?? noCounts();
+    const rows = busiestFirst(this.#tables.caller.since(first));
+    const shown = rows.slice(0, LOGGED_CALLERS).map(([name, { work }]) => {
       const { user, token, address }: CallerName = JSON.parse(name);
       const who = token === undefined ? user : `${user} (token ${token})`;
       return `${who === undefined ? '' : `${who} at `}${address}: ${Math.round((100 * work) / total.work) || '<1'} %`;
