@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { run } from '../../scripts/lib/run.mjs';
+import { Problems } from '../failover/problems.mjs';
+import { requireSoon } from '../lib/until.mjs';
 import { idleVerdict } from './lib/idle-verdict.mjs';
 import { networkProblem } from './lib/network.mjs';
 import { makeScratch, removeLeftovers } from './lib/scratch.mjs';
@@ -16,6 +18,7 @@ import { scenarios } from './scenarios/all.mjs';
 import { judgeKills } from './scenarios/speed.mjs';
 import { Faults } from './soak/faults.mjs';
 import { growthOf } from './soak/growth.mjs';
+import { Stalls } from './soak/stalls.mjs';
 import { retry } from './soak/timeouts.mjs';
 import { judgeUsage, RESOURCES } from './soak/usage.mjs';
 
@@ -143,6 +146,44 @@ test('a soak excuses only the time of its faults', () => {
   faults.end(20);
   faults.end(30);
   assert.deepEqual([faults.anySince(20), faults.anySince(21), faults.calmMsSince(15, 50)], [true, false, 30]);
+});
+
+function startStalls(t, faults = new Faults()) {
+  const problems = new Problems();
+  const stalls = new Stalls({ problems, faults, say: () => undefined });
+  t.after(() => stalls.close());
+  return { stalls, reported: () => problems.byKind.get('stall')?.texts ?? [] };
+}
+
+test('a pause of the machine excuses only its own time, and not twice in a fault', async (t) => {
+  const faults = new Faults();
+  faults.begin(10);
+  faults.end(20);
+  const { stalls, reported } = startStalls(t, faults);
+  stalls.pauses.push({ fromMs: 15, toMs: 30 });
+  await stalls.judge('at the limit', 0, 20, 40);
+  await stalls.judge('around', 0, 19, 40);
+  await stalls.judge('before', 0, 1, 5);
+  await stalls.judge('within', 22, 0, 28);
+  // Without the timer, stalls are still reported.
+  await stalls.close();
+  await stalls.judge('after', 25, 1, 37);
+  assert.deepEqual(
+    reported(),
+    ['around took 20', 'before took 5', 'after took 7'].map((text) => `${text} ms outside faults`),
+  );
+});
+
+test('a stall that the timer shares does not count, also if the timer wakes up last', async (t) => {
+  const { stalls, reported } = startStalls(t);
+  await stalls.askTimer();
+  stalls.timer.kill('SIGSTOP');
+  const sinceMs = performance.now();
+  await requireSoon(() => performance.now() - sinceMs > 1_000, 'a pause of a second', { timeoutMs: 60_000 });
+  const judged = stalls.judge('the step', sinceMs, 500);
+  stalls.timer.kill('SIGCONT');
+  await judged;
+  assert.deepEqual(reported(), []);
 });
 
 test('a soak does not try again after INTERNAL', async () => {

@@ -19,13 +19,16 @@ export class KeyspaceLoad {
   calls = 0;
   slowestMs = 0;
   #lab;
+  #onCallEnded;
   /** Per keyspace: `name`, `kv`, `filled` keys, `values` and `failed` writes by key, `writes` and watch `events` as text. */
   #keyspaces;
   #isRunning = false;
   #running;
 
-  constructor(lab, client, names) {
+  /** `onCallEnded` gets the time at which the call began. */
+  constructor(lab, client, names, onCallEnded) {
     this.#lab = lab;
+    this.#onCallEnded = onCallEnded;
     this.#keyspaces = names.map((name) => {
       return {
         name,
@@ -114,6 +117,7 @@ export class KeyspaceLoad {
         .catch(this.#reporter('call failed', `${kind.name} in ${keyspace.name}`))
         .then(() => {
           this.slowestMs = Math.max(this.slowestMs, performance.now() - startedMs);
+          this.#onCallEnded?.(startedMs);
           open.delete(call);
         });
       open.add(call);

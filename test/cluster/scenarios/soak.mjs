@@ -38,7 +38,7 @@ export const soak = {
   async run(lab, versions, { minutes }) {
     lab.problems = new PrintedProblems();
     say(`data and logs are in ${lab.root}`);
-    const parts = await setUp(lab, versions[LAST_RELEASE]);
+    const parts = await setUp(lab, versions[LAST_RELEASE], say);
     const reader = await parts.newClient();
     const { ledgers, finish } = await startClients(parts, reader, versions[KEYSPACES_COMMIT]);
     const roundMs = Math.min(MINUTE_MS, (minutes * MINUTE_MS) / ROUNDS_MIN);
@@ -62,7 +62,8 @@ export const soak = {
     if (isJudged) for (const failure of failures) lab.problems.report('grows', failure);
 
     const done = await finish();
-    say('the clients have ended');
+    await parts.stalls.close();
+    say(`the clients have ended; pauses of the whole machine: ${parts.stalls.pauses.length}`);
     await attempt(lab, 'left over', () => requireNothingLeft(lab, reader, ledgers[0].versions.size));
     await attempt(lab, 'replicas', () => lab.requireEqualReplicas());
     const written = await attempt(lab, 'backups', () => requireSchedule(lab, (minutes * MINUTE_MS) / backupMs));

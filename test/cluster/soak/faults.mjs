@@ -1,4 +1,4 @@
-/** The times in which a soak has stopped or killed a node, until the cluster has settled. Only they excuse anything. */
+/** The times in which a soak has stopped or killed a node, until the cluster has settled. */
 
 export class Faults {
   #times = [];

@@ -7,7 +7,7 @@ import { KeyspaceLoad } from '../lib/keyspace-load.mjs';
 import { requireBalance, splitEvents } from '../lib/placement.mjs';
 import { LEDGER_BYTES } from './ledger.mjs';
 import { read, SHARDED, startUntilReady, VICTIMS } from './set-up.mjs';
-import { retry, STALL_MS } from './timeouts.mjs';
+import { retry } from './timeouts.mjs';
 
 /** Longer than an election takes. */
 const DOWN_MS = 4_000;
@@ -86,11 +86,11 @@ async function killLeader({ lab, asRoot, faults }) {
 }
 
 /** Whatever a split leaves behind adds up. */
-async function splitAndDrop({ lab, asRoot, newClient }) {
+async function splitAndDrop({ lab, asRoot, newClient, stalls }) {
   await retry(() => asRoot(`keyspace create ${TEMPORARY} --shards 1 --if-missing`));
   await retry(() => asRoot(`role grant shop readwrite --keyspace ${TEMPORARY} --all`));
   const client = await newClient();
-  const load = new KeyspaceLoad(lab, client, [TEMPORARY]);
+  const load = new KeyspaceLoad(lab, client, [TEMPORARY], (sinceMs) => stalls.judge('a call in a split', sinceMs));
   try {
     await load.fill(LEDGER_BYTES);
     await load.start();
@@ -98,8 +98,6 @@ async function splitAndDrop({ lab, asRoot, newClient }) {
       .then(() => requireShards(lab, TEMPORARY, 2))
       .finally(() => load.finish());
     await load.requireData(client);
-    if (load.slowestMs > STALL_MS)
-      lab.problems.report('stall', `a call in a split took ${Math.round(load.slowestMs)} ms`);
   } finally {
     await client.close();
     await asRoot(`keyspace drop ${TEMPORARY} --yes`);

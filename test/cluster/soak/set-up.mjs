@@ -4,6 +4,7 @@ import { buildAddon, PROBED_SCRIPT } from '../../leaks/probe.mjs';
 import { joinFlags } from '../lib/places.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 import { Faults } from './faults.mjs';
+import { Stalls } from './stalls.mjs';
 import { PATIENCE_MS, PATIENT, retry } from './timeouts.mjs';
 
 export const SHARDED = 'carts';
@@ -21,7 +22,7 @@ const RETENTION = [
 const TIMING = ['--heartbeat-ms', '200', '--election-timeout-ms', '1500'];
 
 /** Resolves with what the parts of a soak share. `flags` are those of all nodes. `lab.http` is root from now on. */
-export async function setUp(lab, old) {
+export async function setUp(lab, old, say) {
   const { script } = old;
   buildAddon(lab);
   const { ca, caFile, flags: tlsFlags } = await useTls(lab, script);
@@ -37,7 +38,9 @@ export async function setUp(lab, old) {
   lab.http.headers = { Authorization: `Bearer ${tokenIn(await asRoot('token create operator --for root'))}` };
   const clientOptions = { ...PATIENT, token, tls: { ca } };
   const newClient = (version) => lab.client(version, clientOptions);
-  return { lab, old, flags, asRoot, clientOptions, newClient, faults: new Faults() };
+  const faults = new Faults();
+  const stalls = new Stalls({ problems: lab.problems, faults, say });
+  return { lab, old, flags, asRoot, clientOptions, newClient, faults, stalls };
 }
 
 /** Follows docs/upgrading.md for one node. */

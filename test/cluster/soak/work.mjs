@@ -23,15 +23,17 @@ const TIMED_OUT = 'timed out';
 
 export const kindsOfWork = [ledgerWrites, expiringKeys, firstPages, lockTurns, jobs, closingClients, killedClients];
 
-async function ledgerWrites({ lab, ledgers, faults, signal }) {
-  const steps = await repeat('ledgers', 1_500, { lab, faults, signal }, (step) =>
+async function ledgerWrites(parts) {
+  const { ledgers } = parts;
+  const steps = await repeat('ledgers', 1_500, parts, (step) =>
     Promise.all(ledgers.map((ledger) => ledger.step(step))),
   );
   return `${steps * ledgers.length} writes and as many increments`;
 }
 
 /** A watch must see each key come once, and expire once, neither early nor late. */
-async function expiringKeys({ lab, newClient, faults, signal }) {
+async function expiringKeys(parts) {
+  const { newClient, stalls } = parts;
   const client = await newClient();
   const open = new Map();
   const watch = client.watch({ prefix: 'ttl/' });
@@ -45,9 +47,8 @@ async function expiringKeys({ lab, newClient, faults, signal }) {
       known.next = 'delete';
       if (event.type === 'put') assert.equal(event.kv.text(), VALUE, `the value of ${key}`);
       else assert.ok(open.delete(key) && event.expired && performance.now() >= known.dueMs, `${key} expires in time`);
-      const lateMs = Math.round(faults.calmMsSince(known.dueMs));
       // The put has its own limit.
-      if (lateMs > 2 * STALL_MS) lab.problems.report('stall', `${key} expired ${lateMs} ms late outside faults`);
+      void stalls.judge(`the expiry of ${key}`, known.dueMs, 2 * STALL_MS);
     }
   };
   const put = (key) => {
@@ -55,7 +56,7 @@ async function expiringKeys({ lab, newClient, faults, signal }) {
     return client.set(key, VALUE, { ttl: TTL_MS });
   };
   const write = async () => {
-    const steps = await repeat('keys', 3_000, { lab, faults, signal }, (step) =>
+    const steps = await repeat('keys', 3_000, parts, (step) =>
       Promise.all(Array.from({ length: KEYS_AT_ONCE }, (_, n) => put(`ttl/${step}/${n}`))),
     );
     await retry(() => assert.equal(open.size, 0, 'keys that have not expired'));
@@ -71,17 +72,17 @@ async function expiringKeys({ lab, newClient, faults, signal }) {
  * A list with more rows than its limit delays compaction for five minutes, since its reader may ask for the next page.
  * A queue with a backlog makes such lists by chance. With one all the time, the history has a steady size.
  */
-async function firstPages({ lab, newClient, faults, signal }) {
+async function firstPages(parts) {
+  const { newClient } = parts;
   const client = await newClient();
-  const steps = await repeat('lists', 10_000, { lab, faults, signal }, () =>
-    client.list({ prefix: 'ttl/', limit: 1 }).toArray(),
-  );
+  const steps = await repeat('lists', 10_000, parts, () => client.list({ prefix: 'ttl/', limit: 1 }).toArray());
   await client.close();
   return `${steps} lists`;
 }
 
 /** Two clients read and write a counter under a lock: with two holders, it would miss a turn. */
-async function lockTurns({ lab, newClient, faults, signal }) {
+async function lockTurns(parts) {
+  const { newClient } = parts;
   const clients = [await newClient(), await newClient()];
   const turn = async (client, name) => {
     const lock = await client.lock(name, { ttl: LASTING_TTL_MS });
@@ -90,7 +91,7 @@ async function lockTurns({ lab, newClient, faults, signal }) {
     await txn.json.set('turns', turns + 1).commit();
     await lock.release();
   };
-  const steps = await repeat('locks', 10_000, { lab, faults, signal }, (step) =>
+  const steps = await repeat('locks', 10_000, parts, (step) =>
     Promise.all(clients.map((client) => turn(client, `turn-${step}`))),
   );
   assert.equal((await clients[0].json.get('turns')).value, steps * clients.length, 'the turns under locks');
@@ -100,7 +101,8 @@ async function lockTurns({ lab, newClient, faults, signal }) {
 }
 
 /** Old and new producers and workers share a queue. Some jobs are delayed and some fail once. Each succeeds once. */
-async function jobs({ lab, old, newClient, faults, signal }) {
+async function jobs(parts) {
+  const { lab, old, newClient } = parts;
   const clients = [await newClient(old), await newClient()];
   const queues = clients.map((client) => client.keyspace(SHARDED).queue('jobs', { timeout: LASTING_TTL_MS }));
   const open = new Set();
@@ -122,7 +124,7 @@ async function jobs({ lab, old, newClient, faults, signal }) {
     return queue.add(n, n % 10 === 5 ? { delay: '2s' } : {});
   };
   const produce = async () => {
-    await repeat('jobs', 10_000, { lab, faults, signal }, (step) =>
+    await repeat('jobs', 10_000, parts, (step) =>
       Promise.all(Array.from({ length: JOBS_AT_ONCE }, (_, n) => add(queues[step % 2], step * JOBS_AT_ONCE + n))),
     );
     await retry(() => assert.deepEqual([...open], []));
@@ -135,8 +137,9 @@ async function jobs({ lab, old, newClient, faults, signal }) {
 }
 
 /** Each closes with an open watch, and leaves its lease to expire. */
-async function closingClients({ lab, clientOptions, faults, signal }) {
-  const steps = await repeat('closing clients', 10_000, { lab, faults, signal }, async (step) => {
+async function closingClients(parts) {
+  const { lab, clientOptions } = parts;
+  const steps = await repeat('closing clients', 10_000, parts, async (step) => {
     const client = await connect(lab.anyAddress(), clientOptions);
     try {
       const key = `guests/${step}`;
@@ -157,10 +160,11 @@ async function closingClients({ lab, clientOptions, faults, signal }) {
 }
 
 /** The lock, the job and the keys of a killed program must become free. */
-async function killedClients({ lab, clientOptions, newClient, faults, signal }) {
+async function killedClients(parts) {
+  const { lab, clientOptions, newClient } = parts;
   const heir = await newClient();
   const queue = heir.queue('abandoned', { timeout: LASTING_TTL_MS });
-  const steps = await repeat('killed clients', 30_000, { lab, faults, signal, stallMs: VISIT_MS }, async (step) => {
+  const steps = await repeat('killed clients', 30_000, { ...parts, stallMs: VISIT_MS }, async (step) => {
     const name = `visitor-${step}`;
     await queue.add(step, { id: name });
     const args = [lab.anyAddress(), name, JSON.stringify(clientOptions)];
@@ -183,7 +187,7 @@ async function killedClients({ lab, clientOptions, newClient, faults, signal }) 
 }
 
 /** Runs one step after the other, on average one each `everyMs`. Resolves with the number of those that count. */
-async function repeat(name, everyMs, { lab, faults, signal, stallMs = STALL_MS }, step) {
+async function repeat(name, everyMs, { lab, faults, stalls, signal, stallMs }, step) {
   const startMs = performance.now();
   let steps = 0;
   for (let n = 0; !signal.aborted; n += 1) {
@@ -192,8 +196,7 @@ async function repeat(name, everyMs, { lab, faults, signal, stallMs = STALL_MS }
       if ((await step(n)) !== TIMED_OUT) steps += 1;
       else if (faults.anySince(beganMs)) console.log(`  soak, ${name}: step ${n} timed out in a fault`);
       else lab.problems.report(name, `step ${n} timed out or lost its lease outside faults`);
-      const calmMs = Math.round(faults.calmMsSince(beganMs));
-      if (calmMs > stallMs) lab.problems.report('stall', `step ${n} of ${name} took ${calmMs} ms outside faults`);
+      await stalls.judge(`step ${n} of ${name}`, beganMs, stallMs);
     } catch (error) {
       lab.problems.report(name, `step ${n}: ${error.stack}`);
       await pause(everyMs, signal);
