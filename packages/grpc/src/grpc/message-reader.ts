@@ -3,6 +3,7 @@
  * (gRPC over HTTP/2, "Length-Prefixed-Message"). A message that is complete in one chunk is returned as a view. Others
  * are assembled in memory that grows with the received bytes, not with the announced length.
  */
+import { allocateLike } from '../base/allocate-like.js';
 import { GrpcError, Status } from './status.js';
 
 /** Octets before each message. */
@@ -76,7 +77,7 @@ export class MessageReader {
 
   #fillMessage(bytes: Uint8Array, from: number): number {
     const take = Math.min(this.#messageBytes - this.#messageEnd, bytes.length - from);
-    const message = this.#withRoom(this.#messageEnd + take);
+    const message = this.#withRoom(bytes, this.#messageEnd + take);
     message.set(bytes.subarray(from, from + take), this.#messageEnd);
     this.#messageEnd += take;
     return from + take;
@@ -86,11 +87,11 @@ export class MessageReader {
    * Doubles the memory when needed. So it stays below twice the received bytes, and less than the message's size is
    * copied.
    */
-  #withRoom(byteCount: number): Uint8Array {
+  #withRoom(like: Uint8Array, byteCount: number): Uint8Array {
     const old = this.#message;
     if (old !== undefined && old.length >= byteCount) return old;
     const capacity = Math.min(this.#messageBytes, Math.max(FIRST_CAPACITY, byteCount, 2 * (old?.length ?? 0)));
-    const grown = new Uint8Array(capacity);
+    const grown = allocateLike(like, capacity);
     if (old !== undefined) grown.set(old.subarray(0, this.#messageEnd));
     this.#message = grown;
     return grown;

@@ -4,6 +4,7 @@
  *
  * This file only knows the length of frames and the padding of DATA. The handler does the rest.
  */
+import { allocateLike } from '../base/allocate-like.js';
 import { ErrorCode, Http2Error } from './error-code.js';
 import { Flag, FRAME_HEADER_BYTES, FrameType, readU32, STREAM_ID_MAX } from './frame.js';
 
@@ -173,7 +174,7 @@ export class FrameReader {
     const end = Math.min(chunk.length, at + wanted - this.#partialLength);
     const length = this.#partialLength + end - at;
     if (this.#partial === undefined || this.#partial.length < length) {
-      const larger = new Uint8Array(Math.min(wanted, Math.max(length, (this.#partial?.length ?? 0) * 2)));
+      const larger = allocateLike(chunk, Math.min(wanted, Math.max(length, (this.#partial?.length ?? 0) * 2)));
       if (this.#partial !== undefined) larger.set(this.#partial.subarray(0, this.#partialLength));
       this.#partial = larger;
     }

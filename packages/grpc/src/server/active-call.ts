@@ -7,6 +7,7 @@
  *
  * Longer than 400 lines because all ends of a call share its state.
  */
+import { allocateLike } from '../base/allocate-like.js';
 import type { HeaderList } from '../base/header-list.js';
 import { type Expiring, WheelTimer } from '../base/timer-wheel.js';
 import { IDENTITY_ENCODING } from '../grpc/encoding.js';
@@ -381,7 +382,10 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     if (place?.isWaiting !== true) return this.start();
     place.waiter = this;
     // A view would keep all that was read with it.
-    if (!this.#isPayloadOwned) this.#payload = new Uint8Array(payload);
+    if (!this.#isPayloadOwned) {
+      this.#payload = allocateLike(payload, payload.length);
+      this.#payload.set(payload);
+    }
     this.#isPayloadOwned = true;
   }
 
