@@ -4,6 +4,7 @@
  * captured again after the call has failed. Successful calls pay nothing for this.
  */
 import { ClientError } from './errors.js';
+import { withoutStack } from './without-stack.js';
 
 /** So many timeouts get a stack in each second. */
 export const STACKS_PER_SECOND_MAX = 100;
@@ -23,16 +24,9 @@ export class StackLimit {
     }
     this.#count += 1;
     if (this.#count <= STACKS_PER_SECOND_MAX) return create();
-    const { stackTraceLimit } = Error;
-    // Unlike an assignment, this does not throw if `Error` is frozen.
-    Reflect.set(Error, 'stackTraceLimit', 0);
-    try {
-      const error = create();
-      plainErrors.add(error);
-      return error;
-    } finally {
-      Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
-    }
+    const error = withoutStack(create);
+    plainErrors.add(error);
+    return error;
   }
 }
 

@@ -1,4 +1,4 @@
-/** Calls for a shard without a quorum must leave the gate's room to those of other shards. */
+/** Calls for a shard without a quorum must leave the gate's room to those of other shards. Those for a slow one must not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { executeOf, gateOf, type KvorumNode } from '../node/kvorum-node.js';
@@ -29,4 +29,38 @@ test('a write counts while its shard answers, and not while it has no quorum', a
   rig.network.heal();
   for (const keyspace of ['default', 's']) await rig.drive(rig.kv(1, keyspace).put(bytes('k'), bytes('')));
   assert.deepEqual(counted(), [1, 1]);
+});
+
+test('a write counts while its shard is only slow, on nodes with and without a replica', async (t) => {
+  const rig = await ShardedRig.open(t, 4, 3, 1);
+  const counted = (ids: readonly number[]) => ids.map((id) => countedWithPut(rig.node(id), 's'));
+  const [holders = []] = await rig.replicas();
+  const outsider = rig.ids.find((id) => !holders.includes(id)) ?? assert.fail();
+  const releases = rig.ids.map((id) => rig.machine(id).disk.faults.stall({ operation: 'append' }));
+  counted(rig.ids);
+  await rig.pass(1_100);
+  assert.deepEqual(counted(rig.ids), [1, 1, 1, 1]);
+  for (const id of holders.slice(1)) rig.machine(id).kill();
+  for (const release of releases) release();
+  await rig.pass(1_100);
+  assert.deepEqual(counted([outsider, ...holders.slice(0, 1)]), [0, 0]);
+});
+
+test('a read that has waited at the gate gives its replica 3 s instead of 1 s, and fails without a stack', async (t) => {
+  const rig = await ShardedRig.open(t, 3, 3, 1);
+  const node = rig.node(1);
+  for (const id of [2, 3]) rig.cutLink(1, id);
+  const reads = [0, 1].map((waitedMs) => {
+    const place = Object.assign(gateOf(node).enter('client', 1, 0, undefined), { waitedMs });
+    const call = { keyspace: 's', caller: 'local', timeoutMs: 4_000, place } as const;
+    const read = executeOf(node)(operations.get, { key: bytes('k'), options: {} }, call);
+    return { place, failed: assert.rejects(read, { stack: /^KvorumError: no replica [^\n]*$/ }) };
+  });
+  // The second attempt finds no quorum, and stops counting.
+  const counted = () => reads.map(({ place }) => place.operations);
+  await rig.pass(2_800);
+  assert.deepEqual(counted(), [0, 1]);
+  await rig.pass(400);
+  assert.deepEqual(counted(), [0, 0]);
+  await rig.drive(Promise.all(reads.map(({ failed }) => failed)));
 });

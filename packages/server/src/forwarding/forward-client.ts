@@ -113,7 +113,7 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
 
   #ask(id: number, operation: AnyOperation, call?: ForwardedCall): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      if (this.#closedBecause !== undefined) throw new ReplicaFailure('unavailable', this.#closedBecause, false);
+      if (this.#closedBecause !== undefined) throw ReplicaFailure.of('unavailable', this.#closedBecause, false);
       const waiting: Waiting = { kind: 'waiting', id, operation, call, isSent: false, resolve, reject };
       (call === undefined ? this.#reads : this.#calls).set(id, waiting);
       this.#messages.send(waiting);
@@ -157,7 +157,7 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
   #giveUp({ id, call, isSent, reject }: Waiting, kind: ReplicaFailure['kind'], problem: string): void {
     this.#take(id);
     if (isSent && call?.operation.streaming !== undefined) this.#tell('close', id);
-    reject(new ReplicaFailure(kind, problem, isSent));
+    reject(ReplicaFailure.of(kind, problem, isSent));
   }
 
   #waitingFor(id: number): Waiting | undefined {

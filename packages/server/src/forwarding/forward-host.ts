@@ -132,8 +132,8 @@ class HostConnection implements MessageLinkOwner<Answer> {
     host.runningCalls += 1;
     metrics.receivedRequests += 1;
     try {
-      if (host.isStopping) throw new ReplicaFailure('wrongShard', 'it is stopping', false);
-      if (operation === undefined) throw new ReplicaFailure('wrongShard', 'its version of kvorum is too old', false);
+      if (host.isStopping) throw ReplicaFailure.of('wrongShard', 'it is stopping', false);
+      if (operation === undefined) throw ReplicaFailure.of('wrongShard', 'its version of kvorum is too old', false);
       operation.check?.(request, ceilings);
       checkTimeout(timeoutMs);
       checkSlot(host.deps.slotsOf(shard), operation, request);
@@ -157,7 +157,7 @@ class HostConnection implements MessageLinkOwner<Answer> {
   #next(id: number): void {
     const stream = this.#streams.get(id);
     if (stream?.source === undefined) {
-      this.#fail(id, new ReplicaFailure('unavailable', 'the stream was not read for too long', false));
+      this.#fail(id, ReplicaFailure.of('unavailable', 'the stream was not read for too long', false));
       return;
     }
     if (stream.state === 'reading') throw new ProtocolError('two reads of one stream at a time');
@@ -174,7 +174,7 @@ class HostConnection implements MessageLinkOwner<Answer> {
 
   #fail(id: number, cause: unknown): void {
     this.#close(id);
-    const error = isAnswerFull(cause) ? new ReplicaFailure('busy', 'too many answers wait', false) : failureOf(cause);
+    const error = isAnswerFull(cause) ? ReplicaFailure.of('busy', 'too many answers wait', false) : failureOf(cause);
     if (error instanceof ReplicaFailure) this.messages.send({ kind: 'failure', id, error });
     else this.messages.send({ kind: 'error', id, error: error instanceof KvorumError ? error : this.#bug(error) });
   }
@@ -207,5 +207,5 @@ function checkSlot(slots: readonly [number, number] | undefined, operation: AnyO
     return;
   const slot = slotOfRequest(operation, request) ?? slots[0];
   if (slot < slots[0] || slot >= slots[1])
-    throw new ReplicaFailure('wrongShard', `its shard does not have slot ${slot}`, false);
+    throw ReplicaFailure.of('wrongShard', `its shard does not have slot ${slot}`, false);
 }

@@ -66,6 +66,13 @@ export class Holders {
     return route.target;
   }
 
+  /** Whether the local replica knows a leader. Without such a replica: whether most voters can be reached. */
+  mayHaveQuorum(row: ShardRow): boolean {
+    const local = this.#deps.replicas.serving(row.id);
+    if (local !== undefined) return local.replica.leader !== undefined;
+    return 2 * row.voters.filter((id) => this.#isUsable(row, id)).length > row.voters.length;
+  }
+
   /** Requests that fail together move the route on by one node. */
   noteFailure(row: ShardRow, route: Route, nodeId: number, hint: number | undefined): void {
     if (route.leader === nodeId) route.leader = undefined;

@@ -60,15 +60,15 @@ export class LocalReplicas {
   ): Promise<unknown> {
     const local = this.serving(shard);
     if (local === undefined)
-      throw new ReplicaFailure('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));
+      throw ReplicaFailure.of('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));
     // Without asking the other replicas, which may end at any moment.
-    if (local.service.shard.machine() === 'split') throw new ReplicaFailure('split', 'its shard has split', false);
+    if (local.service.shard.machine() === 'split') throw ReplicaFailure.of('split', 'its shard has split', false);
     // A write would wait here until its deadline, even if the shard has gone on without this replica.
     if (local.replica.leader === undefined && isWrite(operation))
-      throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);
+      throw ReplicaFailure.of('wrongShard', 'its replica knows no leader', false);
     const ahead = isWrite(operation) ? undefined : this.#leaderAhead(shard);
     if (ahead !== undefined && operation.acceptsOldData?.(request) !== true)
-      throw new ReplicaFailure('wrongShard', 'its replica is catching up', false, ahead);
+      throw ReplicaFailure.of('wrongShard', 'its replica is catching up', false, ahead);
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
     const { streaming } = operation;
     const result = operation.run(local.service, request, timeoutMs, owner, receiver);

@@ -73,7 +73,7 @@ const messages: readonly (readonly [Message, string])[] = [
     '06 0600000000000000 08 4e4f5f5350414345 06 01000000 78 09 01000000 05 6669656c64 06 01000000 66',
   ],
   ...(['wrongShard', 'unavailable', 'timeout', 'sealed', 'busy'] as const).map((kind, at): [Message, string] => [
-    { kind: 'failure', id: 7, error: new ReplicaFailure(kind, 'x', at === 1, 2) },
+    { kind: 'failure', id: 7, error: ReplicaFailure.of(kind, 'x', at === 1, 2) },
     `07 0700000000000000 0${at} 0${Number(at === 1)} 0200000000000000 06 01000000 78`,
   ]),
 ];

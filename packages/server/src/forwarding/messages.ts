@@ -98,7 +98,7 @@ function readFailure(reader: ByteReader): ReplicaFailure {
   const kind = failureKinds[reader.u8()] ?? 'unavailable';
   const mayHaveHappened = reader.u8() !== 0;
   const leader = reader.u64() || undefined;
-  return new ReplicaFailure(kind, readText(reader), mayHaveHappened, leader);
+  return ReplicaFailure.of(kind, readText(reader), mayHaveHappened, leader);
 }
 
 function readText(reader: ByteReader): string {

@@ -1,4 +1,5 @@
 /** Failures of one replica or of the way to it, after which another replica may help. Clients never see them. */
+import { withoutStack } from '@kvorum/client/internal/base/without-stack.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { Operation } from '../service/operation.js';
 import { withoutAdvice } from '../service/public-errors.js';
@@ -24,7 +25,12 @@ export class ReplicaFailure extends Error {
   /** A hint where to go instead. */
   readonly leader: number | undefined;
 
-  constructor(kind: ReplicaFailure['kind'], problem: string, mayHaveHappened: boolean, leader?: number) {
+  /** Without a stack, because thousands of requests can fail at once. */
+  static of(kind: ReplicaFailure['kind'], problem: string, mayHaveHappened: boolean, leader?: number): ReplicaFailure {
+    return withoutStack(() => new ReplicaFailure(kind, problem, mayHaveHappened, leader));
+  }
+
+  private constructor(kind: ReplicaFailure['kind'], problem: string, mayHaveHappened: boolean, leader?: number) {
     super(problem);
     this.kind = kind;
     this.mayHaveHappened = mayHaveHappened;
@@ -56,5 +62,5 @@ export function failureOf(error: unknown): unknown {
   const kind = reasonOf(error) === 'split' ? 'split' : kindsOfCodes[error.code];
   // With a field, the error is about the request, such as its maximum staleness.
   if (kind === undefined || (error.details.field !== undefined && kind !== 'sealed')) return error;
-  return new ReplicaFailure(kind, withoutAdvice(error), error.details.mayHaveHappened === true);
+  return ReplicaFailure.of(kind, withoutAdvice(error), error.details.mayHaveHappened === true);
 }

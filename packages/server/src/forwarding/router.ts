@@ -13,6 +13,7 @@
  *
  * Longer than 400 lines because all kinds of requests share its attempts and its limit of memory.
  */
+import { withoutStack } from '@kvorum/client/internal/base/without-stack.js';
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
@@ -63,8 +64,10 @@ const REQUEST_OVERHEAD_BYTES = 512;
 
 /** A replica has this long for a read, or as long as the read has taken so far; then another one is asked. */
 const READ_ATTEMPT_MS = 1_000;
+/** The same after a wait at the gate. Then all replicas are likely to be busy, and asking two only adds to their load. */
+const BUSY_READ_ATTEMPT_MS = 3_000;
 
-/** A shard that has answered nothing for this long has no quorum, as far as the gate is concerned. */
+/** A shard that has answered within this time has a quorum, as far as the gate is concerned. */
 const SILENT_MS = 1_000;
 
 /** How long GetShards waits for the replicas of one shard: the clients of all other shards wait, too. */
@@ -321,8 +324,8 @@ export class Router {
         routed.nodeId = this.#holders.choose(row, route, routed.nodeId);
         const isHeld = !takeTurn(routed, row);
         try {
-          if (isHeld) throw new ReplicaFailure('busy', 'an earlier write of the batch still waits', false);
-          noteAttempt(routed, route, this.#deps.clock.nowMs());
+          if (isHeld) throw ReplicaFailure.of('busy', 'an earlier write of the batch still waits', false);
+          this.#noteAttempt(routed, row, route);
           const result = await this.#attempt(routed, row.id, route, request);
           noteAnswer(routed, route);
           routed.sender?.countValue(routed.keyspace, (result as GetResult).kv);
@@ -338,7 +341,7 @@ export class Router {
           if (routed.nodeId !== undefined && failure.kind !== 'busy')
             this.#holders.noteFailure(row, route, routed.nodeId, attempts === 0 ? failure.leader : undefined);
           noteFailure(routed, failure);
-          if (!mayRepeat(routed.operation, failure)) throw unknownResult(routed, failure);
+          if (!mayRepeat(routed.operation, failure)) throw withoutStack(() => unknownResult(routed, failure));
           if (failure.kind === 'busy' && (routed.budget?.bytesLeft ?? 0) < 0) throw answerFull();
           isSealed = failure.kind === 'sealed';
           if (failure.kind === 'split') {
@@ -347,7 +350,7 @@ export class Router {
             continue;
           }
           const pause = this.#holders.pause(route, attempts, routed.untilMs);
-          if (pause === undefined) throw unavailable(routed, failure);
+          if (pause === undefined) throw withoutStack(() => unavailable(routed, failure));
           await pause;
           metrics.repeatedRequests += 1;
         }
@@ -360,18 +363,32 @@ export class Router {
     }
   }
 
+  /**
+   * The requests of a shard without a quorum must not take the room of the others at the gate. Silence alone does not
+   * show that: an overloaded shard is silent, too, and would then get calls without any limit.
+   */
+  #noteAttempt(routed: Routed, row: ShardRow, route: Route): void {
+    if (!routed.needsQuorum) return;
+    const nowMs = this.#deps.clock.nowMs();
+    route.silentSinceMs ??= nowMs;
+    if (nowMs - route.silentSinceMs < SILENT_MS || this.#holders.mayHaveQuorum(row)) return;
+    routed.place?.leave(1);
+    routed.place = undefined;
+  }
+
   /** A new child learns the age of its data only from the first rounds of its leader, so a read waits a moment for that. */
   #failureOf(error: unknown, { sinceMs }: Routed, { parent }: ShardRow): unknown {
     const waits = parent !== undefined && isAgeUnknown(error) && this.#deps.clock.nowMs() - sinceMs < READ_ATTEMPT_MS;
-    return waits ? new ReplicaFailure('unavailable', 'it does not know the age of its data', false) : failureOf(error);
+    return waits ? ReplicaFailure.of('unavailable', 'it does not know the age of its data', false) : failureOf(error);
   }
 
   #attempt(routed: Routed, shard: number, route: Route, original: unknown): Promise<unknown> {
     const { clock, metrics, replicas } = this.#deps;
     const { operation, encoded, owner, budget, nodeId, sinceMs, untilMs } = routed;
-    if (nodeId === undefined) throw new ReplicaFailure('unavailable', 'no node with a replica is connected', false);
+    if (nodeId === undefined) throw ReplicaFailure.of('unavailable', 'no node with a replica is connected', false);
     const nowMs = clock.nowMs();
-    const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(READ_ATTEMPT_MS, nowMs - sinceMs);
+    const readMs = (routed.place?.waitedMs ?? 0) > 0 ? BUSY_READ_ATTEMPT_MS : READ_ATTEMPT_MS;
+    const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(readMs, nowMs - sinceMs);
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
     if (nodeId === replicas.nodeId) {
       const request = original ?? withBudget(operation, decode(encoded), budget);
@@ -454,7 +471,7 @@ export class Router {
     const { registry, replicas } = this.#deps;
     const nodeId = found && (replicas.leaderOf(found.row.id) ?? this.#holders.routeOf(found.row).leader);
     const leader = registry.local().nodes.get(nodeId ?? 0)?.clientAddress || undefined;
-    return new KvorumError(error.code, error.message, { ...error.details, leader }, error.cause);
+    return withoutStack(() => new KvorumError(error.code, error.message, { ...error.details, leader }, error.cause));
   }
 }
 
@@ -481,15 +498,6 @@ function takeTurn(routed: Routed, shard: ShardRow): boolean {
   write.shard = shard.id;
   write.at = nodeId;
   return true;
-}
-
-/** The requests of a shard without a quorum must not take the room of the others at the gate. */
-function noteAttempt(routed: Routed, route: Route, nowMs: number): void {
-  if (!routed.needsQuorum) return;
-  route.silentSinceMs ??= nowMs;
-  if (nowMs - route.silentSinceMs < SILENT_MS) return;
-  routed.place?.leave(1);
-  routed.place = undefined;
 }
 
 function noteAnswer({ needsQuorum }: Routed, route: Route): void {

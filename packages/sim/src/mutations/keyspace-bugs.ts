@@ -72,7 +72,7 @@ export const keyspaceBugs = {
       {
         file: 'server/src/forwarding/local-replicas.ts',
         find: 'const { streaming } = operation;',
-        replace: `if (planted && local.replica.machine.isSealed) throw new ReplicaFailure('sealed', 'it is sealed', false);
+        replace: `if (planted && local.replica.machine.isSealed) throw ReplicaFailure.of('sealed', 'it is sealed', false);
           const { streaming } = operation;`,
       },
     ],
