@@ -2,6 +2,7 @@
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock } from '../env/env.js';
 import type { ShardRow } from '../registry/placement.js';
+import { isMajority } from '../shard/configuration/membership.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { ForwardClient } from './forward-client.js';
 import type { LocalReplicas } from './local-replicas.js';
@@ -70,7 +71,7 @@ export class Holders {
   mayHaveQuorum(row: ShardRow): boolean {
     const local = this.#deps.replicas.serving(row.id);
     if (local !== undefined) return local.replica.leader !== undefined;
-    return 2 * row.voters.filter((id) => this.#isUsable(row, id)).length > row.voters.length;
+    return isMajority(row.voters, (id) => this.#isUsable(row, id));
   }
 
   /** Requests that fail together move the route on by one node. */

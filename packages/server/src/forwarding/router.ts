@@ -371,8 +371,9 @@ export class Router {
     if (!routed.needsQuorum) return;
     const nowMs = this.#deps.clock.nowMs();
     route.silentSinceMs ??= nowMs;
+    if (routed.place === undefined) return;
     if (nowMs - route.silentSinceMs < SILENT_MS || this.#holders.mayHaveQuorum(row)) return;
-    routed.place?.leave(1);
+    routed.place.leave(1);
     routed.place = undefined;
   }
 
