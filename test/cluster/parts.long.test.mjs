@@ -20,6 +20,7 @@ import { Faults } from './soak/faults.mjs';
 import { growthOf } from './soak/growth.mjs';
 import { Stalls } from './soak/stalls.mjs';
 import { retry } from './soak/timeouts.mjs';
+import { findPauses } from './soak/timer.mjs';
 import { judgeUsage, RESOURCES } from './soak/usage.mjs';
 
 const names = (args) => readOptions(args).scenarios.map(({ name }) => name);
@@ -172,6 +173,22 @@ test('a pause of the machine excuses only its own time, and not twice in a fault
     reported(),
     ['around took 20', 'before took 5', 'after took 7'].map((text) => `${text} ms outside faults`),
   );
+});
+
+test('delays of the timer are a pause only if they add up to a tenth of a second within a second', () => {
+  for (const [delays, expected] of [
+    ['0-99', ''],
+    ['0-100', '0-100'],
+    ['0-19 40-59 80-99 120-139 160-179 200-219', ''],
+    ['0-50 1000-1050', ''],
+    ['0-50 300-350 600-620 1700-1750', '0-350 350-620'],
+    ['0-50 100-3000', '100-3000'],
+  ]) {
+    const pauses = [];
+    const note = findPauses(({ fromMs, toMs }) => pauses.push(`${fromMs}-${toMs}`));
+    for (const delay of delays.split(' ')) note(...delay.split('-').map(Number));
+    assert.equal(pauses.join(' '), expected, delays);
+  }
 });
 
 test('a stall that the timer shares does not count, also if the timer wakes up last', async (t) => {

@@ -63,7 +63,7 @@ export const soak = {
 
     const done = await finish();
     await parts.stalls.close();
-    say(`the clients have ended; pauses of the whole machine: ${parts.stalls.pauses.length}`);
+    say(`the clients have ended; the whole machine paused for ${Math.round(parts.stalls.pausedMs / 1000)} s in all`);
     await attempt(lab, 'left over', () => requireNothingLeft(lab, reader, ledgers[0].versions.size));
     await attempt(lab, 'replicas', () => lab.requireEqualReplicas());
     const written = await attempt(lab, 'backups', () => requireSchedule(lab, (minutes * MINUTE_MS) / backupMs));

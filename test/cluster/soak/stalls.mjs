@@ -1,6 +1,12 @@
 /** Reports what took too long. The time of faults does not count, nor the time in which `timer.mjs` was late, too. */
 import { fork } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { constants, setPriority } from 'node:os';
 import { STALL_MS } from './timeouts.mjs';
+import { machineMs } from './timer.mjs';
+
+/** The CPU time that the host has withheld from this virtual machine: `steal` in proc(5). */
+const stolenMs = () => 10 * Number(readFileSync('/proc/stat', 'utf8').split(/\s+/, 9)[8]);
 
 export class Stalls {
   /** Of the whole machine: `fromMs` and `toMs`. */
@@ -8,26 +14,42 @@ export class Stalls {
   timer = fork(new URL('timer.mjs', import.meta.url), { execArgv: [] });
   #problems;
   #faults;
+  #say;
   #waiting = [];
+  #stolen = [{ atMs: 0, ms: stolenMs() }];
+  #sampler = setInterval(() => this.#stolen.push({ atMs: performance.now(), ms: stolenMs() }), 500).unref();
 
   constructor({ problems, faults, say }) {
     this.#problems = problems;
     this.#faults = faults;
-    const offsetMs = performance.now() - Number(process.hrtime.bigint()) / 1e6;
+    this.#say = say;
+    try {
+      setPriority(this.timer.pid, constants.priority.PRIORITY_HIGHEST);
+    } catch (error) {
+      say(`the timer has no priority, so busy nodes can look like a pause of the machine: ${error.message}`);
+    }
+    const offsetMs = performance.now() - machineMs();
     this.timer.on('message', (message) => {
-      if (message === 'reported') return this.#waiting.shift()?.();
-      this.pauses.push({ fromMs: message.fromMs + offsetMs, toMs: message.toMs + offsetMs });
-      return say(`the whole machine paused for ${Math.round(message.toMs - message.fromMs)} ms`);
+      if (message === 'reported') this.#waiting.shift()?.();
+      else this.pauses.push({ fromMs: message.fromMs + offsetMs, toMs: message.toMs + offsetMs });
     });
     this.timer.on('disconnect', () => this.#waiting.splice(0).forEach((resolve) => resolve()));
   }
 
+  get pausedMs() {
+    return this.pauses.reduce((ms, { fromMs, toMs }) => ms + toMs - fromMs, 0);
+  }
+
   /** Call it when `what` has ended. Never rejects. */
   async judge(what, sinceMs, limitMs = STALL_MS, nowMs = performance.now()) {
-    if (this.#countedMs(sinceMs, nowMs) <= limitMs) return;
+    const calmMs = this.#faults.calmMsSince(sinceMs, nowMs);
+    if (calmMs <= limitMs) return;
     // After a pause, this process may run before the timer does.
     await this.askTimer();
     const countedMs = this.#countedMs(sinceMs, nowMs);
+    const stolen = stolenMs() - this.#stolen.findLast(({ atMs }) => atMs <= sinceMs).ms;
+    const shared = `the timer shared ${Math.round(calmMs - countedMs)} ms, and the host took ${stolen} ms of CPU`;
+    this.#say(`slow: ${what} took ${Math.round(calmMs)} ms outside faults; ${shared}`);
     if (countedMs > limitMs) this.#problems.report('stall', `${what} took ${Math.round(countedMs)} ms outside faults`);
   }
 
@@ -40,6 +62,7 @@ export class Stalls {
   }
 
   async close() {
+    clearInterval(this.#sampler);
     await this.askTimer();
     this.timer.kill();
   }
