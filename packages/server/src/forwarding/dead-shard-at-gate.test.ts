@@ -46,11 +46,11 @@ test('a write counts while its shard is only slow, on nodes with and without a r
   assert.deepEqual(counted([outsider, ...holders.slice(0, 1)]), [0, 0]);
 });
 
-test('a read that has waited at the gate gives its replica 3 s instead of 1 s, and fails without a stack', async (t) => {
+test('a read that has waited 200 ms at the gate gives its replica 3 s instead of 1 s, and fails without a stack', async (t) => {
   const rig = await ShardedRig.open(t, 3, 3, 1);
   const node = rig.node(1);
   for (const id of [2, 3]) rig.cutLink(1, id);
-  const reads = [0, 1].map((waitedMs) => {
+  const reads = [199, 200].map((waitedMs) => {
     const place = Object.assign(gateOf(node).enter('client', 1, 0, undefined), { waitedMs });
     const call = { keyspace: 's', caller: 'local', timeoutMs: 4_000, place } as const;
     const read = executeOf(node)(operations.get, { key: bytes('k'), options: {} }, call);

@@ -66,6 +66,8 @@ const REQUEST_OVERHEAD_BYTES = 512;
 const READ_ATTEMPT_MS = 1_000;
 /** The same after a wait at the gate. Then all replicas are likely to be busy, and asking two only adds to their load. */
 const BUSY_READ_ATTEMPT_MS = 3_000;
+/** A shorter wait is usual in a bulk load. */
+const BUSY_WAIT_MS = 200;
 
 /** A shard that has answered within this time has a quorum, as far as the gate is concerned. */
 const SILENT_MS = 1_000;
@@ -388,7 +390,7 @@ export class Router {
     const { operation, encoded, owner, budget, nodeId, sinceMs, untilMs } = routed;
     if (nodeId === undefined) throw ReplicaFailure.of('unavailable', 'no node with a replica is connected', false);
     const nowMs = clock.nowMs();
-    const readMs = (routed.place?.waitedMs ?? 0) > 0 ? BUSY_READ_ATTEMPT_MS : READ_ATTEMPT_MS;
+    const readMs = (routed.place?.waitedMs ?? 0) >= BUSY_WAIT_MS ? BUSY_READ_ATTEMPT_MS : READ_ATTEMPT_MS;
     const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(readMs, nowMs - sinceMs);
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
     if (nodeId === replicas.nodeId) {
