@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BEHIND_TURN_CALLS, BUSY_CALLS, Reading, ReadTurns, TURN_CALLS } from './read-turns.js';
+import { BEHIND_TURN_CALLS, BUSY_CALLS, Reading, ReadTurns, SLOW_TURN_MS, TURN_CALLS } from './read-turns.js';
 
 function start() {
   let nowMs = 0;
@@ -15,8 +15,8 @@ function start() {
     read: (reading: Reading, calls: number) => {
       for (let n = 0; n < calls; n += 1) turns.noteCall(reading);
     },
-    endTurn: () => {
-      nowMs += 100;
+    endTurn: (tookMs = 100) => {
+      nowMs += tookMs;
       for (const run of atEnd.splice(0)) run();
     },
   };
@@ -49,6 +49,15 @@ test('busy connections take turns, two at a time, and quiet or closed ones do no
   assert.equal(paused(), 'c a');
   endTurn();
   assert.equal(paused(), 'c');
+});
+
+test('after a slow turn, only one connection goes on', () => {
+  const { paused, open, read, endTurn } = start();
+  for (const name of 'abcd') read(open(name), TURN_CALLS);
+  endTurn(SLOW_TURN_MS);
+  assert.equal(paused(), 'b c d');
+  endTurn(SLOW_TURN_MS - 1);
+  assert.equal(paused(), 'd');
 });
 
 test('a connection is behind until a turn has read all of its calls', () => {

@@ -13,6 +13,8 @@ export const BEHIND_TURN_CALLS = 512;
 /** So many calls in one turn make a connection busy. Fewer on all connections need no callback at the turn's end. */
 export const BUSY_CALLS = 64;
 export const RESUMED_PER_TURN = 2;
+/** After a turn that took this long, only one connection goes on. */
+export const SLOW_TURN_MS = 150;
 
 /** How one connection is read. */
 export class Reading {
@@ -38,6 +40,7 @@ export class ReadTurns {
   #resumed: Reading[] = [];
   #turn = 0;
   #calls = 0;
+  #sinceMs = 0;
   #isScheduled = false;
 
   constructor(clock: Clock) {
@@ -64,6 +67,7 @@ export class ReadTurns {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
+    this.#sinceMs = this.#clock.now();
     this.#clock.endOfTurn(this.#endTurn);
   }
 
@@ -77,8 +81,9 @@ export class ReadTurns {
       reading.behindMs = 0;
     }
     this.#resumed = [];
+    const resumedMax = this.#clock.now() - this.#sinceMs < SLOW_TURN_MS ? RESUMED_PER_TURN : 1;
     for (const reading of this.#paused) {
-      if (this.#resumed.length === RESUMED_PER_TURN) break;
+      if (this.#resumed.length === resumedMax) break;
       this.#paused.delete(reading);
       this.#resumed.push(reading);
       reading.behindMs = this.#clock.now() - (reading.behindSinceMs ?? 0);

@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { Session } from 'node:inspector/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { getHeapSpaceStatistics } from 'node:v8';
-import { dedicateHeap, limitPauses } from './dedicated-heap.js';
+import v8, { getHeapSpaceStatistics } from 'node:v8';
+import { dedicateHeap, limitCompiler, limitPauses } from './dedicated-heap.js';
 
 const MIB = 1024 * 1024;
 
 /** The CPU time that each measurement finds. */
 let usedMs = 0;
 mock.method(process, 'cpuUsage', () => ({ user: usedMs * 1_000, system: 0 }));
-mock.timers.enable({ apis: ['setInterval'] });
+mock.timers.enable({ apis: ['setInterval', 'setTimeout'] });
 dedicateHeap();
 dedicateHeap();
 
@@ -81,5 +83,28 @@ test('the heap is shrunk once when work ends, and only if it has grown and the p
   assert.deepEqual(
     warn.mock.calls.map((call) => call.arguments),
     [['kvorum cannot shrink its heap after a load: Error: denied']],
+  );
+});
+
+test('the compiler is limited while calls wait, unless the process has had enough CPU then', (t) => {
+  const flag = '--max-inlined-bytecode-size-cumulative=';
+  assert.ok(execFileSync(process.execPath, ['--v8-options']).includes(`default: ${flag}920`));
+  const set = t.mock.method(v8, 'setFlagsFromString');
+  syncBuiltinESMExports();
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const waitAndPass = (halfSeconds: number, cpuShare: number): string => {
+    set.mock.resetCalls();
+    usedMs = 500 * cpuShare;
+    limitCompiler();
+    for (let count = 0; count < halfSeconds; count += 1) {
+      nowMs += 500;
+      mock.timers.tick(500);
+    }
+    return set.mock.calls.map((call) => call.arguments[0].replace(flag, '')).join(' ');
+  };
+  assert.deepEqual(
+    [waitAndPass(19, 0.2), waitAndPass(19, 0.5), waitAndPass(30, 0.2), waitAndPass(1, 0.6), waitAndPass(30, 0.2)],
+    ['100', '', '920', '100 920', ''],
   );
 });

@@ -1,4 +1,4 @@
-/** V8 heap settings for a process that only runs a node. */
+/** Settings of V8's heap and compiler for a process that only runs a node. */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
@@ -32,7 +32,17 @@ const OBJECT_BYTES_MAX = 128 * 1024 * 1024;
 /** The same per millisecond of a short election timeout, so that the pause stays well below it. */
 const OBJECT_BYTES_PER_MS = 200 * 1024;
 
+/** How much bytecode V8 may inline into one function: its own default, and the limit in an overload. */
+const INLINED_BYTES = { usual: 920, limited: 100 };
+/** The limit is checked this often, and ends after so many checks without a waiting call. */
+const COMPILER_CHECK_MS = 500;
+const COMPILER_CHECKS = 20;
+/** A process that gets this share of a core needs no limit. */
+const ENOUGH_CPU_SHARE = 0.6;
+
 let isDedicated = false;
+let compilerChecksLeft = 0;
+let hasEnoughCpu = false;
 let objectBytesMax = OBJECT_BYTES_MAX;
 let garbageBytesMax = Number.POSITIVE_INFINITY;
 let growingPercent = 0;
@@ -53,6 +63,35 @@ function setHeapGrowth(): void {
 /** A node in this process has this election timeout. */
 export function limitPauses(electionTimeoutMs: number): void {
   objectBytesMax = Math.min(objectBytesMax, electionTimeoutMs * OBJECT_BYTES_PER_MS);
+}
+
+/**
+ * An overload takes new branches in most hot functions, so V8 compiles them again, with all that they inline. On a
+ * fifth of a core, that takes half of the CPU. But code with less inlining is up to a tenth slower, so the limit is only
+ * for a process that has never had more CPU while calls waited.
+ */
+export function limitCompiler(): void {
+  if (!isDedicated || hasEnoughCpu) return;
+  const isLimited = compilerChecksLeft > 0;
+  compilerChecksLeft = COMPILER_CHECKS;
+  if (isLimited) return;
+  setInlining(INLINED_BYTES.limited);
+  checkCompilerLater();
+}
+
+function checkCompilerLater(): void {
+  const before = process.cpuUsage();
+  const sinceMs = performance.now();
+  setTimeout(() => {
+    hasEnoughCpu = cpuMsSince(before) >= ENOUGH_CPU_SHARE * (performance.now() - sinceMs);
+    compilerChecksLeft -= 1;
+    if (compilerChecksLeft > 0 && !hasEnoughCpu) checkCompilerLater();
+    else setInlining(INLINED_BYTES.usual);
+  }, COMPILER_CHECK_MS).unref();
+}
+
+function setInlining(bytes: number): void {
+  setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${bytes}`);
 }
 
 /**

@@ -41,6 +41,8 @@ export interface Env {
   readonly openBucket?: ((place: BucketPlace) => Promise<Bucket>) | undefined;
   /** Keeps pauses for shrinking the heap below this election timeout. Undefined: there are none. */
   readonly limitPauses?: ((electionTimeoutMs: number) => void) | undefined;
+  /** A call has to wait. If CPU is short, V8's compiler gets less of it for a while. */
+  readonly limitCompiler?: (() => void) | undefined;
   /** For tests and the simulator; undefined on a real machine. */
   readonly failpoints?: Failpoints | undefined;
 }

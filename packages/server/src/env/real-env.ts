@@ -1,5 +1,5 @@
 /** The machine as an {@link Env}: a node's only access to timers, files, sockets and random numbers. */
-import { limitPauses } from './dedicated-heap.js';
+import { limitCompiler, limitPauses } from './dedicated-heap.js';
 import type { Env, Log } from './env.js';
 import { encrypt } from './real-age.js';
 import { matchesBcrypt } from './real-bcrypt.js';
@@ -33,5 +33,6 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     encrypt,
     openBucket: async (place) => new (await import('./real-bucket.js')).RealBucket(place),
     limitPauses,
+    limitCompiler,
   };
 }

@@ -20,7 +20,7 @@ test('calls beyond the limit wait, and start in order as others end', () => {
   const rig = new Rig();
   const calls = rig.calls(11, 'a');
   rig.turn();
-  assert.deepEqual([count(calls, 'running'), rig.metrics.waitingCalls], [8, 3]);
+  assert.deepEqual([count(calls, 'running'), rig.metrics.waitingCalls, rig.compilerLimits], [8, 3, 3]);
   rig.finish(2);
   rig.turn();
   assert.deepEqual(rig.started, calls.slice(0, 10));

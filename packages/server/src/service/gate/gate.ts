@@ -12,7 +12,7 @@
  *
  * Only calls that have not started are refused or dropped. docs/adr/overload.md has the reasons.
  */
-import type { Clock, Log, Timer } from '../../env/env.js';
+import type { Clock, Env, Log, Timer } from '../../env/env.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
 import type { Warning } from '../../env/warnings.js';
 import type { LoadMeter } from '../load/load-meter.js';
@@ -51,7 +51,7 @@ const UNNOTICED_OPERATIONS = 64;
 /** The memory of a waiting call, besides its request. */
 export const WAITING_CALL_BYTES = 512;
 
-export interface GateDeps {
+export interface GateDeps extends Pick<Env, 'limitCompiler'> {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GateMetrics;
@@ -196,6 +196,7 @@ export class Gate implements PlaceOwner {
   #wait(place: Place, nowMs: number): void {
     const waiting = this.#waiting;
     if (waiting.isEmpty) this.#waitingSinceMs = nowMs;
+    this.#deps.limitCompiler?.();
     waiting.add(place);
     // One call can always wait, also if it is larger than the limit.
     while (waiting.bytes > this.#options.requestQueueBytes && waiting.calls > 1)

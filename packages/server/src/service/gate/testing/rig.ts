@@ -26,6 +26,7 @@ export class Rig {
   readonly gate: Gate;
   readonly refusals: [connection: object, operations: number][] = [];
   syncMs = 0;
+  compilerLimits = 0;
   readonly outages = { electionMs: Number.NEGATIVE_INFINITY, connectionMs: Number.NEGATIVE_INFINITY };
   /** Running calls, the oldest first. */
   #running: Call[] = [];
@@ -37,7 +38,10 @@ export class Rig {
       countRefused: (connection: object, operations: number) => void this.refusals.push([connection, operations]),
       busiestCallers: () => 'ann',
     };
-    const node = { meter, lastSyncMs: () => this.syncMs, outages: this.outages };
+    const limitCompiler = (): void => {
+      this.compilerLimits += 1;
+    };
+    const node = { meter, limitCompiler, lastSyncMs: () => this.syncMs, outages: this.outages };
     const all = { requestQueueBytes: 2 ** 30, refuseOverload: true, ...options };
     this.gate = new Gate({ clock: this.clock, log, metrics: this.metrics, ...node }, all, limits);
   }
