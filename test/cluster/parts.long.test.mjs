@@ -20,7 +20,6 @@ import { Faults } from './soak/faults.mjs';
 import { growthOf } from './soak/growth.mjs';
 import { Stalls } from './soak/stalls.mjs';
 import { retry } from './soak/timeouts.mjs';
-import { findPauses } from './soak/timer.mjs';
 import { judgeUsage, RESOURCES } from './soak/usage.mjs';
 
 const names = (args) => readOptions(args).scenarios.map(({ name }) => name);
@@ -175,22 +174,6 @@ test('a pause of the machine excuses only its own time, and not twice in a fault
   );
 });
 
-test('delays of the timer are a pause only if they add up to a tenth of a second within a second', () => {
-  for (const [delays, expected] of [
-    ['0-99', ''],
-    ['0-100', '0-100'],
-    ['0-19 40-59 80-99 120-139 160-179 200-219', ''],
-    ['0-50 1000-1050', ''],
-    ['0-50 300-350 600-620 1700-1750', '0-350 350-620'],
-    ['0-50 100-3000', '100-3000'],
-  ]) {
-    const pauses = [];
-    const note = findPauses(({ fromMs, toMs }) => pauses.push(`${fromMs}-${toMs}`));
-    for (const delay of delays.split(' ')) note(...delay.split('-').map(Number));
-    assert.equal(pauses.join(' '), expected, delays);
-  }
-});
-
 test('a stall that the timer shares does not count, also if the timer wakes up last', async (t) => {
   const { stalls, reported } = startStalls(t);
   await stalls.askTimer();
@@ -201,6 +184,15 @@ test('a stall that the timer shares does not count, also if the timer wakes up l
   stalls.timer.kill('SIGCONT');
   await judged;
   assert.deepEqual(reported(), []);
+});
+
+test('a stall counts if the timer runs meanwhile', async (t) => {
+  const { stalls, reported } = startStalls(t);
+  await stalls.askTimer();
+  const sinceMs = performance.now();
+  await requireSoon(() => performance.now() - sinceMs > 1_000, 'a stall of a second', { timeoutMs: 60_000 });
+  await stalls.judge('the step', sinceMs, 100);
+  assert.match(reported().join(), /^the step took \d+ ms outside faults$/);
 });
 
 test('a soak does not try again after INTERNAL', async () => {

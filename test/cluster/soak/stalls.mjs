@@ -1,9 +1,7 @@
 /** Reports what took too long. The time of faults does not count, nor the time in which `timer.mjs` was late, too. */
 import { fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { constants, setPriority } from 'node:os';
 import { STALL_MS } from './timeouts.mjs';
-import { machineMs } from './timer.mjs';
 
 /** The CPU time that the host has withheld from this virtual machine: `steal` in proc(5). */
 const stolenMs = () => 10 * Number(readFileSync('/proc/stat', 'utf8').split(/\s+/, 9)[8]);
@@ -23,12 +21,7 @@ export class Stalls {
     this.#problems = problems;
     this.#faults = faults;
     this.#say = say;
-    try {
-      setPriority(this.timer.pid, constants.priority.PRIORITY_HIGHEST);
-    } catch (error) {
-      say(`the timer has no priority, so busy nodes can look like a pause of the machine: ${error.message}`);
-    }
-    const offsetMs = performance.now() - machineMs();
+    const offsetMs = performance.now() - Number(process.hrtime.bigint()) / 1e6;
     this.timer.on('message', (message) => {
       if (message === 'reported') this.#waiting.shift()?.();
       else this.pauses.push({ fromMs: message.fromMs + offsetMs, toMs: message.toMs + offsetMs });

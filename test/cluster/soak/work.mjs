@@ -48,7 +48,7 @@ async function expiringKeys(parts) {
       if (event.type === 'put') assert.equal(event.kv.text(), VALUE, `the value of ${key}`);
       else assert.ok(open.delete(key) && event.expired && performance.now() >= known.dueMs, `${key} expires in time`);
       // The put has its own limit.
-      void stalls.judge(`the expiry of ${key}`, known.dueMs, 2 * STALL_MS);
+      void stalls.judge(`the wait for the overdue expiry of ${key}`, known.dueMs, 2 * STALL_MS);
     }
   };
   const put = (key) => {
