@@ -52,7 +52,7 @@ test('a read that has waited 200 ms at the gate gives its replica 3 s instead of
   for (const id of [2, 3]) rig.cutLink(1, id);
   const reads = [199, 200].map((waitedMs) => {
     const place = Object.assign(gateOf(node).enter('client', 1, 0, undefined), { waitedMs });
-    const call = { keyspace: 's', caller: 'local', timeoutMs: 4_000, place } as const;
+    const call = { keyspace: 's', caller: 'local', timeoutMs: 7_000, place } as const;
     const read = executeOf(node)(operations.get, { key: bytes('k'), options: {} }, call);
     return { place, failed: assert.rejects(read, { stack: /^KvorumError: no replica [^\n]*$/ }) };
   });
@@ -63,4 +63,29 @@ test('a read that has waited 200 ms at the gate gives its replica 3 s instead of
   await rig.pass(400);
   assert.deepEqual(counted(), [0, 0]);
   await rig.drive(Promise.all(reads.map(({ failed }) => failed)));
+});
+
+test('a write does not count if the voters can be reached, but not by each other', async (t) => {
+  const rig = await ShardedRig.open(t, 4, 3, 1);
+  const [holders = []] = await rig.replicas();
+  const outsider = rig.node(rig.ids.find((id) => !holders.includes(id)) ?? assert.fail());
+  for (const from of holders) for (const to of holders) if (from < to) rig.cutLink(from, to);
+  await rig.pass(3_000);
+  countedWithPut(outsider, 's');
+  await rig.pass(1_100);
+  assert.equal(countedWithPut(outsider, 's'), 0);
+});
+
+test('a read that has waited at the gate keeps half of its time for another replica', async (t) => {
+  const rig = await ShardedRig.open(t, 3, 3, 1);
+  const node = rig.node(1);
+  for (const id of [2, 3]) rig.cutLink(1, id);
+  const place = Object.assign(gateOf(node).enter('client', 1, 0, undefined), { waitedMs: 200 });
+  const call = { keyspace: 's', caller: 'local', timeoutMs: 2_600, place } as const;
+  const failed = assert.rejects(executeOf(node)(operations.get, { key: bytes('k'), options: {} }, call), /no replica/);
+  await rig.pass(1_200);
+  assert.equal(place.operations, 1);
+  await rig.pass(300);
+  assert.equal(place.operations, 0);
+  await rig.drive(failed);
 });

@@ -25,6 +25,8 @@ export interface Route {
   target: number | undefined;
   /** Since when requests that need a quorum have got no answer. */
   silentSinceMs?: number | undefined;
+  /** A holder has said since then that it knows no leader. */
+  lacksLeader?: boolean;
   pause: { readonly endMs: number; readonly ended: Promise<void> } | undefined;
 }
 
@@ -49,7 +51,7 @@ export class Holders {
   routeOf(row: ShardRow): Route {
     let route = this.#routes.get(row);
     if (route === undefined) {
-      route = { leader: undefined, target: undefined, silentSinceMs: undefined, pause: undefined };
+      route = { leader: undefined, target: undefined, silentSinceMs: undefined, lacksLeader: false, pause: undefined };
       this.#routes.set(row, route);
     }
     return route;
@@ -67,11 +69,11 @@ export class Holders {
     return route.target;
   }
 
-  /** Whether the local replica knows a leader. Without such a replica: whether most voters can be reached. */
+  /** Whether the local replica knows a leader. Without such a replica: whether most voters can be reached, and may know one. */
   mayHaveQuorum(row: ShardRow): boolean {
     const local = this.#deps.replicas.serving(row.id);
     if (local !== undefined) return local.replica.leader !== undefined;
-    return isMajority(row.voters, (id) => this.#isUsable(row, id));
+    return !this.routeOf(row).lacksLeader && isMajority(row.voters, (id) => this.#isUsable(row, id));
   }
 
   /** Requests that fail together move the route on by one node. */

@@ -342,7 +342,7 @@ export class Router {
           // Only the first hint counts, so that an outdated one cannot keep a request from the other holders.
           if (routed.nodeId !== undefined && failure.kind !== 'busy')
             this.#holders.noteFailure(row, route, routed.nodeId, attempts === 0 ? failure.leader : undefined);
-          noteFailure(routed, failure);
+          noteFailure(routed, route, failure);
           if (!mayRepeat(routed.operation, failure)) throw withoutStack(() => unknownResult(routed, failure));
           if (failure.kind === 'busy' && (routed.budget?.bytesLeft ?? 0) < 0) throw answerFull();
           isSealed = failure.kind === 'sealed';
@@ -390,8 +390,7 @@ export class Router {
     const { operation, encoded, owner, budget, nodeId, sinceMs, untilMs } = routed;
     if (nodeId === undefined) throw ReplicaFailure.of('unavailable', 'no node with a replica is connected', false);
     const nowMs = clock.nowMs();
-    const readMs = (routed.place?.waitedMs ?? 0) >= BUSY_WAIT_MS ? BUSY_READ_ATTEMPT_MS : READ_ATTEMPT_MS;
-    const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(readMs, nowMs - sinceMs);
+    const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(readAttemptMs(routed), nowMs - sinceMs);
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
     if (nodeId === replicas.nodeId) {
       const request = original ?? withBudget(operation, decode(encoded), budget);
@@ -503,11 +502,20 @@ function takeTurn(routed: Routed, shard: ShardRow): boolean {
   return true;
 }
 
-function noteAnswer({ needsQuorum }: Routed, route: Route): void {
-  if (needsQuorum) route.silentSinceMs = undefined;
+/** Half of the time is left for another replica. */
+function readAttemptMs({ place, sinceMs, untilMs }: Routed): number {
+  if ((place?.waitedMs ?? 0) < BUSY_WAIT_MS) return READ_ATTEMPT_MS;
+  return Math.max(READ_ATTEMPT_MS, Math.min(BUSY_READ_ATTEMPT_MS, (untilMs - sinceMs) / 2));
 }
 
-function noteFailure({ order, write }: Routed, { mayHaveHappened }: ReplicaFailure): void {
+function noteAnswer({ needsQuorum }: Routed, route: Route): void {
+  if (!needsQuorum) return;
+  route.silentSinceMs = undefined;
+  route.lacksLeader = false;
+}
+
+function noteFailure({ order, write }: Routed, route: Route, { kind, leader, mayHaveHappened }: ReplicaFailure): void {
+  if (kind === 'wrongShard') route.lacksLeader = leader === undefined;
   if (order === undefined || write === undefined) return;
   order.hasFailure = true;
   if (mayHaveHappened) write.at = 'unknown';
