@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { Session } from 'node:inspector/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { mock, test } from 'node:test';
+import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import v8, { getHeapSpaceStatistics } from 'node:v8';
 import { dedicateHeap, limitCompiler, limitPauses } from './dedicated-heap.js';
@@ -86,25 +87,25 @@ test('the heap is shrunk once when work ends, and only if it has grown and the p
   );
 });
 
-test('the compiler is limited while calls wait, unless the process has had enough CPU then', (t) => {
+test('the compiler is limited for 10 s if the event loop has work, but gets little CPU', (t) => {
   const flag = '--max-inlined-bytecode-size-cumulative=';
   assert.ok(execFileSync(process.execPath, ['--v8-options']).includes(`default: ${flag}920`));
   const set = t.mock.method(v8, 'setFlagsFromString');
   syncBuiltinESMExports();
-  let nowMs = 0;
-  t.mock.method(performance, 'now', () => nowMs);
-  const waitAndPass = (halfSeconds: number, cpuShare: number): string => {
+  let active = 0;
+  t.mock.method(performance, 'eventLoopUtilization', () => ({ active }));
+  const step = (workMs: number, cpuMs: number, laterMs: number): string => {
     set.mock.resetCalls();
-    usedMs = 500 * cpuShare;
+    active += workMs;
+    usedMs = cpuMs;
     limitCompiler();
-    for (let count = 0; count < halfSeconds; count += 1) {
-      nowMs += 500;
-      mock.timers.tick(500);
-    }
+    mock.timers.tick(laterMs);
     return set.mock.calls.map((call) => call.arguments[0].replace(flag, '')).join(' ');
   };
   assert.deepEqual(
-    [waitAndPass(19, 0.2), waitAndPass(19, 0.5), waitAndPass(30, 0.2), waitAndPass(1, 0.6), waitAndPass(30, 0.2)],
-    ['100', '', '920', '100 920', ''],
+    [step(1_000, 400, 0), step(199, 1, 0), step(1, 79, 9_999), step(500, 100, 9_999), step(500, 500, 1)],
+    ['', '', '100', '100', '920'],
   );
+  process.execArgv.push(`${flag}500`);
+  assert.equal(step(500, 100, 10_000), '');
 });

@@ -1,5 +1,5 @@
 /** Settings of V8's heap and compiler for a process that only runs a node. */
-import { PerformanceObserver } from 'node:perf_hooks';
+import { PerformanceObserver, performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /**
@@ -34,15 +34,16 @@ const OBJECT_BYTES_PER_MS = 200 * 1024;
 
 /** How much bytecode V8 may inline into one function: its own default, and the limit in an overload. */
 const INLINED_BYTES = { usual: 920, limited: 100 };
-/** The limit is checked this often, and ends after so many checks without a waiting call. */
-const COMPILER_CHECK_MS = 500;
-const COMPILER_CHECKS = 20;
-/** A process that gets this share of a core needs no limit. */
-const ENOUGH_CPU_SHARE = 0.6;
+const INLINING_FLAG = '--max-inlined-bytecode-size-cumulative';
+/** A process is short of CPU if it gets less than this share of a core while its event loop has work. */
+const SHORT_CPU_SHARE = 0.4;
+/** That is measured over at least this much work: two periods of a container's CPU limit. */
+const WORK_MS_MIN = 200;
+const COMPILER_LIMIT_MS = 10_000;
 
 let isDedicated = false;
-let compilerChecksLeft = 0;
-let hasEnoughCpu = false;
+let compilerTimer: NodeJS.Timeout | undefined;
+let measured = { workMs: 0, cpu: { user: 0, system: 0 } };
 let objectBytesMax = OBJECT_BYTES_MAX;
 let garbageBytesMax = Number.POSITIVE_INFINITY;
 let growingPercent = 0;
@@ -68,35 +69,24 @@ export function limitPauses(electionTimeoutMs: number): void {
 /**
  * An overload takes new branches in most hot functions, so V8 compiles them again, with all that they inline. On a
  * fifth of a core, that takes half of the CPU. But code with less inlining is up to a tenth slower, so the limit is only
- * for a process that has never had more CPU while calls waited.
+ * for a process that is short of CPU while calls wait.
  */
 export function limitCompiler(): void {
-  if (!isDedicated || hasEnoughCpu) return;
-  const isLimited = compilerChecksLeft > 0;
-  compilerChecksLeft = COMPILER_CHECKS;
-  if (isLimited) return;
-  setInlining(INLINED_BYTES.limited);
-  checkCompilerLater();
-}
-
-function checkCompilerLater(): void {
-  const before = process.cpuUsage();
-  const sinceMs = performance.now();
-  setTimeout(() => {
-    hasEnoughCpu = cpuMsSince(before) >= ENOUGH_CPU_SHARE * (performance.now() - sinceMs);
-    compilerChecksLeft -= 1;
-    if (compilerChecksLeft > 0 && !hasEnoughCpu) checkCompilerLater();
-    else setInlining(INLINED_BYTES.usual);
-  }, COMPILER_CHECK_MS).unref();
-}
-
-function setInlining(bytes: number): void {
-  setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${bytes}`);
+  if (!isDedicated) return;
+  const workMs = performance.eventLoopUtilization().active;
+  if (workMs - measured.workMs < WORK_MS_MIN) return;
+  const isShort = cpuMsSince(measured.cpu) < SHORT_CPU_SHARE * (workMs - measured.workMs);
+  measured = { workMs, cpu: process.cpuUsage() };
+  if (!isShort || process.execArgv.some((flag) => flag.startsWith(INLINING_FLAG))) return;
+  setFlagsFromString(`${INLINING_FLAG}=${INLINED_BYTES.limited}`);
+  clearTimeout(compilerTimer);
+  compilerTimer = setTimeout(setFlagsFromString, COMPILER_LIMIT_MS, `${INLINING_FLAG}=${INLINED_BYTES.usual}`).unref();
 }
 
 /**
  * Makes full collections rarer: a sixth of the CPU per put, for a heap of up to five times the live objects (keys and
  * values are not in it). Keeps the young generation as small as the load allows, and shrinks the heap after a load.
+ * In an overload with little CPU, it also limits V8's compiler.
  * This affects the whole process, so it is optional for applications that embed a node; `kvorum serve`, `dev` and
  * `demo` use it.
  */
