@@ -11,8 +11,10 @@ const INSTALL_MS_MAX = 900_000;
 
 /** For the commands of the parts. */
 export const PATH = [
+  // The system's `age` can be too old.
+  join(FOLDER, 's3', 'bin'),
   process.env.PATH,
-  ...['actionlint', 's3'].map((name) => join(FOLDER, name, 'bin')),
+  join(FOLDER, 'actionlint', 'bin'),
   join(FOLDER, 'go'),
 ].join(delimiter);
 

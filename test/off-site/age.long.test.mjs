@@ -11,6 +11,7 @@ import { root } from '../../scripts/lib/root.mjs';
 import { commandLines, FOR_AGE } from '../docs/command-lines.mjs';
 
 const skip = spawnSync('age-keygen', ['--version']).status !== 0 && 'age is not installed';
+const tooOld = spawnSync('age-keygen', ['-pq']).status !== 0 && 'age 1.3 or newer is not installed';
 
 /** Resolves with a function that runs a line in bash, in a new folder, and resolves with its output. */
 async function setUp(t) {
@@ -49,7 +50,7 @@ test('the command opens what age has encrypted, and names what it cannot open', 
   await assert.rejects(run('kvorum backup verify text --identity key'), { code: 2, stderr: /as text\n.*age -d/ });
 });
 
-test('post-quantum keys work in both directions', { skip }, async (t) => {
+test('post-quantum keys work in both directions', { skip: tooOld }, async (t) => {
   const run = await setUp(t);
   await run('age-keygen -pq -o key');
   await run('kvorum backup ours --recipient "$(age-keygen -y key)" && age -d -i key -o plain ours');
