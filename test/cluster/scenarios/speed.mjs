@@ -95,19 +95,19 @@ export function judgeKills(times) {
 }
 
 /**
- * At first V8 still compiles frequently used code: a minute after the start, this is a quarter of an idle node's CPU
- * time.
+ * At first V8 still compiles frequently used code: two minutes after the start, this is a third of an idle node's CPU
+ * time, and after six minutes a tenth.
  */
-const SETTLE_MS = 120_000;
+const SETTLE_MS = 360_000;
 const IDLE_MS = 30_000;
 /** Linux reports CPU time in hundredths of a second. */
 const CPU_TICK_MS = 10;
 
 export const idle = {
   name: 'idle',
-  about: 'CPU time of three nodes with nothing to do, over 30 s, two minutes after their start',
+  about: 'CPU time of three nodes with nothing to do, over 30 s, six minutes after their start',
   needs: ['linux'],
-  limitMs: 240_000,
+  limitMs: SETTLE_MS + 120_000,
   async run(lab) {
     await lab.startManaged();
     const yardstick = await startYardstick();
