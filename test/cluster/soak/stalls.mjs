@@ -3,8 +3,9 @@ import { fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { STALL_MS } from './timeouts.mjs';
 
-/** The CPU time that the host has withheld from this virtual machine: `steal` in proc(5). */
-const stolenMs = () => 10 * Number(readFileSync('/proc/stat', 'utf8').split(/\s+/, 9)[8]);
+/** The CPU time that the host has withheld from this virtual machine: `steal` in proc(5). Only Linux tells. */
+const stolenMs = () =>
+  process.platform !== 'linux' ? Number.NaN : 10 * Number(readFileSync('/proc/stat', 'utf8').split(/\s+/, 9)[8]);
 
 export class Stalls {
   /** Of the whole machine: `fromMs` and `toMs`. */
