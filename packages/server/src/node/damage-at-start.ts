@@ -1,6 +1,7 @@
 /**
  * Only a running node can tell whether the others can do without its replicas. So a start that has found a damaged value
- * in `default` waits for that answer: a program must not get a node that ends a moment later.
+ * in `default` waits for that answer: a program must not get a node that ends a moment later. So does the start of
+ * a node that was outvoted in `default`, and had no answer yet when it stopped.
  *
  * It waits for ten election timeouts. If the repair begins later, an embedded node ends as `corrupt`.
  */
@@ -17,13 +18,14 @@ export async function waitForRepair(node: RunningNode, signal: AbortSignal | und
   const { env, lifecycle, membership, options, replicas } = node;
   const { directory } = membership;
   const { guard } = node.defaultShard.replica;
-  if (guard.damagedRevisions.length === 0 && guard.corruption?.cause !== 'record') return;
+  const hasBegun = (): boolean => guard.corruption?.cause === 'record' || guard.corruption?.isWaiting === true;
+  if (guard.damagedRevisions.length === 0 && !hasBegun()) return;
   let sinceMs = env.clock.nowMs();
   let begunMs: number | undefined;
   await waitUntil(env.clock, Number.POSITIVE_INFINITY, () => {
     const canJoin = directory.hasRegistry && directory.peers().size > 0;
     if (!canJoin || lifecycle.failure !== undefined || signal?.aborted === true) return true;
-    if (guard.corruption?.cause === 'record') begunMs ??= env.clock.nowMs();
+    if (hasBegun()) begunMs ??= env.clock.nowMs();
     if (begunMs !== undefined) return env.clock.nowMs() - begunMs >= END_MS_MAX;
     if (replicas.isOpening) sinceMs = env.clock.nowMs();
     return env.clock.nowMs() - sinceMs >= WAIT_TIMEOUTS * options.electionTimeoutMs;

@@ -1,6 +1,6 @@
 /** Further cases of `outvoted-nodes.long.test.ts`. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { DiskCluster } from './replicas/testing/disk-cluster.js';
 import { handAround, readyIds, serveUntil } from './replicas/testing/outvoting.js';
@@ -112,3 +112,36 @@ for (const then of ['stays', 'is dropped'] as const) {
     else await serveUntil(cluster, () => !cluster.registry(via).local().placement.keyspaces.has('small'));
   });
 }
+
+/** Five nodes. Of the three with the keyspace, one is down, and one differs from the majority in `default`. */
+async function outvoteNeededNode(t: TestContext) {
+  const cluster = await DiskCluster.of(t, { nodes: 5, shards: 1 });
+  const small = await cluster.create('small', 3);
+  await cluster.settle(small, 3);
+  const [outvoted = 0, down = 0] = cluster.registry(1).local().placement.shards.get(small)?.planned ?? [];
+  cluster.machine(down).kill();
+  cluster.replica(outvoted, DEFAULT_SHARD)?.guard.stopFor('test', { hasLostWrites: true });
+  return { cluster, small, outvoted, down };
+}
+
+for (const afterMs of [100, 5_000]) {
+  test(`a needed node keeps its vote if it is killed ${afterMs} ms after it was outvoted in default`, async (t) => {
+    const { cluster, small, outvoted, down } = await outvoteNeededNode(t);
+    await cluster.pass(afterMs);
+    cluster.machine(outvoted).kill();
+    await cluster.restart(outvoted);
+    assert.equal(cluster.node(outvoted).status().nodeId, outvoted);
+    await cluster.fill(small, 1);
+    await cluster.restart(down);
+    await serveUntil(cluster, () => readyIds(cluster).includes(6));
+  });
+}
+
+test('the start of an outvoted node that is no longer needed gives a new node', async (t) => {
+  const { cluster, outvoted, down } = await outvoteNeededNode(t);
+  await cluster.pass(3_000);
+  cluster.machine(outvoted).kill();
+  await cluster.restart(down);
+  await cluster.restart(outvoted);
+  assert.equal(cluster.node(outvoted).status().nodeId, 6);
+});

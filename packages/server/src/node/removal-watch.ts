@@ -7,7 +7,7 @@ import type { AskPeer } from '../membership/calls/peer-calls.js';
 import { checkMembership } from '../membership/join/check-membership.js';
 import type { GossipMeta } from '../membership/gossip-meta.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
-import { isPlaced, type KeyspaceRow } from '../registry/placement.js';
+import { isPlaced, type KeyspaceRow, SYSTEM_SHARD } from '../registry/placement.js';
 import type { Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { DiskError, isDiskFull } from '../env/disk.js';
@@ -15,6 +15,7 @@ import type { Env, Timer } from '../env/env.js';
 import { NodeFailedError } from './errors.js';
 import type { NodeData } from './node-data.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
+import type { CorruptionGuard } from '../shard/state-comparison/corruption-guard.js';
 import { isKeptFolder } from '../storage/directory/kept-data.js';
 import type { OldData } from '../storage/directory/old-data.js';
 import { isOutvoted } from '../storage/stores/corruption-mark.js';
@@ -165,23 +166,28 @@ export class RemovalWatch {
       }
       const message = `this node's data is corrupt (shard ${shard}: ${corruption.detail}); the node has to join again as a new node`;
       const failure = new NodeFailedError('corrupt', message);
-      if (isStarting) fail(failure);
-      else this.#failUnlessNeeded(failure, isOutvoted(corruption)).catch(fail);
+      if (!isStarting) this.#failUnlessNeeded(failure, guard).catch(fail);
+      // Without its system shard, a starting node cannot open the replicas for which it would wait.
+      else if (corruption.isWaiting !== true || shard === SYSTEM_SHARD) fail(failure);
     }
     // A node outside all shards gets no updates of the registry, so it has to ask.
     if (this.#isLeaving && shards.every(({ isMember }) => !isMember)) this.suspectRemoval();
   }
 
-  async #failUnlessNeeded(failure: NodeFailedError, wasOutvoted: boolean): Promise<void> {
+  async #failUnlessNeeded(failure: NodeFailedError, guard: CorruptionGuard): Promise<void> {
     const { env, fail, mayRejoin } = this.#deps;
     const rejoin = this.#rejoin;
     if (rejoin.isAsking) return;
     rejoin.isAsking = true;
-    const mayGo = await mayRejoin(wasOutvoted);
-    rejoin.isAsking = false;
+    const mayGo = await mayRejoin(isOutvoted(guard.corruption));
     if (this.#isClosed) return;
     // A voter that has just returned may still be found to differ, and then this node's state decides.
-    if (mayGo && !rejoin.wasRefused) return fail(failure);
+    if (mayGo && !rejoin.wasRefused) {
+      await guard.endWait();
+      if (!this.#isClosed) fail(failure);
+      return;
+    }
+    rejoin.isAsking = false;
     rejoin.wasRefused = !mayGo;
     if (mayGo) return;
     rejoin.refusals += 1;

@@ -20,7 +20,7 @@
 import { logEvents } from '../log-events.js';
 import { CorruptError, DamagedValueError, DecodeError } from '@kvorum/core/kv/errors.js';
 import { isContentIntact } from '@kvorum/core/kv/record-checksums.js';
-import type { Corruption } from '../../storage/stores/corruption-mark.js';
+import { type Corruption, isOutvoted } from '../../storage/stores/corruption-mark.js';
 import { StoreError } from '../../storage/revision-store.js';
 import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import type { Replica } from '../replica.js';
@@ -195,6 +195,15 @@ export class CorruptionGuard {
     }
   }
 
+  /** Notes in the mark that the node's next start may join anew. */
+  endWait(): Promise<void> {
+    const { store, fail } = this.#deps;
+    const mark = store.corruption;
+    if (mark?.isWaiting === true)
+      this.#marking = this.#marking.then(() => store.markCorrupt({ ...mark, isWaiting: undefined })).catch(fail);
+    return this.#marking;
+  }
+
   /** Waits until the mark is on disk. */
   settled(): Promise<void> {
     return this.#marking;
@@ -212,7 +221,9 @@ export class CorruptionGuard {
     if (this.#found !== undefined) return;
     this.#stop(corruption, suspects);
     const { store, fail } = this.#deps;
-    this.#marking = store.markCorrupt(corruption).catch(fail);
+    // Without a majority, no node joins anew.
+    const isWaiting = isOutvoted(corruption) && corruption.cause !== 'noMajority';
+    this.#marking = store.markCorrupt(isWaiting ? { ...corruption, isWaiting } : corruption).catch(fail);
   }
 
   #stop(corruption: Corruption, suspects: readonly number[]): void {

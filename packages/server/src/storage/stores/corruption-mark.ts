@@ -21,6 +21,8 @@ export interface Corruption {
   readonly detail: string;
   /** With `record`: the leader lacks entries that this replica has committed. */
   readonly hasLostWrites?: true | undefined;
+  /** Only in the mark of an outvoted replica: its node has yet to learn that its other shards can do without it. */
+  readonly isWaiting?: true | undefined;
 }
 
 /** Whether the replica only disagrees with others. They may be the ones that are wrong, so its data must be kept. */
@@ -32,13 +34,19 @@ export function isOutvoted(corruption: Corruption | undefined): boolean {
 export async function readCorruption(disk: Disk, path: string, shard: number): Promise<Corruption | undefined> {
   const content = await readChecksummed(disk, path);
   if (content === undefined) return undefined;
-  const { format, shard: markedShard, cause, index, detail, hasLostWrites } = content;
+  const { format, shard: markedShard, cause, index, detail, hasLostWrites, isWaiting } = content;
   const isKnown = cause === 'minority' || cause === 'noMajority' || cause === 'record';
   if (format !== CORRUPTION_FORMAT || markedShard !== shard || !isKnown) {
     throw new ChecksummedFileError(path, 'has an invalid field');
   }
   if (!isCount(index, 0) || typeof detail !== 'string') throw new ChecksummedFileError(path, 'has an invalid field');
-  return { cause, index, detail, ...(hasLostWrites === true && { hasLostWrites }) };
+  return {
+    cause,
+    index,
+    detail,
+    ...(hasLostWrites === true && { hasLostWrites }),
+    ...(isWaiting === true && { isWaiting }),
+  };
 }
 
 /** Durable when it resolves. */
@@ -48,7 +56,15 @@ export function writeCorruption(
   shard: number,
   corruption: Corruption,
 ): Promise<void> {
-  const { cause, index, detail, hasLostWrites } = corruption;
-  const content = encodeChecksummed({ format: CORRUPTION_FORMAT, shard, cause, index, detail, hasLostWrites });
+  const { cause, index, detail, hasLostWrites, isWaiting } = corruption;
+  const content = encodeChecksummed({
+    format: CORRUPTION_FORMAT,
+    shard,
+    cause,
+    index,
+    detail,
+    hasLostWrites,
+    isWaiting,
+  });
   return replaceFile(deps, path, content, 'corrupt');
 }
