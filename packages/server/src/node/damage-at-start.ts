@@ -10,7 +10,7 @@ import type { RunningNode } from './running-node.js';
 
 /** Election timeouts in which the other nodes can connect and elect a leader. */
 const WAIT_TIMEOUTS = 10;
-/** Once the repair has begun, `removal-watch.ts` ends the node within this time, unless a shard needs it. */
+/** Once the repair has begun and the stores are open, `removal-watch.ts` ends an unneeded node within this time. */
 const END_MS_MAX = 10_000;
 
 /** Rejects with the node's failure if it has to join anew. Resolves if that has to wait. */
@@ -25,10 +25,11 @@ export async function waitForRepair(node: RunningNode, signal: AbortSignal | und
   await waitUntil(env.clock, Number.POSITIVE_INFINITY, () => {
     const canJoin = directory.hasRegistry && directory.peers().size > 0;
     if (!canJoin || lifecycle.failure !== undefined || signal?.aborted === true) return true;
-    if (hasBegun()) begunMs ??= env.clock.nowMs();
-    if (begunMs !== undefined) return env.clock.nowMs() - begunMs >= END_MS_MAX;
-    if (replicas.isOpening) sinceMs = env.clock.nowMs();
-    return env.clock.nowMs() - sinceMs >= WAIT_TIMEOUTS * options.electionTimeoutMs;
+    const nowMs = env.clock.nowMs();
+    if (replicas.isOpening) sinceMs = nowMs;
+    if (hasBegun()) begunMs ??= nowMs;
+    if (begunMs !== undefined && nowMs - Math.max(begunMs, sinceMs) < END_MS_MAX) return false;
+    return nowMs - sinceMs >= WAIT_TIMEOUTS * options.electionTimeoutMs;
   });
-  if (lifecycle.failure?.kind === 'corrupt') throw lifecycle.failure;
+  if (lifecycle.failure?.kind !== 'removed') lifecycle.throwIfFailed();
 }

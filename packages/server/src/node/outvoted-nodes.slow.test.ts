@@ -114,19 +114,25 @@ for (const then of ['stays', 'is dropped'] as const) {
 }
 
 /** Five nodes. Of the three with the keyspace, one is down, and one differs from the majority in `default`. */
-async function outvoteNeededNode(t: TestContext) {
+async function outvoteNeededNode(t: TestContext, hasLostWrites = false) {
   const cluster = await DiskCluster.of(t, { nodes: 5, shards: 1 });
   const small = await cluster.create('small', 3);
   await cluster.settle(small, 3);
   const [outvoted = 0, down = 0] = cluster.registry(1).local().placement.shards.get(small)?.planned ?? [];
   cluster.machine(down).kill();
-  cluster.replica(outvoted, DEFAULT_SHARD)?.guard.stopFor('test', { hasLostWrites: true });
+  const accusation = { cause: 'minority', differsIn: 'content' } as const;
+  const guard = cluster.replica(outvoted, DEFAULT_SHARD)?.guard;
+  if (hasLostWrites) guard?.stopFor('test', { hasLostWrites });
+  else guard?.execute([{ kind: 'stop', index: 1, accusation, suspects: [outvoted] }]);
   return { cluster, small, outvoted, down };
 }
 
-for (const afterMs of [100, 5_000]) {
+for (const [afterMs, hasLostWrites] of [
+  [100, false],
+  [5_000, true],
+] as const) {
   test(`a needed node keeps its vote if it is killed ${afterMs} ms after it was outvoted in default`, async (t) => {
-    const { cluster, small, outvoted, down } = await outvoteNeededNode(t);
+    const { cluster, small, outvoted, down } = await outvoteNeededNode(t, hasLostWrites);
     await cluster.pass(afterMs);
     cluster.machine(outvoted).kill();
     await cluster.restart(outvoted);

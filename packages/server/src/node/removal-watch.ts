@@ -34,8 +34,8 @@ export interface RemovalWatchDeps {
   readonly named: () => Promise<readonly GossipMeta[]>;
   /** The newest protocol that a node supports; undefined while it is not connected. */
   readonly protocolOf: (nodeId: number) => number | undefined;
-  /** Whether the cluster can do without this node's replicas now; see `next-to-rejoin.ts`. */
-  readonly mayRejoin: (isOutvoted: boolean) => Promise<boolean>;
+  /** Whether the cluster can do without this node's replicas now (`next-to-rejoin.ts`); undefined while they open. */
+  readonly mayRejoin: (isOutvoted: boolean) => Promise<boolean | undefined>;
   readonly fail: (error: unknown) => void;
 }
 
@@ -189,7 +189,7 @@ export class RemovalWatch {
     }
     rejoin.isAsking = false;
     rejoin.wasRefused = !mayGo;
-    if (mayGo) return;
+    if (mayGo !== false) return;
     rejoin.refusals += 1;
     if (rejoin.refusals === REFUSALS_TO_WARN)
       env.log.warn(

@@ -288,14 +288,15 @@ function addInfo(node: ReturnType<typeof addUpkeep>): WholeNode {
 async function isFreeToRejoin(
   { cluster, data, replicas }: Pick<RunningNode, 'cluster' | 'data' | 'replicas'>,
   isOutvoted: boolean,
-): Promise<boolean> {
+): Promise<boolean | undefined> {
   const look = async () => {
     const survey = await cluster.survey();
     return { ...survey, askedNodes: survey.health.nodes.map(({ nodeId }) => nodeId) };
   };
   if (!isOutvoted) return !isNeededByLeaders(data.nodeId, await look());
   const shards = await replicas.openAll();
-  return shards !== undefined && nextToRejoin({ ...(await look()), placement: { shards } }) === data.nodeId;
+  if (shards === undefined) return replicas.isOpening ? undefined : false;
+  return nextToRejoin({ ...(await look()), placement: { shards } }) === data.nodeId;
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {

@@ -229,9 +229,10 @@ export class CorruptionGuard {
   #stop(corruption: Corruption, suspects: readonly number[]): void {
     this.#found = corruption;
     const { shard } = this.#replica;
+    const { isWaiting: _, ...finding } = corruption;
     this.#deps.log.error(
       "this node's copy of the data is corrupt, so it has stopped serving it; kvorum health says whether you have to act",
-      { event: logEvents.replicaCorrupt, shard, ...corruption },
+      { event: logEvents.replicaCorrupt, shard, ...finding },
     );
     this.#replica.stopServing(suspects);
   }
