@@ -13,8 +13,13 @@ export const kinds = {
     events: 1_000,
     async event({ address, options }, n) {
       const client = await connect(address(n), options);
-      await client.get(`key/${n}`).finally(() => client.close());
+      await client.get('key').finally(() => client.close());
     },
+  },
+  // `kvorum top` keeps a bounded table of the last minute's keys. Its size varies by some 100 kB, so this needs many events.
+  key: {
+    events: 50_000,
+    event: ({ client }, n) => client.get(`key/${n}`),
   },
   'http-connection': {
     events: 1_000,
