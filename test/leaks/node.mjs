@@ -63,8 +63,8 @@ async function countObjects() {
 }
 
 /**
- * `this` has all objects. Two kinds are left out, which grow with time up to a fixed size: the dashboard's last hour,
- * and the marks of `TimeMarks`.
+ * `this` has all objects. Three kinds are left out, which grow with time up to a fixed size: the dashboard's last hour,
+ * the marks of `TimeMarks`, and what `Counters` has of the last minute.
  */
 function countByClass() {
   const { types } = process.getBuiltinModule('node:util');
@@ -73,12 +73,15 @@ function countByClass() {
   for (const object of history)
     for (const value of Object.values(object)) if (value instanceof Object) history.add(value);
   const isMark = (object) => Array.isArray(object) && object.length === 3 && object.every(Number.isFinite);
+  const isCounter = (object) => Object.hasOwn(object, 'work') && Object.hasOwn(object, 'missed');
+  const counted = this.filter((object) => !history.has(object) && !isMark(object) && !isCounter(object));
   const counts = {};
-  for (const name of this.filter((object) => !history.has(object) && !isMark(object)).map(classOf))
-    counts[name] = (counts[name] ?? 0) + 1;
+  for (const name of counted.map(classOf)) counts[name] = (counts[name] ?? 0) + 1;
   // These can keep numbers and strings, which are no objects.
   const collections = this.filter((object) => types.isMap(object) || types.isSet(object));
-  counts['entries of maps and sets'] = collections.reduce((sum, { size }) => sum + size, 0);
+  const entries = collections.reduce((sum, { size }) => sum + size, 0);
+  // Each counter is one entry.
+  counts['entries of maps and sets'] = entries - this.filter(isCounter).length;
   return counts;
 }
 
