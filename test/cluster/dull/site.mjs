@@ -12,6 +12,7 @@ import { requireBalance } from '../lib/placement.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 import { pause } from '../soak/timeouts.mjs';
 import { Application } from './application.mjs';
+import { electionsSince } from './elections.mjs';
 import { SlowLine } from './slow-line.mjs';
 
 export const IDS = [1, 2, 3];
@@ -24,6 +25,8 @@ const STEP_PAUSE_MS = 300;
 const HEALTH_PAUSE_MS = 1_000;
 const ANSWER_MS = 15_000;
 const HEALTHY_MS = 60_000;
+/** For this long, a handover may leave its shard without a leader. */
+const HANDOVER_MS = 1_000;
 
 export class Site {
   names = new NameServer({ service: `${HOST}.default.svc.cluster.local`, ports: new Map() });
@@ -119,11 +122,20 @@ export class Site {
     return (await this.problems(id)).some(({ code }) => code === wanted);
   }
 
-  /** Reports each problem of `health` that is not one of the `trueCodes`, and any advice to recover. */
+  /**
+   * Reports each problem of `health` that is not one of the `trueCodes`, and any advice to recover. `NO_LEADER` is also
+   * true during a handover, as when a node takes its shard back. Its votes need a round trip, maybe over the slow line.
+   */
   async checkHealth(id, trueCodes = []) {
+    const askedMs = Date.now();
     const problems = (await this.attempt('health', () => this.problems(id))) ?? [];
-    const wrong = problems.filter(({ code, message }) => !trueCodes.includes(code) || /kvorum recover/.test(message));
-    if (wrong.length > 0) this.report(`health at node ${id}: ${describe(wrong)}`);
+    const lacksLeader = problems.some(({ code }) => code === 'NO_LEADER');
+    const elections = lacksLeader ? electionsSince(this.lab, askedMs - HANDOVER_MS) : [];
+    const isHandover = elections.length > 0 && elections.every((election) => election.isHandover);
+    const allowed = isHandover ? [...trueCodes, 'NO_LEADER'] : trueCodes;
+    const wrong = problems.filter(({ code, message }) => !allowed.includes(code) || /kvorum recover/.test(message));
+    const detail = lacksLeader ? `; recent elections: ${JSON.stringify(elections)}` : '';
+    if (wrong.length > 0) this.report(`health at node ${id}: ${describe(wrong)}${detail}`);
   }
 
   async untilHealthy(trueCodes = []) {
