@@ -9,8 +9,7 @@ export function electionsSince(lab, sinceMs) {
   const elections = [];
   for (const node of lab.cluster.ids) {
     const roles = new Map();
-    for (const line of lab.logLines(node).filter((text) => text.includes(`"${logEvents.roleChanged}"`))) {
-      const { shard, role, time } = JSON.parse(line);
+    for (const { shard, role, time } of lab.loggedEvents(node, logEvents.roleChanged)) {
       if (role === 'candidate' && Date.parse(time) >= sinceMs)
         elections.push({ node, shard, time, isHandover: roles.get(shard) !== 'preCandidate' });
       roles.set(shard, role);

@@ -99,7 +99,7 @@ async function slowFollower(site) {
   const { lab, line, kv } = site;
   const leader = await lab.leader();
   const id = lab.chance.pick(IDS.filter((each) => each !== leader));
-  const snapshots = () => lab.logLines(id).filter((text) => text.includes(`"${logEvents.snapshotInstalled}"`)).length;
+  const snapshots = () => lab.loggedEvents(id, logEvents.snapshotInstalled).length;
   const before = snapshots();
   assert.equal(await lab.node(id).stop(), 0, `exit code of node ${id}`);
   await kv.setMany(bulkEntries('{missed}/', LARGE_KEYS));

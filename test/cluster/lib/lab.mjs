@@ -109,6 +109,13 @@ export class Lab {
       .slice(0, -1);
   }
 
+  /** The parsed lines of these kinds of `logEvents`. */
+  loggedEvents(id, ...kinds) {
+    return this.logLines(id)
+      .filter((line) => kinds.some((kind) => line.includes(`"event":"${kind}"`)))
+      .map((line) => JSON.parse(line));
+  }
+
   /** Changes the place or flags for the next start of this process. */
   replan(id, changes) {
     this.#plans.set(id, { ...this.#plans.get(id), ...changes });

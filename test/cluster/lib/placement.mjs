@@ -75,9 +75,5 @@ export function sentSnapshots(lab, shards) {
 
 /** What a node has logged about splits. */
 export function splitEvents(lab, { id }) {
-  const kinds = [logEvents.splitStarted, logEvents.splitCancelled, logEvents.splitDone];
-  return lab
-    .logLines(id)
-    .filter((line) => kinds.some((kind) => line.includes(`"event":"${kind}"`)))
-    .map((line) => JSON.parse(line));
+  return lab.loggedEvents(id, logEvents.splitStarted, logEvents.splitCancelled, logEvents.splitDone);
 }
