@@ -68,7 +68,7 @@ const ROWS = {
     'UPLOAD_IDLE_MS',
   ],
   'backups that read a replica at a time': ['server/src/service/shard-kv-service.ts', 'BACKUPS_MAX'],
-  'time to send a backup or snapshot': ['server/src/storage/snapshots/snapshot-encoder.ts', 'SEND_MS_MAX'],
+  'time to send a backup or snapshot': ['server/src/storage/snapshots/send-limit.ts', 'SEND_MS_MAX'],
   nodes: ['server/src/registry/admission.ts', 'NODES_MAX'],
   'nodes in `peers`': ['server/src/options/option-table.ts', 'votersMax'],
   'addresses in `join`': ['server/src/options/option-table.ts', 'JOIN_TARGETS_MAX'],

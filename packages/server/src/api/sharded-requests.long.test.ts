@@ -172,7 +172,7 @@ test('a merged list reads about one page from each shard, and keeps little of la
     return { ...listing, pages: noted(listing.pages) };
   };
   const slots = Array.from({ length: 32 }, (_, at) => [at * 512, (at + 1) * 512] as const);
-  const shards = { keyspaceId: 1, slots, run };
+  const shards = { keyspaceId: 1, slots, run, clock: { nowMs: () => 0 } };
 
   assert.equal((await rowsOf(await mergedList(shards, { limit: 100 }))).length, 100);
   assert.deepEqual([read.length, read.splice(0).flat().length], [32, 32 * 15]);

@@ -8,7 +8,7 @@ import type { Env } from '../env/env.js';
 import type { BucketOptions } from '../options/backup-options.js';
 import { type BucketAddress, bucketUrl, prefixOf } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import { BACKUP_STALL_MS } from '../shard/snapshots/backup-source.js';
+import { STALL_MS } from '../storage/snapshots/send-limit.js';
 import type { FreeSpace } from '../storage/free-space.js';
 import {
   type BackupPlace,
@@ -104,7 +104,7 @@ export class BackupBucket implements BackupPlace {
         yield chunk;
       }
     } catch (error) {
-      if (isWhole || clock.nowMs() - beganMs < BACKUP_STALL_MS) throw error;
+      if (isWhole || clock.nowMs() - beganMs < STALL_MS) throw error;
       throw new Error(`${NO_COPY}. The error was: ${error instanceof Error ? error.message : error}`, { cause: error });
     } finally {
       spool.close();

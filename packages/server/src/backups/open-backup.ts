@@ -26,7 +26,7 @@ import {
   shardRecord,
 } from '../storage/snapshots/backup-format.js';
 import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
-import { snapshotSendMsMax } from '../storage/snapshots/snapshot-encoder.js';
+import { limitSending, snapshotSendMsMax, STALL_MS } from '../storage/snapshots/send-limit.js';
 import type { Spool, Spooler } from './spooler.js';
 
 /** How long a backup that has begun waits for a shard that does not answer, or that another backup reads. */
@@ -88,6 +88,8 @@ class RunningBackup {
   #stream: Backup | undefined;
   #spool: Spool | undefined;
   #sendTimer: Timer | undefined;
+  /** When the reader last took a chunk. */
+  #sentMs = Number.NEGATIVE_INFINITY;
   /** Since when no shard has answered, so that an outage of many costs one wait. */
   #waitingSinceMs: number | undefined;
   /** The records that take the place of a shard's data. */
@@ -164,6 +166,7 @@ class RunningBackup {
           recordOf(source.name, this.#stream?.shard ?? source.shard ?? 0, source.slots);
         for await (const chunk of (this.#spool ?? this.#stream)?.chunks ?? []) {
           this.#requireOpen();
+          this.#sentMs = this.#deps.env.clock.nowMs();
           yield chunk;
         }
         this.#requireOpen();
@@ -239,7 +242,8 @@ class RunningBackup {
         reads += 1;
         this.#waitingSinceMs = undefined;
         this.#spool = await spooler.read(chunks);
-        this.#sendTimer = clock.setTimer(snapshotSendMsMax(bytesEstimate), () => this.close());
+        const advances = (): boolean => clock.nowMs() - this.#sentMs < STALL_MS;
+        this.#sendTimer = limitSending(clock, snapshotSendMsMax(bytesEstimate), advances, () => this.close());
         return;
       } catch (error) {
         if (error instanceof ShardHasSplit) return 'split';

@@ -2,14 +2,16 @@
  * Before a compaction, every node with a replica is asked for the highest revision that may be compacted. Each node makes its watches
  * report their position to their readers, and returns the first revision that a reader still needs. So a reader that
  * loses its node can resume on another one.
+ *
+ * History piles up while the compaction waits. If a node says that it is about to run out of room for that, or writes
+ * are refused, the compaction waits only for readers that advance. Idle readers and silent nodes *give way*.
  */
 import type { Clock } from '../env/env.js';
-import { PeerCallError } from '../transport/calls/peer-call-error.js';
-import { compactionCall } from '../membership/calls/call-table.js';
-import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
+import type { CompactionAnswer, CompactionQuestion } from '../membership/calls/call-table.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
-import type { PeersPart } from '../cluster/cluster-parts.js';
-import { ETCD_HISTORY_MS, HELD_MS_MAX } from './limits.js';
+import { type Hold, type Holder, type Lack, type Lacking, lowestOf, type Needs } from '../membership/history-holds.js';
+import { ETCD_HISTORY_MS, HELD_MS_MAX, MOVING_MS } from './limits.js';
+import type { AskNode } from './shared-calls.js';
 
 export interface CompactionCallsDeps {
   readonly clock: Clock;
@@ -17,23 +19,26 @@ export interface CompactionCallsDeps {
   /** Undefined for the default keyspace. */
   readonly shard?: number | undefined;
   readonly members: () => Promise<readonly Pick<ClusterMember, 'nodeId' | 'isConnected'>[]>;
-  readonly call: PeersPart['call'];
-  /** How far a compaction to `revision` may go for the readers of this node. */
-  readonly neededFrom: (revision: number) => Promise<number>;
+  readonly ask: AskNode;
+  /** For how long this node has had no connection to another one. */
+  readonly unconnectedMs: (nodeId: number) => number;
+  /** What the readers of this node need. */
+  readonly needs: (question: CompactionQuestion, mayWait: boolean) => Promise<Needs>;
+  /** What this node is about to run out of because compactions wait. */
+  readonly lack: () => Lack | undefined;
+  /** The node and the resource for which this one refuses writes as a leader. */
+  readonly refusal: () => Lacking | undefined;
+  readonly onGaveWay: (holder: Holder, lacking: Lacking) => void;
+  readonly compactRevision: () => number;
 }
 
-/** Time limit of one node's answer, in milliseconds. */
-const ANSWER_MS_MAX = 2_000;
-
-/** Answers the calls of other nodes. `find` returns undefined for a shard without a replica here, which has no readers. */
-export function answerCompaction(
-  find: (shard: number | undefined) => Pick<CompactionCalls, 'answer'> | undefined,
-): [string, AnswerCall] {
-  return answerCall(
-    compactionCall,
-    async ({ revision, shard }) => (await find(shard)?.answer(revision)) ?? { neededFrom: revision },
-  );
+export interface Compactable {
+  readonly revision: number;
+  /** A node lacks room, so the next question must not wait long. */
+  readonly isUrgent: boolean;
 }
+
+type NodeHold = Hold & Holder;
 
 export class CompactionCalls {
   readonly #deps: CompactionCallsDeps;
@@ -42,6 +47,9 @@ export class CompactionCalls {
   /** The last call of etcd's API on this node, and the last answer of another node that has such calls. */
   #etcdCallMs = Number.NEGATIVE_INFINITY;
   #etcdAnswerMs = Number.NEGATIVE_INFINITY;
+  /** Whom the last automatic compaction had to wait for. */
+  #waitsFor: Holder | undefined;
+  #lacksRoom = false;
 
   constructor(deps: CompactionCallsDeps) {
     this.#deps = deps;
@@ -56,10 +64,15 @@ export class CompactionCalls {
     return this.#isRecent(Math.max(this.#etcdCallMs, this.#etcdAnswerMs));
   }
 
-  /** To a node that wants to compact to `revision`. */
-  async answer(revision: number): Promise<{ readonly neededFrom: number; readonly hasEtcdClients?: true }> {
-    const neededFrom = await this.#deps.neededFrom(revision);
-    return this.#isRecent(this.#etcdCallMs) ? { neededFrom, hasEtcdClients: true } : { neededFrom };
+  /** Whether a node has last answered that it lacks room because compactions wait. */
+  get lacksRoom(): boolean {
+    return this.#lacksRoom;
+  }
+
+  /** To a node that wants to compact. */
+  async answer(question: CompactionQuestion, mayWait = true): Promise<CompactionAnswer> {
+    const needs = await this.#deps.needs(question, mayWait);
+    return { ...needs, lack: this.#deps.lack(), hasEtcdClients: this.#isRecent(this.#etcdCallMs) || undefined };
   }
 
   /**
@@ -68,31 +81,51 @@ export class CompactionCalls {
    * @param waitsForSilent a node that does not answer delays compaction for {@link HELD_MS_MAX}, because its readers
    * may be moving to another node. Manual compaction does not wait, as it may be needed just because a node is down.
    */
-  async compactable(revision: number, waitsForSilent: boolean): Promise<number> {
-    const others = (await this.#deps.members()).filter(({ nodeId }) => nodeId !== this.#deps.nodeId);
+  async compactable(revision: number, waitsForSilent: boolean): Promise<Compactable> {
+    const answers = await this.#askAll({ revision, shard: this.#deps.shard, waitsFor: this.#waitsFor });
+    const holds: NodeHold[] = [];
+    let patient = revision;
+    let short: Lacking | undefined;
+    for (const [nodeId, answer] of answers) {
+      const silent = answer === undefined && waitsForSilent ? this.#holdOfSilent(nodeId) : [];
+      patient = Math.min(patient, answer?.neededFrom ?? silent[0]?.from ?? revision);
+      holds.push(...(answer === undefined ? silent : holdsIn(answer, revision)).map((hold) => ({ ...hold, nodeId })));
+      if (answer?.lack !== undefined) short ??= { nodeId, lack: answer.lack };
+    }
+    this.#lacksRoom = short !== undefined;
+    const lacking = short ?? this.#deps.refusal();
+    const firm = lacking === undefined ? undefined : lowestOf(holds.filter(({ isIdle }) => !isIdle));
+    const allowed = lacking === undefined ? patient : Math.max(patient, firm?.from ?? revision);
+    const hasGivenWay = lacking !== undefined && allowed > Math.max(patient, this.#deps.compactRevision());
+    if (hasGivenWay) this.#giveWay(holds, allowed, lacking);
+    const holder = allowed < revision ? (firm ?? lowestOf(holds)) : undefined;
+    if (waitsForSilent) this.#waitsFor = holder && { nodeId: holder.nodeId, kind: holder.kind };
+    return { revision: allowed, isUrgent: lacking !== undefined };
+  }
+
+  /** By node, with this one. Undefined for one that does not answer. */
+  async #askAll(question: CompactionQuestion): Promise<ReadonlyMap<number, CompactionAnswer | undefined>> {
+    const { ask, clock, members, nodeId: own } = this.#deps;
+    const others = (await members()).filter(({ nodeId }) => nodeId !== own);
     for (const nodeId of this.#silentSinceMs.keys()) {
       if (!others.some((other) => other.nodeId === nodeId)) this.#silentSinceMs.delete(nodeId);
     }
     const asked = others.map(async ({ nodeId, isConnected }) => {
-      const neededFrom = isConnected ? await this.#ask(nodeId, revision) : undefined;
-      if (neededFrom === undefined) return waitsForSilent && this.#isNewlySilent(nodeId) ? 0 : revision;
-      this.#silentSinceMs.delete(nodeId);
-      return neededFrom;
+      const answer = isConnected ? await ask(nodeId, question) : undefined;
+      if (answer !== undefined) this.#silentSinceMs.delete(nodeId);
+      if (answer?.hasEtcdClients === true) this.#etcdAnswerMs = clock.nowMs();
+      return [nodeId, answer] as const;
     });
-    return Math.min(await this.#deps.neededFrom(revision), ...(await Promise.all(asked)));
+    const ownAnswer = this.answer(question).then((answer) => [own, answer] as const);
+    return new Map(await Promise.all([ownAnswer, ...asked]));
   }
 
-  /** Undefined if there is no answer. */
-  async #ask(nodeId: number, revision: number): Promise<number | undefined> {
-    const { call, shard } = this.#deps;
-    try {
-      const { neededFrom, hasEtcdClients } = await call(nodeId, compactionCall, { revision, shard }, ANSWER_MS_MAX);
-      if (hasEtcdClients === true) this.#etcdAnswerMs = this.#deps.clock.nowMs();
-      return neededFrom;
-    } catch (error) {
-      if (!(error instanceof PeerCallError)) throw error;
-      // The node runs an older version, so its readers are ignored.
-      return error.code === 'UNKNOWN_CALL' ? revision : undefined;
+  #giveWay(holds: readonly NodeHold[], revision: number, lacking: Lacking): void {
+    for (const { nodeId, kind, from } of holds) {
+      if (from >= revision) continue;
+      // Its readers cannot resume any more, so a further wait would only fill the room again.
+      if (kind === 'node') this.#silentSinceMs.set(nodeId, Number.NEGATIVE_INFINITY);
+      this.#deps.onGaveWay({ nodeId, kind }, lacking);
     }
   }
 
@@ -100,10 +133,18 @@ export class CompactionCalls {
     return this.#deps.clock.nowMs() - atMs < ETCD_HISTORY_MS;
   }
 
-  #isNewlySilent(nodeId: number): boolean {
-    const nowMs = this.#deps.clock.nowMs();
-    const sinceMs = this.#silentSinceMs.get(nodeId) ?? nowMs;
+  /** None after {@link HELD_MS_MAX}. */
+  #holdOfSilent(nodeId: number): readonly Hold[] {
+    const { clock, unconnectedMs } = this.#deps;
+    const sinceMs = this.#silentSinceMs.get(nodeId) ?? clock.nowMs();
     this.#silentSinceMs.set(nodeId, sinceMs);
-    return nowMs - sinceMs < HELD_MS_MAX;
+    const silentMs = clock.nowMs() - sinceMs;
+    const isIdle = Math.max(silentMs, unconnectedMs(nodeId)) >= MOVING_MS;
+    return silentMs < HELD_MS_MAX ? [{ kind: 'node', from: 0, isIdle }] : [];
   }
+}
+
+/** The readers of an older version may all advance. */
+function holdsIn({ neededFrom, holds }: Needs, revision: number): readonly Hold[] {
+  return holds ?? (neededFrom < revision ? [{ kind: 'reader', from: neededFrom, isIdle: false }] : []);
 }

@@ -9,6 +9,7 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import type { HistoryLimits } from '../registry/settings.js';
 import { earlierSamples } from './earlier-samples.js';
 import { HistoryKeeper } from './history-keeper.js';
+import { HISTORY_POLL_MS } from './limits.js';
 
 const key = new TextEncoder().encode('key');
 
@@ -26,13 +27,20 @@ class Rig {
   readonly warnings: unknown[] = [];
   /** Whether another node has them, and whether its answer has said so. */
   etcdClients: 'none' | 'elsewhere' | 'known' = 'none';
+  isUrgent = false;
+  readonly keepers: readonly HistoryKeeper[];
   proposals = 0;
   asked = 0;
   /** The time at which each revision was written. */
   readonly writtenMs: number[] = [0, 0];
 
   constructor() {
-    for (const id of [0, 1]) this.keeper(id).start();
+    this.keepers = [this.keeper(0), this.keeper(1)];
+    let round = 0;
+    this.clock.setInterval(HISTORY_POLL_MS, () => {
+      round += 1;
+      for (const keeper of this.keepers) keeper.tick(round);
+    });
   }
 
   keeper(id: number): HistoryKeeper {
@@ -57,7 +65,7 @@ class Rig {
       compactable: (revision) => {
         if (this.etcdClients === 'elsewhere') this.etcdClients = 'known';
         this.asked += 1;
-        return Promise.resolve(Math.min(revision, this.needed));
+        return Promise.resolve({ revision: Math.min(revision, this.needed), isUrgent: this.isUrgent });
       },
     });
   }
@@ -284,4 +292,38 @@ test('without the setting everything is kept; needed versions stay as long as th
   assert.ok(rig.machine.compactRevision > 1_080);
   rig.apply(encodeCompact(rig.machine.currentRevision));
   await rig.seconds(2);
+});
+
+test('a compaction that waits asks ever less often, unless a node lacks room or has changed', async () => {
+  const rig = new Rig();
+  const askedIn = async (seconds: number): Promise<number> => {
+    const before = rig.asked;
+    await rig.seconds(seconds);
+    return rig.asked - before;
+  };
+  rig.needed = 0;
+  await rig.seconds(128);
+  assert.equal(await askedIn(128), 4);
+  rig.keepers[0]?.endPause();
+  rig.isUrgent = true;
+  assert.equal(await askedIn(10), 10);
+  rig.isUrgent = false;
+  await rig.seconds(64);
+  rig.needed = Number.POSITIVE_INFINITY;
+  await rig.seconds(32);
+  assert.ok(rig.historyMs <= 70_000, `${rig.historyMs} ms`);
+});
+
+test('after a wait, what the settings do not keep goes first, and may end the shortage', async () => {
+  const rig = new Rig();
+  rig.needed = 0;
+  rig.isUrgent = true;
+  await rig.seconds(300);
+  rig.share = 1;
+  await rig.seconds(5);
+  rig.needed = Number.POSITIVE_INFINITY;
+  await rig.seconds(1);
+  assert.ok(rig.historyMs >= 60_000 && rig.historyMs <= 70_000, `${rig.historyMs} ms`);
+  await rig.seconds(1);
+  assert.ok(rig.historyMs <= 1_000, 'the shortage has lasted');
 });

@@ -3,6 +3,8 @@
  * Compactions go through the log, so that all replicas compact to the same revision. Without writes, nothing happens.
  *
  * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
+ *
+ * While a compaction has to wait, the leader asks the other nodes half as often each time, unless one lacks room.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
@@ -12,7 +14,8 @@ import type { Clock, Log, Timer } from '../env/env.js';
 import type { HistoryLimits } from '../registry/settings.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { earlierSamples } from './earlier-samples.js';
-import { ETCD_HISTORY_MS } from './limits.js';
+import type { Compactable } from './compaction-calls.js';
+import { ASK_MS_MAX, ETCD_HISTORY_MS, HISTORY_POLL_MS } from './limits.js';
 import { type Sample, HistorySamples } from './history-samples.js';
 
 export interface HistoryKeeperDeps {
@@ -29,7 +32,7 @@ export interface HistoryKeeperDeps {
   /** See {@link ETCD_HISTORY_MS}. It may become known only with the result of `compactable`. */
   readonly hasEtcdClients: () => boolean;
   /** How far a compaction to `revision` may go now. */
-  readonly compactable: (revision: number) => Promise<number>;
+  readonly compactable: (revision: number) => Promise<Compactable>;
   /** Takes the history before `revision` from this node's lists. */
   readonly releaseBelow: (revision: number) => void;
 }
@@ -37,8 +40,6 @@ export interface HistoryKeeperDeps {
 export const HISTORY_PER_LIVE_BYTE = 4;
 /** The same for the most live bytes within the history, so that a large delete does not remove its own history. */
 const HISTORY_PER_PEAK_BYTE = 2;
-/** Time between two checks, in milliseconds. */
-export const HISTORY_POLL_MS = 1_000;
 /** Compactions within one retention period. */
 const COMPACTIONS_PER_PERIOD = 10;
 /**
@@ -69,20 +70,29 @@ export class HistoryKeeper {
   #lost: { readonly fromRevision: number; readonly toRevision: number } | undefined;
   #logAtMs = Number.NEGATIVE_INFINITY;
   #isCompacting = false;
-  #stop: (() => void) | undefined;
+  /** The last compaction could not go as far as it wanted. */
+  #hasWaited = false;
+  /** The others are asked in each round whose number is a multiple of this. So shards that wait ask together. */
+  #roundsPerQuestion = 1;
+  #round = 0;
 
   constructor(deps: HistoryKeeperDeps) {
     this.#deps = deps;
   }
 
-  start(): void {
-    const timer = this.#deps.clock.setInterval(HISTORY_POLL_MS, () => this.#look(), HISTORY_POLL_MS / 4);
-    this.#stop = () => timer.cancel();
+  /** Call it every {@link HISTORY_POLL_MS}. @param round counts these calls, and is the same for all shards of the node */
+  tick(round: number): void {
+    this.#round = round;
+    this.#look();
+  }
+
+  /** The next question may get another answer. */
+  endPause(): void {
+    this.#roundsPerQuestion = 1;
   }
 
   /** Idempotent. */
   close(): void {
-    this.#stop?.();
     this.#nextSlice?.cancel();
     this.#logLost();
   }
@@ -110,9 +120,15 @@ export class HistoryKeeper {
     const kept = limits() ?? (evicts ? NO_LIMITS : undefined);
     if (kept === undefined || this.#isCompacting || !isLeader()) return;
     const usual = this.#target(machine, kept);
-    const target = Math.max(usual, this.#targetForRoom(machine));
+    // After a wait, the shortage may be one of history that the settings do not keep anyway. So that goes first.
+    const isUsualFirst = this.#hasWaited && usual > compactRevision;
+    const target = isUsualFirst ? usual : Math.max(usual, this.#targetForRoom(machine));
     const least = evicts ? Math.min(target, this.#samples.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
-    if (target <= compactRevision) return;
+    if (target <= compactRevision) {
+      this.#hasWaited = false;
+      return this.endPause();
+    }
+    if (this.#round % this.#roundsPerQuestion !== 0 && least <= compactRevision) return;
     void this.#compact(target, least, compactRevision, kept).then(() => {
       if (machine.compactRevision <= Math.max(usual, compactRevision) || target === usual) return;
       this.#factor *= 2;
@@ -191,7 +207,12 @@ export class HistoryKeeper {
     this.#isCompacting = true;
     try {
       const hadEtcdClients = hasEtcdClients();
-      const revision = Math.max(least, await compactable(target));
+      // A pause that is ended while the question runs stays ended.
+      this.#roundsPerQuestion = Math.min(2 * this.#roundsPerQuestion, ASK_MS_MAX / HISTORY_POLL_MS);
+      const { revision: allowed, isUrgent } = await compactable(target);
+      const revision = Math.max(least, allowed);
+      this.#hasWaited = revision < target;
+      if (isUrgent || revision > compactRevision) this.endPause();
       // The next check chooses another target.
       if (hasEtcdClients() && !hadEtcdClients) return;
       if (revision <= compactRevision) {

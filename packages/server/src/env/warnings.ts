@@ -111,6 +111,10 @@ export const warningTable = {
     'Spread the keys over more tags, or raise `--split-at`.',
   ],
   COPY_FAILED: ['A replica could not be copied to a node.', "If this repeats, read that node's log."],
+  TRANSFER_ENDED: [
+    'A slow copy or backup was ended in the last five minutes, before it filled the disk.',
+    '[Make it faster, or write less meanwhile](memory.md#what-gives-way-to-writes).',
+  ],
   REPLICA_CORRUPT: [
     'A replica is corrupt, and no longer served.',
     'Start the nodes that are down, for [the repair](operations.md#9-a-damaged-or-corrupt-copy).',

@@ -55,19 +55,18 @@ export function lendMemory({ budget, env, ports }: NodeParts, watches: WatchMemo
   env.log.warn(message, { ended });
 }
 
+interface NodeRoom {
+  readonly budget: NodeBudget;
+  readonly storage: { readonly nodeLog: { readonly isNoSpace: boolean } };
+}
+
 /** Whether the node has no room for more data, on its disk or in memory. */
-export function isNodeFull({
-  budget,
-  storage,
-}: {
-  budget: NodeBudget;
-  storage: { nodeLog: { isNoSpace: boolean } };
-}): boolean {
+export function isNodeFull({ budget, storage }: NodeRoom): boolean {
   return storage.nodeLog.isNoSpace || budget.isMemoryFull;
 }
 
 /** Whether the workers of queues may write, also if the node is full. */
-export function hasReserve({ budget, space, storage }: Pick<NodeParts, 'budget' | 'space' | 'storage'>): boolean {
+export function hasReserve({ budget, space, storage }: NodeRoom & Pick<NodeParts, 'space'>): boolean {
   return budget.hasReserve && !(storage.nodeLog.isNoSpace && space.isBelow('workers'));
 }
 

@@ -6,7 +6,7 @@ import { Router } from '../forwarding/router.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { Authorizer } from '../service/authorizer.js';
 import type { RequestLimits } from '../service/request-limits.js';
-import type { ServedShards } from './served-shard.js';
+import type { ServedShards } from './served-shards.js';
 import type { NodeParts } from './node-parts.js';
 
 export interface ForwardingDeps

@@ -32,7 +32,8 @@ import { readTimeout, type Timeout } from '../options/timeout.js';
 import { hasReserve, isNodeFull } from './budget.js';
 import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
-import type { ServedShard, ServedShards } from './served-shard.js';
+import type { ServedShard } from './served-shard.js';
+import type { ServedShards } from './served-shards.js';
 import type { NodeMembership } from './membership.js';
 import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
 import { secondProcessWarning } from './copy-check.js';
@@ -159,6 +160,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#deps.faults.report(),
       wallMs: this.#deps.env.clock.wallMs(),
       isNoSpace: isNodeFull(this.#deps),
+      tellsOfRoom: true,
       isMemoryFull: budget.isMemoryFull || undefined,
       hasReserve: isNodeFull(this.#deps) ? hasReserve(this.#deps) : undefined,
       shortage: this.#deps.storage.nodeLog.isNoSpace || options.storage === 'memory' ? undefined : budget.shortage,
@@ -309,10 +311,13 @@ export class RunningNodeInfo implements NodeInfo {
     // What is the same on all replicas of a shard, only its leader reports.
     const led = served.all.filter(({ replica }) => replica.isLeader);
     const undecided = this.#replicas().filter(({ isServing, comparison }) => isServing && comparison.isUndecided());
-    const disks = voterSpaceWarnings(served.all);
+    const { holderAdvice } = served;
+    const disks = voterSpaceWarnings(served.all, holderAdvice);
     const isHealth = reader === 'health';
     const ownDisk =
-      storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined ? noSpaceWarning(led) : undefined;
+      storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined
+        ? noSpaceWarning(led, holderAdvice)
+        : undefined;
     const rights = this.#deps.rights.local();
     return [
       ...warn('TWO_CLUSTERS', membership.readRefusal()?.message),
@@ -348,8 +353,8 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#deps.gate.warnings(),
       ...disks,
       ...warn('DISK_FULL', ownDisk),
-      ...memoryWarning(this.#deps.budget, served.all, rights),
-      ...this.#deps.spaceGuard.warnings(),
+      ...memoryWarning(this.#deps.budget, served.all, rights, holderAdvice),
+      ...this.#deps.spaceGuard.warnings(holderAdvice),
       ...(isHealth ? membership.gossipKeys.warnings().flatMap((text) => warn('GOSSIP_KEY_MISSING', text)) : []),
       ...warn('NO_TLS', isHealth ? this.#deps.rights.warning() : undefined),
       ...(isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : []),

@@ -36,6 +36,11 @@ export class LastingFaults {
     );
   }
 
+  /** For how long there has been no connection to that node; 0 if there is one. */
+  unconnectedMs(nodeId: number): number {
+    return this.#ageMs(this.#unconnectedSinceMs.get(nodeId));
+  }
+
   report(): Pick<NodeStats, 'links' | 'isLogHung' | 'isStoreHung'> {
     const { directory, ports, storage } = this.#deps;
     const links = [...directory.peers().keys()].map((nodeId) => ({

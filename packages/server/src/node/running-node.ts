@@ -39,7 +39,8 @@ import { createBudget, isNodeFull, lendMemory, tickBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
 import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
-import { type ServedShard, ServedShards } from './served-shard.js';
+import type { ServedShard } from './served-shard.js';
+import { ServedShards } from './served-shards.js';
 import { NodeMembership, type NodeMembershipDeps } from './membership.js';
 import { isNeededByLeaders, nextToRejoin } from './next-to-rejoin.js';
 import type { NodeParts, Ports } from './node-parts.js';
@@ -151,6 +152,7 @@ function tick(node: WholeNode, limiter: LogLimiter): void {
   node.repairWait.tick();
   node.spaceGuard.tick();
   node.faults.tick();
+  node.served.tick();
   node.meter.tick();
   node.recentHealth.tick();
 }

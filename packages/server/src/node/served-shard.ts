@@ -1,27 +1,31 @@
-/** What a node runs for a shard that has keys, and all such shards that are open on it. Their replicas belong to the loop. */
+/** What a node runs for a shard that has keys. Its replica belongs to the loop. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
-import { SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
-import { answerCompaction, CompactionCalls } from '../compaction/compaction-calls.js';
+import { type SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
+import { CompactionCalls } from '../compaction/compaction-calls.js';
 import { HistoryKeeper } from '../compaction/history-keeper.js';
-import { createMarkFetcher, type FetchMarks } from '../compaction/mark-fetcher.js';
+import type { FetchMarks } from '../compaction/mark-fetcher.js';
+import type { AskNode } from '../compaction/shared-calls.js';
 import { shareToCompact } from '../compaction/shortage.js';
+import { WaitingHistory } from '../compaction/waiting-history.js';
 import type { Env } from '../env/env.js';
-import { snapshotCall, timeMarksCall } from '../membership/calls/call-table.js';
-import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
-import { DEFAULT_SHARD } from '../registry/placement.js';
+import type { Lacking } from '../membership/history-holds.js';
+import { isFull } from '../placement/node-choice.js';
+import type { Registry } from '../registry/registry.js';
 import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { overQuota } from '../service/public-errors.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
-import { WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
+import type { WatchTotals } from '../service/watch/watch-memory.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import { isNodeFull } from './budget.js';
+import type { LastingFaults } from './lasting-faults.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
+import type { HistoryRoom } from './space/history-room.js';
 import type { Router } from '../forwarding/router.js';
 
 export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'metrics'> {
@@ -32,15 +36,18 @@ export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'me
   readonly cluster: ClusterParts;
   readonly getAfterDamage: Router['getAfterDamage'];
   readonly spaceGuard: { readonly knowsFullNode: boolean };
+  readonly faults: Pick<LastingFaults, 'unconnectedMs'>;
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
   readonly rights: Pick<RightsStore, 'forBackup' | 'markForBackup'>;
 }
 
 /** What all shards of a node share. */
-interface SharedParts {
+export interface SharedParts {
   readonly watchTotals: WatchTotals;
   readonly fetchMarks: FetchMarks;
+  readonly ask: AskNode;
+  readonly room: HistoryRoom;
 }
 
 /** What only a placed shard has. It is served as long as this replica runs. */
@@ -55,6 +62,7 @@ export class ServedShard {
   readonly service: ShardKvService;
   readonly voterSpace: VoterSpace;
   readonly compactions: CompactionCalls;
+  readonly waiting = new WaitingHistory();
   readonly #history: HistoryKeeper;
   readonly #fetchMarks: FetchMarks;
   #stopFetching: (() => void) | undefined;
@@ -82,23 +90,13 @@ export class ServedShard {
         members,
         loggedBytes: () => metrics.wal.appendedBytes,
         fail,
-        knowsFullNode: () => deps.spaceGuard.knowsFullNode,
+        hasFullVoter: () => deps.spaceGuard.knowsFullNode && hasFullVoter(this.replica, cluster.registry.local()),
+        position: () => positionOf(this.replica),
         answers: placed?.answers,
       },
       options.diskReserveBytes,
     );
-    this.compactions = new CompactionCalls({
-      clock,
-      shard: placed && shard,
-      nodeId: cluster.self.nodeId,
-      members,
-      call: (...call) => cluster.peers.call(...call),
-      neededFrom: (revision) => {
-        if (isNodeFull(deps) || this.voterSpace.refusal !== undefined)
-          this.service.held.forgetIdle(deps.budget.hasReserve && this.voterSpace.hasReserve);
-        return this.service.neededFrom(revision);
-      },
-    });
+    this.compactions = this.#createCalls(deps, shared, members);
     this.#history = new HistoryKeeper({
       ...env,
       fields: { keyspace: name, shard },
@@ -121,7 +119,7 @@ export class ServedShard {
         readRefusal: membership.readRefusal,
         writeRefusal: membership.writeRefusal,
         settings: membership.settings,
-        compactable: (revision) => this.compactions.compactable(revision, false),
+        compactable: (revision) => this.compactions.compactable(revision, false).then((allowed) => allowed.revision),
         rights: () => (placed === undefined ? deps.rights.forBackup() : deps.rights.markForBackup()),
         getAfterDamage: (request, untilMs) => deps.getAfterDamage(this.replica, request, untilMs),
         overQuota: (quota) =>
@@ -130,6 +128,31 @@ export class ServedShard {
         fullDisks: () => this.voterSpace.explain(),
       },
     );
+  }
+
+  #createCalls(
+    deps: ServedShardDeps,
+    { ask, room }: SharedParts,
+    members: ServedShardDeps['members'],
+  ): CompactionCalls {
+    const { budget, env, faults, storage } = deps;
+    const { nodeId } = deps.cluster.self;
+    const refusal = (): Lacking | undefined =>
+      isNodeFull(deps)
+        ? { nodeId, lack: storage.nodeLog.isNoSpace ? 'disk space' : 'memory' }
+        : this.voterSpace.lacking;
+    return new CompactionCalls({
+      ...{ clock: env.clock, shard: this.#placed?.shard, nodeId, members, ask, refusal },
+      unconnectedMs: (other) => faults.unconnectedMs(other),
+      needs: (question, mayWait) => {
+        this.waiting.noteQuestion(question, this.replica.machine, env.clock.nowMs());
+        if (refusal() !== undefined) this.service.held.forgetIdle(budget.hasReserve && this.voterSpace.hasReserve);
+        return this.service.needs(question.revision, mayWait);
+      },
+      lack: () => room.lack,
+      onGaveWay: (holder, lacking) => room.noteGaveWay(this.name, holder, lacking),
+      compactRevision: () => this.replica.machine?.compactRevision ?? 0,
+    });
   }
 
   #shareToCompact({ budget, storage }: ServedShardDeps, machine: StateMachine): number {
@@ -147,8 +170,22 @@ export class ServedShard {
 
   /** Call it when the shard is open. */
   start(): void {
-    this.#history.start();
     this.#stopFetching = this.#fetchMarks(this.replica);
+  }
+
+  /** @param lacksRoom then an idle list no longer keeps what is compacted from being removed */
+  tick(round: number, lacksRoom: boolean): void {
+    const { held } = this.service;
+    if (lacksRoom) held.releaseBelow(held.activeFrom(this.replica.machine?.compactRevision ?? 0));
+    this.voterSpace.tick();
+    this.#history.tick(round);
+  }
+
+  /** That node may answer differently now. */
+  endPauses(nodeId: number): void {
+    const kind = memberKind(this.replica.raw.confState(), nodeId);
+    if (kind !== 'none') this.#history.endPause();
+    if (kind === 'voter') this.voterSpace.endPause();
   }
 
   /** Cancels its timers, and ends its watches and lists. Idempotent. */
@@ -160,62 +197,13 @@ export class ServedShard {
   }
 }
 
-/** By shard: a dropped keyspace and a new one of the same name can both be here for a moment. */
-export class ServedShards {
-  readonly #deps: ServedShardDeps;
-  readonly #byShard = new Map<number, ServedShard>();
-  readonly #answers: SharedAnswers;
-  readonly #shared: SharedParts;
-  readonly watchTotals: WatchTotals;
+function hasFullVoter({ raw }: Replica, { nodes }: Registry): boolean {
+  const { voters, votersOutgoing } = raw.confState();
+  return voters.concat(votersOutgoing).some((id) => isFull(nodes.get(id)));
+}
 
-  constructor(deps: ServedShardDeps) {
-    this.#deps = deps;
-    const { watchesMax, buffer } = deps.budget.plan;
-    this.watchTotals = new WatchTotals(new WatchMemory(watchesMax), buffer);
-    this.#answers = new SharedAnswers({ ...deps.cluster, clock: deps.env.clock });
-    const { cluster, env, fail } = deps;
-    const fetchMarks = createMarkFetcher({ clock: env.clock, fail, call: (...call) => cluster.peers.call(...call) });
-    this.#shared = { watchTotals: this.watchTotals, fetchMarks };
-  }
-
-  /** @param replica of a placed shard */
-  open(name: string, shard: number, replica?: Replica): ServedShard {
-    assert(!this.#byShard.has(shard), 'a shard is opened once');
-    const placed = replica && { replica, answers: this.#answers };
-    const served = new ServedShard(name, shard, this.#deps, this.#shared, placed);
-    this.#byShard.set(shard, served);
-    return served;
-  }
-
-  /** From now on, requests do not find the shard. */
-  close(shard: number): void {
-    this.#byShard.get(shard)?.close();
-    this.#byShard.delete(shard);
-  }
-
-  ofShard(shard: number): ServedShard | undefined {
-    return this.#byShard.get(shard);
-  }
-
-  get all(): readonly ServedShard[] {
-    return [...this.#byShard.values()];
-  }
-
-  /** Calls from other nodes. */
-  calls(): ReadonlyMap<string, AnswerCall> {
-    return new Map([
-      answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.compactions),
-      answerCall(
-        timeMarksCall,
-        ({ shard }) => this.#deps.loop.shard(shard)?.time.marks.all() ?? { historyId: 0, marks: [] },
-      ),
-      answerCall(snapshotCall, ({ shard, nodeId }) => {
-        const replica = this.#deps.loop.shard(shard);
-        if (replica?.isLeader === true && replica.machine?.isCompacting === false) replica.snapshots.sendNewest(nodeId);
-        return {};
-      }),
-    ]);
-  }
+function positionOf({ machine, raw }: Replica): number {
+  return raw.term + (machine === undefined ? 0 : machine.currentRevision + machine.compactRevision);
 }
 
 /** The nodes that are members of the replica's shard, with their roles there. */

@@ -5,7 +5,7 @@ import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { hasMajorityWithout, memberKind } from '../shard/configuration/membership.js';
 import { hasReserve, isNodeFull } from './budget.js';
-import type { ServedShards } from './served-shard.js';
+import type { ServedShards } from './served-shards.js';
 import type { NodeParts } from './node-parts.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
 import { isPlaced, mayKeepDamage, SYSTEM_SHARD } from '../registry/placement.js';
@@ -120,6 +120,8 @@ export function createReplica(
       refusesPuts: () =>
         (shard !== SYSTEM_SHARD && isNodeFull(parts)) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       hasReserve: () => hasReserve(parts) && served.ofShard(shard)?.voterSpace.hasReserve !== false,
+      isDiskAlmostFull: () => parts.space.isAlmostFull,
+      hasHungDisk: (nodeId) => loop.hasHungDisk(nodeId),
       snapshotSlots,
       isRepairHarmful: mayKeepDamage(shard) ? (replica) => isRepairHarmful(parts, replica) : undefined,
       // A move can choose any node, and only the system shard knows the levels of all.

@@ -61,7 +61,7 @@ async function closeInOrder(node: RunningNode): Promise<void> {
   loop.end('stopping');
   const steps = node.replicas.close();
   // They stay in the map, so that a late request learns that the node has stopped.
-  for (const shard of served.all) shard.close();
+  served.stop();
   // Before the shards, because a snapshot to a slow node would delay the end of its shard.
   await ports.transport?.close();
   await steps;
@@ -77,7 +77,7 @@ async function closeAtOnce(node: RunningNode): Promise<void> {
   node.rights.close();
   node.passwords.close();
   const steps = replicas.close();
-  for (const shard of served.all) shard.close();
+  served.stop();
   await Promise.allSettled([...loop.all].map((shard) => shard.abandon()));
   await Promise.allSettled([membership.close(), ports.clientPort?.close(), ports.transport?.close()]);
   if (sockets !== undefined) await closeSockets(sockets);

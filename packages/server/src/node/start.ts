@@ -130,7 +130,7 @@ async function startOnce(
     // The registry in the system shard has the peers, which the transport needs.
     membership.start();
     node.rights.start();
-    for (const shard of served.all) shard.start();
+    served.start();
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
     // Probes and clients get responses while the node still waits for its peers.

@@ -123,10 +123,16 @@ function awayNames(members: readonly MemberStatus[]): string {
     .join(', ');
 }
 
-/** A follower with a full disk does not stop writes. */
-export function noSpaceWarning(led: readonly { readonly name: string }[]): string {
+/**
+ * A follower with a full disk does not stop writes.
+ * @param advice if the room is taken by history whose compaction waits
+ */
+export function noSpaceWarning(
+  led: readonly { readonly name: string }[],
+  advice = `${START_WORKERS} Free some space, enlarge the disk, or delete keys`,
+): string {
   const effect = led.length === 0 ? 'other nodes take over where they can' : `writes are refused${inKeyspaces(led)}`;
-  return `the disk is almost full (free space is below diskReserveBytes); ${effect}. ${START_WORKERS} Free some space, enlarge the disk, or delete keys`;
+  return `the disk is almost full (free space is below diskReserveBytes); ${effect}. ${advice}`;
 }
 
 /** For shards whose leader has found different states, none of them on a majority. */

@@ -31,6 +31,8 @@ export interface NodeStorage {
   readonly nodeLog: NodeLog;
   /** Size of the log and of the stores in use, without a call to the disk. Undefined for memory storage. */
   diskBytes(): number | undefined;
+  /** The part of that which the stores write to before they grow. */
+  unusedBytes(): number;
   /** The recovered log of a shard. Only the first call gets it, so that the entries do not stay in memory. */
   takeRecovered(shard: number): RecoveredShard | undefined;
   /** The same for all shards that were not taken yet. */
@@ -98,6 +100,7 @@ export async function openNodeStorage(
     return {
       nodeLog: wal,
       diskBytes: () => diskBytesOf(wal, stores),
+      unusedBytes: () => stores.unusedBytes,
       takeRecovered: (shard) => {
         const found = recovered.get(shard);
         recovered.delete(shard);
@@ -149,6 +152,7 @@ function openMemory(env: Env, data: NodeData, space: FreeSpace): NodeStorage {
   return {
     nodeLog: new MemoryNodeLog(env.clock),
     diskBytes: () => undefined,
+    unusedBytes: () => 0,
     takeRecovered: () => undefined,
     takeRest: () => new Map(),
     hasStarted: () => Promise.resolve(),

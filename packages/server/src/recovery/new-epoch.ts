@@ -125,7 +125,7 @@ async function copyStore(
     snapshot.close();
     return;
   }
-  const chunks = encodeSnapshot(clock, snapshot, shard, { sendMsMax: Number.POSITIVE_INFINITY, onDamagedValue });
+  const chunks = encodeSnapshot(clock, snapshot, shard, { onDamagedValue });
   await installSnapshot(chunks, shard, to, undefined, onDamagedValue && keepDamage);
 }
 

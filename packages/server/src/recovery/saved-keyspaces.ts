@@ -79,7 +79,7 @@ async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]):
       };
       yield shardRecord(keyspace.name, shard, keyspace.slots, !areSameSlots(slots, keyspace.slots));
       const snapshot = withBatch(machine.takeFlushBatch(), left.store.openSnapshot());
-      yield* encodeSnapshot(clock, snapshot, shard, { details, sendMsMax: Number.POSITIVE_INFINITY });
+      yield* encodeSnapshot(clock, snapshot, shard, { details });
     } finally {
       await left.close();
     }

@@ -120,7 +120,7 @@ test('a compaction keeps what a list needs, also one stopped with a cursor, unti
   const rig = new Rig();
   const revision = rig.machine.currentRevision;
   const write = (): void => rig.apply(encodePut(bytes('key0'), bytes('newer')));
-  const neededFrom = (): Promise<number> => rig.service.neededFrom(rig.machine.currentRevision);
+  const neededFrom = (): Promise<number> => rig.service.compactable(rig.machine.currentRevision);
   write();
   assert.equal(await neededFrom(), revision + 1, 'nobody reads');
   const open = await begun(rig);
@@ -186,7 +186,7 @@ test('a list has the keys from `from` to before `end`, within its prefix, and a 
     const name = `${prefix} ${from} ${end}`;
     assert.equal(await restOf(listing.pages[Symbol.asyncIterator]()), rows, name);
     rig.apply(encodePut(bytes('key0'), bytes('newer')));
-    assert.equal(await rig.service.neededFrom(rig.machine.currentRevision), rig.machine.currentRevision, name);
+    assert.equal(await rig.service.compactable(rig.machine.currentRevision), rig.machine.currentRevision, name);
   }
 });
 

@@ -12,6 +12,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { hasOperation, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { type CommandCaller, withCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError } from '@kvorum/protocol';
+import { holdsOf, type Needs } from '../membership/history-holds.js';
 import type { Clock, Random } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { definite, type Failure } from '../shard/outcome.js';
@@ -160,23 +161,28 @@ export class ShardKvService {
   }
 
   /** How far a compaction to `revision` can go now. */
-  compactable(revision: number): Promise<number> {
-    return this.#options.compactable?.(revision) ?? this.neededFrom(revision);
+  async compactable(revision: number): Promise<number> {
+    return this.#options.compactable?.(revision) ?? (await this.needs(revision)).neededFrom;
   }
 
   /**
    * Prepares a compaction to `revision`: makes all watches of this node report their position to their readers.
-   * Resolves with the first earlier revision that a watch or a list still needs, or with `revision`.
+   * Resolves with the earlier revisions that watches and lists still need.
+   * @param mayWait for those reports. It never waits for a watch that is idle.
    */
-  async neededFrom(revision: number): Promise<number> {
-    this.hub.reportBefore(revision);
-    await waitUntil(
-      this.clock,
-      this.clock.nowMs() + REPORT_MS_MAX,
-      () => this.hub.neededFrom(revision) === revision,
-      20,
-    );
-    return this.held.neededFrom(this.hub.neededFrom(revision));
+  async needs(revision: number, mayWait = true): Promise<Needs> {
+    const { clock, held, hub, shard } = this;
+    const activeWatches = (): number => hub.neededFrom(revision, revision);
+    hub.reportBefore(revision);
+    if (mayWait) await waitUntil(clock, clock.nowMs() + REPORT_MS_MAX, () => activeWatches() === revision, 20);
+    const machine = shard.machine();
+    const compactRevision = typeof machine === 'string' ? 0 : machine.compactRevision;
+    const [watches, lists] = [hub.neededFrom(revision, compactRevision), held.neededFrom(revision, compactRevision)];
+    const holds = [
+      ...holdsOf('watch', watches, activeWatches(), revision),
+      ...holdsOf('list', lists, held.activeFrom(revision), revision),
+    ];
+    return { neededFrom: Math.min(watches, lists), holds };
   }
 
   /**

@@ -178,7 +178,7 @@ async function* whileReplicaRuns(chunks: AsyncIterable<Uint8Array>): AsyncGenera
     if (error instanceof SnapshotError && error.code === 'SNAPSHOT_DAMAGED')
       throw new KvorumError('CORRUPT', error.message, {}, error);
     if (!(error instanceof SnapshotError) || error.code !== 'SNAPSHOT_TOO_SLOW') throw error;
-    throw new KvorumError('UNAVAILABLE', 'the replica has stopped, or was read too slowly', {}, error);
+    throw new KvorumError('UNAVAILABLE', error.message, {}, error);
   }
 }
 

@@ -31,6 +31,10 @@ export interface ReplicaDeps {
   readonly refusesPuts?: (() => boolean) | undefined;
   /** While puts are refused: whether this node and enough voters have room for the workers of queues. */
   readonly hasReserve?: (() => boolean) | undefined;
+  /** Whether the next writes could make this disk full. The log then keeps less for followers. */
+  readonly isDiskAlmostFull?: (() => boolean) | undefined;
+  /** Of another node, by its own report. Default: no disk hangs. */
+  readonly hasHungDisk?: ((nodeId: number) => boolean) | undefined;
   /** Whether a repair of this replica would take the majority from a shard now. Without it, all damage stops it. */
   readonly isRepairHarmful?: ((replica: Pick<Replica, 'shard' | 'raw'>) => boolean) | undefined;
   /** Only for a placed shard. */

@@ -11,7 +11,7 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import { FlushGate } from '../storage/stores/flush-gate.js';
 import { MemoryShardStores } from '../storage/stores/memory-shard-stores.js';
 import type { ShardStore } from '../storage/stores/shard-stores.js';
-import { snapshotSendMsMax } from '../storage/snapshots/snapshot-encoder.js';
+import { snapshotSendMsMax } from '../storage/snapshots/send-limit.js';
 import type { OutgoingSnapshot, Transport } from '../transport/transport.js';
 import { encodeConfState } from './configuration/conf-state-codec.js';
 import { MemoryNodeLog } from './log/node-log.js';

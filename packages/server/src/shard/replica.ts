@@ -97,7 +97,7 @@ export class Replica {
     this.#options = options;
     this.shard = options.shard;
     this.log = log;
-    const { clock, random, nodeLog, metrics, failpoints } = deps;
+    const { clock, random, metrics, failpoints } = deps;
     const { appliedIndex, meta } = machine;
     const raw = newRawNode(log, random, options, appliedIndex);
     const outbox = new Outbox(deps.transport, options.shard);
@@ -123,7 +123,7 @@ export class Replica {
     this.freshness = new Freshness({ clock, raw, outbox, random, appliedIndex: () => this.machine?.appliedIndex ?? 0 });
     this.#heartbeats = new IdleHeartbeats(options);
     this.#notifier = new CommitNotifier(this, clock);
-    this.#truncator = new LogTruncator(this, nodeLog, options);
+    this.#truncator = new LogTruncator(this, deps, options);
     this.#fetcher = new LogFetcher(this, deps);
     this.#lostEntries = new LostEntries(raw, options.electionTicks);
     this.guard = new CorruptionGuard(this, deps);

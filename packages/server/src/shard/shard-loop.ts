@@ -127,6 +127,10 @@ export class ShardLoop {
     return this.#replicas.get(id);
   }
 
+  hasHungDisk(nodeId: number): boolean {
+    return this.#deps.hasHungDisk?.(nodeId) === true;
+  }
+
   /** Requests of this node's clients to a shard: to its present replica, or else to the first one that they find. */
   requests(shard: number, replica = this.shard(shard)): ShardRequests {
     return new ShardRequests(shard, replica, this, this.#deps, this.#options.tickMs);

@@ -30,8 +30,20 @@ const levels = {
 
 export type SpaceLevel = keyof typeof levels;
 
+/**
+ * Whether a disk counts as full. Unused bytes of the stores count as free, because their files do not shrink after a
+ * delete, or only later. But at least half of the reserve must really be free: the log cannot use those bytes, nor can
+ * a store whose free pages are too scattered for a large record.
+ */
+export function isDiskShort(freeBytes: number, reserveBytes: number, unusedStoreBytes = (): number => 0): boolean {
+  if (freeBytes >= reserveBytes) return false;
+  return freeBytes < reserveBytes / 2 || freeBytes + unusedStoreBytes() < reserveBytes;
+}
+
 /** One per node. */
 export class FreeSpace {
+  /** The next writes could make the disk full. `node/space/reader-guard.ts` sets it. */
+  isAlmostFull = false;
   readonly #disk: Pick<Disk, 'space'>;
   readonly #options: SpaceOptions;
   readonly #logPath: string | undefined;
@@ -92,6 +104,12 @@ export class FreeSpace {
 
   isBelow(level: SpaceLevel, bytes = 0): boolean {
     return (this.missingBytes(level, bytes) ?? 0) > 0;
+  }
+
+  /** Whether the log would call the disk full after `bytes` more, as last measured. */
+  wouldBeFull(bytes: number, unusedStoreBytes: () => number): boolean {
+    if (!this.isLimited || this.#freeBytes === undefined) return false;
+    return isDiskShort(this.#freeBytes - bytes, this.#options.diskReserveBytes, unusedStoreBytes);
   }
 
   measure(): Promise<void> {

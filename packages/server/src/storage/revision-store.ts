@@ -81,6 +81,8 @@ export interface RevisionStore extends StoreRows {
    * snapshot needs. 0 once the store is closed.
    */
   unusedBytes(): number;
+  /** Bytes that would be unused, too, without the open snapshots. */
+  keptBytes(): number;
   /** Waits for pending commits and open snapshots, then closes. Refuses new ones at once. Idempotent. */
   close(): Promise<void>;
 }

@@ -15,6 +15,9 @@ import {
 import { type OutgoingSnapshot, TransportError } from './transport.js';
 import { ProtocolError } from './wire.js';
 
+/** How long a receiver may take no data, in milliseconds. On a slow line, the system's buffers need long to empty. */
+const BLOCKED_MS_MAX = 120_000;
+
 /** One per stream; `run` settles when the source is no longer read. */
 export class SnapshotStreamSender implements FrameLinkHandler {
   readonly #link: FrameLink;
@@ -44,15 +47,13 @@ export class SnapshotStreamSender implements FrameLinkHandler {
    */
   async run(shard: number, snapshot: OutgoingSnapshot, refusalMs: number): Promise<'installed' | 'refused'> {
     const { message, chunks, signal } = snapshot;
-    const giveUp = () =>
-      this.#link.destroy('timed out; if this repeats, check the network, or raise snapshotBytesPerSecond');
+    const giveUp = () => this.#link.destroy(typeof signal?.reason === 'string' ? signal.reason : 'it was given up');
     try {
       signal?.addEventListener('abort', giveUp);
       if (signal?.aborted === true) giveUp();
       this.#isBlocked = !this.#link.write(encodeSnapshotHeader(shard, message));
       await this.#until(this.#clock.nowMs() + refusalMs);
       if (!this.#isOver) await this.#sendChunks(chunks);
-      signal?.removeEventListener('abort', giveUp);
       if (!this.#isOver) {
         const trailer = { chunks: this.#chunks, bytes: this.#bytes, crc: this.#crc };
         this.#isTrailerSent = true;
@@ -117,7 +118,11 @@ export class SnapshotStreamSender implements FrameLinkHandler {
 
   /** Waits until these bytes can be sent, or the stream has ended. */
   async #turn(bytes: number): Promise<void> {
-    while (this.#isBlocked && !this.#isOver) await this.#change();
+    if (this.#isBlocked) {
+      const timer = this.#clock.setTimer(BLOCKED_MS_MAX, () => this.#link.destroy('that node takes no more data'));
+      while (this.#isBlocked && !this.#isOver) await this.#change();
+      timer.cancel();
+    }
     await this.#until(this.#pacer.reserve(bytes));
   }
 

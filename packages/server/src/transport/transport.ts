@@ -70,8 +70,7 @@ export interface OutgoingSnapshot {
   /** Read at the speed of the receiver. Do not change a chunk until the next one is requested. */
   readonly chunks: AsyncIterable<Uint8Array>;
   /**
-   * Ends the stream early: a receiver that reads nothing but sends keep-alives would otherwise block the source for
-   * ever.
+   * Ends the stream early, also while it waits for the receiver's result. A reason in words goes into the error.
    */
   readonly signal?: AbortSignal | undefined;
   /** The caller limits the number of such snapshots, so this one does not count towards `snapshotsMax`. */

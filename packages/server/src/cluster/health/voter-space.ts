@@ -2,11 +2,15 @@
  * Whether the voters have disk and memory for more puts. A node sees only its own, so a leader whose log grows asks
  * the other voters. If fewer than a quorum have space, it refuses puts: full disks would stop their nodes, and without
  * a quorum not even deletes work. A cluster without writes asks nothing.
+ *
+ * While a voter is full, the leader also asks after pauses, which double as long as the answers stay the same. A node
+ * whose room changes ends them (`node/space/room-changes.ts`).
  */
 import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { type Warning, warn } from '../../env/warnings.js';
-import type { Clock, Log, Timer } from '../../env/env.js';
+import type { Clock, Log } from '../../env/env.js';
+import type { Lacking } from '../../membership/history-holds.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { MemoryShortage } from '../../shard/node-budget.js';
 import { fetchStats } from './fetch-stats.js';
@@ -22,8 +26,10 @@ export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | '
   readonly members: () => Promise<readonly ClusterMember[]>;
   /** Bytes written to this node's log since its start. */
   readonly loggedBytes: () => number;
-  /** Whether the registry names a full node. Memory can fill up long before the log has grown enough for a check. */
-  readonly knowsFullNode?: (() => boolean) | undefined;
+  /** Whether the registry names a full voter. Memory can fill up long before the log has grown enough for a check. */
+  readonly hasFullVoter: () => boolean;
+  /** Changes with each write, compaction and election of the shard. */
+  readonly position: () => number;
   readonly fail: (error: unknown) => void;
   /** Default: each check asks the voters itself. */
   readonly answers?: SharedAnswers | undefined;
@@ -36,11 +42,12 @@ export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | '
 const ASKS_PER_RESERVE = 16;
 /** Minimum bytes written between two checks, even with a small reserve. */
 const ASKED_BYTES_MIN = 64 * 1024;
-/** Time between two checks while puts are refused, in milliseconds. */
+/** The least time between two checks that no write asks for, in milliseconds. */
 const ASK_AGAIN_MS = 1_000;
+const PAUSE_MS_MAX = 32_000;
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
-/** How long an answer serves other shards, in milliseconds. */
+/** How long an answer serves other shards, in milliseconds; also the first pause. */
 const SHARED_MS = 250;
 
 /** The shards of a node share one log, so their checks are due together. With this, each node is asked once for all. */
@@ -61,6 +68,10 @@ export class SharedAnswers {
     this.#recent.set(member.nodeId, { atMs, answer });
     return answer;
   }
+
+  forget(nodeId: number): void {
+    this.#recent.delete(nodeId);
+  }
 }
 
 /** One per shard and node. */
@@ -72,11 +83,18 @@ export class VoterSpace {
   #shortages: readonly (MemoryShortage | undefined)[] = [];
   /** Which voters are full, in words, as of the last check. */
   #full: string | undefined;
-  #lacksMemory = false;
+  #lacking: Lacking | undefined;
+  /** The voters that do not answer, or whose disks hang, in words. */
+  #away = '';
   #askedAtBytes = Number.MIN_SAFE_INTEGER;
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #asking: Promise<void> | undefined;
-  #timer: Timer | undefined;
+  #askedAtPosition = 0;
+  #pauseMs = SHARED_MS;
+  /** What the last answers said about room. */
+  #answered = '';
+  /** A voter has changed since the last check began. */
+  #isOutdated = false;
   #isClosed = false;
 
   /** @param reserveBytes this node's `diskReserveBytes`; with 0, the growth of the log causes no checks */
@@ -90,8 +108,8 @@ export class VoterSpace {
    * Whether this node, as leader, refuses puts. Call it before each proposal: it also asks the voters when that is due.
    */
   refusesPuts(): boolean {
-    const { clock, knowsFullNode, loggedBytes } = this.#deps;
-    const isDue = knowsFullNode?.() === true && clock.nowMs() - this.#askedAtMs >= SHARED_MS;
+    const { hasFullVoter, loggedBytes } = this.#deps;
+    const isDue = this.#isOutdated || (this.#ageMs() >= this.#pauseMs && hasFullVoter());
     if (isDue || loggedBytes() - this.#askedAtBytes >= this.#askedBytes) void this.#ask();
     return this.#isRefusing;
   }
@@ -101,9 +119,14 @@ export class VoterSpace {
     return this.#isRefusing ? this.#full : undefined;
   }
 
-  /** Whether one of the full voters lacks memory. */
-  get lacksMemory(): boolean {
-    return this.#lacksMemory;
+  /** During a refusal, one of the full voters; one that lacks memory, if there is any. */
+  get lacking(): Lacking | undefined {
+    return this.#isRefusing ? this.#lacking : undefined;
+  }
+
+  /** During a refusal, the voters that could end it by coming back. Empty if there are none. */
+  get away(): string {
+    return this.#away;
   }
 
   /** Whether enough voters have room for the workers of queues. */
@@ -118,14 +141,30 @@ export class VoterSpace {
 
   /** The full nodes, for the error message of a refused put. Undefined if there are none any more. */
   async explain(): Promise<string | undefined> {
-    if (this.#full === undefined || this.#deps.clock.nowMs() - this.#askedAtMs >= ASK_AGAIN_MS) await this.#ask();
+    const isOld = this.#isOutdated || this.#ageMs() >= Math.max(ASK_AGAIN_MS, this.#pauseMs);
+    if (this.#full === undefined || isOld) await this.#ask();
     return this.#full;
+  }
+
+  /** Call it every {@link ASK_AGAIN_MS}, for all shards at once. Deletes change what the voters lack. */
+  tick(): void {
+    if (!this.#isRefusing) return;
+    if (this.#ageMs() >= this.#pauseMs || this.#deps.position() !== this.#askedAtPosition) void this.#ask();
+  }
+
+  /** A voter has changed. */
+  endPause(): void {
+    this.#isOutdated = true;
+    if (this.#isRefusing) void this.#ask();
   }
 
   /** Idempotent. */
   close(): void {
     this.#isClosed = true;
-    this.#timer?.cancel();
+  }
+
+  #ageMs(): number {
+    return this.#deps.clock.nowMs() - this.#askedAtMs;
   }
 
   #ask(): Promise<void> {
@@ -133,15 +172,18 @@ export class VoterSpace {
       .catch(this.#deps.fail)
       .finally(() => {
         this.#asking = undefined;
+        if (this.#isOutdated && this.#isRefusing && !this.#isClosed) void this.#ask();
       });
     return this.#asking;
   }
 
   async #askAll(): Promise<void> {
-    const { clock, loggedBytes, members, self, shard, shards } = this.#deps;
+    const { clock, loggedBytes, members, position, self, shard, shards } = this.#deps;
     if (this.#isClosed) return;
-    this.#timer?.cancel();
+    if (this.#isOutdated) this.#answered = '';
+    this.#isOutdated = false;
     this.#askedAtBytes = loggedBytes();
+    this.#askedAtPosition = position();
     const voters = (await members()).filter(({ membership }) => membership === 'voter');
     const asked = voters.map(
       async (voter) =>
@@ -150,16 +192,34 @@ export class VoterSpace {
     const answers = new Map(await Promise.all(asked));
     if (this.#isClosed) return;
     this.#askedAtMs = clock.nowMs();
+    this.#choosePause(answers);
     const full = voters.filter(({ nodeId }) => hasRoom(answers.get(nodeId)) === false);
     this.#full = full.length === 0 ? undefined : whatIsFull(full, answers);
-    this.#lacksMemory = full.some(({ nodeId }) => statsOf(answers.get(nodeId))?.isMemoryFull);
+    const inMemory = full.find(({ nodeId }) => statsOf(answers.get(nodeId))?.isMemoryFull);
+    const { nodeId } = inMemory ?? full[0] ?? self;
+    this.#lacking = { nodeId, lack: inMemory === undefined ? 'disk space' : 'memory' };
     const { confState, leader } = shards.membership(shard);
+    const away = voters.filter((voter) => hasRoom(answers.get(voter.nodeId)) === undefined);
+    const wouldEnd = !isQuorumShort(confState, answers, (answer) => hasRoom(answer) ?? true);
+    this.#away = wouldEnd ? listed(away.map(nameOf), 'and') : '';
     // If only its own disk is full, a leader refuses puts anyway.
-    const others = full.filter(({ nodeId }) => nodeId !== self.nodeId);
-    this.#shortages = others.map(({ nodeId }) => statsOf(answers.get(nodeId))?.shortage);
+    const others = full.filter((voter) => voter.nodeId !== self.nodeId);
+    this.#shortages = others.map((voter) => statsOf(answers.get(voter.nodeId))?.shortage);
     this.#hasReserve = !isQuorumShort(confState, answers, (answer) => statsOf(answer)?.hasReserve ?? hasRoom(answer));
     this.#refuse(leader === self.nodeId && others.length > 0 && isQuorumShort(confState, answers));
-    if (this.#isRefusing) this.#timer = clock.setTimer(ASK_AGAIN_MS, () => void this.#ask());
+  }
+
+  /** An older version does not tell of changes, nor does a node that is connected, but has not answered. */
+  #choosePause(answers: ReadonlyMap<number, NodeAnswer>): void {
+    const all = [...answers.values()];
+    const allTell = all.every((answer) => ('error' in answer ? answer.isConnected !== true : answer.stats.tellsOfRoom));
+    const roomOf = (answer: NodeAnswer) => {
+      const { hasReserve, shortage } = statsOf(answer) ?? {};
+      return [hasRoom(answer), hasReserve, this.#isRefusing && shortage];
+    };
+    const answered = JSON.stringify(all.map(roomOf));
+    this.#pauseMs = allTell && answered === this.#answered ? Math.min(2 * this.#pauseMs, PAUSE_MS_MAX) : SHARED_MS;
+    this.#answered = answered;
   }
 
   #refuse(isRefusing: boolean): void {
@@ -175,20 +235,23 @@ export class VoterSpace {
   }
 }
 
-/** One sentence for all shards that refuse puts because of the same disks. */
+/**
+ * One sentence for all shards that refuse puts because of the same disks.
+ * @param holderAdvice if the room is taken by history whose compaction waits
+ */
 export function voterSpaceWarnings(
   shards: readonly { readonly name: string; readonly voterSpace: VoterSpace }[],
+  holderAdvice: string | undefined,
 ): readonly Warning[] {
   const reasons = new Set(shards.flatMap(({ voterSpace }) => voterSpace.refusal ?? []));
   return [...reasons].flatMap((reason) => {
     const refusing = shards.filter(({ voterSpace }) => voterSpace.refusal === reason);
-    const enlarge = refusing.some(({ voterSpace }) => voterSpace.lacksMemory)
-      ? 'give the nodes more'
-      : 'enlarge the disks';
-    return warn(
-      'WRITES_REFUSED',
-      `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. ${START_WORKERS} Free some space, or ${enlarge}; deletes and compaction still work`,
-    );
+    const lacksMemory = refusing.some(({ voterSpace }) => voterSpace.lacking?.lack === 'memory');
+    const away = refusing[0]?.voterSpace.away ?? '';
+    const enlarge = lacksMemory ? 'give the nodes more' : 'enlarge the disks';
+    const wayOut = away === '' ? `Free some space, or ${enlarge}` : `Bring back ${away}, or free some space`;
+    const advice = holderAdvice ?? `${START_WORKERS} ${wayOut}; deletes and compaction still work`;
+    return warn('WRITES_REFUSED', `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. ${advice}`);
   });
 }
 
@@ -206,10 +269,11 @@ export function isQuorumShort(
   return isOneFull && jointVoteResult({ incoming: voters, outgoing: votersOutgoing }, { vote }) !== 'won';
 }
 
-/** Undefined if the node did not answer. Older versions do not report it, and count as having space. */
+/** Undefined if the node did not answer, or its disk hangs. Older versions do not report it, and count as having space. */
 function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
   const stats = statsOf(answer);
-  return stats && stats.isNoSpace !== true;
+  if (stats?.isNoSpace === true) return false;
+  return stats === undefined || stats.isLogHung === true || stats.isStoreHung === true ? undefined : true;
 }
 
 function statsOf(answer: NodeAnswer | undefined) {

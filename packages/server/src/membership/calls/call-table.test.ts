@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
-import * as calls from './call-table.js';
+import * as callTable from './call-table.js';
 import { answerCall, type CallDefinition, decodeBody, encodeBody } from './peer-calls.js';
 
 /** A body as released versions send it. Its fields are required, unless they are listed. */
@@ -63,6 +63,10 @@ const stats: Example = {
 };
 
 const load = { reads: 1.5, writes: 2, bytes: 30, refused: 0, work: 14_366 };
+
+const { QUESTIONS_MAX: _, ...calls } = callTable;
+const question = { revision: 1, shard: 2, waitsFor: { nodeId: 3, kind: 'watch' } };
+const needs = { neededFrom: 0, hasEtcdClients: true, holds: [{ kind: 'list', from: 0, isIdle: true }], lack: 'memory' };
 
 const examples: Record<keyof typeof calls, readonly [name: string, request: Example, answer: Example]> = {
   loadCall: [
@@ -161,9 +165,15 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
   ],
   compactionCall: [
     'compaction',
-    { body: { revision: 1, shard: 2 }, optional: ['shard'], refused: [{ revision: 0 }] },
-    { body: { neededFrom: 0, hasEtcdClients: true }, optional: ['hasEtcdClients'], refused: [{ neededFrom: -1 }] },
+    { body: { ...question, more: [question] }, optional: ['shard', 'waitsFor', 'more'], refused: [{ revision: 0 }] },
+    {
+      body: { ...needs, more: [needs] },
+      optional: ['hasEtcdClients', 'holds', 'more'],
+      fallbacks: { lack: undefined },
+      refused: [{ neededFrom: -1 }],
+    },
   ],
+  roomCall: ['room', { body: { nodeId: 2 }, refused: [{ nodeId: 0 }] }, { body: {} }],
   snapshotCall: ['snapshot', { body: { shard: 1, nodeId: 2 }, refused: [{ shard: 0 }, { nodeId: 0 }] }, { body: {} }],
   timeMarksCall: [
     'timeMarks',

@@ -11,6 +11,7 @@ import { isTimeMark } from '../../storage/directory/time-marks-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
+import { holderKinds, lacks } from '../history-holds.js';
 import { loadTables } from '../load-report.js';
 import { keyspaceRow, shardRow } from '../../registry/placement-rows.js';
 import { nodeRow } from '../../registry/row-codec.js';
@@ -145,12 +146,40 @@ export const takeRingCall = defineCall('takeGossipRing', { from: count(1) }, rin
 
 // Running a cluster (the folders cluster and compaction).
 
-/** Asks a node how far a compaction may go. Without `shard`, it is about the default keyspace. */
+const holderKind = orElse(oneOf(holderKinds), 'reader' as const);
+
+/** Without `shard`, it is about the default keyspace. `waitsFor`: whom the last question was held up by. */
+const compactionQuestion = {
+  revision: count(1),
+  shard: optional(count(1)),
+  waitsFor: optional(object({ nodeId: count(1), kind: holderKind })),
+};
+export type CompactionQuestion = Message<typeof compactionQuestion>;
+
+const compactionAnswer = {
+  neededFrom: count(0),
+  hasEtcdClients: optional(boolean),
+  holds: optional(list(object({ kind: holderKind, from: count(0), isIdle: boolean }))),
+  /** What the node is about to run out of because compactions wait. */
+  lack: orElse(oneOf(lacks), undefined),
+};
+export type CompactionAnswer = Message<typeof compactionAnswer>;
+
+/** The most questions in one call. */
+export const QUESTIONS_MAX = 256;
+
+/** Asks a node how far compactions may go (shared-calls.ts). Older versions ignore `more`. */
 export const compactionCall = defineCall(
   'compaction',
-  { revision: count(1), shard: optional(count(1)) },
-  { neededFrom: count(0), hasEtcdClients: optional(boolean) },
+  {
+    ...compactionQuestion,
+    more: optional(where(list(object(compactionQuestion)), ({ length }) => length < QUESTIONS_MAX)),
+  },
+  { ...compactionAnswer, more: optional(list(object(compactionAnswer))) },
 );
+
+/** A node tells a leader that its room has changed, so that the leader asks again (room-changes.ts). */
+export const roomCall = defineCall('room', { nodeId: count(1) }, {});
 
 /** A follower whose missed entries do not fit into its memory asks its leader for a snapshot. */
 export const snapshotCall = defineCall('snapshot', { shard: count(1), nodeId: count(1) }, {});
@@ -292,6 +321,8 @@ const stats = {
   /** Its disk or memory is full; undefined if the node has an older version. */
   isNoSpace: orElse(boolean, undefined),
   isMemoryFull: optional(boolean),
+  /** It makes a {@link roomCall} when its room changes. Older versions do not. */
+  tellsOfRoom: optional(boolean),
   /** Only of a full node: whether it has room for the workers of queues. */
   hasReserve: optional(boolean),
   /** Only if it lacks memory, and has a disk with room for old versions. */

@@ -53,11 +53,15 @@ export async function askForSnapshot({ peers }: MemoryRoomDeps, { leader, raw, s
   }
 }
 
-/** For `health`; none while there is enough. */
+/**
+ * For `health`; none while there is enough.
+ * @param holderAdvice if the room is taken by history whose compaction waits
+ */
 export function memoryWarning(
   budget: NodeBudget,
   shards: readonly { readonly name: string; readonly replica: Replica }[],
   rights: Rights,
+  holderAdvice?: string,
 ): readonly Warning[] {
   if (budget.roomBelow('near') > 0) return [];
   const byName = new Map<string, number>();
@@ -72,6 +76,7 @@ export function memoryWarning(
   const [state, effect] = budget.isMemoryFull
     ? ['full', 'Writes are refused unless other nodes can take over']
     : ['almost full', 'At the limit, writes are refused'];
-  const message = `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${START_WORKERS} Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
+  const advice = `${START_WORKERS} Give the node more than ${inMiB(budget.plan.total)} (memoryBytes), or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
+  const message = `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${holderAdvice ?? advice}`;
   return warnWithUser(budget.isMemoryFull ? 'MEMORY_FULL' : 'MEMORY_ALMOST_FULL', message, user);
 }

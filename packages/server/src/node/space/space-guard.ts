@@ -12,6 +12,9 @@
  * | `shard/proposals/room-gate.ts` | refuses commands on a leader |
  * | `shard/intake.ts` | refuses entries on a follower |
  * | `incoming-copies.ts` | refuses snapshots |
+ * | `history-room.ts` | tells leaders when compactions can wait no longer |
+ * | `room-changes.ts` | ends the pauses between their questions |
+ * | `reader-guard.ts` | ends snapshots and backups whose readers would fill the disk |
  *
  * For example, one of three disks falls below `diskReserveBytes`. Its node tells the registry, so that leaderships, votes
  * and replicas go to other nodes. At half of the reserve it pauses the replicas that are left, and the other two go on.
@@ -40,9 +43,10 @@ import type { NodeParts } from '../node-parts.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
 import { OldDataRoom } from './old-data-room.js';
+import { ReaderGuard } from './reader-guard.js';
 
 type SpaceGuardDeps = IncomingCopiesDeps &
-  Pick<NodeParts, 'lifecycle' | 'ports' | 'space'> & { readonly recentHealth: Pick<RecentHealth, 'get'> };
+  Pick<NodeParts, 'lifecycle' | 'metrics' | 'ports' | 'space'> & { readonly recentHealth: Pick<RecentHealth, 'get'> };
 
 /** Disks often fill together. Within this time, in milliseconds, the registry knows of the others. */
 const OTHERS_KNOWN_MS = 3_000;
@@ -68,6 +72,7 @@ export class SpaceGuard {
   readonly oldData: OldDataRoom;
   readonly #deps: SpaceGuardDeps;
   readonly #space: FreeSpace;
+  readonly #readers: ReaderGuard;
   /** Replicas that were paused since the node became full. Each has the free disk space from when it was last spare. */
   readonly #behind = new Map<Replica, number>();
   #fullSinceMs: number | undefined;
@@ -84,6 +89,7 @@ export class SpaceGuard {
     this.#space = deps.space;
     this.copies = new IncomingCopies(deps, this.#space);
     this.oldData = new OldDataRoom(deps);
+    this.#readers = new ReaderGuard(deps);
   }
 
   /** Whether the disk has no room for a replica. */
@@ -103,6 +109,7 @@ export class SpaceGuard {
     if (isNoSpace || this.#isShort || this.copies.isActive) this.#space.measure().catch(lifecycle.fail);
     const nowMs = env.clock.nowMs();
     this.copies.tick(nowMs);
+    this.#readers.tick(nowMs);
     this.oldData.tick(this.lacksDiskSpace);
     this.#watchMemory(nowMs);
     this.#knowsFullNode = [...registry.local().nodes.values()].some(isFull);
@@ -128,8 +135,9 @@ export class SpaceGuard {
     return { isShortOfSpace: this.#isShort || undefined, noRoomFor: tooLarge.length > 0 ? tooLarge : undefined };
   }
 
-  warnings(): readonly Warning[] {
-    const warnings = this.copies.warnings();
+  /** @param holderAdvice if the room is taken by history whose compaction waits */
+  warnings(holderAdvice: string | undefined): readonly Warning[] {
+    const warnings = [...this.copies.warnings(), ...this.#readers.warnings()];
     const paused = [...this.#deps.loop.all].filter(({ isPaused }) => isPaused).length;
     const lacking = this.#deps.storage.nodeLog.isNoSpace ? 'disk space' : 'memory';
     const missing = this.#isShort ? (this.#space.missingBytes('recovered') ?? 0) : 0;
@@ -137,14 +145,14 @@ export class SpaceGuard {
       warnings.push(
         ...warn(
           'REPLICA_PAUSED',
-          `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; free some space before you stop another node`,
+          `the node has paused ${counted(paused, 'replica')} for lack of ${lacking}; ${holderAdvice === undefined ? 'free some space before you stop another node' : `stop no other node. ${holderAdvice}`}`,
         ),
       );
     if (missing > 0 && !this.#deps.storage.nodeLog.isNoSpace)
       warnings.push(
         ...warn(
           'DISK_ALMOST_FULL',
-          `the disk is still close to diskReserveBytes, so other nodes take over where they can; free another ${inMiB(missing)}`,
+          `the disk is still close to diskReserveBytes, so other nodes take over where they can${holderAdvice === undefined ? `; free another ${inMiB(missing)}` : `. ${holderAdvice}`}`,
         ),
       );
     return warnings;

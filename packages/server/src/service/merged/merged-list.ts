@@ -1,11 +1,13 @@
 /**
  * A list of several slots: the lists of all shards, merged in key order. Each shard is read at its own revision, so the
  * list has every write that was acknowledged before the call, but does not show one moment. It keeps one small page of
- * each shard.
+ * each shard. One such page can last for long, so the list tells that shard meanwhile that it advances.
  */
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { countBelow } from '@kvorum/core/kv/transaction.js';
 import { keyAfter } from '@kvorum/protocol';
+import { ADVANCE_MS } from '../../compaction/limits.js';
+import type { Clock } from '../../env/env.js';
 import { halvesOf } from '../../registry/placement.js';
 import type { KeyValue, Listing, ListOptions } from '../kv-service.js';
 import type { Untimed } from '../operation.js';
@@ -39,7 +41,7 @@ export interface ListRequest extends Untimed<ListOptions> {
 }
 
 export async function mergedList(
-  shards: Omit<Shards<ListRequest, Listing>, 'clock' | 'watchTotals'>,
+  shards: Omit<Shards<ListRequest, Listing>, 'clock' | 'watchTotals'> & { readonly clock: Pick<Clock, 'nowMs'> },
   request: ListRequest,
 ): Promise<Listing> {
   const { cursor, limit = 0, reverse, ...options } = request;
@@ -52,7 +54,7 @@ export async function mergedList(
   };
   const open = async (slots: Slots, own: ListRequest): Promise<Part> => {
     const listing = await shards.run(slots, { ...own, reverse, page });
-    const part = new Part(listing, slots);
+    const part = new Part(listing, slots, shards.clock);
     await part.fetch();
     return part;
   };
@@ -72,21 +74,33 @@ export async function mergedList(
       release,
     );
   };
+  // A page at the same revision does that. The list's own next page would meet any error, too.
+  const showAdvance = (part: Part): void => {
+    if (!part.takeIsSilent()) return;
+    const { prefix, from, end } = options;
+    const { revision } = part.listing;
+    open(part.slots, { prefix, from, end, revision, limit: 1, keysOnly: true }).then(release, ignore);
+  };
   const queue = new PartQueue(parts, reverse === true);
   const revisions = parts.map(({ listing }) => listing.revision);
   return {
     revision: 0,
     cursor: cursorAt({ ...shards, slots: parts.map(({ slots }) => slots) }, revisions),
-    pages: pagesOf(parts, queue, limit || Number.POSITIVE_INFINITY, openHalves),
+    pages: pagesOf(parts, queue, limit || Number.POSITIVE_INFINITY, { openHalves, showAdvance }),
     nextKey: () => queue.firstKey,
   };
+}
+
+interface PartCalls {
+  readonly openHalves: (part: Part) => Promise<Part[]>;
+  readonly showAdvance: (part: Part) => void;
 }
 
 async function* pagesOf(
   parts: Part[],
   queue: PartQueue,
   limit: number,
-  openHalves: (part: Part) => Promise<Part[]>,
+  { openHalves, showAdvance }: PartCalls,
 ): AsyncGenerator<readonly KeyValue[]> {
   let page: KeyValue[] = [];
   let bytes = 0;
@@ -114,6 +128,7 @@ async function* pagesOf(
       if (page.length < PAGE_ROWS_MAX && bytes < PAGE_BYTES_MAX) continue;
       yield page;
       [page, bytes] = [[], 0];
+      parts.forEach(showAdvance);
     }
     if (page.length > 0) yield page;
     isComplete = queue.firstKey === undefined;
@@ -127,11 +142,15 @@ class Part {
   readonly listing: Listing;
   readonly slots: Slots;
   readonly #pages: AsyncIterator<readonly KeyValue[]>;
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  /** When its shard last heard of it. */
+  #heardMs = 0;
   #rows: readonly KeyValue[] = [];
   #at = 0;
   #nextKey: Uint8Array | undefined;
 
-  constructor(listing: Listing, slots: Slots) {
+  constructor(listing: Listing, slots: Slots, clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock;
     this.listing = listing;
     this.slots = slots;
     this.#pages = listing.pages[Symbol.asyncIterator]();
@@ -152,7 +171,15 @@ class Part {
     return this.#rows[this.#at - 1];
   }
 
+  /** True if its shard has more rows, and has not heard of it for long. It then counts as told. */
+  takeIsSilent(): boolean {
+    const isSilent = this.#nextKey !== undefined && this.#clock.nowMs() - this.#heardMs >= ADVANCE_MS;
+    if (isSilent) this.#heardMs = this.#clock.nowMs();
+    return isSilent;
+  }
+
   async fetch(): Promise<void> {
+    this.#heardMs = this.#clock.nowMs();
     const next = await this.#pages.next();
     this.#rows = next.done === true ? [] : next.value;
     this.#at = 0;

@@ -6,6 +6,7 @@
  * costs only a cursor, and is read when its turn comes. When a shard splits, both children start at its position.
  */
 import { KvorumError, slotOf } from '@kvorum/protocol';
+import { ADVANCE_MS } from '../../compaction/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
 import { halvesOf } from '../../registry/placement.js';
 import type { Holding } from '../../shard/lending.js';
@@ -108,6 +109,7 @@ class Merger {
   #fragmentSlot = 0;
   #timer: Timer | undefined;
   #isReportDue = false;
+  #shownMs: number;
   #end: { readonly failure: unknown } | undefined;
   #wake: (() => void) | undefined;
 
@@ -115,6 +117,7 @@ class Merger {
     this.#deps = deps;
     this.#parts = parts;
     this.#cursor = cursor;
+    this.#shownMs = deps.clock.nowMs();
     deps.totals.memory.holders.add(this);
   }
 
@@ -254,7 +257,16 @@ class Merger {
     return this.#sent({ revision: 0, events: [], isFragment: false, cursor: this.#cursor.text });
   }
 
+  /** A slow reader comes to each shard only now and then. A request for progress tells the shard that it is not idle. */
+  #showAdvance(): void {
+    const atMs = this.#deps.clock.nowMs();
+    if (atMs - this.#shownMs < ADVANCE_MS) return;
+    this.#shownMs = atMs;
+    for (const { watch } of this.#ready.keys()) watch.requestProgress();
+  }
+
   #sent(batch: WatchBatch): WatchBatch {
+    this.#showAdvance();
     this.#isReportDue = false;
     if (batch.isFragment) return batch;
     this.#timer?.cancel();
@@ -266,7 +278,7 @@ class Merger {
     const part = this.#fragmented;
     this.#timer = part && this.#deps.clock.setTimer(REPORT_MS, this.#onTimer);
     // If the rest of the revision has no events for this watch, only a report of progress tells that it is complete.
-    part?.watch.requestProgress();
+    if (part !== undefined && !this.#ready.has(part)) part.watch.requestProgress();
     this.#isReportDue = true;
     this.#wake?.();
   };

@@ -3,9 +3,10 @@
  * done in slices of a few milliseconds, so that other work can run in between.
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange, Pin, RangeSlice, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, RangeSlice, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
+import type { HeldPin } from '../held-revisions.js';
 import type { CountOptions, KeyValue, Listing, ListOptions } from '../kv-service.js';
 import { cursorNotNeeded } from '../merged/cursor.js';
 import { type ListRequest, mergedList, type PageLimits } from '../merged/merged-list.js';
@@ -27,7 +28,7 @@ export interface CountRequest extends Untimed<CountOptions> {
 
 interface Pinned {
   readonly machine: StateMachine;
-  readonly pin: Pin;
+  readonly pin: HeldPin;
 }
 
 interface ListRun {
@@ -94,6 +95,7 @@ export const listOperations = {
           range = { start: slice.nextKey, end: range.end };
           await reader.nextTurn();
           reader.requireSame(machine);
+          pin.advance();
         }
       } finally {
         pin.release();
@@ -126,7 +128,7 @@ function checkCountRequest(request: CountRequest): void {
 async function* pagesOf(
   { reader, held }: ShardKvService,
   machine: StateMachine,
-  pin: Pin,
+  pin: HeldPin,
   run: ListRun,
 ): AsyncGenerator<readonly KeyValue[]> {
   let isComplete = false;
@@ -137,6 +139,7 @@ async function* pagesOf(
     const bytesMax = Math.min(limits?.bytes ?? SLICE_BYTES_MAX, SLICE_BYTES_MAX);
     for (let isLargeRowDue = false; ; ) {
       reader.requireSame(machine);
+      pin.advance();
       const rowsMax = Math.min(left, limits?.rows ?? left, SLICE_ROWS_MAX);
       const valueBytesMax: number = limits === undefined || isLargeRowDue ? Number.POSITIVE_INFINITY : bytesMax;
       const options = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
@@ -152,7 +155,7 @@ async function* pagesOf(
       await reader.nextTurn();
     }
   } finally {
-    if (!isComplete && run.beganMs !== undefined) held.leave(pin.revision, run.beganMs);
+    if (!isComplete) held.leave(pin.revision, run.beganMs);
     pin.release();
   }
 }

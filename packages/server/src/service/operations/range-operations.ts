@@ -64,7 +64,8 @@ export const rangeOperations = {
         const { pages, rows, count, isMore, nextKey } = found;
         if (query.rangeEnd === undefined) service.countRead(count > 0);
         // Its reader is likely to ask for the next page, at this revision.
-        if (isMore && nextKey !== undefined && query.revision === undefined) held.leave(pin.revision, beganMs);
+        if (isMore && nextKey !== undefined)
+          held.leave(query.revision ?? pin.revision, query.revision === undefined ? beganMs : undefined);
         return { revision: pin.revision, pages, rows, count, isMore, nextKey };
       } finally {
         reads.release();

@@ -18,7 +18,7 @@ import type { Pin } from '@kvorum/core/kv/read-types.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
-import { HELD_MS_MAX } from '../../compaction/limits.js';
+import { HELD_MS_MAX, IDLE_MS } from '../../compaction/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
 import type { Holding } from '../../shard/lending.js';
 import { definite } from '../../shard/outcome.js';
@@ -124,6 +124,7 @@ export class WatchHub {
     if (gapEnd !== undefined) throw skipped(options.fromRevision, gapEnd);
     if (this.#watchers.size === 0) this.#start(machine);
     const watcher = new Watcher(options, machine);
+    watcher.readMs = this.#deps.clock.nowMs();
     this.#add(watcher);
     watcher.isLagging = isBefore(watcher.position, this.#position);
     if (!watcher.isLagging) this.#synced.add(watcher);
@@ -146,6 +147,7 @@ export class WatchHub {
   /** Answers the watch's reader as soon as it is up to date, even without events. */
   requestProgress(watcher: Watcher): void {
     if (watcher.hasEnded) return;
+    watcher.readMs = this.#deps.clock.nowMs();
     watcher.isProgressAsked = true;
     this.#toNotify.add(watcher);
     this.#hasJoined = true;
@@ -172,8 +174,9 @@ export class WatchHub {
   /**
    * The first revision below `revision` that a watch still needs, or `revision`. A watch that stays behind counts
    * for {@link HELD_MS_MAX}.
+   * @param idleFrom one that has not advanced for {@link IDLE_MS} counts only if it needs nothing before this revision
    */
-  neededFrom(revision: number): number {
+  neededFrom(revision: number, idleFrom = 0): number {
     const nowMs = this.#deps.clock.nowMs();
     let needed = revision;
     for (const watcher of this.#watchers) {
@@ -182,6 +185,9 @@ export class WatchHub {
         continue;
       }
       watcher.behindSinceMs ??= nowMs;
+      // A reader that waits for events has had no reason to advance before.
+      const idleMs = nowMs - Math.max(watcher.readMs, watcher.isWaiting ? watcher.behindSinceMs : 0);
+      if (idleMs > IDLE_MS && watcher.neededFrom < idleFrom) continue;
       if (nowMs - watcher.behindSinceMs < HELD_MS_MAX) needed = Math.min(needed, watcher.neededFrom);
     }
     return needed;
@@ -371,7 +377,9 @@ export class WatchHub {
     const isUpToDate = this.#isUpToDate && !watcher.isLagging;
     // The watch may start later, because its reader comes from a replica that is ahead of this one.
     const complete = Math.max(main, watcher.fromRevision) - 1;
-    return this.#counted(watcher, () => watcher.take(complete, isUpToDate));
+    const batch = this.#counted(watcher, () => watcher.take(complete, isUpToDate));
+    if (batch !== undefined) watcher.readMs = this.#deps.clock.nowMs();
+    return batch;
   }
 
   /** A lagging watcher has caught up with the synced ones. */

@@ -59,6 +59,8 @@ export class Watcher {
   reportAt = Number.POSITIVE_INFINITY;
   /** Since when it has delayed a compaction, in the clock's milliseconds. */
   behindSinceMs: number | undefined;
+  /** When it was opened, or its reader last took a batch or asked for progress. */
+  readMs = 0;
   #events: WatchEvent[] = [];
   /** The position of each event within its revision. */
   #subs: number[] = [];

@@ -19,7 +19,12 @@ function leader(capEntries = 10) {
   const confHistory = new ConfHistory({ index: 0, confState: new Uint8Array(0) });
   const nodeLog = { compact: () => undefined, isNoSpace: false };
   const options = { shard: 1, nodeId: 1, logCapBytes: capEntries * size };
-  const truncator = new LogTruncator({ log, confHistory, progress: () => members }, nodeLog, options);
+  const world: { copy?: 'running' | 'postponed'; isAlmostFull?: true } = {};
+  const truncator = new LogTruncator(
+    { log, confHistory, progress: () => members, snapshots: { stateOf: () => world.copy } },
+    { nodeLog, isDiskAlmostFull: () => world.isAlmostFull === true },
+    options,
+  );
   const appendTo = (last: number): void => {
     for (let index = log.lastIndex() + 1; index <= last; index += 1) log.append([entry(index)]);
   };
@@ -27,7 +32,7 @@ function leader(capEntries = 10) {
     appendTo(last);
     truncator.flushed(last);
   };
-  return { members, log, nodeLog, truncator, appendTo, writeTo };
+  return { members, log, nodeLog, world, truncator, appendTo, writeTo };
 }
 
 test('entries after a running snapshot are kept until the follower has caught up, even above the limit', () => {
@@ -145,4 +150,33 @@ test('a follower keeps entries up to the limit, because it may lead soon', () =>
 
 test('a small log is kept complete', () => {
   assert.equal(retentionIndex({ ...base, logBytes: 200 }), 0);
+});
+
+test('the log is kept while a snapshot runs, also without answers, and not for one that is postponed', () => {
+  const { members, log, truncator, world, writeTo } = leader();
+  members.set(2, { ...onSnapshot, isRecentlyActive: false });
+  world.copy = 'running';
+  writeTo(100);
+  for (let tick = 0; tick < 1_000; tick += 1) truncator.tick(0);
+  assert.equal(log.startPosition.index, 20);
+  members.set(2, onSnapshot);
+  world.copy = 'postponed';
+  truncator.tick(0);
+  assert.equal(log.startPosition.index, 90);
+});
+
+test('what is kept for a snapshot, or for a node that is away, goes before the disk is full', () => {
+  const away: FollowerProgress = { state: 'probe', match: 0, pendingSnapshot: 0, isRecentlyActive: false };
+  for (const [progress, withRoom, without] of [
+    [onSnapshot, 20, 91],
+    [away, 90, 99],
+  ] as const) {
+    const { members, log, world, writeTo } = leader();
+    members.set(2, progress);
+    writeTo(100);
+    assert.equal(log.startPosition.index, withRoom);
+    world.isAlmostFull = true;
+    writeTo(101);
+    assert.equal(log.startPosition.index, without);
+  }
 });

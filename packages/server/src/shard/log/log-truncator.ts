@@ -3,25 +3,32 @@
  * the WAL.
  *
  * Entries written while a follower installs a snapshot are kept for it beyond the usual limit. Otherwise it would need
- * another snapshot afterwards, and so on for as long as clients write.
+ * another snapshot afterwards, and so on for as long as clients write. Those entries, and the ones for a follower that is
+ * away, go before they would make the disk full.
  */
 import type { Progress } from '@kvorum/core/raft/tracker/progress.js';
 import type { Replica } from '../replica.js';
+import type { ReplicaDeps } from '../replica-deps.js';
 import type { NodeLog } from './node-log.js';
 
 /** Factor by which the log may exceed its limit for followers that install a snapshot. */
 const HELD_LOG_FACTOR = 16;
 /** The same factor while the disk is full. */
 const NO_SPACE_SHARE = 0.25;
-/** Ticks without an answer after which such a follower no longer counts. */
+/** Ticks without an answer after which such a follower no longer counts. A running snapshot is an answer. */
 const IDLE_TICKS_MAX = 100;
 
 export type FollowerProgress = Pick<Progress, 'state' | 'match' | 'pendingSnapshot' | 'isRecentlyActive'>;
 
 /** The replica whose log is truncated. */
 export interface TruncatedReplica extends Pick<Replica, 'log' | 'confHistory'> {
+  readonly snapshots: Pick<Replica['snapshots'], 'stateOf'>;
   /** Progress of each member; undefined if this replica does not lead. */
   progress(): ReadonlyMap<number, FollowerProgress> | undefined;
+}
+
+interface LogTruncatorDeps extends Pick<ReplicaDeps, 'isDiskAlmostFull'> {
+  readonly nodeLog: Pick<NodeLog, 'compact' | 'isNoSpace'>;
 }
 
 /** Limits of the log. */
@@ -35,7 +42,7 @@ export interface LogTruncatorOptions {
 /** One per replica. */
 export class LogTruncator {
   readonly #replica: TruncatedReplica;
-  readonly #nodeLog: Pick<NodeLog, 'compact' | 'isNoSpace'>;
+  readonly #deps: LogTruncatorDeps;
   readonly #options: LogTruncatorOptions;
   #flushedIndex = 0;
   #capBytes: number;
@@ -45,13 +52,9 @@ export class LogTruncator {
    */
   readonly #catchingUp = new Map<number, number>();
 
-  constructor(
-    replica: TruncatedReplica,
-    nodeLog: Pick<NodeLog, 'compact' | 'isNoSpace'>,
-    options: LogTruncatorOptions,
-  ) {
+  constructor(replica: TruncatedReplica, deps: LogTruncatorDeps, options: LogTruncatorOptions) {
     this.#replica = replica;
-    this.#nodeLog = nodeLog;
+    this.#deps = deps;
     this.#options = options;
     this.#capBytes = options.logCapBytes;
   }
@@ -70,7 +73,7 @@ export class LogTruncator {
 
   /** Removes entries that are no longer needed, or if the disk is full, even without new writes. */
   tick(flushedIndex: number): void {
-    if (this.#catchingUp.size === 0 && !this.#nodeLog.isNoSpace) return;
+    if (this.#catchingUp.size === 0 && !this.#deps.nodeLog.isNoSpace) return;
     this.#flushedIndex = Math.max(this.#flushedIndex, flushedIndex);
     for (const [id, silentTicks] of this.#catchingUp) this.#catchingUp.set(id, silentTicks + 1);
     this.#cut();
@@ -78,18 +81,22 @@ export class LogTruncator {
 
   #cut(): void {
     const { log, confHistory } = this.#replica;
-    const nodeLog = this.#nodeLog;
+    const { nodeLog } = this.#deps;
     const { shard } = this.#options;
     // While the disk is full, the log is kept shorter, so a node that was away needs a snapshot sooner.
     const logCapBytes = this.#capBytes * (nodeLog.isNoSpace ? NO_SPACE_SHARE : 1);
     const usual = this.#retentionIndex(logCapBytes, this.#followersNeed());
     const held = this.#heldIndex(usual);
-    const isHeld = held < usual && !nodeLog.isNoSpace;
+    const isHeld = held < usual && !this.#lacksRoom();
     const index = isHeld ? Math.max(held, this.#retentionIndex(logCapBytes * HELD_LOG_FACTOR, held)) : usual;
     if (index <= log.startPosition.index) return;
     log.compactTo(index);
     confHistory.forgetBefore(index);
     nodeLog.compact(shard, log.startPosition, confHistory.at(index));
+  }
+
+  #lacksRoom(): boolean {
+    return this.#deps.nodeLog.isNoSpace || this.#deps.isDiskAlmostFull?.() === true;
   }
 
   #retentionIndex(capBytes: number, followersNeed: number | undefined): number {
@@ -100,7 +107,7 @@ export class LogTruncator {
       logBytes: log.bytes,
       followersNeed,
       capBytes,
-      isWithoutSlack: this.#nodeLog.isNoSpace && this.#areAllHere(),
+      isWithoutSlack: this.#deps.nodeLog.isNoSpace && this.#areAllHere(),
       bytesAt: (at) => log.bytesAt(at),
     });
   }
@@ -116,7 +123,10 @@ export class LogTruncator {
     let held = Number.POSITIVE_INFINITY;
     for (const [id, { state, match, pendingSnapshot, isRecentlyActive }] of progress ?? []) {
       const isOnSnapshot = state === 'snapshot';
-      if (isRecentlyActive && (isOnSnapshot || catchingUp.has(id))) catchingUp.set(id, 0);
+      // A new replica answers no heartbeats before its first snapshot is installed.
+      const copy = isOnSnapshot ? this.#replica.snapshots.stateOf(id) : undefined;
+      if (copy === 'postponed') catchingUp.delete(id);
+      else if (copy === 'running' || (isRecentlyActive && (isOnSnapshot || catchingUp.has(id)))) catchingUp.set(id, 0);
       const silentTicks = catchingUp.get(id);
       if (silentTicks === undefined) continue;
       const reached = Math.max(match, pendingSnapshot);
@@ -139,14 +149,14 @@ export class LogTruncator {
 
   /**
    * The lowest index after which a follower still needs entries; undefined if this replica does not lead. One that is
-   * away may only be restarting, so it counts unless the disk is full.
+   * away may only be restarting, so it counts unless the disk is almost full.
    */
   #followersNeed(): number | undefined {
     const members = this.#replica.progress();
     if (members === undefined) return undefined;
     let need = Number.POSITIVE_INFINITY;
     for (const [id, progress] of members) {
-      if (id === this.#options.nodeId || (!progress.isRecentlyActive && this.#nodeLog.isNoSpace)) continue;
+      if (id === this.#options.nodeId || (!progress.isRecentlyActive && this.#lacksRoom())) continue;
       need = Math.min(need, Math.max(progress.match, progress.pendingSnapshot));
     }
     return need;

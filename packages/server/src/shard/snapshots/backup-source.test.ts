@@ -9,6 +9,7 @@ test('a backup of a store with a damaged meta row fails and releases its reader'
   const ended: string[] = [];
   const state = {
     flush: () => Promise.resolve(),
+    track: () => assert.fail('it has not begun'),
     openSnapshot: () => {
       openReaders += 1;
       const source = { meta: Uint8Array.of(0), scan: () => undefined, close: () => (openReaders -= 1) };

@@ -1,22 +1,19 @@
 /**
  * Backups of one shard: flushes everything applied, then streams one read transaction of the store in the snapshot
- * format. An open reader keeps the store from reusing pages or closing, so the reader is closed as soon as its time
- * limit passes, its consumer finishes or the shard stops.
+ * format. An open reader keeps the store from reusing pages or closing, so the reader is closed as soon as it
+ * stalls beyond its time limit, the disk needs the room, its consumer finishes or the shard stops.
  */
 import { decodeMeta, keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import type { ClusterContent } from '../../storage/snapshots/backup-details.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
-import {
-  encodeSnapshot,
-  type SnapshotEncoderOptions,
-  snapshotSendMsMax,
-} from '../../storage/snapshots/snapshot-encoder.js';
+import { limitSending, snapshotSendMsMax, STALL_MS } from '../../storage/snapshots/send-limit.js';
+import { encodeSnapshot, type SnapshotEncoderOptions } from '../../storage/snapshots/snapshot-encoder.js';
 import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 
-/** A backup whose reader has taken no chunk for this long makes room for another one. */
-export const BACKUP_STALL_MS = 60_000;
+const ABORTED =
+  'the backup was aborted, because it was read too slowly or the node is stopping; make it again, over a faster connection or from another node';
 
 /** A backup that can be read. */
 export interface ShardBackup {
@@ -26,7 +23,7 @@ export interface ShardBackup {
   readonly storeBytes: number;
   /** Can be read once. Throws if that takes too long, or the shard stops. */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Whether nobody has read it for {@link BACKUP_STALL_MS}. */
+  /** Whether nobody has read it for {@link STALL_MS}. It then makes room for another one. */
   readonly isStalled: () => boolean;
   /** Releases everything; call it if the stream is not read to its end. Idempotent. */
   readonly close: () => void;
@@ -34,9 +31,15 @@ export interface ShardBackup {
 
 /** What a backup needs from its replica. */
 export interface BackedUpReplica extends Pick<Replica, 'shard'> {
-  readonly state: Pick<Replica['state'], 'flush' | 'openSnapshot'>;
+  readonly state: Pick<Replica['state'], 'flush' | 'openSnapshot' | 'track'>;
   readonly guard: Pick<Replica['guard'], 'untilCorrupt'>;
   readonly time: Pick<Replica['time'], 'now'>;
+}
+
+interface Progress {
+  readMs: number;
+  /** Why it fails if it is closed before its end. */
+  failure: string;
 }
 
 /** One per replica; several backups can run. */
@@ -75,16 +78,23 @@ export class BackupSource {
     // In an idle shard the last entry is older than the backup, and its time is the one that a restore finds.
     const ageMs = this.#replica.time.now().keyMs - keyTimeOf(meta);
     const details = { wallClockMs: Math.max(0, Math.floor(clock.wallMs() - ageMs)), settings };
-    const sendMsMax = snapshotSendMsMax(storeBytes);
-    const close = this.#hold(source, sendMsMax, onEnded);
-    const progress = { readMs: clock.nowMs() };
-    return {
-      revision: meta.currentRevision,
-      storeBytes,
-      chunks: this.#stream(source, { sendMsMax, details, rights }, close, progress),
-      isStalled: () => clock.nowMs() - progress.readMs >= BACKUP_STALL_MS,
-      close,
+    const progress: Progress = { readMs: clock.nowMs(), failure: ABORTED };
+    const isStalled = (): boolean => clock.nowMs() - progress.readMs >= STALL_MS;
+    const close = (): void => {
+      if (!this.#running.delete(close)) return;
+      timer.cancel();
+      tracked.close();
+      onEnded();
     };
+    const end = (reason: string): void => {
+      progress.failure = reason;
+      close();
+    };
+    const tracked = state.track(source, { to: undefined, end });
+    const timer = limitSending(clock, snapshotSendMsMax(storeBytes), () => !isStalled(), close);
+    this.#running.add(close);
+    const chunks = this.#stream(tracked, { details, rights }, close, progress);
+    return { revision: meta.currentRevision, storeBytes, chunks, isStalled, close };
   }
 
   /** Ends all running backups. */
@@ -93,24 +103,11 @@ export class BackupSource {
     for (const end of this.#running) end();
   }
 
-  /** Keeps the reader open for a limited time; returns a function that closes it. */
-  #hold(source: StoreSnapshot, sendMsMax: number, onEnded: () => void): () => void {
-    const end = (): void => {
-      if (!this.#running.delete(end)) return;
-      timer.cancel();
-      source.close();
-      onEnded();
-    };
-    const timer = this.#deps.clock.setTimer(sendMsMax, end);
-    this.#running.add(end);
-    return end;
-  }
-
   async *#stream(
     source: StoreSnapshot,
     options: SnapshotEncoderOptions,
     end: () => void,
-    progress: { readMs: number },
+    progress: Progress,
   ): AsyncGenerator<Uint8Array> {
     const { clock, failpoints } = this.#deps;
     const chunks = this.#replica.guard.untilCorrupt(encodeSnapshot(clock, source, this.#replica.shard, options));
@@ -124,10 +121,7 @@ export class BackupSource {
         }
         yield next.value;
       }
-      throw new SnapshotError(
-        'SNAPSHOT_TOO_SLOW',
-        'the backup was aborted, because it was read too slowly or the node is stopping; make it again, over a faster connection or from another node',
-      );
+      throw new SnapshotError('SNAPSHOT_TOO_SLOW', progress.failure);
     } finally {
       await chunks.return();
       end();

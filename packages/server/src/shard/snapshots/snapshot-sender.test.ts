@@ -8,6 +8,7 @@ import { silentLog } from '../../env/silent-log.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import type { OutgoingSnapshot, Transport } from '../../transport/transport.js';
 import { encodeConfState } from '../configuration/conf-state-codec.js';
+import type { OpenReader } from '../state/replica-state.js';
 import { SnapshotSender, type SnapshotSource } from './snapshot-sender.js';
 
 /** A store whose snapshot is at an index. */
@@ -19,15 +20,25 @@ function sourceAt(appliedIndex: number, close: () => void) {
 
 /** A replica whose store is at `flushedIndex`; each transfer ends as given. */
 function setup(end: 'installed' | 'refused' | 'lost' | ((snapshot: OutgoingSnapshot) => Promise<'installed'>)) {
-  const world = { flushedIndex: 10, openSources: 0, firstIndex: 11 };
+  const world = { flushedIndex: 10, openSources: 0, firstIndex: 11, isHung: false };
+  const readers: Omit<OpenReader, 'readMs'>[] = [];
   const offers: (number | undefined)[] = [];
   const reports: [number, boolean][] = [];
   const state = {
     flushedIndex: 0,
     flush: () => Promise.resolve(),
     openSnapshot: () => {
+      let isOpen = true;
+      const close = (): void => {
+        if (isOpen) world.openSources -= 1;
+        isOpen = false;
+      };
       world.openSources += 1;
-      return { source: sourceAt(world.flushedIndex, () => (world.openSources -= 1)), storeBytes: 1 };
+      return { source: sourceAt(world.flushedIndex, close), storeBytes: 1 };
+    },
+    track: (source: unknown, reader: OpenReader) => {
+      readers.push(reader);
+      return source;
     },
   };
   const raw = {
@@ -59,8 +70,8 @@ function setup(end: 'installed' | 'refused' | 'lost' | ((snapshot: OutgoingSnaps
   const fail = (error: unknown): void => assert.fail(String(error));
   const logged: unknown[] = [];
   const log = { ...silentLog, info: (_: string, fields: unknown) => void logged.push(fields) };
-  const deps = { clock: new ManualClock(), log, transport: () => transport, fail };
-  return { world, offers, reports, logged, clock: deps.clock, sender: new SnapshotSender(replica, deps) };
+  const deps = { clock: new ManualClock(), log, transport: () => transport, fail, hasHungDisk: () => world.isHung };
+  return { world, readers, offers, reports, logged, clock: deps.clock, sender: new SnapshotSender(replica, deps) };
 }
 
 test('an offered snapshot that became too old is replaced by a newer one', () => {
@@ -144,5 +155,69 @@ test('after its ten minutes, a transfer goes on while it advances and the log co
     });
     await sendTo(sender, 2);
     assert.deepEqual([outcome, clock.timerCount], [expected, 0], `${trouble} from minute ${fromMinute}`);
+  }
+});
+
+/** A receiver that takes one chunk, or all, and then does nothing. */
+function stuck(takesAll: boolean) {
+  return async ({ chunks, signal }: OutgoingSnapshot): Promise<'installed'> => {
+    const aborted = new Promise((resolve) => signal?.addEventListener('abort', resolve));
+    const iterator = chunks[Symbol.asyncIterator]();
+    while ((await iterator.next()).done !== true && takesAll);
+    await aborted;
+    throw new Error(String(signal?.reason));
+  };
+}
+
+async function ticks(sender: SnapshotSender, count = 20): Promise<void> {
+  for (let tick = 0; tick < count; tick += 1) {
+    sender.tick();
+    await new Promise(setImmediate);
+  }
+}
+
+test('a node whose disk hangs gets no snapshot until it works again', async () => {
+  const { sender, world, reports } = setup(() => assert.fail('it was sent'));
+  world.isHung = true;
+  await sendTo(sender, 2);
+  await ticks(sender);
+  assert.deepEqual([world.openSources, sender.stateOf(2), reports], [0, 'postponed', []]);
+  world.isHung = false;
+  sender.tick();
+  assert.deepEqual([sender.stateOf(2), reports], [undefined, [[2, false]]]);
+});
+
+test('a transfer ends if it stands still and the disk of its receiver hangs, but an install may take long', async () => {
+  for (const takesAll of [false, true]) {
+    const { sender, world, clock, logged } = setup(stuck(takesAll));
+    await sendTo(sender, 2);
+    clock.advance(0);
+    await ticks(sender, 2);
+    world.isHung = true;
+    await ticks(sender, 2);
+    assert.equal(sender.stateOf(2), 'running', 'it has just advanced');
+    world.isHung = false;
+    clock.advance(takesAll ? 3_600_000 : 60_000);
+    await ticks(sender, 2);
+    assert.equal(sender.stateOf(2), 'running');
+    world.isHung = true;
+    await ticks(sender, 2);
+    assert.deepEqual([sender.stateOf(2), world.openSources], ['postponed', 0]);
+    assert.deepEqual(logged.at(-1), { shard: 1, to: 2, reason: 'the disk of that node hangs' });
+  }
+});
+
+test('after each transfer that the disk has ended, the next one waits twice as long, up to 15 minutes', async () => {
+  const { sender, readers, reports, clock } = setup(stuck(false));
+  for (const seconds of [30, 60, 120, 240, 480, 900, 900]) {
+    await sendTo(sender, 2);
+    readers.pop()?.end('no room');
+    await ticks(sender, 1);
+    clock.advance(seconds * 1_000 - 1);
+    await ticks(sender);
+    assert.deepEqual([sender.stateOf(2), reports], ['postponed', []]);
+    clock.advance(1);
+    sender.tick();
+    assert.deepEqual(reports.splice(0), [[2, false]]);
   }
 });

@@ -2,12 +2,17 @@
  * Sends a shard's snapshots. When the core needs one, a read transaction of the store is opened, after a flush if the
  * store does not have the newest membership yet, and exactly its content is offered. It is streamed once the core has
  * chosen a receiver. One offered reader is open at a time; a second follower gets its own after the first.
+ *
+ * A node whose disk hangs gets none until it works again. After a transfer that was ended for this node's disk, the
+ * next one waits, and twice as long each time: it would mostly end at the same place.
  */
 import { logEvents } from '../log-events.js';
+import type { Timer } from '../../env/env.js';
 import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
-import { encodeSnapshot, snapshotSendMsMax } from '../../storage/snapshots/snapshot-encoder.js';
+import { limitSending, snapshotSendMsMax } from '../../storage/snapshots/send-limit.js';
+import { encodeSnapshot } from '../../storage/snapshots/snapshot-encoder.js';
 import { decodeConfState } from '../configuration/conf-state-codec.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
@@ -15,19 +20,36 @@ import { encodeSnapshotSize } from './snapshot-size.js';
 
 /** The replica whose snapshots are sent. */
 export interface SnapshotSource extends Pick<Replica, 'shard' | 'notifyCore'> {
-  readonly state: Pick<Replica['state'], 'flushedIndex' | 'flush' | 'openSnapshot'>;
+  readonly state: Pick<Replica['state'], 'flushedIndex' | 'flush' | 'openSnapshot' | 'track'>;
   readonly confHistory: Pick<Replica['confHistory'], 'lastIndex'>;
   readonly log: Pick<Replica['log'], 'offerSnapshot' | 'firstIndex'>;
   readonly guard: Pick<Replica['guard'], 'untilCorrupt'>;
 }
 
-type SnapshotSenderDeps = Pick<ReplicaDeps, 'clock' | 'log' | 'transport' | 'fail' | 'snapshotSlots'>;
+type SnapshotSenderDeps = Pick<ReplicaDeps, 'clock' | 'log' | 'transport' | 'fail' | 'snapshotSlots' | 'hasHungDisk'>;
 
 interface Open {
   readonly source: StoreSnapshot;
   readonly storeBytes: number;
   readonly index: number;
   idleTicks: number;
+}
+
+interface Stream {
+  readonly to: number;
+  readonly abort: AbortController;
+  /** Undefined until the receiver has agreed. */
+  transfer?: { bytes: number; readonly sinceMs: number; sentMs: number };
+  /** It was ended for lack of disk space here. */
+  lacksRoom?: true;
+}
+
+/** A transfer that was refused, interrupted or never begun. The core hears of it later. */
+interface DueReport {
+  readonly to: number;
+  readonly isDelivered: boolean;
+  ticks: number;
+  readonly notBeforeMs: number;
 }
 
 /** Ticks after which an unused offer is closed, because its reader keeps the store from reusing pages. */
@@ -39,18 +61,23 @@ const IDLE_TICKS_MAX = 100;
  */
 const REFUSED_TICKS = 10;
 
-/** A transfer that is beyond its time limit must advance within each such time. */
-const EXTENSION_MS = 60_000;
+/** The first and the longest pause after a transfer was ended for lack of disk space, in milliseconds. */
+const PAUSE_MS_MIN = 30_000;
+const PAUSE_MS_MAX = 15 * 60_000;
 
-/** One per replica. Every MsgSnap gets exactly one report. */
+/** A transfer to a node whose disk hangs ends when it has not advanced for this long. That disk may only be very slow. */
+const HUNG_STALL_MS = 5_000;
+
+const TIMED_OUT = 'timed out; if this repeats, check the network, or raise snapshotBytesPerSecond';
+
+/** One per replica. Every MsgSnap gets one report, unless a later one for that node has come first. */
 export class SnapshotSender {
   #open: Open | undefined;
   readonly #running = new Set<Promise<void>>();
-  readonly #aborts = new Set<AbortController>();
-  /** The running streams whose receivers have agreed. */
-  readonly #transfers = new Map<Message, { readonly to: number; readonly bytes: number; readonly sinceMs: number }>();
-  /** Refused or interrupted transfers that are reported after some ticks. */
-  #refused: { readonly to: number; readonly isDelivered: boolean; ticks: number }[] = [];
+  readonly #streams = new Set<Stream>();
+  #dueReports: DueReport[] = [];
+  /** By receiver: the last pause, until a snapshot is installed. */
+  readonly #pausesMs = new Map<number, number>();
   /** By receiver: why the last attempt failed. */
   readonly #failures = new Map<number, string>();
   #isStopped = false;
@@ -82,17 +109,26 @@ export class SnapshotSender {
 
   /** The core has addressed a MsgSnap: streams the offered snapshot to that node. */
   send(message: Message): void {
+    const { to } = message;
+    // Those are of an earlier term.
+    this.#dueReports = this.#dueReports.filter((due) => due.to !== to);
     const open = this.#open;
     if (open === undefined || message.snapshot?.index !== open.index) {
-      this.#report(message.to, false);
+      this.#report(to, false);
+      return;
+    }
+    if (this.#hasHungDisk(to)) {
+      this.withdraw();
+      this.#ended(to, 'lost');
       return;
     }
     this.#open = undefined;
     this.#replica.log.offerSnapshot(undefined);
-    const running = this.#stream(message, open)
+    const stream: Stream = { to, abort: new AbortController() };
+    const running = this.#stream(message, open, stream)
       .then(
-        (end) => this.#ended(message.to, end),
-        (error: unknown) => this.#lost(message.to, error),
+        (end) => this.#ended(to, end),
+        (error: unknown) => this.#lost(stream, error),
       )
       .finally(() => {
         this.#release(open);
@@ -104,12 +140,24 @@ export class SnapshotSender {
   /** How much of each running snapshot has been sent, and in what time. */
   progress(): readonly { readonly to: number; readonly bytes: number; readonly ms: number }[] {
     const nowMs = this.#deps.clock.nowMs();
-    return [...this.#transfers.values()].map(({ to, bytes, sinceMs }) => ({ to, bytes, ms: nowMs - sinceMs }));
+    return [...this.#streams].flatMap(({ to, transfer }) =>
+      transfer === undefined ? [] : { to, bytes: transfer.bytes, ms: nowMs - transfer.sinceMs },
+    );
+  }
+
+  /** Of the snapshot for a node. `postponed`: none is sent soon. */
+  stateOf(to: number): 'running' | 'postponed' | undefined {
+    for (const stream of this.#streams) if (stream.to === to && stream.transfer !== undefined) return 'running';
+    return this.#dueReports.some((due) => due.to === to && this.#isPostponed(due)) ? 'postponed' : undefined;
   }
 
   tick(): void {
-    for (const one of this.#refused) one.ticks -= 1;
-    this.#reportRefused(({ ticks }) => ticks <= 0);
+    for (const { to, abort, transfer } of this.#streams) {
+      const hasAdvanced = transfer === undefined || this.#deps.clock.nowMs() - transfer.sentMs < HUNG_STALL_MS;
+      if (!hasAdvanced && this.#hasHungDisk(to)) abort.abort('the disk of that node hangs');
+    }
+    for (const due of this.#dueReports) due.ticks -= 1;
+    this.#reportDue((due) => due.ticks <= 0 && !this.#isPostponed(due));
     if (this.#open === undefined) return;
     this.#open.idleTicks += 1;
     if (this.#open.idleTicks > IDLE_TICKS_MAX) this.withdraw();
@@ -128,13 +176,13 @@ export class SnapshotSender {
   stop(): void {
     this.#isStopped = true;
     this.withdraw();
-    this.#reportRefused(() => true);
+    this.#reportDue(() => true);
   }
 
   /** The same, and ends running streams. */
   async close(): Promise<void> {
     this.stop();
-    for (const stream of this.#aborts) stream.abort();
+    for (const { abort } of this.#streams) abort.abort('the replica has stopped');
     await Promise.all(this.#running);
   }
 
@@ -183,86 +231,101 @@ export class SnapshotSender {
   }
 
   /** Resolves when the receiver has installed or refused it, rejects if the connection was lost. */
-  async #stream(message: Message, { source, storeBytes, index }: Open): Promise<'installed' | 'refused'> {
+  async #stream(message: Message, open: Open, stream: Stream): Promise<'installed' | 'refused'> {
     const { clock, transport, snapshotSlots } = this.#deps;
-    const { shard, guard, log } = this.#replica;
+    const { shard, guard, log, state } = this.#replica;
+    const { to, abort } = stream;
     const peers = transport();
     if (peers === undefined) throw new Error('no connection to the node that needs the snapshot');
-    const tooSlow = new AbortController();
-    const sendMsMax = snapshotSendMsMax(storeBytes) + (snapshotSlots?.pacedMs(storeBytes) ?? 0);
-    // An open reader makes the file grow with each write, hence the limit. But on a slow line, a new start would end
-    // at the same place. So a transfer goes on while it advances and the log has the entries after it. The log's own
-    // limit, which a full disk lowers, then bounds the writes.
+    const sendMsMax = snapshotSendMsMax(open.storeBytes) + (snapshotSlots?.pacedMs(open.storeBytes) ?? 0);
     let seenBytes = 0;
-    const extend = (): void => {
-      const bytes = this.#transfers.get(message)?.bytes ?? 0;
-      if (bytes > seenBytes && log.firstIndex() <= index + 1) timer = clock.setTimer(EXTENSION_MS, extend);
-      else tooSlow.abort();
-      seenBytes = bytes;
+    // Without the entries after it, the receiver would need another snapshot.
+    const goesOn = (): boolean => {
+      const before = seenBytes;
+      seenBytes = stream.transfer?.bytes ?? 0;
+      return seenBytes > before && log.firstIndex() <= open.index + 1;
     };
-    let timer = clock.setTimer(sendMsMax, extend);
-    this.#aborts.add(tooSlow);
+    const timer = limitSending(clock, sendMsMax, goesOn, () => abort.abort(TIMED_OUT));
+    const end = (): void => {
+      stream.lacksRoom = true;
+      abort.abort('this disk needs the room');
+    };
+    const source = state.track(open.source, { to, end });
+    this.#streams.add(stream);
     try {
-      const encoded = encodeSnapshot(clock, source, shard, { sendMsMax: Number.POSITIVE_INFINITY });
-      const chunks = this.#logged(message, guard.untilCorrupt(encoded));
+      // The receiver may take long to install a large store, but the reader is closed by then.
+      const chunks = this.#logged(stream, open.index, guard.untilCorrupt(encodeSnapshot(clock, source, shard)), timer);
       const isPlaced = snapshotSlots !== undefined;
-      return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal, isPlaced });
+      return await peers.sendSnapshot(to, shard, { message, chunks, signal: abort.signal, isPlaced });
     } finally {
       timer.cancel();
-      this.#aborts.delete(tooSlow);
-      this.#endTransfer(message);
+      source.close();
+      this.#streams.delete(stream);
+      const bytes = stream.transfer?.bytes;
+      const fields = { event: logEvents.snapshotEnded, shard, to, bytes };
+      if (bytes !== undefined) this.#deps.log.info('the transfer of a snapshot has ended', fields);
     }
   }
 
   /** Reads nothing before the receiver has agreed, because that may take several attempts. */
-  async *#logged(message: Message, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    const { index = 0 } = message.snapshot ?? {};
-    this.#deps.log.info('sending all data to another node (snapshot)', {
+  async *#logged(
+    stream: Stream,
+    index: number,
+    chunks: AsyncIterable<Uint8Array>,
+    timeLimit: Timer,
+  ): AsyncGenerator<Uint8Array> {
+    const { clock, log } = this.#deps;
+    log.info('sending all data to another node (snapshot)', {
       event: logEvents.sendingSnapshot,
       shard: this.#replica.shard,
-      to: message.to,
+      to: stream.to,
       index,
     });
-    const transfer = { to: message.to, bytes: 0, sinceMs: this.#deps.clock.nowMs() };
-    this.#transfers.set(message, transfer);
+    const transfer = { bytes: 0, sinceMs: clock.nowMs(), sentMs: clock.nowMs() };
+    stream.transfer = transfer;
     for await (const chunk of chunks) {
       transfer.bytes += chunk.length;
+      transfer.sentMs = clock.nowMs();
       yield chunk;
     }
-  }
-
-  #endTransfer(message: Message): void {
-    const transfer = this.#transfers.get(message);
-    if (transfer === undefined) return;
-    this.#transfers.delete(message);
-    const { to, bytes } = transfer;
-    const { shard } = this.#replica;
-    this.#deps.log.info('the transfer of a snapshot has ended', { event: logEvents.snapshotEnded, shard, to, bytes });
+    timeLimit.cancel();
   }
 
   /** Attempts repeat every second, so only a new reason is logged. */
-  #lost(to: number, error: unknown): void {
+  #lost({ to, lacksRoom }: Stream, error: unknown): void {
     const reason = reasonOf(error);
     if (!this.#isStopped && this.#failures.get(to) !== reason)
       this.#deps.log.info('could not send a snapshot, trying again', { shard: this.#replica.shard, to, reason });
     this.#failures.set(to, reason);
-    this.#ended(to, 'lost');
+    const pauseMs = lacksRoom ? Math.min(2 * (this.#pausesMs.get(to) ?? PAUSE_MS_MIN / 2), PAUSE_MS_MAX) : 0;
+    if (lacksRoom) this.#pausesMs.set(to, pauseMs);
+    this.#ended(to, 'lost', pauseMs);
   }
 
   /**
    * A receiver that refuses is alive, so the core treats the transfer as ended, and probes which entries are missing.
    */
-  #ended(to: number, end: 'installed' | 'refused' | 'lost'): void {
+  #ended(to: number, end: 'installed' | 'refused' | 'lost', pauseMs = 0): void {
     const isDelivered = end !== 'lost';
     if (isDelivered) this.#failures.delete(to);
+    if (end === 'installed') this.#pausesMs.delete(to);
+    const notBeforeMs = this.#deps.clock.nowMs() + pauseMs;
     if (end === 'installed' || this.#isStopped) this.#report(to, isDelivered);
-    else this.#refused.push({ to, isDelivered, ticks: REFUSED_TICKS });
+    else this.#dueReports.push({ to, isDelivered, ticks: REFUSED_TICKS, notBeforeMs });
   }
 
-  #reportRefused(isDue: (one: { readonly ticks: number }) => boolean): void {
-    const due = this.#refused.filter(isDue);
+  #hasHungDisk(nodeId: number): boolean {
+    return this.#deps.hasHungDisk?.(nodeId) === true;
+  }
+
+  #isPostponed({ to, notBeforeMs }: DueReport): boolean {
+    return this.#deps.clock.nowMs() < notBeforeMs || this.#hasHungDisk(to);
+  }
+
+  #reportDue(isDue: (report: DueReport) => boolean): void {
+    const due = this.#dueReports.filter(isDue);
     if (due.length === 0) return;
-    this.#refused = this.#refused.filter((one) => !isDue(one));
+    this.#dueReports = this.#dueReports.filter((one) => !due.includes(one));
     for (const { to, isDelivered } of due) this.#report(to, isDelivered);
   }
 

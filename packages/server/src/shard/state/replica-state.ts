@@ -27,8 +27,19 @@ export interface RunningSplit {
   afterCommit(): void;
 }
 
+/** A snapshot or backup that reads the store. */
+export interface OpenReader {
+  /** The node that gets it; undefined for a backup. */
+  readonly to: number | undefined;
+  /** When it last read rows. */
+  readonly readMs: number;
+  /** Ends the transfer, which closes the reader. */
+  readonly end: (reason: string) => void;
+}
+
 /** One per replica. */
 export class ReplicaState {
+  readonly readers = new Set<OpenReader>();
   /** While it is set, physical compaction is paused. */
   split: RunningSplit | undefined;
   #machine: StateMachine | undefined;
@@ -101,6 +112,27 @@ export class ReplicaState {
     if (this.#machine === undefined) return undefined;
     const { store } = this.#deps.store;
     return { storeBytes: usedBytes(store), source: store.openSnapshot() };
+  }
+
+  /** The same snapshot, which is among `readers` until it is closed. */
+  track(source: StoreSnapshot, { to, end }: Omit<OpenReader, 'readMs'>): StoreSnapshot {
+    const { clock } = this.#deps;
+    const endOnce = (reason: string): void => {
+      if (this.readers.delete(reader)) end(reason);
+    };
+    const reader = { to, end: endOnce, readMs: clock.nowMs() };
+    this.readers.add(reader);
+    return {
+      meta: source.meta,
+      scan: (main, sub, visit) => {
+        reader.readMs = clock.nowMs();
+        source.scan(main, sub, visit);
+      },
+      close: () => {
+        this.readers.delete(reader);
+        source.close();
+      },
+    };
   }
 
   /** The running check of the store. A snapshot that replaces the store ends it. */

@@ -1,4 +1,4 @@
-/** A store's snapshot as a stream of chunks, with one loop turn per chunk and a time limit. */
+/** A store's snapshot as a stream of chunks, with one loop turn per chunk. */
 import { writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import { decodeMeta, encodeMeta } from '@kvorum/core/kv/meta.js';
@@ -28,15 +28,6 @@ import {
   TRAILER_BYTES,
 } from './snapshot-format.js';
 
-const SEND_MS_MAX = 10 * 60 * 1_000;
-/** A large store may take longer: a second for each of these blocks. */
-const BYTES_PER_SECOND_MIN = 4 << 20;
-
-/** Longest time to send a snapshot of a store of this size. It is limited because an open reader makes the file grow. */
-export function snapshotSendMsMax(storeBytes: number): number {
-  return SEND_MS_MAX + Math.floor(storeBytes / BYTES_PER_SECOND_MIN) * 1_000;
-}
-
 export interface SnapshotEncoderOptions {
   /** Makes the stream a backup. */
   readonly details?: BackupDetails;
@@ -44,24 +35,21 @@ export interface SnapshotEncoderOptions {
   readonly rights?: Uint8Array | undefined;
   /** Payload bytes of a chunk, for tests. Default and maximum: 256 KiB. */
   readonly chunkBytes?: number;
-  /** Default: that of an empty store, see {@link snapshotSendMsMax}. */
-  readonly sendMsMax?: number;
   /** With it, damaged values are passed on. Not for a backup, which has no checksums to show them. */
   readonly onDamagedValue?: OnDamagedValue | undefined;
 }
 
 /**
  * Encodes all of `snapshot`; each chunk is one section, newly allocated. Closes the snapshot when it ends, fails or is
- * stopped by `return`; if it is never started, the caller must close the snapshot. Throws {@link SnapshotError} (too
- * slow, or rows that do not match the meta row's content hash).
+ * stopped by `return`; if it is never started, the caller must close the snapshot. Throws {@link SnapshotError} if the
+ * rows do not match the meta row's content hash.
  */
 export async function* encodeSnapshot(
-  clock: Pick<Clock, 'nowMs' | 'defer'>,
+  clock: Pick<Clock, 'defer'>,
   snapshot: StoreSnapshot,
   shard: number,
   options: SnapshotEncoderOptions = {},
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const endMs = clock.nowMs() + (options.sendMsMax ?? snapshotSendMsMax(0));
   try {
     const { meta } = snapshot;
     assert(meta !== undefined, 'a store without a meta row has no snapshot');
@@ -76,11 +64,6 @@ export async function* encodeSnapshot(
       fillChunk(snapshot, sections, hash, from, options);
       yield* sections.take();
       await new Promise<void>((resolve) => clock.defer(resolve));
-      if (clock.nowMs() > endMs)
-        throw new SnapshotError(
-          'SNAPSHOT_TOO_SLOW',
-          'sending the data timed out; check the speed of the network and of the receiver',
-        );
     }
     const { low, high } = hash.value;
     const expected = decodeMeta(meta).contentHash;

@@ -9,7 +9,8 @@ import { asFormat1 } from './format-1-backup.js';
 import { MemoryRevisionStore } from '../stores/memory-revision-store.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
 import { installSnapshot, verifySnapshot } from './snapshot-decoder.js';
-import { encodeSnapshot, snapshotSendMsMax } from './snapshot-encoder.js';
+import { snapshotSendMsMax } from './send-limit.js';
+import { encodeSnapshot } from './snapshot-encoder.js';
 import {
   sealSection,
   SECTION_HEADER_BYTES,
@@ -234,15 +235,8 @@ test('at the default speed limit, there is time for a snapshot of any size, also
   }
 });
 
-test('a snapshot is closed at its end, when it takes too long and when it is abandoned', async () => {
+test('a snapshot is closed at its end, and when it is abandoned', async () => {
   const source = await storeOf(smallPuts);
-  let nowMs = 0;
-  const slow = { nowMs: () => (nowMs += 400), defer: clock.defer };
-  const send = async () => {
-    for await (const _ of encodeSnapshot(slow, source.openSnapshot(), 1, { sendMsMax: 1_000, chunkBytes: 20 }))
-      continue;
-  };
-  await assert.rejects(send(), isRefused('SNAPSHOT_TOO_SLOW'));
   for await (const _ of encodeSnapshot(clock, source.openSnapshot(), 1)) break;
   await encode(source);
   // Would wait for ever with an open reader.

@@ -182,6 +182,13 @@ class LmdbRevisionStore implements RevisionStore {
     return (oldest === undefined ? pages.unused : pagesBesideReader(oldest, pages)) * pages.pageBytes;
   }
 
+  keptBytes(): number {
+    const [oldest] = this.#snapshots;
+    if (oldest === undefined || !this.#life.isOpen) return 0;
+    const pages = this.#pages();
+    return (pages.unused - pagesBesideReader(oldest, pages)) * pages.pageBytes;
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#life.drain().then(() => this.#root.close());
     return this.#closed;

@@ -138,6 +138,10 @@ export class MemoryRevisionStore implements RevisionStore {
     return this.#life.isOpen ? this.#sizeBytes - this.#rows.bytes : 0;
   }
 
+  keptBytes(): number {
+    return 0;
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#life.drain();
     return this.#closed;

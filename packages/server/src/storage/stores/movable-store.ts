@@ -68,6 +68,10 @@ export class MovableStore implements RevisionStore {
     return this.#store.unusedBytes();
   }
 
+  keptBytes(): number {
+    return this.#store.keptBytes();
+  }
+
   close(): Promise<void> {
     return this.#store.close();
   }

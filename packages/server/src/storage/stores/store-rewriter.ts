@@ -11,7 +11,7 @@ import type { FreeSpace } from '../free-space.js';
 import type { FlushGate } from './flush-gate.js';
 import type { MovableStore } from './movable-store.js';
 import { StoreError, usedBytes } from '../revision-store.js';
-import { snapshotSendMsMax } from '../snapshots/snapshot-encoder.js';
+import { snapshotSendMsMax } from '../snapshots/send-limit.js';
 import type { StagingStore } from './staging-store.js';
 import type { StoreCopy } from './store-copy.js';
 import type { GenerationStore, StoreGenerations } from './store-generations.js';

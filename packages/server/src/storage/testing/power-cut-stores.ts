@@ -114,6 +114,10 @@ class RememberingStore implements RevisionStore {
     return this.#store.unusedBytes();
   }
 
+  keptBytes(): number {
+    return this.#store.keptBytes();
+  }
+
   close(): Promise<void> {
     return this.#store.close();
   }

@@ -5,6 +5,7 @@
 import { type Disk, DiskError, isDiskFull, type LogWriter } from '../../env/disk.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { Failpoints } from '../../env/failpoints.js';
+import { isDiskShort } from '../free-space.js';
 import { createSegment, type NewSegment, removeTemporary, type Segment } from './segment-file.js';
 import type { WalOptions } from './wal.js';
 
@@ -215,15 +216,8 @@ export class Segments {
     this.#deps.onFailure(error);
   }
 
-  /**
-   * Unused bytes of the stores count as free, because their files do not shrink after a delete, or only later. But at
-   * least half of the reserve must really be free: the log cannot use those bytes, nor can a store whose free pages are
-   * too scattered for a large record.
-   */
   #isShort(freeBytes: number): boolean {
-    const { reserveBytes } = this.#options;
-    if (freeBytes >= reserveBytes) return false;
-    return freeBytes < reserveBytes / 2 || freeBytes + (this.#deps.unusedStoreBytes?.() ?? 0) < reserveBytes;
+    return isDiskShort(freeBytes, this.#options.reserveBytes, this.#deps.unusedStoreBytes);
   }
 
   #reportSpace(isNoSpace: boolean): void {

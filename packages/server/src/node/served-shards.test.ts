@@ -5,6 +5,7 @@ import { createNodeMetrics } from '../env/node-metrics.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
+import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { createExecute, DEFAULT_KEYSPACE } from '../service/execute.js';
 import { noChecks } from '../service/authorizer.js';
@@ -13,7 +14,8 @@ import { createKv } from '../service/kv-facade.js';
 import { planMemory } from '../shard/memory-plan.js';
 import { NodeBudget } from '../shard/node-budget.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import { ServedShards } from './served-shard.js';
+import { FreeSpace } from '../storage/free-space.js';
+import { ServedShards } from './served-shards.js';
 import { startNode } from './start.js';
 
 const key = new TextEncoder().encode('a');
@@ -33,6 +35,8 @@ async function keyspacesOfNode(t: TestContext) {
     getAfterDamage: () => assert.fail('nothing is damaged'),
     budget: new NodeBudget(assert.fail, { ageFactor: 1 }, planMemory({}, { memoryBytes: 'auto', storage: 'memory' })),
     spaceGuard: { knowsFullNode: false },
+    space: new FreeSpace(new MemoryDisk(), { diskReserveBytes: 0, walSegmentBytes: 0 }),
+    faults: { unconnectedMs: () => 0 },
     env: { ...createRealEnv({ log: silentLog }), clock },
     options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },
     loop,
@@ -58,18 +62,19 @@ test('closing a keyspace cancels its timers and ends its watches', async (t) => 
   const { clock, served, kv } = await keyspacesOfNode(t);
   const keyspace = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   await kv.put(key, key);
-  keyspace.start();
-  assert.equal(clock.timerCount, 1, 'the history keeper');
+  served.start();
+  assert.equal(clock.timerCount, 1, 'the checks of all shards');
   assert.match((await keyspace.voterSpace.explain()) ?? '', /almost full/);
-  assert.equal(clock.timerCount, 2, 'the next check of the disks');
   await kv.list();
-  assert.equal(clock.timerCount, 3, 'the limit of a list that is not read');
+  assert.equal(clock.timerCount, 2, 'the limit of a list that is not read');
   const { batches } = await kv.watch({ key });
   assert.equal(keyspace.service.hub.size, 1);
 
   served.close(DEFAULT_SHARD);
   await assert.rejects(batches[Symbol.asyncIterator]().next(), { code: 'STOPPED' });
   assert.equal(keyspace.service.hub.size, 0);
+  assert.equal(clock.timerCount, 1);
+  served.stop();
   assert.equal(clock.timerCount, 0);
 });
 

@@ -1,0 +1,41 @@
+/**
+ * How much history a replica has gained since its leader first asked for a compaction that has not happened yet. That is
+ * what the wait costs this node; the history that the settings keep is no part of it. Pure.
+ */
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import type { CompactionQuestion } from '../membership/calls/call-table.js';
+import type { Holder } from '../membership/history-holds.js';
+import { ASK_MS_MAX } from './limits.js';
+
+type Machine = Pick<StateMachine, 'compactRevision' | 'isCompacting' | 'sizes'>;
+
+/** One per replica. */
+export class WaitingHistory {
+  /** As of the last `update`. */
+  bytes = 0;
+  #last: (CompactionQuestion & { readonly atMs: number }) | undefined;
+  #bytesAtFirst = 0;
+
+  /** Whom the compaction waits for, by the leader's last question. */
+  get holder(): Holder | undefined {
+    return this.#last?.waitsFor;
+  }
+
+  noteQuestion(question: CompactionQuestion, machine: Machine | undefined, nowMs: number): void {
+    if (machine === undefined) return;
+    if (this.#last === undefined) this.#bytesAtFirst = machine.sizes.historyBytes;
+    this.#last = { ...question, atMs: nowMs };
+  }
+
+  /** Call it regularly. */
+  update(machine: Machine | undefined, nowMs: number): void {
+    const last = this.#last;
+    if (last === undefined) return;
+    const isGivenUp = nowMs - last.atMs > 2 * ASK_MS_MAX;
+    // An open list can delay the removal of what is compacted.
+    const isOver =
+      machine === undefined || (!machine.isCompacting && (isGivenUp || machine.compactRevision >= last.revision));
+    if (isOver) this.#last = undefined;
+    this.bytes = isOver ? 0 : Math.max(0, machine.sizes.historyBytes - this.#bytesAtFirst);
+  }
+}

@@ -1,0 +1,60 @@
+/** Who keeps a compaction from deleting old revisions, and how to say that. Pure. */
+
+/** `node`: one that does not answer. `reader`: a watch or list on a node of an older version, which does not say more. */
+export const holderKinds = ['watch', 'list', 'node', 'reader'] as const;
+
+export interface Holder {
+  readonly nodeId: number;
+  readonly kind: (typeof holderKinds)[number];
+}
+
+export interface Hold extends Pick<Holder, 'kind'> {
+  /** The first revision that it needs. */
+  readonly from: number;
+  /** It has not advanced for a while, so it gives way if writes need the room. */
+  readonly isIdle: boolean;
+}
+
+/** What the readers of one replica need of the revisions before a compaction's. */
+export interface Needs {
+  /** How far the compaction may go while there is room. */
+  readonly neededFrom: number;
+  /** How far it may go otherwise: to the first hold that is not idle. Undefined from an older version. */
+  readonly holds?: readonly Hold[] | undefined;
+}
+
+/** What a node is about to run out of because compactions wait. */
+export const lacks = ['disk space', 'memory'] as const;
+export type Lack = (typeof lacks)[number];
+
+export interface Lacking {
+  readonly nodeId: number;
+  readonly lack: Lack;
+}
+
+/**
+ * At most two holds below `revision`: the lowest of all readers of a kind, and the lowest of those that advance.
+ * @param activeFrom for those that advance
+ */
+export function holdsOf(kind: Hold['kind'], neededFrom: number, activeFrom: number, revision: number): Hold[] {
+  const idle = neededFrom < activeFrom ? [{ kind, from: neededFrom, isIdle: true }] : [];
+  return activeFrom < revision ? [...idle, { kind, from: activeFrom, isIdle: false }] : idle;
+}
+
+export function lowestOf<T extends Hold>(holds: readonly T[]): T | undefined {
+  return holds.toSorted((a, b) => a.from - b.from)[0];
+}
+
+/** `a watch on node 2`, or `node 2`. */
+export function holderText({ nodeId, kind }: Holder): string {
+  return kind === 'node' ? `node ${nodeId}` : `a ${kind === 'reader' ? 'watch or list' : kind} on node ${nodeId}`;
+}
+
+/** For `health`, in place of the advice to add room. */
+export function holderAdvice(holder: Holder): string {
+  const wayOut =
+    holder.kind === 'node'
+      ? 'It does not answer, and the wait ends within seconds'
+      : 'Stop that reader, such as an export, or wait: it ends after five minutes at the latest';
+  return `Old versions take the room, because their compaction waits for ${holderText(holder)}. ${wayOut}`;
+}

@@ -1,0 +1,76 @@
+/**
+ * Whether this node is about to run out of room because compactions wait, and what it says about that. The leaders ask
+ * for it (`compaction/compaction-calls.ts`).
+ */
+import { DISK_PER_HISTORY_BYTE, isFillingUp } from '../../compaction/shortage.js';
+import type { WaitingHistory } from '../../compaction/waiting-history.js';
+import type { Env } from '../../env/env.js';
+import { type Holder, holderText, type Lack, type Lacking } from '../../membership/history-holds.js';
+import type { Replica } from '../../shard/replica.js';
+import type { NodeParts } from '../node-parts.js';
+
+interface HistoryRoomDeps extends Pick<NodeParts, 'budget' | 'space'> {
+  readonly env: Pick<Env, 'clock' | 'log'>;
+}
+
+interface Shard {
+  readonly replica: Pick<Replica, 'machine'>;
+  readonly waiting: WaitingHistory;
+}
+
+/** The same holder is logged again only after it has not given way for this long, in milliseconds. */
+const LOG_AGAIN_MS = 10 * 60_000;
+
+/** One per node. */
+export class HistoryRoom {
+  /** As of the last tick. */
+  lack: Lack | undefined;
+  /** Whom the compaction waits for whose history has grown most. */
+  holder: Holder | undefined;
+  readonly #deps: HistoryRoomDeps;
+  /** By holder and keyspace. */
+  readonly #gaveWayMs = new Map<string, number>();
+
+  constructor(deps: HistoryRoomDeps) {
+    this.#deps = deps;
+  }
+
+  tick(shards: Iterable<Shard>, nowMs: number): void {
+    const { budget, space } = this.#deps;
+    const isMemoryShort = budget.roomBelow('near') <= 0;
+    let [diskBytes, memoryBytes, mostBytes] = [0, 0, -1];
+    this.holder = undefined;
+    for (const { replica, waiting } of shards) {
+      const { machine } = replica;
+      waiting.update(machine, nowMs);
+      diskBytes += DISK_PER_HISTORY_BYTE * waiting.bytes;
+      if (isMemoryShort && machine !== undefined) memoryBytes += budget.historyBytesOf(machine);
+      if (waiting.holder !== undefined && waiting.bytes > mostBytes)
+        [this.holder, mostBytes] = [waiting.holder, waiting.bytes];
+    }
+    const diskRoom = (space.bytes ?? Number.POSITIVE_INFINITY) - space.bytesAt('full');
+    if (isFillingUp(diskBytes, diskRoom)) this.lack = 'disk space';
+    else if (isFillingUp(memoryBytes, budget.roomBelow(budget.isMemoryFull ? 'recovered' : 'full')))
+      this.lack = 'memory';
+    else this.lack = undefined;
+  }
+
+  /** Logs it once, also if it happens in many shards, or again and again. */
+  noteGaveWay(keyspace: string, holder: Holder, { nodeId, lack }: Lacking): void {
+    const { clock, log } = this.#deps.env;
+    const nowMs = clock.nowMs();
+    for (const [key, atMs] of this.#gaveWayMs) if (nowMs - atMs >= LOG_AGAIN_MS) this.#gaveWayMs.delete(key);
+    const key = `${holderText(holder)} ${keyspace}`;
+    const isNew = !this.#gaveWayMs.has(key);
+    this.#gaveWayMs.set(key, nowMs);
+    if (!isNew) return;
+    const [why, effect] =
+      holder.kind === 'node'
+        ? ['does not answer', 'Its watches and lists may fail with COMPACTED. Start that node']
+        : ['does not advance', 'It fails with COMPACTED if it goes on. Read it without long pauses, or close it'];
+    log.warn(
+      `stopped keeping old versions for ${holderText(holder)}, which ${why}, because writes need the ${lack} of node ${nodeId}. ${effect}`,
+      { keyspace, waitedFor: holder.kind, waitedForNode: holder.nodeId, lackingNode: nodeId },
+    );
+  }
+}

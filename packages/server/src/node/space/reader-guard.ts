@@ -1,0 +1,116 @@
+/**
+ * Ends snapshots and backups before they fill the disk. While their reader is open, a store reuses no page, so its file
+ * grows with each write, also if the data does not.
+ *
+ * For example, a program overwrites 5 MB a second, and a backup is read slowly. The file grows until the next writes
+ * would take the disk to its reserve. Then the backup ends, and those writes use the pages that it kept.
+ *
+ * A transfer that has stalled ends earlier: when readers keep more than is left above the reserve. One that began on a
+ * full disk may be the way out, so it may use most of the reserve.
+ *
+ * Invariant: no transfer ends while the readers keep next to nothing, because its end would free no room.
+ */
+import { inMiB } from '../../cluster/health/words.js';
+import { type Warning, warn } from '../../env/warnings.js';
+import type { Replica } from '../../shard/replica.js';
+import type { OpenReader } from '../../shard/state/replica-state.js';
+import type { SpaceLevel } from '../../storage/free-space.js';
+import { StoreError } from '../../storage/revision-store.js';
+import { STALL_MS } from '../../storage/snapshots/send-limit.js';
+import type { NodeParts } from '../node-parts.js';
+
+type ReaderGuardDeps = Pick<NodeParts, 'env' | 'lifecycle' | 'loop' | 'metrics' | 'options' | 'space' | 'storage'>;
+
+/** The writes of this time, in milliseconds, stand for those that come before the guard can act. */
+const RECENT_MS = 1_000;
+/** The most disk space for a written byte: once in the log, and twice in the pages of a store. */
+const DISK_PER_WRITTEN_BYTE = 3;
+/** Less than this part of the reserve is worth neither a new measurement, nor the end of a transfer. */
+const LEAST_SHARE = 1 / 16;
+/** How long `health` tells of a transfer that was ended, in milliseconds. */
+const WARNING_MS = 5 * 60_000;
+
+/** One per node. */
+export class ReaderGuard {
+  readonly #deps: ReaderGuardDeps;
+  /** The level that the disk must keep, by reader. */
+  readonly #levels = new WeakMap<OpenReader, SpaceLevel>();
+  /** The size of the log's writes so far: when the present period began, and at the last measurement. */
+  #period = { sinceMs: 0, fromBytes: 0, bytesBefore: 0 };
+  #measured = { atMs: Number.NEGATIVE_INFINITY, atBytes: 0 };
+  #lastEnd: { readonly message: string; readonly atMs: number } | undefined;
+
+  constructor(deps: ReaderGuardDeps) {
+    this.#deps = deps;
+  }
+
+  /** Once per tick. It also keeps `space` up to date while the log grows. */
+  tick(nowMs: number): void {
+    const { loop, options, space, storage } = this.#deps;
+    if (!space.isLimited) return;
+    const reading = [...loop.all].filter(({ state }) => state.readers.size > 0);
+    const recentBytes = this.#recentBytes(nowMs);
+    this.#measureIfDue(nowMs, reading.length > 0);
+    const nextBytes = options.walSegmentBytes + DISK_PER_WRITTEN_BYTE * recentBytes;
+    space.isAlmostFull = space.wouldBeFull(nextBytes, () => storage.unusedBytes());
+    try {
+      if (reading.length > 0) this.#endReaders(reading, nowMs, nextBytes, recentBytes);
+    } catch (error) {
+      // A failed store has no sizes. Its commit reports the failure.
+      if (!(error instanceof StoreError)) throw error;
+    }
+  }
+
+  warnings(): readonly Warning[] {
+    const { message, atMs = Number.NEGATIVE_INFINITY } = this.#lastEnd ?? {};
+    return warn('TRANSFER_ENDED', this.#deps.env.clock.nowMs() - atMs < WARNING_MS ? message : undefined);
+  }
+
+  #recentBytes(nowMs: number): number {
+    const { appendedBytes } = this.#deps.metrics.wal;
+    const { sinceMs, fromBytes, bytesBefore } = this.#period;
+    const bytes = appendedBytes - fromBytes;
+    if (nowMs - sinceMs >= RECENT_MS) this.#period = { sinceMs: nowMs, fromBytes: appendedBytes, bytesBefore: bytes };
+    return Math.max(bytes, bytesBefore);
+  }
+
+  #measureIfDue(nowMs: number, hasReaders: boolean): void {
+    const { lifecycle, metrics, options, space } = this.#deps;
+    const bytes = metrics.wal.appendedBytes - this.#measured.atBytes;
+    const isOld = hasReaders || nowMs - this.#measured.atMs >= RECENT_MS;
+    if (bytes === 0 || (!isOld && bytes < LEAST_SHARE * options.diskReserveBytes)) return;
+    this.#measured = { atMs: nowMs, atBytes: metrics.wal.appendedBytes };
+    space.measure().catch(lifecycle.fail);
+  }
+
+  #endReaders(reading: readonly Replica[], nowMs: number, nextBytes: number, recentBytes: number): void {
+    const { options, space, storage } = this.#deps;
+    const keptBytes = reading.reduce((sum, { state }) => sum + state.store.store.keptBytes(), 0);
+    for (const { shard, state } of reading) {
+      for (const reader of state.readers) {
+        const level = this.#levels.get(reader) ?? (storage.nodeLog.isNoSpace ? 'catchUp' : 'full');
+        this.#levels.set(reader, level);
+        if (keptBytes < LEAST_SHARE * options.diskReserveBytes) continue;
+        const isStalled = nowMs - reader.readMs >= STALL_MS;
+        const mustEnd = isStalled
+          ? space.isBelow(level, Math.max(keptBytes, nextBytes))
+          : space.isBelow(level, nextBytes) && state.store.store.unusedBytes() < recentBytes;
+        if (mustEnd) this.#end(reader, shard, keptBytes, isStalled);
+      }
+    }
+  }
+
+  #end(reader: OpenReader, shard: number, keptBytes: number, isStalled: boolean): void {
+    const { clock, log } = this.#deps.env;
+    const { to } = reader;
+    const what = to === undefined ? 'a backup' : `a copy for node ${to}`;
+    const faster =
+      to === undefined
+        ? 'Make it again over a faster connection, or when there are fewer writes'
+        : 'It is tried again later. Check that node and the network, raise snapshotBytesPerSecond, or write less meanwhile';
+    const message = `ended ${what}, so that writes go on: it ${isStalled ? 'made no progress' : 'was too slow'}, and the old pages that it kept (${inMiB(keptBytes)}) were about to fill the disk. ${faster}`;
+    log.warn(message, { shard, keptBytes });
+    this.#lastEnd = { message, atMs: clock.nowMs() };
+    reader.end(message);
+  }
+}
