@@ -288,8 +288,8 @@ test('without the setting everything is kept; needed versions stay as long as th
   await rig.seconds(100);
   assert.equal(rig.machine.compactRevision, 500);
   rig.needed = Number.POSITIVE_INFINITY;
-  await rig.seconds(2);
-  assert.ok(rig.machine.compactRevision > 1_080);
+  await rig.seconds(32);
+  assert.ok(rig.machine.compactRevision > 1_110);
   rig.apply(encodeCompact(rig.machine.currentRevision));
   await rig.seconds(2);
 });
@@ -325,5 +325,5 @@ test('after a wait, what the settings do not keep goes first, and may end the sh
   await rig.seconds(1);
   assert.ok(rig.historyMs >= 60_000 && rig.historyMs <= 70_000, `${rig.historyMs} ms`);
   await rig.seconds(1);
-  assert.ok(rig.historyMs <= 1_000, 'the shortage has lasted');
+  assert.equal(rig.machine.compactRevision, rig.machine.currentRevision, 'the shortage has lasted');
 });

@@ -7,14 +7,16 @@ import type { CompactionQuestion } from '../membership/calls/call-table.js';
 import type { Holder } from '../membership/history-holds.js';
 import { ASK_MS_MAX } from './limits.js';
 
-type Machine = Pick<StateMachine, 'compactRevision' | 'isCompacting' | 'sizes'>;
+type Machine = Pick<StateMachine, 'compactRevision' | 'isCompacting' | 'memoryBytes' | 'sizes'>;
 
 /** One per replica. */
 export class WaitingHistory {
   /** As of the last `update`. */
   bytes = 0;
+  /** About how much memory that takes. The index has the deleted keys, but does not know their length. */
+  memoryBytes = 0;
   #last: (CompactionQuestion & { readonly atMs: number }) | undefined;
-  #bytesAtFirst = 0;
+  #first = { historyBytes: 0, memoryBytes: 0 };
 
   /** Whom the compaction waits for, by the leader's last question. */
   get holder(): Holder | undefined {
@@ -23,7 +25,7 @@ export class WaitingHistory {
 
   noteQuestion(question: CompactionQuestion, machine: Machine | undefined, nowMs: number): void {
     if (machine === undefined) return;
-    if (this.#last === undefined) this.#bytesAtFirst = machine.sizes.historyBytes;
+    if (this.#last === undefined) this.#first = { ...machine.sizes, memoryBytes: machine.memoryBytes };
     this.#last = { ...question, atMs: nowMs };
   }
 
@@ -36,6 +38,7 @@ export class WaitingHistory {
     const isOver =
       machine === undefined || (!machine.isCompacting && (isGivenUp || machine.compactRevision >= last.revision));
     if (isOver) this.#last = undefined;
-    this.bytes = isOver ? 0 : Math.max(0, machine.sizes.historyBytes - this.#bytesAtFirst);
+    this.bytes = isOver ? 0 : Math.max(0, machine.sizes.historyBytes - this.#first.historyBytes);
+    this.memoryBytes = isOver ? 0 : Math.max(0, Math.min(this.bytes, machine.memoryBytes - this.#first.memoryBytes));
   }
 }

@@ -130,6 +130,30 @@ test('at any distance, a refused snapshot of a placed shard sends no data, and a
   }
 });
 
+test('a snapshot ends when its receiver has taken no data for two minutes, but not under a low speed limit', async () => {
+  for (const [snapshotBytesPerSecond, takesData, expected] of [
+    [0, false, /that node takes no more data/],
+    [1_000, true, /^installed$/],
+  ] as const) {
+    const cluster = new Cluster(2, { snapshotBytesPerSecond });
+    const nodes = await cluster.startAll();
+    at(nodes, 1).handler.snapshotReader = async (incoming) =>
+      (await (takesData ? collect(incoming) : new Promise<never>(() => undefined))).length > 0;
+    let end = 'running';
+    const chunks = takesData ? chunksOf(2, 150_000) : chunksOf(1e9, 100_000);
+    at(nodes, 0)
+      .transport.sendSnapshot(2, 7, snapshot(chunks))
+      .then(
+        (result) => (end = result),
+        (error: unknown) => (end = String(error)),
+      );
+    await cluster.pass(119_000);
+    assert.equal(end, 'running');
+    await cluster.pass(takesData ? 35_000 : 5_000);
+    assert.match(end, expected);
+  }
+});
+
 test('the source is read no faster than the receiver reads', async () => {
   const [one, two] = await pair();
   let produced = 0;

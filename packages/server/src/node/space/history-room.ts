@@ -28,7 +28,7 @@ export class HistoryRoom {
   /** Whom the compaction waits for whose history has grown most. */
   holder: Holder | undefined;
   readonly #deps: HistoryRoomDeps;
-  /** By holder and keyspace. */
+  /** By holder, and for a reader by keyspace. */
   readonly #gaveWayMs = new Map<string, number>();
 
   constructor(deps: HistoryRoomDeps) {
@@ -44,7 +44,8 @@ export class HistoryRoom {
       const { machine } = replica;
       waiting.update(machine, nowMs);
       diskBytes += DISK_PER_HISTORY_BYTE * waiting.bytes;
-      if (isMemoryShort && machine !== undefined) memoryBytes += budget.historyBytesOf(machine);
+      if (isMemoryShort && machine !== undefined)
+        memoryBytes += Math.max(budget.historyBytesOf(machine), waiting.memoryBytes);
       if (waiting.holder !== undefined && waiting.bytes > mostBytes)
         [this.holder, mostBytes] = [waiting.holder, waiting.bytes];
     }
@@ -60,7 +61,7 @@ export class HistoryRoom {
     const { clock, log } = this.#deps.env;
     const nowMs = clock.nowMs();
     for (const [key, atMs] of this.#gaveWayMs) if (nowMs - atMs >= LOG_AGAIN_MS) this.#gaveWayMs.delete(key);
-    const key = `${holderText(holder)} ${keyspace}`;
+    const key = `${holderText(holder)} ${holder.kind === 'node' ? '' : keyspace}`;
     const isNew = !this.#gaveWayMs.has(key);
     this.#gaveWayMs.set(key, nowMs);
     if (!isNew) return;

@@ -104,7 +104,9 @@ for (const bytes of [100, 30_000]) {
       await store.commit({ puts: [], deletes, meta: metaOf(2) });
       await store.commit({ puts: [], deletes: [], meta: metaOf(3) });
       assert.ok(store.unusedBytes() < full / 50, 'an open snapshot holds them');
+      assert.ok(store.keptBytes() > full * 0.95, `${store.keptBytes()} of ${full}`);
       snapshot.close();
+      assert.equal(store.keptBytes(), 0);
       const unused = store.unusedBytes();
       assert.ok(unused > full * 0.95, `${unused} of ${full}`);
       const reused = await reuse(store, 1_000_000, bytes);
