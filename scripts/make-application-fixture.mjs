@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  CHAINS_COMMIT,
   ENCRYPTION_COMMIT,
   KEYSPACES_COMMIT,
   prepareOldVersion,
@@ -39,6 +40,8 @@ const hasLevel5 = commit !== KEYSPACES_COMMIT;
 const hasLevel6 = releasesFrom(ENCRYPTION_COMMIT).includes(commit);
 /** Whether its jobs have results and progress. */
 const hasResults = releasesFrom(RESULTS_COMMIT).includes(commit);
+/** Whether a job that is replaced while it runs keeps its id. */
+const hasChains = releasesFrom(CHAINS_COMMIT).includes(commit);
 /** A key pair that was made for tests. */
 const IDENTITY = 'AGE-SECRET-KEY-1E9W2JSF40796N57CZ8YFVK84Y2ZCN8S00GYCCM60VNEKAJ4QLG3QGUZ6K6';
 const RECIPIENT = 'age1ryuynpxf7nna3aeqmndknjqzujwxvqlrktq6llk9k869me9kagls8nhmjl';
@@ -140,6 +143,23 @@ async function writeResults(kv) {
   while ((await queue.get('held')).progress === undefined) await sleep(50);
 }
 
+/**
+ * Each job is replaced while a worker holds it. The first attempt then fails or is done, or the program ends while it
+ * still holds the job.
+ */
+async function writeReplacedJobs(kv) {
+  const queue = kv.queue('replaced', { timeout: '30m' });
+  const ids = ['dropped', 'done', 'held'];
+  const first = {};
+  for (const id of ids) {
+    await queue.add(`${id}: old`, { id });
+    first[id] = await queue.take();
+  }
+  for (const id of ids) await queue.add(`${id}: new`, { id, replace: true });
+  await first.dropped.retry();
+  await first.done.done();
+}
+
 /** What the release itself reads from each file TIMES among `files`, by shard. */
 async function readTimes(files) {
   const { readTimeMarks } = await load('server', 'storage/directory/time-marks-file.js');
@@ -180,6 +200,7 @@ async function write(node, part) {
   if (hasLevel5) await writeLevel5(client, part);
   if (hasLevel6) for (const name of KEYSPACES) await writeLimitedJobs(client.keyspace(name).prefix(`${part}/`));
   if (hasResults) for (const name of KEYSPACES) await writeResults(client.keyspace(name).prefix(`${part}/`));
+  if (hasChains) for (const name of KEYSPACES) await writeReplacedJobs(client.keyspace(name).prefix(`${part}/`));
   await client.close();
 }
 
@@ -229,6 +250,7 @@ writeFixture(join('applications', commit), {
   level5,
   level6,
   hasResults,
+  hasChains,
   backup: await backUp(node),
   files,
 });

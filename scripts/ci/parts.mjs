@@ -194,6 +194,8 @@ export const parts = {
       'splits-4c2c45f5',
       'upgrade-shards-2e417b46',
       'splits-2e417b46',
+      'upgrade-shards-95f8627c',
+      'splits-95f8627c',
     ],
     after: [
       ...CLUSTER_RIGS,

@@ -38,6 +38,8 @@ interface Fixture {
   };
   /** Whether it also has what {@link requireResults} checks, and a held job with progress. */
   readonly hasResults?: boolean;
+  /** Whether it also has what {@link requireReplacedJobs} checks. */
+  readonly hasChains?: boolean;
   readonly backup: string;
   readonly files: Readonly<Record<string, string>>;
 }
@@ -214,7 +216,21 @@ async function requireResults(kv: Kv): Promise<void> {
   await assert.rejects(queue.result('a/b'), { code: 'JOB_NOT_FOUND' }, 'a new job has deleted the old result');
 }
 
-async function requireWork(kv: Kv, { lastingMs, level5, level6, hasResults }: Fixture): Promise<void> {
+/** Each id still leads to its second job, so that replacing it again adds no third one. */
+async function requireReplacedJobs(kv: Kv): Promise<void> {
+  const queue = kv.queue('replaced');
+  assert.equal((await queue.get('dropped'))?.value, 'dropped: new');
+  for (const id of ['dropped', 'done', 'held']) await queue.add(`${id}: last`, { id, replace: true });
+  const values: string[] = [];
+  for (let job = await queue.take({ wait: 0 }); job !== undefined; job = await queue.take({ wait: 0 })) {
+    values.push(String(job.value));
+    await job.done();
+  }
+  assert.deepEqual(values.sort(), ['done: last', 'dropped: last', 'held: last']);
+}
+
+async function requireWork(kv: Kv, { lastingMs, level5, level6, hasResults, hasChains }: Fixture): Promise<void> {
+  if (hasChains) await requireReplacedJobs(kv);
   if (hasResults) await requireResults(kv);
   if (level6 !== undefined) await requireLimitedJobs(kv, lastingMs);
   if (level5 !== undefined) await requireNewerWork(kv, lastingMs);

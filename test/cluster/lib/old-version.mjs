@@ -28,6 +28,9 @@ export const ENCRYPTION_COMMIT = '2e417b46';
 /** The first release whose jobs have results and progress. */
 export const RESULTS_COMMIT = '95f8627c';
 
+/** The first release that counts who causes the load, and keeps the id of a job that is replaced while it runs. */
+export const CHAINS_COMMIT = 'f7bb0b1b';
+
 /** Oldest first. The scenarios, and the tests of test/fixtures, cover each release that is listed here. */
 export const RELEASES = [
   MANAGED_COMMIT,
@@ -36,6 +39,7 @@ export const RELEASES = [
   QUOTAS_COMMIT,
   ENCRYPTION_COMMIT,
   RESULTS_COMMIT,
+  CHAINS_COMMIT,
 ];
 
 export const LAST_RELEASE = RELEASES.at(-1);

@@ -1,5 +1,6 @@
 /** `replace` while a worker holds the job, with each step by a release or by this version. */
 import assert from 'node:assert/strict';
+import { CHAINS_COMMIT, releasesFrom } from './old-version.mjs';
 
 const ROLES = ['firstWorker', 'firstProducer', 'laterProducer', 'secondWorker'];
 const replacing = { id: 'a', replace: true };
@@ -41,25 +42,26 @@ const STORIES = {
   },
 };
 
-export async function requireReplacementsBeside(lab, release) {
+export async function requireReplacementsBeside(lab, commit, release) {
+  const hasChains = releasesFrom(CHAINS_COMMIT).includes(commit);
   const clients = [await lab.client(), await lab.client(release)];
   const mixes = Array.from({ length: 2 ** ROLES.length }, (_, mix) => mix);
   for (const [name, story] of Object.entries(STORIES)) {
     const play = async (mix) => {
       const queues = Object.fromEntries(
-        ROLES.map((role, at) => [role, clients[(mix >> at) & 1].queue(`${name} ${mix}`)]),
+        ROLES.map((role, at) => [role, clients[(mix >> at) & 1].queue(`${name} ${commit} ${mix}`)]),
       );
       await queues.firstProducer.add('old', replacing);
       const first = await queues.firstWorker.take();
       const wanted = await story(queues, { first, id: await queues.firstProducer.add('new', replacing) });
       const done = await drain(queues.secondWorker);
       const released = ROLES.filter((_, at) => (mix >> at) & 1);
-      assert.ok(done.includes(wanted), `${name}: the job is lost if these are of the release: ${released.join(', ')}`);
-      if (released.length === 0) assert.deepEqual(done, [wanted], name);
+      assert.ok(done.includes(wanted), `${name}: the job is lost if these are of ${commit}: ${released.join(', ')}`);
+      if (hasChains || released.length === 0) assert.deepEqual(done, [wanted], name);
     };
     await Promise.all(mixes.map(play));
   }
-  return `no replacement lost in ${mixes.length * Object.keys(STORIES).length} mixes of versions`;
+  return `no replacement lost in ${mixes.length * Object.keys(STORIES).length} mixes with ${commit}`;
 }
 
 /** Each job fails once, which must not drop the last value. */

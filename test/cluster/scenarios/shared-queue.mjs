@@ -43,7 +43,9 @@ export const sharedQueue = {
     const takenOver = [];
     for (const commit of releasesFrom(QUOTAS_COMMIT))
       takenOver.push(await requireWorkersOfBoth(lab, commit, versions[commit]));
-    const replacements = await requireReplacementsBeside(lab, versions[RESULTS_COMMIT]);
+    const replacements = [];
+    for (const commit of releasesFrom(RESULTS_COMMIT))
+      replacements.push(await requireReplacementsBeside(lab, commit, versions[commit]));
     const withoutResults = versions[ENCRYPTION_COMMIT];
     const onNewNode = await requireResultsBeside(lab, withoutResults, 'results');
     await lab.destroy(1);
@@ -52,7 +54,7 @@ export const sharedQueue = {
       'the node starts',
     );
     const onOldNode = await requireResultsBeside(lab, withoutResults, 'results');
-    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}; ${replacements}; with results: ${onNewNode}; on a node of ${ENCRYPTION_COMMIT}: ${onOldNode}`;
+    const summary = `every job done once, none held twice; ${counts.join(', ')} by the workers of each version, oldest first; ${takenOver.join('; ')}; ${replacements.join('; ')}; with results: ${onNewNode}; on a node of ${ENCRYPTION_COMMIT}: ${onOldNode}`;
     if (jobs === 0) return summary;
     await lab.destroy(2);
     const releases = { old: versions[KEYSPACES_COMMIT], last: versions[LAST_RELEASE] };

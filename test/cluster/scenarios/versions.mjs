@@ -7,6 +7,7 @@ import { SCRIPT } from '../../lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireKeyspace, requireKeyspaceRefusal, requireNewestLevel } from '../lib/newer-operations.mjs';
 import {
+  CHAINS_COMMIT,
   forReleasesWithShards,
   KEYSPACES_COMMIT,
   MANAGED_COMMIT,
@@ -66,7 +67,7 @@ export const upgradeShards = forReleasesWithShards('upgrade-shards', (commit) =>
     const [first, second, third] = lab.cluster.nodes;
     for (const [node, script] of [[first], [second], [first, old.script], [first], [third]]) {
       await programs.more(ROUNDS);
-      if (node === third) await requireNotCounted(first, third);
+      if (node === third) await requireTopOfBoth(commit, { upgraded: first, older: third });
       await lab.restart(node, () => node.change({ script }));
     }
     await requireNewestLevel(lab);
@@ -124,10 +125,15 @@ export const oldClients = {
   },
 };
 
-async function requireNotCounted(upgraded, older) {
-  const top = await kvorum(['top', '--by', 'caller'], { endpoint: upgraded.address });
-  assert.match(top, /^Node \d is not counted: it runs kvorum 0.4.0 or older/m);
-  await assert.rejects(kvorum(['top', '--by', 'caller'], { endpoint: older.address }), /0.4.0 or older/);
+/** Nodes count who causes the load from 0.5.0 on. `older` runs `commit`. */
+async function requireTopOfBoth(commit, { upgraded, older }) {
+  const top = ({ address }) => kvorum(['top', '--by', 'caller'], { endpoint: address });
+  if (releasesFrom(CHAINS_COMMIT).includes(commit)) {
+    for (const node of [upgraded, older]) assert.doesNotMatch(await top(node), /is not counted/);
+    return;
+  }
+  assert.match(await top(upgraded), /^Node \d is not counted: it runs kvorum 0.4.0 or older/m);
+  await assert.rejects(top(older), /0.4.0 or older/);
 }
 
 async function clientsOf(lab, versions) {
