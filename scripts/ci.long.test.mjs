@@ -11,7 +11,7 @@ import { root } from './lib/root.mjs';
 const hasPrograms = process.platform === 'linux' && spawnSync('git', ['--version']).status === 0;
 const skip = !hasPrograms && 'needs Linux and git';
 
-const COPIED = 'ci.mjs ci/choose.mjs ci/passed.mjs ci/programs.mjs lib/root.mjs lib/run.mjs'.split(' ');
+const COPIED = 'ci.mjs ci/choose.mjs ci/passed.mjs ci/programs.mjs lib/node-versions.mjs lib/root.mjs lib/run.mjs';
 const STAND_INS = {
   'scripts/ci/parts.mjs': `
     export const OTHERS = 'others', MANUAL = ['docs/'], SIMULATOR = 'packages/sim/';
@@ -36,7 +36,7 @@ function makeRepository(t) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text, { mode: 0o755 });
   };
-  for (const path of ['.ci/run', ...COPIED.map((name) => `scripts/${name}`)])
+  for (const path of ['.ci/run', ...COPIED.split(' ').map((name) => `scripts/${name}`)])
     cpSync(join(root, path), join(folder, path));
   for (const [path, text] of Object.entries(STAND_INS)) write(path, text);
   execFileSync('git', ['init'], { cwd: folder, stdio: 'pipe' });

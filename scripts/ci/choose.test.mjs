@@ -18,13 +18,24 @@ const read = (path) => readFileSync(join(root, path), 'utf8');
 const callsOf = (words) =>
   chooseParts(words)
     .flatMap((name) => commandsOf(name, 1))
-    .map(([, , script, , ...args]) => ({ script, args }));
+    .map((command) => command.slice(command.indexOf('run') + 1))
+    .map(([script, , ...args]) => ({ script, args }));
 const scenariosOf = (words) =>
   callsOf(words).flatMap(({ script, args }) => (script === 'cluster-test' ? readOptions(args).scenarios : []));
 const namesOf = (list) => list.map(({ name }) => name).sort();
 
 test('all parts together run each scenario once, except soak and overwrite', () => {
-  assert.deepEqual([...namesOf(scenariosOf(['all'])), 'overwrite', 'soak'].sort(), namesOf(scenarios));
+  const names = chooseParts(['all']).filter((name) => !parts[name].isOnImageNode);
+  assert.deepEqual([...namesOf(scenariosOf(names)), 'overwrite', 'soak'].sort(), namesOf(scenarios));
+});
+
+test('the part image-node runs each command on the version of Node.js in the Dockerfile', () => {
+  const commands = commandsOf('image-node', 1).map((command) => /@(\d+) -- npm run (\S+)/.exec(command.join(' ')));
+  assert.deepEqual(
+    commands.map(([, , script]) => script),
+    ['crash-test', 'cluster-test'],
+  );
+  for (const [, major] of commands) assert.ok(read('Dockerfile').includes(`\nFROM node:${major}-slim\n`));
 });
 
 test('each test file is in exactly one job of the workflows', () => {

@@ -7,6 +7,7 @@
 // - `shards`: into how many jobs the workflows divide it. Only for a part that has nothing but `tests`.
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
 // - `scripts(seed)`: npm scripts with their arguments.
+// - `isOnImageNode`: it repeats what other parts run, on the image's version of Node.js.
 // - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
 // - `reads`: `MANUAL` or `SIMULATOR`, if it reads, builds or packs them. Otherwise their changes do not make it due.
 // - `readsTests`: the same for test files of other parts, as beginnings of their paths.
@@ -204,6 +205,14 @@ export const parts = {
         'api/ backups/ forwarding/ membership/ recovery/ registry/ rights/ service/ shard/ storage/ transport/',
       ),
     ],
+  },
+  'image-node': {
+    about: "the crash test and the short scenarios, on the image's version of Node.js",
+    isOnImageNode: true,
+    needs: NETWORK,
+    scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`],
+    scenarios: 'join crash wipe removed stop-all recover rolling-restart partition flood-tls'.split(' '),
+    after: [...PACKAGE, ...CLUSTER_RIGS, 'Dockerfile', 'packages/grpc/', ...inServer('env/ storage/ transport/')],
   },
   memory: {
     about: 'npm run memory-test, also with --keys-last',

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { folderInMemory } from '../../scripts/lib/folder-in-memory.mjs';
-import { prepare } from '../../scripts/lib/prepare.mjs';
+import { preparePackage } from '../../scripts/lib/prepare.mjs';
 import { buildGo } from '../oracles/lib/build-go.mjs';
 import { cpuLimitProblem } from './dull/cpu-limit.mjs';
 import { Network, networkProblem, OWN_NETWORK } from './lib/network.mjs';
@@ -21,7 +21,7 @@ import { seconds } from './lib/words.mjs';
 /** Set for the inner process: the results of the outer one, as JSON. */
 const INSIDE = 'KVORUM_CLUSTER_TEST_INSIDE';
 
-if (process.env[INSIDE] === undefined) await prepare();
+if (process.env[INSIDE] === undefined) await preparePackage();
 // These load the new build.
 const { OptionsError, readOptions, USAGE } = await import('./options.mjs');
 const { runScenarios } = await import('./runner.mjs');
@@ -88,7 +88,8 @@ async function inside(args, { missing, versions, memory }) {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => end(signal));
   process.once('disconnect', () => end('the starting process has ended'));
   const startedMs = performance.now();
-  console.log(`cluster test: ${scenarios.length} scenarios, seed ${seed} (repeat with --seed ${seed})`);
+  const what = `${scenarios.length} scenarios on Node.js ${process.versions.node}`;
+  console.log(`cluster test: ${what}, seed ${seed} (repeat with --seed ${seed})`);
   const onLab = (current) => {
     lab = current;
   };

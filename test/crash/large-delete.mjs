@@ -2,6 +2,7 @@
 import { GATHER_SLICE_ROWS } from '../../packages/server/dist/storage/gathered-batch.js';
 import { nodeEnvironment, startCluster } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
+import { UNBUNDLED_SCRIPT } from '../lib/node-process.mjs';
 import { requireSoon } from '../lib/until.mjs';
 import { requireEqualReplicas, requireSameNodes } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
@@ -21,6 +22,7 @@ export async function killInLargeDelete({ chance, onStarted }) {
   const killed = [];
   const cluster = await startCluster({
     http,
+    script: UNBUNDLED_SCRIPT,
     // With the usual retention, no node gets the delete in a snapshot.
     logFlags: ['--wal-segment-bytes', '1MiB'],
     variablesOf: (id) => ({ NODE_OPTIONS, KILL_WHILE: steps[id - 1] }),
@@ -28,7 +30,7 @@ export async function killInLargeDelete({ chance, onStarted }) {
   });
   const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
   try {
-    for (const node of cluster.nodes) node.change({ env: nodeEnvironment() });
+    for (const node of cluster.nodes) node.change({ env: nodeEnvironment(), script: undefined });
     await deleteAndVerify({ cluster, http, ledger, killed });
   } catch (error) {
     ledger.report('stuck', error.message);

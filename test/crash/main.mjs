@@ -58,7 +58,8 @@ async function runMutant(options) {
 
 async function main(given, onStarted) {
   const options = { ...given, onStarted };
-  console.log(`crash test: ${options.rounds} rounds, seed ${options.seed} (repeat with --seed ${options.seed})`);
+  const what = `${options.rounds} rounds on Node.js ${process.versions.node}`;
+  console.log(`crash test: ${what}, seed ${options.seed} (repeat with --seed ${options.seed})`);
   const isReal = (await runReal(options)) && (await runLargeDelete(options));
   const isCaught = options.withMutant ? await runMutant(options) : true;
   console.log(isReal && isCaught ? '\ncrash test passed' : '\ncrash test FAILED');

@@ -13,12 +13,12 @@ import { parseArgs } from 'node:util';
 import { folderInMemory } from '../../scripts/lib/folder-in-memory.mjs';
 import { createChance } from '../lib/chance.mjs';
 import { readInteger, runCommand } from '../lib/command.mjs';
-import { PROBED_SCRIPT } from './probe.mjs';
 
 const USAGE = `usage: npm run leak-test -- [--times N] [KIND…]
 
   KIND       only these of test/leaks/kinds.mjs, or "planted": a leak in watches that the test must find
   --times N  N times as many events, which shows smaller leaks (default: 1)`;
+const PROBED_SCRIPT = fileURLToPath(new URL('node.mjs', import.meta.url));
 const LEAKING_SCRIPT = fileURLToPath(new URL('leaking-node.mjs', import.meta.url));
 const KIND_MS_MAX = 1_200_000;
 

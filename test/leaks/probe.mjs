@@ -1,11 +1,10 @@
-/** Measures a node that runs `PROBED_SCRIPT`. Needs Linux with glibc, and gcc. */
+/** Measures a node that has imported `answers.mjs`. Needs Linux with glibc, and gcc. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bytesOnDisk } from '../cluster/lib/scratch.mjs';
 
-export const PROBED_SCRIPT = fileURLToPath(new URL('node.mjs', import.meta.url));
 const ADDON = 'malloc.node';
 
 /** Call it once, before `probe`. */

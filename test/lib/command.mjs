@@ -2,7 +2,7 @@
  * Runs a test of real processes as a command: reads numbers from the command line, sets the exit code, and leaves no
  * node behind.
  */
-import { prepare } from '../../scripts/lib/prepare.mjs';
+import { preparePackage } from '../../scripts/lib/prepare.mjs';
 
 /**
  * Builds, then runs `run(options, onStarted)`. Exit code 0 if it resolves with true, 1 if not or if a signal ends it, 2
@@ -30,7 +30,7 @@ export async function runCommand({ readOptions, usage, run }) {
       console.log(usage);
       return;
     }
-    await prepare();
+    await preparePackage();
     process.exitCode = (await run(options, onStarted)) ? 0 : 1;
   } catch (error) {
     await cleanUp();

@@ -3,8 +3,10 @@ import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The `kvorum` command of the last build. */
-export const SCRIPT = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
+/** The `kvorum` command as users get it. `preparePackage` builds it. */
+export const SCRIPT = fileURLToPath(new URL('../../lib/bin.js', import.meta.url));
+/** The same command before it is bundled, for steps that patch its modules. */
+export const UNBUNDLED_SCRIPT = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
 const LOG_TAIL_LINES = 6;
 /** Longer than a node waits for active requests. */
 const STOP_MS = 15_000;

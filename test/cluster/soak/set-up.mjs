@@ -1,6 +1,7 @@
 /** The cluster of a soak: five old nodes with TLS, rights and a sharded keyspace, and their upgrade. */
 import assert from 'node:assert/strict';
-import { buildAddon, PROBED_SCRIPT } from '../../leaks/probe.mjs';
+import { fileURLToPath } from 'node:url';
+import { buildAddon } from '../../leaks/probe.mjs';
 import { joinFlags } from '../lib/places.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 import { Faults } from './faults.mjs';
@@ -12,6 +13,7 @@ export const SHARDED = 'carts';
 export const LASTING = [1, 2];
 export const VICTIMS = [3, 4, 5];
 
+const PROBED_SCRIPT = fileURLToPath(new URL('node.mjs', import.meta.url));
 /** With the defaults, history, log and caches would still be filling at the end. These are full after ten minutes. */
 const HISTORY = '30s';
 const RETENTION = [
