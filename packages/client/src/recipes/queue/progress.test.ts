@@ -5,6 +5,7 @@ import { next, start } from '../../testing/queue-rig.js';
 import { numbers } from '../../testing/queue-workers.js';
 import { memoryNode } from '../../testing/suite-node.js';
 import { tappedClient } from '../../testing/tapped-client.js';
+import type { Job } from './job.js';
 
 test('a loop that only awaits progress gets it stored, four times a second, also under fake timers', async (t) => {
   const node = await memoryNode(t);
@@ -30,6 +31,31 @@ test('calls in one turn share a promise, which also resolves after the end of th
     await turn;
     await end();
   }
+});
+
+// The compiler checks most of this test.
+test('callers and mocks may take the result for a promise or for nothing', async (t) => {
+  const { queue } = await start(t);
+  await queue.add(1);
+  const job = await next(queue);
+  const report = (percent: number): void => job.progress(percent);
+  report(1);
+  const turn: Promise<void> = job.progress(2);
+  const turns: Promise<unknown>[] = [turn, job.progress(3), job.progress(4).then((nothing) => nothing)];
+  assert.deepEqual(await Promise.all([...turns, job.progress(5)]), [undefined, undefined, undefined, undefined]);
+
+  const seen: unknown[] = [];
+  const plain = (value: unknown): void => void seen.push(value);
+  const waiting = async (value: unknown): Promise<void> => plain(value);
+  const mocks: Pick<Job, 'progress'>[] = [
+    { progress: (value) => plain(value) },
+    { progress: (value) => waiting(value) },
+    // Libraries for mocks derive their types in this way.
+    { progress: (value: unknown): ReturnType<Job['progress']> => plain(value) },
+    { progress: (value: unknown): ReturnType<Job['progress']> => waiting(value) },
+  ];
+  for (const [at, mock] of mocks.entries()) await mock.progress(at);
+  assert.deepEqual(seen, [0, 1, 2, 3]);
 });
 
 test('who follows the progress reads the value of the job once', async (t) => {
