@@ -39,7 +39,7 @@ export class Client extends KvView {
   }
 
   static {
-    traceMethods(Client.prototype, '', (kv) => kv.#keyspaces.main.verbs.keyspace, ['servers']);
+    traceMethods(Client.prototype, '', (kv) => kv.#keyspaces.main.verbs, ['servers']);
     hideFromTraces(Client.prototype, 'close');
   }
 

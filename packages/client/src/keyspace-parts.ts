@@ -56,7 +56,7 @@ export class KeyspaceParts {
     const untilLevel: VerbDeps['untilLevel'] = (level, limitMs, signal) =>
       servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
     const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);
-    const { keyspace, timeoutMs, strictJson } = options;
+    const { keyspace, timeoutMs, strictJson, spans } = options;
     const verbs = {
       keyspace,
       clock: upkeep.clock,
@@ -65,6 +65,7 @@ export class KeyspaceParts {
       isSharded,
       timeoutMs,
       strictJson,
+      spans,
       prefix: KeyPrefix.none,
       closer,
     };

@@ -71,6 +71,7 @@ export class KvView extends KeyCalls implements Kv {
       watch: (more, show) => this.#watch(more, show),
       keyspace: verbs.keyspace,
       strictJson: verbs.strictJson,
+      spans: verbs.spans,
     };
     this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.turns, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
@@ -90,6 +91,7 @@ export class KvView extends KeyCalls implements Kv {
       isSharded,
       isCache: () => parts.servers.isCache,
       strictJson: verbs.strictJson,
+      spans: verbs.spans,
       clock,
       random,
       aborts,
@@ -100,7 +102,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   static {
-    traceMethods(KvView.prototype, '', (kv) => kv.#verbs.keyspace, [
+    traceMethods(KvView.prototype, '', (kv) => kv.#verbs, [
       'update',
       'lease',
       'leases',
@@ -139,7 +141,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   txn(): Txn<[], [], 'then'> {
-    return new TxnBuilder(this.#verbs, true);
+    return new TxnBuilder(this.#verbs);
   }
 
   lease(options: LeaseOptions): Promise<Lease> {
@@ -253,8 +255,8 @@ export class KvView extends KeyCalls implements Kv {
     const { deps, aborts, options } = client;
     const { timeoutMs, attemptTimeoutMs, extendsAttempts } = options;
     const { keyspace } = servers;
-    const { prefix, closer } = this.#verbs;
-    return { deps, servers, aborts, timeoutMs, attemptTimeoutMs, extendsAttempts, keyspace, prefix, closer };
+    const { spans, prefix, closer } = this.#verbs;
+    return { deps, servers, aborts, timeoutMs, attemptTimeoutMs, extendsAttempts, keyspace, spans, prefix, closer };
   }
 }
 

@@ -15,6 +15,11 @@ export interface ClientOptions {
    * process gets one warning for each of these kinds.
    */
   readonly strictJson?: boolean | undefined;
+  /**
+   * Whether a call inside a recording span of OpenTelemetry gets a span of its own. Only the first 256 calls below each
+   * parent do. Default true.
+   */
+  readonly spans?: boolean | undefined;
   /** The timeout of a call, including retries, unless the call sets its own. Default 10,000. */
   readonly timeoutMs?: number | string | undefined;
   /**
@@ -74,6 +79,7 @@ export type ResolvedClientOptions = {
 const defaults: ResolvedClientOptions = {
   session: true,
   strictJson: false,
+  spans: true,
   timeoutMs: 10_000,
   attemptTimeoutMs: 3_000,
   zone: undefined,
@@ -113,7 +119,7 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
   }
   const resolved = { ...defaults, ...definedOf(options) };
   for (const [name, min, max] of ranges) resolved[name] = integerOf(name, resolved[name], min, max);
-  for (const name of ['session', 'strictJson'] as const) {
+  for (const name of ['session', 'strictJson', 'spans'] as const) {
     if (typeof resolved[name] === 'boolean') continue;
     throw refused(name, `the option ${name} is ${String(resolved[name])}; allowed: true or false`);
   }

@@ -6,6 +6,9 @@
  *
  * A call's steps get no spans, nor does the work that it leaves running, such as keep-alives. They inherit a context
  * that marks its span as the client's own. The application's callbacks get the context of their caller back.
+ *
+ * The SDK queues 2,048 ended spans by default, and drops further ones. A parent ends after its calls, so it would be
+ * among the dropped. That is why only its first calls get spans.
  */
 import { ClientError } from './errors.js';
 
@@ -15,6 +18,7 @@ const ACTIVE_SPAN = Symbol.for('OpenTelemetry Context Key SPAN');
 const KIND_CLIENT = 2;
 const STATUS_ERROR = 2;
 
+export const SPANS_PER_PARENT_MAX = 256;
 const OWN_SPAN = Symbol('the span below which kvorum starts no others');
 
 interface Span {
@@ -32,6 +36,13 @@ interface Context {
 interface Api {
   readonly context: { active(): Context; with<T>(context: Context, run: () => T): T };
   readonly trace: { getTracer(name: string): { startSpan(name: string, options: object, parent: Context): Span } };
+}
+
+/** The client and keyspace of a call. */
+export interface SpanSource {
+  readonly keyspace: string;
+  /** The client's option of this name. */
+  readonly spans: boolean;
 }
 
 /** Where the application has made a call. */
@@ -52,29 +63,27 @@ type MethodName<Target, Result> = string &
   }[keyof Target];
 
 const globals = globalThis as { readonly [API]?: Partial<Api> };
+/** How many spans all clients have started below a parent. */
+const childCounts = new WeakMap<Span, number>();
 
 /** Runs a call, in a span if its caller has one. */
-export function traced<T>(name: string, keyspace: string, call: () => Promise<T>): Promise<T> {
+export function traced<T>(name: string, source: SpanSource, call: () => Promise<T>): Promise<T> {
   const caller = findCaller();
-  return caller === undefined ? call() : inSpan(caller, name, keyspace, call);
+  return caller === undefined ? call() : inSpan(caller, name, source, call);
 }
 
 /**
  * The same for methods of a class. Call it in a static block.
  * @param prefix comes before the method's name in that of the span
- * @param keyspaceOf undefined for an object whose calls get no spans
  */
 export function traceMethods<Target extends object>(
   prototype: Target,
   prefix: string,
-  keyspaceOf: (target: Target) => string | undefined,
+  sourceOf: (target: Target) => SpanSource,
   names: readonly MethodName<Target, Promise<unknown>>[],
 ): void {
   for (const name of names) {
-    wrap(prototype, name, (caller, call, target) => {
-      const keyspace = keyspaceOf(target);
-      return keyspace === undefined ? call() : inSpan(caller, prefix + name, keyspace, call);
-    });
+    wrap(prototype, name, (caller, call, target) => inSpan(caller, prefix + name, sourceOf(target), call));
   }
 }
 
@@ -85,11 +94,11 @@ export function hideFromTraces<Target extends object>(prototype: Target, name: M
 
 /** For a list: its span lasts from the first read until the end of the loop. */
 export function tracedPages<Page>(
-  keyspace: string,
+  source: SpanSource,
   pages: AsyncGenerator<Page, undefined, undefined>,
 ): AsyncGenerator<Page, undefined, undefined> {
   const caller = findCaller();
-  return caller === undefined ? pages : pagesInSpan(caller, keyspace, pages);
+  return caller === undefined ? pages : pagesInSpan(caller, source, pages);
 }
 
 function findCaller(): Caller | undefined {
@@ -128,8 +137,9 @@ function asOwn<T>({ context, active }: Caller, span: Span, call: () => T): T {
   return context.with(active.setValue(ACTIVE_SPAN, span).setValue(OWN_SPAN, span), call);
 }
 
-async function inSpan<T>(caller: Caller, name: string, keyspace: string, call: () => T | Promise<T>): Promise<T> {
-  const span = startSpan(caller, name, keyspace);
+async function inSpan<T>(caller: Caller, name: string, source: SpanSource, call: () => T | Promise<T>): Promise<T> {
+  const span = startSpan(caller, name, source);
+  if (span === undefined) return await asOwn(caller, caller.span, call);
   try {
     return await asOwn(caller, span, call);
   } catch (error) {
@@ -142,10 +152,11 @@ async function inSpan<T>(caller: Caller, name: string, keyspace: string, call: (
 
 async function* pagesInSpan<Page>(
   caller: Caller,
-  keyspace: string,
+  source: SpanSource,
   pages: AsyncGenerator<Page, undefined, undefined>,
 ): AsyncGenerator<Page, undefined, undefined> {
-  const span = startSpan(caller, 'list', keyspace);
+  const span = startSpan(caller, 'list', source);
+  if (span === undefined) return yield* pages;
   try {
     return yield* pages;
   } catch (error) {
@@ -156,7 +167,11 @@ async function* pagesInSpan<Page>(
   }
 }
 
-function startSpan({ trace, active }: Caller, name: string, keyspace: string): Span {
+/** Undefined if the client makes no spans, or if the parent has its share. */
+function startSpan({ trace, active, span }: Caller, name: string, { keyspace, spans }: SpanSource): Span | undefined {
+  const count = childCounts.get(span) ?? 0;
+  if (!spans || count >= SPANS_PER_PARENT_MAX) return undefined;
+  childCounts.set(span, count + 1);
   const attributes = { 'db.system.name': 'kvorum', 'db.operation.name': name, 'db.namespace': keyspace || 'default' };
   return trace.getTracer('kvorum/client').startSpan(`kvorum ${name}`, { kind: KIND_CLIENT, attributes }, active);
 }

@@ -23,6 +23,7 @@ export interface JsonDeps {
   readonly updates: Updates;
   readonly keyspace: string;
   readonly strictJson: boolean;
+  readonly spans: boolean;
 }
 
 /** The client's calls, with values encoded as JSON. `T` is not checked at runtime. */
@@ -34,7 +35,7 @@ export class JsonView {
   }
 
   static {
-    traceMethods(JsonView.prototype, '', (json) => json.#client.keyspace, ['update']);
+    traceMethods(JsonView.prototype, '', (json) => json.#client, ['update']);
   }
 
   /**

@@ -87,7 +87,7 @@ export class KeyCalls {
   }
 
   static {
-    traceMethods(KeyCalls.prototype, '', (kv) => kv.#deps.keyspace, ['get', 'set', 'delete', 'increment', 'expire']);
+    traceMethods(KeyCalls.prototype, '', (kv) => kv.#deps, ['get', 'set', 'delete', 'increment', 'expire']);
   }
 
   /** Reads a key. Resolves with undefined if the key does not exist. */

@@ -258,7 +258,7 @@ class KeptLease implements Lease {
   }
 
   static {
-    traceMethods(KeptLease.prototype, 'lease.', (lease) => lease.#deps.verbs.keyspace, ['revoke']);
+    traceMethods(KeptLease.prototype, 'lease.', (lease) => lease.#deps.verbs, ['revoke']);
   }
 
   get signal(): AbortSignal {

@@ -61,6 +61,7 @@ export interface ListDeps {
   readonly attemptTimeoutMs: number;
   readonly extendsAttempts?: boolean | undefined;
   readonly keyspace: string;
+  readonly spans: boolean;
   readonly prefix: KeyPrefix;
   readonly closer: Closer;
   readonly aborts: AbortListeners;
@@ -108,7 +109,7 @@ const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
   const position = new Deferred<ListPosition>();
-  return new KeyList(tracedPages(list.keyspace, withRetries(list, options, position, pagesFrom)), position);
+  return new KeyList(tracedPages(list, withRetries(list, options, position, pagesFrom)), position);
 }
 
 /** The number of rows that the list would have. `shallow` leaves out the keys that have a slash after the prefix. */

@@ -171,21 +171,18 @@ const largestOf = ({ operation, larger = operation }: Step): Step['operation'] =
 /** The types of the results are in {@link Txn}. */
 export class TxnBuilder implements Txn<[], [], 'then'> {
   readonly #deps: VerbDeps;
-  readonly #isTraced: boolean;
   readonly #compares: Init<TxnCompare>[] = [];
   readonly #success: Step[] = [];
   readonly #failure: Step[] = [];
   readonly #guards: Guard[] = [];
   #branch = this.#success;
 
-  /** @param isTraced false in a node's HTTP API, which has spans of its own */
-  constructor(deps: VerbDeps, isTraced = false) {
+  constructor(deps: VerbDeps) {
     this.#deps = deps;
-    this.#isTraced = isTraced;
   }
 
   static {
-    traceMethods(TxnBuilder.prototype, 'txn.', (txn) => (txn.#isTraced ? txn.#deps.keyspace : undefined), ['commit']);
+    traceMethods(TxnBuilder.prototype, 'txn.', (txn) => txn.#deps, ['commit']);
   }
 
   if<Target extends keyof TxnTargets>(

@@ -24,6 +24,7 @@ export interface VerbDeps {
   /** The default time limit. */
   readonly timeoutMs: number;
   readonly strictJson: boolean;
+  readonly spans: boolean;
   readonly prefix: KeyPrefix;
   readonly closer: Closer;
 }

@@ -102,7 +102,7 @@ export class Config<Values extends object, Input extends object = Values> {
   }
 
   static {
-    traceMethods(Config.prototype, 'config.', (config) => config.#deps.keyspace, ['set']);
+    traceMethods(Config.prototype, 'config.', (config) => config.#deps, ['set']);
   }
 
   /** Calls `listener` after each change. Returns a function that removes the listener. */

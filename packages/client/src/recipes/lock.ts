@@ -19,7 +19,7 @@ export class Lock extends Ownership {
 
 export async function lock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Lock> {
   const wanted = { kind: 'lock', name, value: '' } as const;
-  return new Lock(wanted, await traced('lock', deps.keyspace, () => acquire(deps, wanted, options)));
+  return new Lock(wanted, await traced('lock', deps, () => acquire(deps, wanted, options)));
 }
 
 export async function withLock<T>(

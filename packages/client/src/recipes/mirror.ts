@@ -83,7 +83,7 @@ export class Mirror implements Iterable<KeyValue> {
   }
 
   static {
-    traceMethods(Mirror.prototype, 'mirror.', (mirror) => mirror.#deps.keyspace, ['sync']);
+    traceMethods(Mirror.prototype, 'mirror.', (mirror) => mirror.#deps, ['sync']);
   }
 
   /** @internal */

@@ -5,7 +5,7 @@
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
-import { traced } from '../base/spans.js';
+import { type SpanSource, traced } from '../base/spans.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, type Outcome } from './candidate.js';
@@ -53,8 +53,7 @@ export interface Wanted extends Ownable {
 }
 
 /** What an owner has. */
-export interface Held {
-  readonly keyspace: string;
+export interface Held extends SpanSource {
   /** As it is stored, so that it can guard a transaction below another prefix. */
   readonly key: Uint8Array;
   readonly token: number;
@@ -111,8 +110,7 @@ export class Ownership {
 
   /** Gives up ownership. */
   protected end(): Promise<void> {
-    const { keyspace, end } = this.#held;
-    const ended = traced(this.#kind === 'lock' ? 'lock.release' : 'leadership.resign', keyspace, end);
+    const ended = traced(this.#kind === 'lock' ? 'lock.release' : 'leadership.resign', this.#held, this.#held.end);
     // Programs need not await it.
     ended.catch(() => undefined);
     return ended;
@@ -137,7 +135,8 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
     const end = (): Promise<void> => candidates.remove(candidate);
     if (outcome.kind === 'owner') {
       const key = deps.prefix.key(outcome.key);
-      return { keyspace: deps.keyspace, key, token: outcome.token, signal: candidate.ownership.signal, end };
+      const { keyspace, spans } = deps;
+      return { keyspace, spans, key, token: outcome.token, signal: candidate.ownership.signal, end };
     }
     isPatient ||= candidate.place !== undefined;
     if (outcome.kind === 'lost') continue;

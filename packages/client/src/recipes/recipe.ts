@@ -29,6 +29,7 @@ export interface RecipeDeps {
   /** Known once `isSharded` has answered. */
   readonly isCache: () => boolean;
   readonly strictJson: boolean;
+  readonly spans: boolean;
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;

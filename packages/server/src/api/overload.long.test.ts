@@ -31,7 +31,7 @@ async function start(t: TestContext, options: StartOptions = {}) {
   const grpc = new ForeignClient(Number(new URL(origin).port));
   const session = connectHttp2(origin, { maxSessionMemory: 100 }).on('error', () => undefined);
   const ownDeps = ownClientDeps({ execute: executeOf(node), gate: gateOf(node), info: node, env });
-  const own = new Client(ownDeps, [ADDRESS], ownClientOptions(false));
+  const own = new Client(ownDeps, [ADDRESS], ownClientOptions({}));
   const setLimits = (limit: number) => Object.assign(gateLimits, { wide: limit, tight: limit });
   t.after(async () => {
     setLimits(100);

@@ -2,15 +2,16 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { connect } from '@kvorum/client';
+import { SPANS_PER_PARENT_MAX } from '@kvorum/client/internal/base/spans.js';
 import { context, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { registerTracing } from '../api/tracing/testing/test-tracing.js';
 import { startNode } from './node.js';
 
 const SECRET = 'secret';
 
-async function start(t: TestContext, isRemote = false) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: !isRemote });
-  const kv = isRemote ? await connect(node.clientAddress ?? assert.fail()) : node;
+async function start(t: TestContext, isRemote = false, spans = true) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: !isRemote, spans });
+  const kv = isRemote ? await connect(node.clientAddress ?? assert.fail(), { spans }) : node;
   t.after(() => kv.close().then(() => node.close()));
   // The SDK may start after the client.
   const tracing = registerTracing(t);
@@ -44,6 +45,20 @@ for (const isRemote of [false, true]) {
     assert.deepEqual(tracing.ended[0]?.attributes, attributes);
     assert.ok(!JSON.stringify(tracing.ended).includes(SECRET));
   });
+
+  test(`with spans: false, ${isRemote ? 'a client' : 'an embedded node'} starts none`, async (t) => {
+    const { kv, tracing, parent, inside } = await start(t, isRemote, false);
+    await inside(async () => {
+      await kv.prefix('p/').json.update('a', () => 1);
+      await kv.keyspace('default').txn().set('b', '1').commit();
+      assert.equal((await kv.list().toArray()).length, 2);
+      assert.equal(await kv.withLock('l', () => trace.getActiveSpan()), parent);
+      await (await kv.lease({ ttl: '1m' })).revoke();
+      await kv.queue('q').add(1);
+      await (await kv.queue('q').take())?.done();
+    });
+    assert.equal(tracing.started, 1);
+  });
 }
 
 test("a failed call's span has only the code, and its error still shows the caller's line", async (t) => {
@@ -63,6 +78,22 @@ test("a failed call's span has only the code, and its error still shows the call
       ['missing', 'KEYSPACE_NOT_FOUND', { code: SpanStatusCode.ERROR }],
     ],
   );
+});
+
+test('only the first calls below each parent get spans, and the later ones still work', async (t) => {
+  const { kv, tracing, parent, inside } = await start(t);
+  await inside(() => Promise.all(Array.from({ length: SPANS_PER_PARENT_MAX }, () => kv.increment('n'))));
+  assert.equal(tracing.ended.length, SPANS_PER_PARENT_MAX);
+  await inside(async () => {
+    assert.equal((await kv.get('n'))?.text(), String(SPANS_PER_PARENT_MAX));
+    assert.equal((await kv.list().toArray()).length, 1);
+    await assert.rejects(kv.set('n', '', { ifAbsent: true }), { code: 'CONDITION_FAILED' });
+  });
+  assert.equal(tracing.started, SPANS_PER_PARENT_MAX + 1);
+  const child = tracing.start('step', {}, parent.spanContext());
+  await inside(() => kv.json.update('n', () => context.with(trace.setSpan(context.active(), child), () => kv.count())));
+  const later = tracing.ended.slice(SPANS_PER_PARENT_MAX).map((span) => [span.name, span.parent]);
+  assert.deepEqual(later, [['kvorum count', child.spanContext()]]);
 });
 
 test('calls outside of a recording span get none', async (t) => {

@@ -11,7 +11,7 @@ import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
 import { startUnlessOpen } from './open-directories.js';
 
 /** The options of a node, with the same names as in a configuration file, and those that only a program can give. */
-export interface StartOptions extends Omit<ServerOptions, 'log'>, Pick<ClientOptions, 'strictJson'> {
+export interface StartOptions extends Omit<ServerOptions, 'log'>, Pick<ClientOptions, 'strictJson' | 'spans'> {
   /** Where log lines go, such as `console`. Default: no logging. */
   readonly log?: ServerOptions['log'] | PlainLog;
 }
@@ -50,8 +50,8 @@ export interface KvorumNode extends Kv, Pick<ServerNode, NodeParts> {
  * await kv.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<KvorumNode> {
-  const { log, strictJson, ...others } = options;
-  const clientOptions = ownClientOptions(strictJson);
+  const { log, strictJson, spans, ...others } = options;
+  const clientOptions = ownClientOptions({ strictJson, spans });
   const env = createRealEnv({ log: log === undefined ? silentLog : logOver(log) });
   const node = await startUnlessOpen(others, () => startServerNode(others, { env }));
   let whyClosed = 'close() was called on this embedded node';

@@ -2,7 +2,7 @@
  * Connects a client to a node in the same process: the node's gRPC methods, called without a connection. So a program
  * gets the same results, errors and retries with an embedded node as with a remote one.
  */
-import type { AttemptOptions, Channel, ClientDeps } from '@kvorum/client';
+import type { AttemptOptions, Channel, ClientDeps, ClientOptions } from '@kvorum/client';
 import type { KeyPage } from '@kvorum/client/internal/base/deps.js';
 import {
   CallError,
@@ -69,9 +69,12 @@ export function ownClientDeps({ execute, gate, info, env }: OwnNode): ClientDeps
   };
 }
 
+/** The options of a client that also apply without a connection. */
+type OwnClientOptions = Pick<ClientOptions, 'strictJson' | 'spans'>;
+
 /** The list of servers never changes. */
-export function ownClientOptions(strictJson: boolean | undefined): ResolvedClientOptions {
-  return resolveClientOptions({ refreshMs: 3_600_000, strictJson });
+export function ownClientOptions({ strictJson, spans }: OwnClientOptions): ResolvedClientOptions {
+  return resolveClientOptions({ refreshMs: 3_600_000, strictJson, spans });
 }
 
 /** The node accepts all calls itself, and forwards them to the leader if necessary. */

@@ -59,8 +59,8 @@ const advanceNames: ReadonlySet<string> = new Set(['waitForJobs']);
  * await kv.advance('2m');
  * assert.equal(await kv.get('code'), undefined);
  */
-export async function testNode({ strictJson }: Pick<ClientOptions, 'strictJson'> = {}): Promise<TestNode> {
-  const options = ownClientOptions(strictJson);
+export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'spans'> = {}): Promise<TestNode> {
+  const clientOptions = ownClientOptions(options);
   const time = new TestTime();
   const env: Env = {
     clock: time.node,
@@ -82,7 +82,7 @@ export async function testNode({ strictJson }: Pick<ClientOptions, 'strictJson'>
     clock: clientClock(time.program),
     whyClosed: () => 'close() was called on this test node',
   };
-  return new SteppedNode({ node, loop, time }, deps, options);
+  return new SteppedNode({ node, loop, time }, deps, clientOptions);
 }
 
 interface Parts {

@@ -287,7 +287,7 @@ test('a client counts once when answers are lost in a split, or its session ends
     info: rig.node(4),
     env: { clock: rig.clock, random: rig.random, log: silentLog },
   });
-  const connect = () => new Client(deps, [ADDRESS], { ...ownClientOptions(false), keyspace: 's', timeoutMs: 120_000 });
+  const connect = () => new Client(deps, [ADDRESS], { ...ownClientOptions({}), keyspace: 's', timeoutMs: 120_000 });
   const count = (client: Client) => Promise.all(quarters.map(async (key) => (await client.increment(key)).value));
   const [stale, fresh] = [connect(), connect()];
   await rig.drive(count(stale));

@@ -60,7 +60,7 @@ export class Job<T = unknown> {
   }
 
   static {
-    traceMethods(Job.prototype, 'job.', (job) => job.#parts.deps.keyspace, ['done', 'retry', 'postpone', 'bury']);
+    traceMethods(Job.prototype, 'job.', (job) => job.#parts.deps, ['done', 'retry', 'postpone', 'bury']);
     hideFromTraces(Job.prototype, 'progress');
   }
 

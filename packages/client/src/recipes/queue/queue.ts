@@ -108,7 +108,7 @@ export class Queue<T = unknown, Result = unknown> {
   }
 
   static {
-    traceMethods(Queue.prototype, 'queue.', (queue) => queue.#deps.keyspace, tracedMethods);
+    traceMethods(Queue.prototype, 'queue.', (queue) => queue.#deps, tracedMethods);
     hideFromTraces(Queue.prototype, 'work');
   }
 

@@ -61,6 +61,8 @@ export async function producerDeps(
   const history = { id: view?.historyId ?? 0 };
   const ofKeyspace = {
     keyspace: exchange.keyspace ?? DEFAULT_KEYSPACE,
+    // The HTTP API has spans of its own.
+    spans: false,
     prefix,
     isSharded: () => view?.isSharded === true,
   };
@@ -118,7 +120,7 @@ export function nodeError(error: unknown): unknown {
 function txnDeps(
   exchange: Exchange,
   execute: Execute,
-  ofKeyspace: Pick<VerbDeps, 'keyspace' | 'prefix' | 'isSharded'>,
+  ofKeyspace: Pick<VerbDeps, 'keyspace' | 'spans' | 'prefix' | 'isSharded'>,
 ): VerbDeps {
   const { request, response } = kvMethods.txn;
   const submit: VerbDeps['dispatcher']['submit'] = (call) => {
