@@ -125,7 +125,7 @@ test('a silent server is replaced, also after the reader has paused for long', a
   await clock.advance(10_000);
   const found = await clock.until(rest(list));
   assert.deepEqual(found, keys.slice(1));
-  assert.equal(requests(cluster).length, 2);
+  assert.equal(requests(cluster).filter(({ limit }) => limit === 0).length, 2);
   await clock.until(client.close());
 });
 
@@ -281,4 +281,24 @@ test('a count is repeated with more time until its time limit, and ends with its
   assert.deepEqual([(await clock.until(aborted)).code, clock.nowMs()], ['CANCELLED', fromMs]);
   await clock.until(client.close());
   assert.equal((await clock.until(closed)).message, 'the client is closed');
+});
+
+test('a list that is read slowly shows the server that it advances, and one that pauses does not', async () => {
+  for (const [msPerRow, pauseMs, expected] of [
+    [10, 0, []],
+    [10, 60_000, ['k5\0']],
+    [1_000, 0, ['k3\0', 'k7\0']],
+  ] as const) {
+    const { cluster, client } = await start();
+    const sleep = (ms: number) => new Promise<void>((resolve) => void cluster.clock.schedule(ms, resolve));
+    const read = async (): Promise<void> => {
+      for await (const row of client.list({})) await sleep(msPerRow + (row.keyText() === 'k5' ? pauseMs : 0));
+    };
+    await cluster.clock.until(read());
+    const [, ...further] = requests(cluster);
+    assert.deepEqual(
+      further.map(({ start, limit, revision, keysOnly }) => [toText(start), limit, revision, keysOnly]),
+      expected.map((key) => [key, 1, 11, true]),
+    );
+  }
 });

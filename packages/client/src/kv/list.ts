@@ -104,6 +104,10 @@ const REVISION_HEADER = 'kvorum-revision';
 /** Options that older servers ignore. Others confirm each with a response header `kvorum-NAME`. */
 const CONFIRMED = ['reverse', 'lifetimes'] as const;
 const SLASH = 0x2f;
+/** How often a long list shows that it is being read, in milliseconds. A node that lacks room waits for ten seconds. */
+const ADVANCE_MS = 4_000;
+/** It can do so only between the parts that it gives to its reader. */
+const ROWS_AT_ONCE = 100;
 const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
@@ -214,6 +218,7 @@ async function* pagesFrom(
   const stopListening = list.aborts.listen(listing.signal, () => timer.stop());
   endpoint.reads += 1;
   let ignored = CONFIRMED.find((name) => listing[name]);
+  let shownMs = listing.untilMs;
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
@@ -235,7 +240,14 @@ async function* pagesFrom(
       else listing.start = keyAfter(last.key);
       listing.failures = 0;
       listing.stalls = 0;
-      yield page.rows.map((row) => listedRow(list.prefix.strip(row.key), row, page.revision));
+      for (let at = 0; at < page.rows.length; at += ROWS_AT_ONCE) {
+        const rows = page.rows.slice(at, at + ROWS_AT_ONCE);
+        yield rows.map((row) => listedRow(list.prefix.strip(row.key), row, page.revision));
+        // The deadline moves whenever the reader comes back, which saves a look at the clock.
+        if (listing.untilMs - shownMs < ADVANCE_MS) continue;
+        shownMs = listing.untilMs;
+        void showAdvance(list, listing, endpoint);
+      }
       timer.start(listing.untilMs);
     }
     if (ignored === undefined) return undefined;
@@ -247,6 +259,20 @@ async function* pagesFrom(
   } finally {
     stopListening();
     timer.stop();
+  }
+}
+
+/**
+ * Thousands of rows can wait in buffers, and meanwhile the server sees no progress. A read of the next key at the same
+ * revision tells it that the list is not abandoned.
+ */
+async function showAdvance(list: ListDeps, listing: Listing, endpoint: Endpoint): Promise<void> {
+  const request = { ...requestOf(list, listing), limit: 1, keysOnly: true, forDelete: false };
+  const options = { timeoutMs: ADVANCE_MS, signal: listing.signal, historyId: listing.history.id };
+  try {
+    for await (const _ of partsFrom(endpoint.channel, request, options));
+  } catch {
+    // The list itself meets any failure that lasts, and handles it.
   }
 }
 

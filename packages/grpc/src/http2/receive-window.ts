@@ -5,7 +5,8 @@
 
 /** Using half a window within this time counts as fast with any round trip, since the event loop has delays, too. */
 const FAST_MS_MIN = 4;
-/** On a slow line, updates also show the sender that its data arrives. They come after this much time and data. */
+/** On a slow line or with a slow reader, updates also show the sender that its data is taken. They come after this much
+ * time and data. */
 const SLOW_MS = 500;
 const SLOW_BYTES = 4096;
 

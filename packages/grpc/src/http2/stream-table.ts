@@ -103,7 +103,8 @@ export class StreamTable {
     stream.unconsumedBytes -= bytes;
     this.giveBack(bytes);
     const window = stream.receiveWindow;
-    if (window === undefined || stream.isRemoteEnded || !window.consume(bytes) || stream.isPaused) return;
+    if (window === undefined || stream.isRemoteEnded) return;
+    if ((!window.consume(bytes) && !window.isSlow(bytes, this.#owner)) || stream.isPaused) return;
     const { nowMs, bytesMax } = { nowMs: this.#owner.nowMs(), bytesMax: this.#limits.streamWindowBytesMax };
     this.#output.windowUpdate(stream.id, window.takeIncrement(nowMs, this.#owner.roundTripMs, bytesMax));
     this.#owner.schedule();

@@ -21,7 +21,8 @@ test('a slow backup keeps its place, and one that nobody reads gives it to the n
 });
 
 test('beyond its time limit, a backup goes on while it is read, also from a spool', async (t) => {
-  const cluster = await PlacedCluster.of(t, { node: { heartbeatMs: 500, electionTimeoutMs: 2_000 } });
+  const node = { heartbeatMs: 500, electionTimeoutMs: 2_000, diskReserveBytes: 1 };
+  const cluster = await PlacedCluster.of(t, { node });
   await cluster.fill(1, 40, 100_000);
   await cluster.fill(await cluster.create('other', 3), 40, 100_000);
   // Longer steps, so that half an hour passes quickly.

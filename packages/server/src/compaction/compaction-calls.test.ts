@@ -94,6 +94,7 @@ test('idle readers give way only if a node lacks room, and never those that adva
       assert.deepEqual(await rig.calls.compactable(100, true), { revision: withRoom, isUrgent: false });
       if (how === 'writes are refused') rig.refusal = { nodeId: 3, lack: 'memory' };
       else rig.answers.set(3, { ...free, lack: 'memory' });
+      if (withRoom > rig.compactRevision) assert.equal(await rig.allowed(), withRoom, 'what nobody needs goes first');
       assert.deepEqual(await rig.calls.compactable(100, true), { revision: without, isUrgent: true });
       assert.deepEqual(
         rig.gaveWay,

@@ -26,7 +26,7 @@ export interface CompactionCallsDeps {
   readonly needs: (question: CompactionQuestion, mayWait: boolean) => Promise<Needs>;
   /** What this node is about to run out of because compactions wait. */
   readonly lack: () => Lack | undefined;
-  /** The node and the resource for which this one refuses writes as a leader. */
+  /** The node and the resource for which this one refuses writes as a leader, if deleted history could help. */
   readonly refusal: () => Lacking | undefined;
   readonly onGaveWay: (holder: Holder, lacking: Lacking) => void;
   readonly compactRevision: () => number;
@@ -50,6 +50,7 @@ export class CompactionCalls {
   /** Whom the last automatic compaction had to wait for. */
   #waitsFor: Holder | undefined;
   #lacksRoom = false;
+  #wasUrgent = false;
 
   constructor(deps: CompactionCallsDeps) {
     this.#deps = deps;
@@ -94,10 +95,13 @@ export class CompactionCalls {
     }
     this.#lacksRoom = short !== undefined;
     const lacking = short ?? this.#deps.refusal();
-    const firm = lacking === undefined ? undefined : lowestOf(holds.filter(({ isIdle }) => !isIdle));
-    const allowed = lacking === undefined ? patient : Math.max(patient, firm?.from ?? revision);
-    const hasGivenWay = lacking !== undefined && allowed > Math.max(patient, this.#deps.compactRevision());
-    if (hasGivenWay) this.#giveWay(holds, allowed, lacking);
+    const compactRevision = this.#deps.compactRevision();
+    // What nobody needs goes first, and may be enough. An operator's compaction has no second try.
+    const isPressed = lacking !== undefined && (patient <= compactRevision || this.#wasUrgent || !waitsForSilent);
+    this.#wasUrgent = lacking !== undefined;
+    const firm = isPressed ? lowestOf(holds.filter(({ isIdle }) => !isIdle)) : undefined;
+    const allowed = isPressed ? Math.max(patient, firm?.from ?? revision) : patient;
+    if (isPressed && allowed > Math.max(patient, compactRevision)) this.#giveWay(holds, allowed, lacking);
     const holder = allowed < revision ? (firm ?? lowestOf(holds)) : undefined;
     if (waitsForSilent) this.#waitsFor = holder && { nodeId: holder.nodeId, kind: holder.kind };
     return { revision: allowed, isUrgent: lacking !== undefined };

@@ -34,9 +34,10 @@ test('the questions of all shards share one call, and a node has one call to ano
   assert.deepEqual([needed.at(-1), many], [QUESTIONS_MAX + 1, { calls: 2, atOnce: 1 }]);
 });
 
-test('an older version is asked about one shard after the other', async () => {
+test('an older version is asked about each shard, eight at a time', async () => {
   const older = (body: Uint8Array) => answer(encodeBody({ ...decodeBody(body), more: undefined }));
-  assert.deepEqual(await askAll(4, older), { needed: [1, 2, 1_000, 4], calls: 4, atOnce: 1 });
+  const needed = Array.from({ length: 20 }, (_, at) => (at === 2 ? 1_000 : at + 1));
+  assert.deepEqual(await askAll(20, older), { needed, calls: 20, atOnce: 8 });
 });
 
 test('a failed call leaves all its questions without an answer; a node without the call has no readers', async () => {

@@ -2,7 +2,8 @@
  * The questions before compactions, between two nodes. The shards of a node ask at the same moment, so their questions
  * travel in one call, and each node has one such call to another at a time. That leaves room for the calls of `health`.
  *
- * The first question has the fields that older versions know. They answer only that one, and the others are asked next.
+ * The first question has the fields that older versions know. They answer only that one, and then get a few calls
+ * at a time.
  */
 import type { PeersPart } from '../cluster/cluster-parts.js';
 import type { Clock } from '../env/env.js';
@@ -17,7 +18,10 @@ import { PeerCallError } from '../transport/calls/peer-call-error.js';
 
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
-/** Calls in which a node waits for its watches at a time. It answers further ones at once, with what is known. */
+/**
+ * Calls in which a node waits for its watches at a time. It answers further ones at once, with what is known. An older
+ * version always waits, so it gets no more than these from one node.
+ */
 const WAITING_CALLS_MAX = 8;
 
 /** Resolves with undefined if the node does not answer. */
@@ -51,9 +55,13 @@ export function shareCalls({ clock, call, fail }: SharedCallsDeps): AskNode {
     }
   };
   const askAll = async (nodeId: number, queue: Asked[]): Promise<void> => {
-    while (queue.length > 0) {
-      const questions = queue.slice(0, QUESTIONS_MAX).map(({ question }) => question);
-      for (const answer of await answersTo(nodeId, questions)) queue.shift()?.resolve(answer);
+    for (let isOlder = false; queue.length > 0; ) {
+      const count: number = isOlder ? WAITING_CALLS_MAX : QUESTIONS_MAX;
+      const questions = queue.slice(0, count).map(({ question }) => question);
+      const calls: readonly CompactionQuestion[][] = isOlder ? questions.map((one) => [one]) : [questions];
+      const answers = (await Promise.all(calls.map((some) => answersTo(nodeId, some)))).flat();
+      isOlder ||= answers.length < questions.length;
+      for (const answer of answers) queue.shift()?.resolve(answer);
     }
     queues.delete(nodeId);
   };

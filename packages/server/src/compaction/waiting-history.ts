@@ -18,6 +18,10 @@ export class WaitingHistory {
   #last: (CompactionQuestion & { readonly atMs: number }) | undefined;
   #first = { historyBytes: 0, memoryBytes: 0 };
 
+  get isWaiting(): boolean {
+    return this.#last !== undefined;
+  }
+
   /** Whom the compaction waits for, by the leader's last question. */
   get holder(): Holder | undefined {
     return this.#last?.waitsFor;

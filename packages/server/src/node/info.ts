@@ -311,12 +311,12 @@ export class RunningNodeInfo implements NodeInfo {
     // What is the same on all replicas of a shard, only its leader reports.
     const led = served.all.filter(({ replica }) => replica.isLeader);
     const undecided = this.#replicas().filter(({ isServing, comparison }) => isServing && comparison.isUndecided());
-    const { holderAdvice } = served;
-    const disks = voterSpaceWarnings(served.all, holderAdvice);
+    const advice = served.holderAdvice();
+    const disks = voterSpaceWarnings(served.all, advice.voters);
     const isHealth = reader === 'health';
     const ownDisk =
       storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined
-        ? noSpaceWarning(led, holderAdvice)
+        ? noSpaceWarning(led, advice['disk space'])
         : undefined;
     const rights = this.#deps.rights.local();
     return [
@@ -353,8 +353,10 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#deps.gate.warnings(),
       ...disks,
       ...warn('DISK_FULL', ownDisk),
-      ...memoryWarning(this.#deps.budget, served.all, rights, holderAdvice),
-      ...this.#deps.spaceGuard.warnings(holderAdvice),
+      ...memoryWarning(this.#deps.budget, served.all, rights, advice.memory),
+      ...this.#deps.spaceGuard.warnings(
+        advice[storage.nodeLog.isNoSpace || !this.#deps.budget.isMemoryFull ? 'disk space' : 'memory'],
+      ),
       ...(isHealth ? membership.gossipKeys.warnings().flatMap((text) => warn('GOSSIP_KEY_MISSING', text)) : []),
       ...warn('NO_TLS', isHealth ? this.#deps.rights.warning() : undefined),
       ...(isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : []),

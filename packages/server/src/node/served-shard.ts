@@ -142,7 +142,8 @@ export class ServedShard {
         ? { nodeId, lack: storage.nodeLog.isNoSpace ? 'disk space' : 'memory' }
         : this.voterSpace.lacking;
     return new CompactionCalls({
-      ...{ clock: env.clock, shard: this.#placed?.shard, nodeId, members, ask, refusal },
+      ...{ clock: env.clock, shard: this.#placed?.shard, nodeId, members, ask },
+      refusal: () => (room.isWorthDeleting(this.replica) ? refusal() : undefined),
       unconnectedMs: (other) => faults.unconnectedMs(other),
       needs: (question, mayWait) => {
         this.waiting.noteQuestion(question, this.replica.machine, env.clock.nowMs());

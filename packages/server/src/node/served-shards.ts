@@ -8,7 +8,7 @@ import type { PeersPart } from '../cluster/cluster-parts.js';
 import type { Timer } from '../env/env.js';
 import { snapshotCall, timeMarksCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
-import { holderAdvice } from '../membership/history-holds.js';
+import { holderAdvice, type Lack } from '../membership/history-holds.js';
 import { isFull } from '../placement/node-choice.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
@@ -18,6 +18,8 @@ import type { NodeParts } from './node-parts.js';
 import { ServedShard, type ServedShardDeps, type SharedParts } from './served-shard.js';
 import { HistoryRoom } from './space/history-room.js';
 import { RoomChanges } from './space/room-changes.js';
+
+type HolderAdvice = Partial<Record<Lack | 'voters', string>>;
 
 type ServedShardsDeps = ServedShardDeps & Pick<NodeParts, 'space'>;
 
@@ -78,16 +80,19 @@ export class ServedShards {
   /** Call it with every tick of the loop, when the memory is counted. */
   tick(): void {
     if (this.#timer === undefined) return;
-    this.#shared.room.tick(this.#byShard.values(), this.#deps.env.clock.nowMs());
-    this.#changes.tick(this.#nodeStates());
+    const nowMs = this.#deps.env.clock.nowMs();
+    this.#shared.room.tick(this.#byShard.values(), nowMs);
+    this.#changes.tick(this.#nodeStates(), nowMs);
   }
 
-  /** For `health`, if history whose compaction waits takes the room of this node, or of a voter that stops its writes. */
-  get holderAdvice(): string | undefined {
+  /** For `health`: by what this node lacks because compactions wait, or a voter that stops its writes. */
+  holderAdvice(): HolderAdvice {
     const { holder, lack } = this.#shared.room;
+    if (holder === undefined) return {};
+    const advice = holderAdvice(holder);
     const isCause = ({ compactions, voterSpace }: ServedShard) =>
       compactions.lacksRoom && voterSpace.refusal !== undefined;
-    return holder && (lack !== undefined || this.all.some(isCause)) ? holderAdvice(holder) : undefined;
+    return { ...(lack && { [lack]: advice }), ...(this.all.some(isCause) && { voters: advice }) };
   }
 
   /** @param replica of a placed shard */

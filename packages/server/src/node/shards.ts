@@ -120,6 +120,7 @@ export function createReplica(
       refusesPuts: () =>
         (shard !== SYSTEM_SHARD && isNodeFull(parts)) || served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       hasReserve: () => hasReserve(parts) && served.ofShard(shard)?.voterSpace.hasReserve !== false,
+      isDiskGuarded: parts.space.isLimited,
       isDiskAlmostFull: () => parts.space.isAlmostFull,
       hasHungDisk: (nodeId) => loop.hasHungDisk(nodeId),
       snapshotSlots,

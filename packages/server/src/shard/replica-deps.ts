@@ -31,6 +31,8 @@ export interface ReplicaDeps {
   readonly refusesPuts?: (() => boolean) | undefined;
   /** While puts are refused: whether this node and enough voters have room for the workers of queues. */
   readonly hasReserve?: (() => boolean) | undefined;
+  /** Whether a guard ends transfers before they fill the disk. Without one, a backup keeps to its time limit. */
+  readonly isDiskGuarded?: boolean | undefined;
   /** Whether the next writes could make this disk full. The log then keeps less for followers. */
   readonly isDiskAlmostFull?: (() => boolean) | undefined;
   /** Of another node, by its own report. Default: no disk hangs. */

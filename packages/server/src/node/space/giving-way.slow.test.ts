@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_SHARD } from '../../registry/placement.js';
 import { ChurnRig } from './testing/churn-rig.js';
-import { FILLING, idleReadersGiveWay, prefix, slowListIsWaitedFor } from './testing/giving-way.js';
+import { countRows, FILLING, idleReadersGiveWay, pagesOf, prefix, slowListIsWaitedFor } from './testing/giving-way.js';
 
 test('beside a dead node, history is kept while there is room, and then gives way once', async (t) => {
   const rig = await ChurnRig.open(t, 4);
@@ -52,4 +52,18 @@ test('with history: everything, nothing gives way', async (t) => {
   await rig.churn(FILLING);
   assert.ok(rig.refused > 0);
   assert.deepEqual([rig.replica(1, DEFAULT_SHARD)?.machine?.compactRevision, rig.gaveWay], [0, []]);
+});
+
+test('on a node that its keys have filled, a list that pauses stays, because its end would free nothing', async (t) => {
+  const rig = await ChurnRig.open(t);
+  await rig.add('{a}users/', 3_000);
+  const fill = async (): Promise<void> => {
+    for (let at = 0; ; at += 1) await rig.kv(1).put(Buffer.from(`long/${at}`.padEnd(50_000)), prefix);
+  };
+  await assert.rejects(rig.drive(fill()), { code: 'NO_SPACE' });
+  const list = pagesOf(await rig.drive(rig.kv(2).list({ prefix })));
+  await rig.drive(list.next());
+  for (let at = 0; at < 2; at += 1) await rig.drive(rig.kv(1).delete(Buffer.from(`{a}users/${at}`)));
+  await rig.pass(60_000);
+  assert.deepEqual([await rig.drive(countRows(list)), rig.gaveWay], [2_000, []]);
 });

@@ -11,6 +11,7 @@ import type { NodeParts } from '../node-parts.js';
 
 interface HistoryRoomDeps extends Pick<NodeParts, 'budget' | 'space'> {
   readonly env: Pick<Env, 'clock' | 'log'>;
+  readonly storage: { readonly nodeLog: { readonly isNoSpace: boolean } };
 }
 
 interface Shard {
@@ -21,12 +22,17 @@ interface Shard {
 /** The same holder is logged again only after it has not given way for this long, in milliseconds. */
 const LOG_AGAIN_MS = 10 * 60_000;
 
+/** Less history frees no room that is worth the end of a reader. On a full node, that may be the export of its keys. */
+const WORTHWHILE_BYTES = 256 * 1024;
+
 /** One per node. */
 export class HistoryRoom {
   /** As of the last tick. */
   lack: Lack | undefined;
   /** Whom the compaction waits for whose history has grown most. */
   holder: Holder | undefined;
+  /** The history of the shards whose compactions wait. */
+  #allBytes = 0;
   readonly #deps: HistoryRoomDeps;
   /** By holder, and for a reader by keyspace. */
   readonly #gaveWayMs = new Map<string, number>();
@@ -36,24 +42,33 @@ export class HistoryRoom {
   }
 
   tick(shards: Iterable<Shard>, nowMs: number): void {
-    const { budget, space } = this.#deps;
+    const { budget, space, storage } = this.#deps;
     const isMemoryShort = budget.roomBelow('near') <= 0;
-    let [diskBytes, memoryBytes, mostBytes] = [0, 0, -1];
+    let [allBytes, gainedBytes, memoryBytes, mostBytes] = [0, 0, 0, -1];
     this.holder = undefined;
     for (const { replica, waiting } of shards) {
       const { machine } = replica;
       waiting.update(machine, nowMs);
-      diskBytes += DISK_PER_HISTORY_BYTE * waiting.bytes;
-      if (isMemoryShort && machine !== undefined)
-        memoryBytes += Math.max(budget.historyBytesOf(machine), waiting.memoryBytes);
+      if (machine === undefined || !waiting.isWaiting) continue;
+      allBytes += machine.sizes.historyBytes;
+      gainedBytes += waiting.bytes;
+      if (isMemoryShort) memoryBytes += Math.max(budget.historyBytesOf(machine), waiting.memoryBytes);
       if (waiting.holder !== undefined && waiting.bytes > mostBytes)
         [this.holder, mostBytes] = [waiting.holder, waiting.bytes];
     }
+    this.#allBytes = allBytes;
+    // On a full disk, or beyond the warning for memory, the history that the settings keep is to go, too.
+    const diskBytes = DISK_PER_HISTORY_BYTE * (storage.nodeLog.isNoSpace ? allBytes : gainedBytes);
     const diskRoom = (space.bytes ?? Number.POSITIVE_INFINITY) - space.bytesAt('full');
     if (isFillingUp(diskBytes, diskRoom)) this.lack = 'disk space';
     else if (isFillingUp(memoryBytes, budget.roomBelow(budget.isMemoryFull ? 'recovered' : 'full')))
       this.lack = 'memory';
     else this.lack = undefined;
+  }
+
+  /** Whether this shard, or all those that wait, have more than a little history. */
+  isWorthDeleting({ machine }: Shard['replica']): boolean {
+    return Math.max(this.#allBytes, machine?.sizes.historyBytes ?? 0) >= WORTHWHILE_BYTES;
   }
 
   /** Logs it once, also if it happens in many shards, or again and again. */

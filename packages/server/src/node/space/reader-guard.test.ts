@@ -14,8 +14,18 @@ interface Situation {
   readonly load?: 'overwrites' | 'adds';
   readonly unused?: number;
   readonly stalls?: true;
+  /** The disk of node 4 hangs. */
   readonly to?: number;
 }
+
+/** Its reader keeps nothing, so it is never ended, whatever the other one does. */
+const idleShard = {
+  shard: 2,
+  state: {
+    readers: new Set([{ to: undefined, readMs: 0, end: assert.fail }]),
+    store: { store: { keptBytes: () => 0, unusedBytes: () => 0 } },
+  },
+};
 
 /** Lets a reader stay open for ten minutes, or until it is ended or the disk has run out. */
 async function read({ free, written, load = 'overwrites', unused = 0, stalls, to }: Situation) {
@@ -31,7 +41,10 @@ async function read({ free, written, load = 'overwrites', unused = 0, stalls, to
   const guard = new ReaderGuard({
     ...{ options, space, metrics: { wal: disk }, lifecycle: { fail: assert.ifError } },
     env: { clock, log: { warn: (message: string) => logged.push(message) } },
-    loop: { all: [{ shard: 1, state: { readers: new Set([reader]), store: { store } } }] },
+    loop: {
+      all: [{ shard: 1, state: { readers: new Set([reader]), store: { store } } }, idleShard],
+      hasHungDisk: (nodeId: number) => nodeId === 4,
+    },
     storage: { nodeLog, unusedBytes: () => disk.unused },
   } as unknown as ConstructorParameters<typeof ReaderGuard>[0]);
   while (reasons.length === 0 && disk.free > 0 && clock.nowMs() < 600_000) {
@@ -55,10 +68,11 @@ test('a transfer ends only if its reader is about to fill the disk', async () =>
     ['slow: a segment and three seconds before the reserve', { free: 1_000, written: 10 }, 198],
     ['stalled: at half of the room', { free: 2_160, written: 10, stalls: true }, 1_159],
     ['stalled, and the disk fills within the minute', { free: 400, written: 10, stalls: true }, 198],
+    ['to a hung disk: at half of the room, within the minute', { free: 560, written: 10, to: 4 }, 359],
     ['new data fills the disk', { free: 1_000, written: 10, load: 'adds' }, 'never'],
     ['near the reserve, without writes', { free: 165, written: 0 }, 'never'],
     ['near the reserve, while the store has unused pages', { free: 165, written: 1, unused: 1_000 }, 'never'],
-    ['begun on a full disk: it may use most of the reserve', { free: 150, written: 10 }, 78],
+    ['begun on a full disk: it may use a part of the reserve', { free: 155, written: 5 }, 124],
   ];
   for (const [name, situation, expected] of cases) {
     const { reason, free } = await read(situation);

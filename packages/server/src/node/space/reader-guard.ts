@@ -5,10 +5,10 @@
  * For example, a program overwrites 5 MB a second, and a backup is read slowly. The file grows until the next writes
  * would take the disk to its reserve. Then the backup ends, and those writes use the pages that it kept.
  *
- * A transfer that has stalled ends earlier: when readers keep more than is left above the reserve. One that began on a
- * full disk may be the way out, so it may use most of the reserve.
+ * A transfer that has stalled, or whose receiver's disk hangs, ends earlier: when readers keep more than is left above
+ * the reserve. One that began on a full disk may be the way out, so it may use as much of the reserve as workers may.
  *
- * Invariant: no transfer ends while the readers keep next to nothing, because its end would free no room.
+ * Invariant: no transfer ends while its store keeps next to nothing, because its end would free no room.
  */
 import { inMiB } from '../../cluster/health/words.js';
 import { type Warning, warn } from '../../env/warnings.js';
@@ -38,6 +38,7 @@ export class ReaderGuard {
   /** The size of the log's writes so far: when the present period began, and at the last measurement. */
   #period = { sinceMs: 0, fromBytes: 0, bytesBefore: 0 };
   #measured = { atMs: Number.NEGATIVE_INFINITY, atBytes: 0 };
+  #unused = { atMs: Number.NEGATIVE_INFINITY, bytes: 0 };
   #lastEnd: { readonly message: string; readonly atMs: number } | undefined;
 
   constructor(deps: ReaderGuardDeps) {
@@ -46,13 +47,13 @@ export class ReaderGuard {
 
   /** Once per tick. It also keeps `space` up to date while the log grows. */
   tick(nowMs: number): void {
-    const { loop, options, space, storage } = this.#deps;
+    const { loop, options, space } = this.#deps;
     if (!space.isLimited) return;
     const reading = [...loop.all].filter(({ state }) => state.readers.size > 0);
     const recentBytes = this.#recentBytes(nowMs);
     this.#measureIfDue(nowMs, reading.length > 0);
     const nextBytes = options.walSegmentBytes + DISK_PER_WRITTEN_BYTE * recentBytes;
-    space.isAlmostFull = space.wouldBeFull(nextBytes, () => storage.unusedBytes());
+    space.isAlmostFull = space.wouldBeFull(nextBytes, () => this.#unusedBytes(nowMs));
     try {
       if (reading.length > 0) this.#endReaders(reading, nowMs, nextBytes, recentBytes);
     } catch (error) {
@@ -74,6 +75,12 @@ export class ReaderGuard {
     return Math.max(bytes, bytesBefore);
   }
 
+  /** It asks every store, so the result serves for a while. */
+  #unusedBytes(nowMs: number): number {
+    if (nowMs - this.#unused.atMs >= RECENT_MS) this.#unused = { atMs: nowMs, bytes: this.#deps.storage.unusedBytes() };
+    return this.#unused.bytes;
+  }
+
   #measureIfDue(nowMs: number, hasReaders: boolean): void {
     const { lifecycle, metrics, options, space } = this.#deps;
     const bytes = metrics.wal.appendedBytes - this.#measured.atBytes;
@@ -84,16 +91,18 @@ export class ReaderGuard {
   }
 
   #endReaders(reading: readonly Replica[], nowMs: number, nextBytes: number, recentBytes: number): void {
-    const { options, space, storage } = this.#deps;
-    const keptBytes = reading.reduce((sum, { state }) => sum + state.store.store.keptBytes(), 0);
-    for (const { shard, state } of reading) {
+    const { loop, options, space, storage } = this.#deps;
+    const kept = reading.map(({ state }) => state.store.store.keptBytes());
+    const allKeptBytes = kept.reduce((sum, bytes) => sum + bytes, 0);
+    for (const [at, { shard, state }] of reading.entries()) {
+      const keptBytes = kept[at] ?? 0;
       for (const reader of state.readers) {
-        const level = this.#levels.get(reader) ?? (storage.nodeLog.isNoSpace ? 'catchUp' : 'full');
+        const level = this.#levels.get(reader) ?? (storage.nodeLog.isNoSpace ? 'workers' : 'full');
         this.#levels.set(reader, level);
-        if (keptBytes < LEAST_SHARE * options.diskReserveBytes) continue;
-        const isStalled = nowMs - reader.readMs >= STALL_MS;
+        if (keptBytes < (LEAST_SHARE * options.diskReserveBytes) / reading.length) continue;
+        const isStalled = nowMs - reader.readMs >= STALL_MS || (reader.to !== undefined && loop.hasHungDisk(reader.to));
         const mustEnd = isStalled
-          ? space.isBelow(level, Math.max(keptBytes, nextBytes))
+          ? space.isBelow(level, Math.max(allKeptBytes, nextBytes))
           : space.isBelow(level, nextBytes) && state.store.store.unusedBytes() < recentBytes;
         if (mustEnd) this.#end(reader, shard, keptBytes, isStalled);
       }

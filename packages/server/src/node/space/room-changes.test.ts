@@ -6,7 +6,7 @@ import { RoomChanges } from './room-changes.js';
 
 /** Node 1 of four. */
 function setup() {
-  const world = { leaders: [1, 2, 2, 3], failure: undefined as string | undefined };
+  const world = { leaders: [1, 2, 2, 3], nowMs: 0, failure: undefined as string | undefined };
   const called: number[] = [];
   const changed: number[] = [];
   const changes = new RoomChanges({
@@ -23,7 +23,7 @@ function setup() {
   /** Two ticks with these states. Returns who was called, and who has changed. */
   const tick = async (states: Readonly<Record<number, string>> = {}) => {
     for (let ticks = 0; ticks < 2; ticks += 1) {
-      changes.tick(new Map([1, 2, 3, 4].map((nodeId) => [nodeId, states[nodeId] ?? ''])));
+      changes.tick(new Map([1, 2, 3, 4].map((nodeId) => [nodeId, states[nodeId] ?? ''])), world.nowMs);
       await new Promise(setImmediate);
     }
     return [called.splice(0), changed.splice(0)];
@@ -41,12 +41,19 @@ test('a node tells each leader of each change once, and nobody while it has room
   assert.deepEqual(await tick(), [[], []]);
 });
 
-test('a call that fails is tried three times, and one to an older version once', async () => {
+test('a call that fails is tried again after growing pauses, but not at an older version', async () => {
   const { world, tick } = setup();
   Object.assign(world, { leaders: [2], failure: 'TIMEOUT' });
-  assert.deepEqual(await tick({ 1: 'full' }), [[2, 2, 2], [1]]);
+  const triesMs: number[] = [];
+  for (; world.nowMs < 60_000; world.nowMs += 250) {
+    const [called] = await tick({ 1: 'full' });
+    if (called?.length === 1) triesMs.push(world.nowMs);
+  }
+  assert.deepEqual(triesMs, [0, 250, 1_250, 5_250, 21_250]);
   world.failure = 'UNKNOWN_CALL';
   assert.deepEqual(await tick(), [[2], [1]]);
+  world.nowMs += 60_000;
+  assert.deepEqual(await tick(), [[], []]);
 });
 
 test('pauses end when a node of the cluster calls, or is seen to change', async () => {

@@ -7,7 +7,7 @@
  * that piles up there takes half of the room that was left. The follower calls, the leader asks, and the dead node
  * gives way.
  *
- * A node that has room calls nobody. If a call is lost, the leader learns of the change with its next question.
+ * A node that has room calls nobody. If all tries fail, the leader learns of the change with its next question.
  */
 import type { PeersPart } from '../../cluster/cluster-parts.js';
 import { roomCall } from '../../membership/calls/call-table.js';
@@ -15,8 +15,8 @@ import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.j
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 
 const ANSWER_MS_MAX = 2_000;
-/** How often one change is told, if the calls fail. */
-const TRIES_MAX = 3;
+/** The pauses after calls that fail. By their end, the leader has asked anyway. */
+const RETRY_MS = [250, 1_000, 4_000, 16_000];
 /** The state of a node that has nothing to tell. */
 const USUAL = '';
 
@@ -35,6 +35,8 @@ export class RoomChanges {
   readonly #deps: RoomChangesDeps;
   /** What each node was last told, unless that is the usual state. */
   readonly #told = new Map<number, string>();
+  /** The nodes that have yet to hear of a change. */
+  readonly #due = new Map<number, { readonly atMs: number; readonly failures: number }>();
   readonly #calling = new Set<number>();
   /** The nodes that have called since the last tick. */
   readonly #callers = new Set<number>();
@@ -45,20 +47,15 @@ export class RoomChanges {
   }
 
   /** @param states what this node knows of each node and of itself, in any words; empty for the usual state */
-  tick(states: ReadonlyMap<number, string>): void {
-    const { leaders, nodeId: own, onChange } = this.#deps;
+  tick(states: ReadonlyMap<number, string>, nowMs: number): void {
+    const { nodeId: own, onChange, fail } = this.#deps;
     for (const [nodeId, state] of states)
       if (this.#callers.has(nodeId) || state !== (this.#states.get(nodeId) ?? USUAL)) onChange(nodeId);
     this.#callers.clear();
     this.#states = states;
-    const state = states.get(own) ?? USUAL;
-    if (state === USUAL && this.#told.size === 0) return;
-    for (const nodeId of new Set([...leaders(), ...this.#told.keys()])) {
-      if (nodeId === own || this.#calling.has(nodeId) || (this.#told.get(nodeId) ?? USUAL) === state) continue;
-      if (state === USUAL) this.#told.delete(nodeId);
-      else this.#told.set(nodeId, state);
-      this.#tell(nodeId).catch(this.#deps.fail);
-    }
+    this.#noteDue(states.get(own) ?? USUAL, nowMs);
+    for (const [nodeId, { atMs, failures }] of this.#due)
+      if (nowMs >= atMs && !this.#calling.has(nodeId)) this.#tell(nodeId, failures, nowMs).catch(fail);
   }
 
   call(): [string, AnswerCall] {
@@ -68,19 +65,31 @@ export class RoomChanges {
     });
   }
 
-  async #tell(nodeId: number): Promise<void> {
-    const { call, nodeId: own } = this.#deps;
-    this.#calling.add(nodeId);
-    for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-      try {
-        await call(nodeId, roomCall, { nodeId: own }, ANSWER_MS_MAX);
-        break;
-      } catch (error) {
-        if (!(error instanceof PeerCallError)) throw error;
-        // An older version makes no pauses.
-        if (error.code === 'UNKNOWN_CALL') break;
-      }
+  #noteDue(state: string, nowMs: number): void {
+    const { leaders, nodeId: own } = this.#deps;
+    if (state === USUAL && this.#told.size === 0) return;
+    for (const nodeId of new Set([...leaders(), ...this.#told.keys()])) {
+      if (nodeId === own || (this.#told.get(nodeId) ?? USUAL) === state) continue;
+      if (state === USUAL) this.#told.delete(nodeId);
+      else this.#told.set(nodeId, state);
+      this.#due.set(nodeId, { atMs: nowMs, failures: 0 });
     }
-    this.#calling.delete(nodeId);
+  }
+
+  async #tell(nodeId: number, failures: number, nowMs: number): Promise<void> {
+    const { call, nodeId: own } = this.#deps;
+    this.#due.delete(nodeId);
+    this.#calling.add(nodeId);
+    try {
+      await call(nodeId, roomCall, { nodeId: own }, ANSWER_MS_MAX);
+    } catch (error) {
+      if (!(error instanceof PeerCallError)) throw error;
+      // An older version makes no pauses.
+      const pauseMs = error.code === 'UNKNOWN_CALL' ? undefined : RETRY_MS[failures];
+      if (pauseMs !== undefined && !this.#due.has(nodeId))
+        this.#due.set(nodeId, { atMs: nowMs + pauseMs, failures: failures + 1 });
+    } finally {
+      this.#calling.delete(nodeId);
+    }
   }
 }

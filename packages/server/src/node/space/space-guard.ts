@@ -211,7 +211,9 @@ export class SpaceGuard {
     const { corrupt = [], keyspace = '' } = placement.shards.get(shard) ?? {};
     const others = [...voters, ...votersOutgoing].filter((id) => id !== raw.id);
     // A survey may be seconds old, so this node's own connections say who is away, and the registry who is full.
-    const surveyed = recentHealth.get(ASK_VOTERS_MS)?.reports;
+    // It asks every node, so a learner makes none: in a large cluster, a full node soon has only such replicas.
+    const isVoter = others.length < voters.length + votersOutgoing.length;
+    const surveyed = isVoter ? recentHealth.get(ASK_VOTERS_MS)?.reports : undefined;
     const present = others.filter((id) => ports.transport?.isConnected(id));
     const reports: Reports = new Map(present.map((id) => [id, surveyed?.get(id)]));
     const faults = new Map<number, VoterFault>();

@@ -36,6 +36,8 @@ export interface BackedUpReplica extends Pick<Replica, 'shard'> {
   readonly time: Pick<Replica['time'], 'now'>;
 }
 
+type BackupSourceDeps = Pick<ReplicaDeps, 'clock' | 'failpoints' | 'isDiskGuarded'>;
+
 interface Progress {
   readMs: number;
   /** Why it fails if it is closed before its end. */
@@ -45,11 +47,11 @@ interface Progress {
 /** One per replica; several backups can run. */
 export class BackupSource {
   readonly #replica: BackedUpReplica;
-  readonly #deps: Pick<ReplicaDeps, 'clock' | 'failpoints'>;
+  readonly #deps: BackupSourceDeps;
   readonly #running = new Set<() => void>();
   #isClosed = false;
 
-  constructor(replica: BackedUpReplica, deps: Pick<ReplicaDeps, 'clock' | 'failpoints'>) {
+  constructor(replica: BackedUpReplica, deps: BackupSourceDeps) {
     this.#replica = replica;
     this.#deps = deps;
   }
@@ -91,7 +93,8 @@ export class BackupSource {
       close();
     };
     const tracked = state.track(source, { to: undefined, end });
-    const timer = limitSending(clock, snapshotSendMsMax(storeBytes), () => !isStalled(), close);
+    const goesOn = (): boolean => this.#deps.isDiskGuarded === true && !isStalled();
+    const timer = limitSending(clock, snapshotSendMsMax(storeBytes), goesOn, close);
     this.#running.add(close);
     const chunks = this.#stream(tracked, { details, rights }, close, progress);
     return { revision: meta.currentRevision, storeBytes, chunks, isStalled, close };

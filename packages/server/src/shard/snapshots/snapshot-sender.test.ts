@@ -71,7 +71,16 @@ function setup(end: 'installed' | 'refused' | 'lost' | ((snapshot: OutgoingSnaps
   const logged: unknown[] = [];
   const log = { ...silentLog, info: (_: string, fields: unknown) => void logged.push(fields) };
   const deps = { clock: new ManualClock(), log, transport: () => transport, fail, hasHungDisk: () => world.isHung };
-  return { world, readers, offers, reports, logged, clock: deps.clock, sender: new SnapshotSender(replica, deps) };
+  return {
+    world,
+    state,
+    readers,
+    offers,
+    reports,
+    logged,
+    clock: deps.clock,
+    sender: new SnapshotSender(replica, deps),
+  };
 }
 
 test('an offered snapshot that became too old is replaced by a newer one', () => {
@@ -187,37 +196,49 @@ test('a node whose disk hangs gets no snapshot until it works again', async () =
   assert.deepEqual([sender.stateOf(2), reports], [undefined, [[2, false]]]);
 });
 
-test('a transfer ends if it stands still and the disk of its receiver hangs, but an install may take long', async () => {
+test('a transfer ends when the disk of its receiver has hung for a minute, also during the install', async () => {
   for (const takesAll of [false, true]) {
     const { sender, world, clock, logged } = setup(stuck(takesAll));
     await sendTo(sender, 2);
-    clock.advance(0);
-    await ticks(sender, 2);
-    world.isHung = true;
-    await ticks(sender, 2);
-    assert.equal(sender.stateOf(2), 'running', 'it has just advanced');
-    world.isHung = false;
-    clock.advance(takesAll ? 3_600_000 : 60_000);
-    await ticks(sender, 2);
-    assert.equal(sender.stateOf(2), 'running');
-    world.isHung = true;
+    for (const [isHung, ms] of [
+      [false, 0],
+      [true, 59_000],
+      [false, takesAll ? 3_600_000 : 60_000],
+      [true, 59_000],
+    ] as const) {
+      world.isHung = isHung;
+      clock.advance(ms);
+      await ticks(sender, 2);
+      assert.equal(sender.stateOf(2), 'running');
+    }
+    clock.advance(1_000);
     await ticks(sender, 2);
     assert.deepEqual([sender.stateOf(2), world.openSources], ['postponed', 0]);
     assert.deepEqual(logged.at(-1), { shard: 1, to: 2, reason: 'the disk of that node hangs' });
   }
 });
 
-test('after each transfer that the disk has ended, the next one waits twice as long, up to 15 minutes', async () => {
-  const { sender, readers, reports, clock } = setup(stuck(false));
-  for (const seconds of [30, 60, 120, 240, 480, 900, 900]) {
+test('after each transfer that the disk has ended, the next one waits twice as long, but only under writes', async () => {
+  const { sender, state, readers, reports, clock } = setup(stuck(false));
+  for (const [writeSeconds, expected] of [
+    [1_000, 30],
+    [1_000, 60],
+    [1_000, 120],
+    [1_000, 240],
+    [1_000, 300],
+    [20, 23],
+  ] as const) {
     await sendTo(sender, 2);
     readers.pop()?.end('no room');
-    await ticks(sender, 1);
-    clock.advance(seconds * 1_000 - 1);
+    state.flushedIndex += 1;
     await ticks(sender);
-    assert.deepEqual([sender.stateOf(2), reports], ['postponed', []]);
-    clock.advance(1);
-    sender.tick();
-    assert.deepEqual(reports.splice(0), [[2, false]]);
+    let seconds = 0;
+    for (; reports.length === 0; sender.tick()) {
+      assert.equal(sender.stateOf(2), 'postponed');
+      clock.advance(1_000);
+      seconds += 1;
+      if (seconds <= writeSeconds) state.flushedIndex += 1;
+    }
+    assert.deepEqual([seconds, reports.splice(0)], [expected, [[2, false]]]);
   }
 });

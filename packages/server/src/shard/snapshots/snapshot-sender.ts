@@ -4,14 +4,15 @@
  * chosen a receiver. One offered reader is open at a time; a second follower gets its own after the first.
  *
  * A node whose disk hangs gets none until it works again. After a transfer that was ended for this node's disk, the
- * next one waits, and twice as long each time: it would mostly end at the same place.
+ * next one waits, and twice as long each time: it would mostly end at the same place. That pause ends when the
+ * writes do, also because the shard may need this follower for its majority.
  */
 import { logEvents } from '../log-events.js';
 import type { Timer } from '../../env/env.js';
 import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
-import { limitSending, snapshotSendMsMax } from '../../storage/snapshots/send-limit.js';
+import { limitSending, snapshotSendMsMax, STALL_MS } from '../../storage/snapshots/send-limit.js';
 import { encodeSnapshot } from '../../storage/snapshots/snapshot-encoder.js';
 import { decodeConfState } from '../configuration/conf-state-codec.js';
 import type { Replica } from '../replica.js';
@@ -39,7 +40,9 @@ interface Stream {
   readonly to: number;
   readonly abort: AbortController;
   /** Undefined until the receiver has agreed. */
-  transfer?: { bytes: number; readonly sinceMs: number; sentMs: number };
+  transfer?: { bytes: number; readonly sinceMs: number };
+  /** When it last advanced, or the disk of its receiver last worked. */
+  aliveMs: number;
   /** It was ended for lack of disk space here. */
   lacksRoom?: true;
 }
@@ -63,10 +66,9 @@ const REFUSED_TICKS = 10;
 
 /** The first and the longest pause after a transfer was ended for lack of disk space, in milliseconds. */
 const PAUSE_MS_MIN = 30_000;
-const PAUSE_MS_MAX = 15 * 60_000;
-
-/** A transfer to a node whose disk hangs ends when it has not advanced for this long. That disk may only be very slow. */
-const HUNG_STALL_MS = 5_000;
+const PAUSE_MS_MAX = 5 * 60_000;
+/** The writes have ended if the store has not changed for this long. */
+const QUIET_MS = 3_000;
 
 const TIMED_OUT = 'timed out; if this repeats, check the network, or raise snapshotBytesPerSecond';
 
@@ -80,6 +82,7 @@ export class SnapshotSender {
   readonly #pausesMs = new Map<number, number>();
   /** By receiver: why the last attempt failed. */
   readonly #failures = new Map<number, string>();
+  #lastWrite = { index: 0, atMs: 0 };
   #isStopped = false;
   readonly #replica: SnapshotSource;
   readonly #deps: SnapshotSenderDeps;
@@ -124,7 +127,7 @@ export class SnapshotSender {
     }
     this.#open = undefined;
     this.#replica.log.offerSnapshot(undefined);
-    const stream: Stream = { to, abort: new AbortController() };
+    const stream: Stream = { to, abort: new AbortController(), aliveMs: this.#deps.clock.nowMs() };
     const running = this.#stream(message, open, stream)
       .then(
         (end) => this.#ended(to, end),
@@ -152,10 +155,7 @@ export class SnapshotSender {
   }
 
   tick(): void {
-    for (const { to, abort, transfer } of this.#streams) {
-      const hasAdvanced = transfer === undefined || this.#deps.clock.nowMs() - transfer.sentMs < HUNG_STALL_MS;
-      if (!hasAdvanced && this.#hasHungDisk(to)) abort.abort('the disk of that node hangs');
-    }
+    if (this.#streams.size + this.#dueReports.length > 0) this.#watchTransfers();
     for (const due of this.#dueReports) due.ticks -= 1;
     this.#reportDue((due) => due.ticks <= 0 && !this.#isPostponed(due));
     if (this.#open === undefined) return;
@@ -281,11 +281,11 @@ export class SnapshotSender {
       to: stream.to,
       index,
     });
-    const transfer = { bytes: 0, sinceMs: clock.nowMs(), sentMs: clock.nowMs() };
+    const transfer = { bytes: 0, sinceMs: clock.nowMs() };
     stream.transfer = transfer;
     for await (const chunk of chunks) {
       transfer.bytes += chunk.length;
-      transfer.sentMs = clock.nowMs();
+      stream.aliveMs = clock.nowMs();
       yield chunk;
     }
     timeLimit.cancel();
@@ -314,12 +314,24 @@ export class SnapshotSender {
     else this.#dueReports.push({ to, isDelivered, ticks: REFUSED_TICKS, notBeforeMs });
   }
 
+  #watchTransfers(): void {
+    const nowMs = this.#deps.clock.nowMs();
+    const index = this.#replica.state.flushedIndex;
+    if (index !== this.#lastWrite.index) this.#lastWrite = { index, atMs: nowMs };
+    // A disk that takes a large copy can seem to hang for a while.
+    for (const stream of this.#streams) {
+      if (!this.#hasHungDisk(stream.to)) stream.aliveMs = nowMs;
+      else if (nowMs - stream.aliveMs >= STALL_MS) stream.abort.abort('the disk of that node hangs');
+    }
+  }
+
   #hasHungDisk(nodeId: number): boolean {
     return this.#deps.hasHungDisk?.(nodeId) === true;
   }
 
   #isPostponed({ to, notBeforeMs }: DueReport): boolean {
-    return this.#deps.clock.nowMs() < notBeforeMs || this.#hasHungDisk(to);
+    const nowMs = this.#deps.clock.nowMs();
+    return (nowMs < notBeforeMs && nowMs - this.#lastWrite.atMs < QUIET_MS) || this.#hasHungDisk(to);
   }
 
   #reportDue(isDue: (report: DueReport) => boolean): void {

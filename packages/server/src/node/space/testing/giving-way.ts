@@ -8,13 +8,13 @@ export const prefix = Buffer.from('{');
 /** The history of this many seconds is more than the memory for keys. */
 export const FILLING = 80;
 
-async function countRows(pages: AsyncIterator<readonly unknown[]>): Promise<number> {
+export async function countRows(pages: AsyncIterator<readonly unknown[]>): Promise<number> {
   let rows = 0;
   for (let page = await pages.next(); page.done !== true; page = await pages.next()) rows += page.value.length;
   return rows;
 }
 
-const pagesOf = ({ pages }: Listing) => pages[Symbol.asyncIterator]();
+export const pagesOf = ({ pages }: Listing) => pages[Symbol.asyncIterator]();
 
 export async function idleReadersGiveWay(t: TestContext, shards?: number): Promise<void> {
   const rig = await ChurnRig.open(t, shards);
