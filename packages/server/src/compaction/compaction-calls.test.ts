@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import type { CompactionAnswer, CompactionQuestion } from '../membership/calls/call-table.js';
-import { type Hold, holderText, type Lacking, type Needs } from '../membership/history-holds.js';
+import {
+  type CompactionAnswer,
+  type CompactionQuestion,
+  type Hold,
+  holderText,
+  type Lacking,
+  type Needs,
+} from '../membership/history-holds.js';
 import { CompactionCalls } from './compaction-calls.js';
 import { ETCD_HISTORY_MS, HELD_MS_MAX, MOVING_MS } from './limits.js';
 

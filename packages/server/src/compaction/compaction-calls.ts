@@ -7,9 +7,17 @@
  * are refused, the compaction waits only for readers that advance. Idle readers and silent nodes *give way*.
  */
 import type { Clock } from '../env/env.js';
-import type { CompactionAnswer, CompactionQuestion } from '../membership/calls/call-table.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
-import { type Hold, type Holder, type Lack, type Lacking, lowestOf, type Needs } from '../membership/history-holds.js';
+import {
+  type CompactionAnswer,
+  type CompactionQuestion,
+  type Hold,
+  type Holder,
+  type Lack,
+  type Lacking,
+  lowestOf,
+  type Needs,
+} from '../membership/history-holds.js';
 import { ETCD_HISTORY_MS, HELD_MS_MAX, MOVING_MS } from './limits.js';
 import type { AskNode } from './shared-calls.js';
 

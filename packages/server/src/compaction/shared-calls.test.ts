@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CompactionAnswer, QUESTIONS_MAX } from '../membership/calls/call-table.js';
 import { decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import { type CompactionAnswer, QUESTIONS_MAX } from '../membership/history-holds.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { answerCompaction, shareCalls } from './shared-calls.js';
 

@@ -7,13 +7,9 @@
  */
 import type { PeersPart } from '../cluster/cluster-parts.js';
 import type { Clock } from '../env/env.js';
-import {
-  type CompactionAnswer,
-  compactionCall,
-  type CompactionQuestion,
-  QUESTIONS_MAX,
-} from '../membership/calls/call-table.js';
+import { compactionCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
+import { type CompactionAnswer, type CompactionQuestion, QUESTIONS_MAX } from '../membership/history-holds.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 
 /** Time limit of one node's answer, in milliseconds. */

@@ -3,8 +3,7 @@
  * what the wait costs this node; the history that the settings keep is no part of it. Pure.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { CompactionQuestion } from '../membership/calls/call-table.js';
-import type { Holder } from '../membership/history-holds.js';
+import type { CompactionQuestion, Holder } from '../membership/history-holds.js';
 import { ASK_MS_MAX } from './limits.js';
 
 type Machine = Pick<StateMachine, 'compactRevision' | 'isCompacting' | 'memoryBytes' | 'sizes'>;

@@ -1,7 +1,8 @@
-/** Who keeps a compaction from deleting old revisions, and how to say that. Pure. */
+/** Who keeps a compaction from deleting old revisions, and how to say that to other nodes and to people. Pure. */
+import { boolean, count, list, type Message, object, oneOf, optional, orElse } from '../registry/json-fields.js';
 
 /** `node`: one that does not answer. `reader`: a watch or list on a node of an older version, which does not say more. */
-export const holderKinds = ['watch', 'list', 'node', 'reader'] as const;
+const holderKinds = ['watch', 'list', 'node', 'reader'] as const;
 
 export interface Holder {
   readonly nodeId: number;
@@ -24,13 +25,35 @@ export interface Needs {
 }
 
 /** What a node is about to run out of because compactions wait. */
-export const lacks = ['disk space', 'memory'] as const;
+const lacks = ['disk space', 'memory'] as const;
 export type Lack = (typeof lacks)[number];
 
 export interface Lacking {
   readonly nodeId: number;
   readonly lack: Lack;
 }
+
+const holderKind = orElse(oneOf(holderKinds), 'reader' as const);
+
+/** Without `shard`, it is about the default keyspace. `waitsFor`: whom the last question was held up by. */
+export const compactionQuestion = {
+  revision: count(1),
+  shard: optional(count(1)),
+  waitsFor: optional(object({ nodeId: count(1), kind: holderKind })),
+};
+export type CompactionQuestion = Message<typeof compactionQuestion>;
+
+export const compactionAnswer = {
+  neededFrom: count(0),
+  hasEtcdClients: optional(boolean),
+  holds: optional(list(object({ kind: holderKind, from: count(0), isIdle: boolean }))),
+  /** What the node is about to run out of because compactions wait. */
+  lack: orElse(oneOf(lacks), undefined),
+};
+export type CompactionAnswer = Message<typeof compactionAnswer>;
+
+/** The most questions in one call. */
+export const QUESTIONS_MAX = 256;
 
 /**
  * At most two holds below `revision`: the lowest of all readers of a kind, and the lowest of those that advance.

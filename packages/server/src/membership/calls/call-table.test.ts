@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
-import * as callTable from './call-table.js';
+import * as calls from './call-table.js';
 import { answerCall, type CallDefinition, decodeBody, encodeBody } from './peer-calls.js';
 
 /** A body as released versions send it. Its fields are required, unless they are listed. */
@@ -64,7 +64,6 @@ const stats: Example = {
 
 const load = { reads: 1.5, writes: 2, bytes: 30, refused: 0, work: 14_366 };
 
-const { QUESTIONS_MAX: _, ...calls } = callTable;
 const question = { revision: 1, shard: 2, waitsFor: { nodeId: 3, kind: 'watch' } };
 const needs = { neededFrom: 0, hasEtcdClients: true, holds: [{ kind: 'list', from: 0, isIdle: true }], lack: 'memory' };
 

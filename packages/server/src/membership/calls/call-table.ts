@@ -11,7 +11,7 @@ import { isTimeMark } from '../../storage/directory/time-marks-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
-import { holderKinds, lacks } from '../history-holds.js';
+import { compactionAnswer, compactionQuestion, QUESTIONS_MAX } from '../history-holds.js';
 import { loadTables } from '../load-report.js';
 import { keyspaceRow, shardRow } from '../../registry/placement-rows.js';
 import { nodeRow } from '../../registry/row-codec.js';
@@ -145,28 +145,6 @@ export const ringCall = defineCall('gossipRing', ringRequest, ringAnswer);
 export const takeRingCall = defineCall('takeGossipRing', { from: count(1) }, ringState);
 
 // Running a cluster (the folders cluster and compaction).
-
-const holderKind = orElse(oneOf(holderKinds), 'reader' as const);
-
-/** Without `shard`, it is about the default keyspace. `waitsFor`: whom the last question was held up by. */
-const compactionQuestion = {
-  revision: count(1),
-  shard: optional(count(1)),
-  waitsFor: optional(object({ nodeId: count(1), kind: holderKind })),
-};
-export type CompactionQuestion = Message<typeof compactionQuestion>;
-
-const compactionAnswer = {
-  neededFrom: count(0),
-  hasEtcdClients: optional(boolean),
-  holds: optional(list(object({ kind: holderKind, from: count(0), isIdle: boolean }))),
-  /** What the node is about to run out of because compactions wait. */
-  lack: orElse(oneOf(lacks), undefined),
-};
-export type CompactionAnswer = Message<typeof compactionAnswer>;
-
-/** The most questions in one call. */
-export const QUESTIONS_MAX = 256;
 
 /** Asks a node how far compactions may go (shared-calls.ts). Older versions ignore `more`. */
 export const compactionCall = defineCall(
