@@ -3,6 +3,7 @@ import { incidentNames } from './incidents/incident-knobs.js';
 import type { Knobs } from './knobs.js';
 import { foundings, gossipPresets, wantedVotersDrawn } from './membership/draw-founding.js';
 import { shortages } from './room/room-knobs.js';
+import { loadNames, troubleNames } from './troubles/trouble-knobs.js';
 
 /** Knobs that can be any number in a range. */
 type NumberKnob = { [Name in keyof Knobs]-?: number extends Knobs[Name] ? Name : never }[keyof Knobs];
@@ -51,6 +52,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   operatorActions: whole(0, 10_000),
   fillings: whole(0, 100),
   incidents: whole(0, 100),
+  troubles: whole(0, 100),
   burstCallers: whole(0, 32),
   gateOperations: whole(1, 10_000),
   queueWorkers: whole(0, 32),
@@ -88,6 +90,8 @@ const choices: ReadonlyMap<string, readonly (string | number)[]> = new Map<strin
   ['wantedVoters', wantedVotersDrawn],
   ['shortage', shortages],
   ['incident', incidentNames],
+  ['trouble', troubleNames],
+  ['load', loadNames],
   ['shards', [0, 1, 2, 4, 8]],
   ['targetShards', [0, 2, 4, 8, 16]],
 ]);

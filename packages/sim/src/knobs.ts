@@ -1,6 +1,8 @@
 /**
  * The configuration of one run, drawn from its seed. Each seed has another mix (swarm testing), so that rare
  * combinations occur too. Single knobs can be fixed.
+ *
+ * Longer than 400 lines because each knob is explained beside its field.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
@@ -17,6 +19,7 @@ import {
   STATIC_FOUNDING,
 } from './membership/draw-founding.js';
 import type { Shortage } from './room/room-knobs.js';
+import type { LoadName, TroubleName } from './troubles/trouble-knobs.js';
 import { chance, integerIn, pick, shuffled, spread, stream } from './world/chance.js';
 
 /** Every kind of fault. */
@@ -160,6 +163,11 @@ export interface Knobs extends FoundingKnobs, BurstKnobs {
   readonly incidents?: number;
   /** The incident of each time; if absent, the seed chooses. */
   readonly incident?: IncidentName;
+  /** If above 0, the run is of another kind: well filled nodes meet a lasting trouble this often. Never drawn. */
+  readonly troubles?: number;
+  /** That trouble, and the load beside it; if absent, the seed chooses. */
+  readonly trouble?: TroubleName;
+  readonly load?: LoadName;
   /** How many of the programs with recipes let the server choose their jobs. Never drawn. */
   readonly claimingPrograms: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */

@@ -16,6 +16,7 @@ import type { RunOptions, RunReport } from './run-report.js';
 import { Simulation } from './simulation.js';
 import { splitKnobs } from './splits/split-knobs.js';
 import { SplitRun } from './splits/split-run.js';
+import { troubleKnobs } from './troubles/trouble-knobs.js';
 
 export interface RunKind {
   readonly name: string;
@@ -38,6 +39,7 @@ export const runKinds = [
   { name: 'operator', knobs: operatorKnobs, seeds: { oneIn: 5, remainder: 3 }, Run: OperatorRun },
   { name: 'room', knobs: roomKnobs, seeds: { oneIn: 5, remainder: 1 }, Run: OperatorRun },
   { name: 'incidents', knobs: incidentKnobs, seeds: { oneIn: 5, remainder: 4 }, Run: OperatorRun },
+  { name: 'troubles', knobs: troubleKnobs, seeds: { oneIn: 4, remainder: 2 }, Run: OperatorRun },
 ] as const satisfies readonly RunKind[];
 
 type KnownKind = (typeof runKinds)[number];

@@ -12,15 +12,23 @@ import type {
 } from '@kvorum/server/internal/env/network.js';
 import type { Processor } from './processor.js';
 
+/** What a machine has written to its connections, and how many it has tried to open. */
+export interface Traffic {
+  messages: number;
+  connections: number;
+}
+
 /** What the network of a process needs. */
 export interface LoggedNetworkDeps {
   readonly network: Network;
   readonly processor: Processor;
   readonly log: (what: string) => void;
+  readonly traffic?: Traffic;
 }
 
-export function loggedNetwork({ network, processor, log }: LoggedNetworkDeps): Network {
-  const wrap = (connection: Connection): Connection => new LoggedConnection(connection, log);
+export function loggedNetwork(deps: LoggedNetworkDeps): Network {
+  const { network, processor, log, traffic = { messages: 0, connections: 0 } } = deps;
+  const wrap = (connection: Connection): Connection => new LoggedConnection(connection, log, traffic);
   const never = <T>(): Promise<T> => new Promise(() => {});
   return {
     listen: (address, onConnection) =>
@@ -28,6 +36,7 @@ export function loggedNetwork({ network, processor, log }: LoggedNetworkDeps): N
     connect: (address, timeoutMs) => {
       if (processor.isDead) return never();
       log(`dial ${address.host}`);
+      traffic.connections += 1;
       return new Promise((resolve, reject) => {
         network.connect(address, timeoutMs).then(
           (connection) => {
@@ -69,10 +78,12 @@ function loggedDatagrams(socket: DatagramSocket, log: (what: string) => void): D
 class LoggedConnection implements Connection {
   readonly #inner: Connection;
   readonly #log: (what: string) => void;
+  readonly #traffic: Traffic;
 
-  constructor(inner: Connection, log: (what: string) => void) {
+  constructor(inner: Connection, log: (what: string) => void, traffic: Traffic) {
     this.#inner = inner;
     this.#log = log;
+    this.#traffic = traffic;
   }
 
   get remote(): Address {
@@ -100,6 +111,7 @@ class LoggedConnection implements Connection {
 
   write(bytes: Uint8Array): boolean {
     this.#log(`to ${this.remote.host} ${bytes.length}`);
+    this.#traffic.messages += 1;
     return this.#inner.write(bytes);
   }
 

@@ -28,7 +28,7 @@ import { stream } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
 import { type AddressBook, addressedNetwork } from './address-book.js';
 import { DiskLatency } from './disk-latency.js';
-import { loggedNetwork } from './logged-network.js';
+import { loggedNetwork, type Traffic } from './logged-network.js';
 import { Misreader } from './misreader.js';
 import { firstVotersOf, gateLimitsOf, nodeOptionsOf } from './node-options.js';
 import { type Pace, Processor } from './processor.js';
@@ -101,6 +101,7 @@ export class Machine {
   readonly name: string;
   readonly diskLatency: DiskLatency;
   readonly pace: Pace;
+  readonly traffic: Traffic = { messages: 0, connections: 0 };
   disk = new MemoryDisk();
   node: KvorumNode | undefined;
   shards: ShardLoop | undefined;
@@ -272,7 +273,7 @@ export class Machine {
 
   /** Makes the disk so small that only these bytes are free. */
   leaveFree(bytes: number): void {
-    this.setCapacity(this.disk.files().reduce((sum, { inode }) => sum + inode.live.size, bytes));
+    this.setCapacity(this.disk.usedBytes + bytes);
   }
 
   /** Ends all faults of the machine, except that destroyed data stays destroyed. */
@@ -337,6 +338,10 @@ export class Machine {
     const { disk } = this;
     disk.onRename = (from, to) => this.#stores.moved(from, to);
     disk.onNewDirectory = (path) => this.#stores.cleared(path);
+    if (this.#deps.knobs.troubles) {
+      disk.bytesBeside = () => this.#stores.usedBytes((path) => disk.has(path));
+      this.#stores.freeBytes = () => this.disk.freeBytes;
+    }
     disk.faults.trouble = (operation) => this.diskLatency.troubleOf(operation);
     disk.faults.delay = (operation, path) => this.diskLatency.pass(processor, operation, path, log);
     return { processor, random };
@@ -445,7 +450,7 @@ export class Machine {
     const log = (what: string): void => {
       if (!processor.isDead) this.#logLine(what);
     };
-    return loggedNetwork({ network: this.#deps.network.host(this.name), processor, log });
+    return loggedNetwork({ network: this.#deps.network.host(this.name), processor, log, traffic: this.traffic });
   }
 
   #env(processor: Processor, random: Random): Env {

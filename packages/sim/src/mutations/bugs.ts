@@ -20,6 +20,7 @@ import { roomBugs } from './room-bugs.js';
 import { splitBugs } from './split-bugs.js';
 import { timeBugs } from './time-bugs.js';
 import { transactionBugs } from './transaction-bugs.js';
+import { troubleBugs } from './trouble-bugs.js';
 
 const KV = 'core/src/kv/';
 const WAL = 'server/src/storage/wal/';
@@ -403,6 +404,7 @@ export const bugs = {
   ...operatorBugs,
   ...splitBugs,
   ...roomBugs,
+  ...troubleBugs,
   ...incidentBugs,
   ...burstBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

@@ -2,6 +2,7 @@
 import { withIncidentKnobs } from '../incidents/incident-knobs.js';
 import { definedOf, drawKnobs, type FixedKnobs, type Knobs } from '../knobs.js';
 import { withRoomKnobs } from '../room/room-knobs.js';
+import { withTroubleKnobs } from '../troubles/trouble-knobs.js';
 import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
 
 export const operatorKnobs: FixedKnobs = { operatorActions: 8 };
@@ -33,11 +34,19 @@ export function drawOperatorKnobs(seed: number, fixed: FixedKnobs): Knobs {
     ...{ faults: [], sureFaults: [], failpoints: [], splitProbability: 0, datagramLoss: 0, apiClients: 0 },
     ...definedOf(fixed.incidents ? withIncidentKnobs(seed, fixed) : {}),
     ...definedOf(fixed.fillings ? withRoomKnobs(seed, fixed) : fixed),
+    ...definedOf(fixed.troubles ? withTroubleKnobs(seed, fixed) : {}),
   };
 }
 
-export function drawLayout(seed: number, { nodes, shards, fillings, incidents }: Knobs): Layout {
+export function drawLayout(seed: number, { nodes, shards, fillings, incidents, troubles }: Knobs): Layout {
   if (fillings) return { firstNodes: nodes, hasRights: false, voters: 'auto', keyspaces: [] };
+  if (troubles)
+    return {
+      firstNodes: nodes,
+      hasRights: false,
+      voters: 'auto',
+      keyspaces: [{ name: 'orders', replicas: 3, shards }],
+    };
   const random = stream(seed, 'layout');
   const firstNodes = Math.min(nodes, pick(random, [3, 3, 3, 4, 5, 5, 6]));
   const replicas = firstNodes >= 5 ? pick(random, [3, 5, 5]) : 3;

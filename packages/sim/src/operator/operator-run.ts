@@ -4,6 +4,7 @@
  */
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
+import type { IncidentDeps } from '../incidents/incident.js';
 import { runIncidents } from '../incidents/incidents.js';
 import { tagIn } from '../keyspaces/one-slot.js';
 import { unplaced } from '../keyspaces/unplaced.js';
@@ -14,6 +15,9 @@ import { runFillings } from '../room/fillings.js';
 import type { RunOptions, RunReport, Violate } from '../run-report.js';
 import { Script } from '../script.js';
 import { type ClusterEvents, SimCluster } from '../sim-cluster.js';
+import { finiteOptions } from '../troubles/finite-nodes.js';
+import { Rest } from '../troubles/rest.js';
+import { runTroubles } from '../troubles/troubles.js';
 import { codeOf, textOf } from '../words.js';
 import { spread, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
@@ -38,6 +42,7 @@ export class OperatorRun {
   readonly #writes: Writes;
   readonly #operator: Operator;
   readonly #checks: OperatorChecks;
+  readonly #rest: Rest;
   readonly #faults = new Tally();
   readonly #counts = new Tally();
   readonly #powerCuts = new Map<Machine, Failpoint>();
@@ -48,8 +53,11 @@ export class OperatorRun {
     const cluster = new SimCluster({ seed, knobs, print: options.print }, this.#clusterEvents());
     const violate = this.#violate;
     const layout = drawLayout(seed, knobs);
-    for (const machine of cluster.machines)
-      machine.moreOptions = { voters: layout.voters, diskReserveBytes: RESERVE_BYTES };
+    const sizes = stream(seed, 'sizes of nodes');
+    for (const machine of cluster.machines) {
+      const limits = knobs.troubles ? finiteOptions(sizes, knobs) : { diskReserveBytes: RESERVE_BYTES };
+      machine.moreOptions = { voters: layout.voters, ...limits };
+    }
     this.#seed = seed;
     this.#knobs = knobs;
     this.#layout = layout;
@@ -59,6 +67,7 @@ export class OperatorRun {
     this.#signals = new Signals(this.#calls, cluster.queue, this.#script);
     this.#writes = new Writes(this.#calls);
     this.#checks = new OperatorChecks(cluster, this.#counts, violate);
+    this.#rest = new Rest(cluster);
     this.#operator = new Operator({
       ...{ cluster, knobs, layout, calls: this.#calls, signals: this.#signals, faults: this.#faults },
       ...{ random: stream(seed, 'operator'), checkServing: () => this.#checkServing() },
@@ -67,8 +76,8 @@ export class OperatorRun {
 
   async run(): Promise<RunReport> {
     const script = this.#script;
-    const { operatorActions, fillings = 0, incidents = 0 } = this.#knobs;
-    const limitMs = (operatorActions + 4 * fillings + 6 * incidents + 4) * WAIT_MS_MAX;
+    const { operatorActions, fillings = 0, incidents = 0, troubles = 0 } = this.#knobs;
+    const limitMs = (operatorActions + 4 * fillings + 6 * (incidents + troubles) + 4) * WAIT_MS_MAX;
     await script.runBeside(() => this.#steps(), limitMs, 'the signals allow too few actions');
     this.#calls.isStopped = true;
     this.#cluster.abandon();
@@ -84,7 +93,8 @@ export class OperatorRun {
     await this.#begin();
     void writes.keepWriting(stream(this.#seed, 'writes'), this.#knobs.thinkMs);
     await this.#fill();
-    await this.#meetIncidents();
+    await runIncidents(this.#incidentDeps('incidents'));
+    await runTroubles(this.#incidentDeps('troubles'), this.#rest);
     await Promise.all([this.#operator.actUntil(this.#knobs.operatorActions), this.#split()]);
     await this.#settle();
     const onLost = (message: string): void => this.#violate('acknowledged writes', message);
@@ -119,13 +129,13 @@ export class OperatorRun {
     return runFillings({ ...deps, ...chances }, this.#knobs, () => this.#settle());
   }
 
-  #meetIncidents(): Promise<void> {
+  #incidentDeps(name: string): IncidentDeps {
     const deps = {
       ...{ cluster: this.#cluster, knobs: this.#knobs, script: this.#script, calls: this.#calls },
       ...{ signals: this.#signals, writes: this.#writes, operator: this.#operator, checks: this.#checks },
-      ...{ random: stream(this.#seed, 'incidents'), counts: this.#counts, faults: this.#faults },
+      ...{ random: stream(this.#seed, name), counts: this.#counts, faults: this.#faults },
     };
-    return runIncidents({ ...deps, powerCuts: this.#powerCuts, settle: (missing) => this.#settle(missing) });
+    return { ...deps, powerCuts: this.#powerCuts, settle: (missing) => this.#settle(missing) };
   }
 
   async #settle(missing?: () => Promise<string | undefined>): Promise<void> {
@@ -187,7 +197,8 @@ export class OperatorRun {
 
   #clusterEvents(): ClusterEvents {
     return {
-      ...{ onLogged: ignore, onUp: ignore, onReadBack: ignore, onCut: ignore },
+      ...{ onUp: ignore, onReadBack: ignore, onCut: ignore },
+      onLogged: (_machine, logged) => this.#rest.logged(logged),
       onFailpoint: (machine, name) => {
         if (this.#powerCuts.get(machine) !== name) return;
         this.#powerCuts.delete(machine);

@@ -30,11 +30,21 @@ export class MemoryDisk implements Disk {
   onRename: (from: string, to: string) => void = () => undefined;
   /** Called for each new directory. */
   onNewDirectory: (path: string) => void = () => undefined;
+  /** The space that such data takes on this disk. */
+  bytesBeside = (): number => 0;
   readonly #root: DirectoryInode;
   readonly #locks = new Set<string>();
 
   constructor(root = new DirectoryInode()) {
     this.#root = root;
+  }
+
+  get usedBytes(): number {
+    return usedBytes(this.#root) + this.bytesBeside();
+  }
+
+  get freeBytes(): number {
+    return Math.max(0, this.capacityBytes - this.usedBytes);
   }
 
   /** A disk as a power failure may leave it; the original continues. Equal random numbers give equal disks. */
@@ -90,6 +100,11 @@ export class MemoryDisk implements Disk {
 
   async exists(path: string): Promise<boolean> {
     await this.faults.pass('list', path);
+    return this.has(path);
+  }
+
+  /** The same, without a delay or fault. */
+  has(path: string): boolean {
     const names = namesOf(path);
     let at: Inode | undefined = this.#root;
     for (const name of names) at = at?.kind === 'directory' ? at.live.get(name) : undefined;
@@ -150,7 +165,7 @@ export class MemoryDisk implements Disk {
 
   async space(path: string): Promise<DiskSpace> {
     await this.faults.pass('space', path);
-    return { freeBytes: this.#freeBytes(), totalBytes: this.capacityBytes };
+    return { freeBytes: this.freeBytes, totalBytes: this.capacityBytes };
   }
 
   async lock(path: string): Promise<DiskLock | undefined> {
@@ -194,12 +209,8 @@ export class MemoryDisk implements Disk {
     return inode;
   }
 
-  #freeBytes(): number {
-    return Math.max(0, this.capacityBytes - usedBytes(this.#root));
-  }
-
   #claim(operation: string, path: string, grownBytes: number): void {
-    if (grownBytes > 0 && grownBytes > this.#freeBytes()) throw new DiskError(operation, path, 'ENOSPC');
+    if (grownBytes > 0 && grownBytes > this.freeBytes) throw new DiskError(operation, path, 'ENOSPC');
   }
 }
 

@@ -69,6 +69,10 @@ export class MemoryRevisionStore implements RevisionStore {
     this.#sizeBytes = this.#rows.bytes;
   }
 
+  protected get isOpen(): boolean {
+    return this.#life.isOpen;
+  }
+
   get(main: number, sub: number): Uint8Array | undefined {
     this.#life.check();
     const record = this.#rows.get(main, sub);
