@@ -41,6 +41,8 @@ test('callers and mocks may take the result for a promise or for nothing', async
   const report = (percent: number): void => job.progress(percent);
   report(1);
   const turn: Promise<void> = job.progress(2);
+  // @ts-expect-error It is no other value.
+  assert.ok(Number.isNaN(Math.abs(job.progress(2))));
   const turns: Promise<unknown>[] = [turn, job.progress(3), job.progress(4).then((nothing) => nothing)];
   assert.deepEqual(await Promise.all([...turns, job.progress(5)]), [undefined, undefined, undefined, undefined]);
 
