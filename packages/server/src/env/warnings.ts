@@ -112,7 +112,7 @@ export const warningTable = {
   ],
   COPY_FAILED: ['A replica could not be copied to a node.', "If this repeats, read that node's log."],
   TRANSFER_ENDED: [
-    'A slow copy or backup was ended in the last five minutes, before it filled the disk.',
+    'A slow copy or backup was ended before it filled the disk. It shows for up to five minutes.',
     '[Make it faster, or write less meanwhile](memory.md#what-gives-way-to-writes).',
   ],
   REPLICA_CORRUPT: [

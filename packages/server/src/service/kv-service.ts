@@ -458,7 +458,7 @@ export interface ShardStatus {
   readonly historyId: number;
   /** A hash of its changes, as 16 hex digits; comparable between replicas at the same appliedIndex. */
   readonly chainHash: string;
-  /** A hash of its stored records, comparable like `chainHash`. */
+  /** A hash of its stored records, comparable like `chainHash` once compacted ones are removed. */
   readonly contentHash: string;
   /** Why this replica has stopped serving; undefined if it is sound. */
   readonly corruption: string | undefined;

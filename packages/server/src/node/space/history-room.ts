@@ -25,6 +25,21 @@ const LOG_AGAIN_MS = 10 * 60_000;
 /** Less history frees no room that is worth the end of a reader. On a full node, that may be the export of its keys. */
 const WORTHWHILE_BYTES = 256 * 1024;
 
+const ofWatch = [
+  'does not advance',
+  'It fails with COMPACTED if it goes on. Read it without long pauses, or close it',
+] as const;
+
+const explanations: Readonly<Record<Holder['kind'], readonly [why: string, effect: string]>> = {
+  node: ['does not answer', 'Its watches and lists may fail with COMPACTED. Start that node'],
+  watch: ofWatch,
+  reader: ofWatch,
+  list: [
+    'has paused or stopped after a page',
+    'If it goes on, it fails with COMPACTED; then read it without long pauses. Otherwise there is nothing to do',
+  ],
+};
+
 /** One per node. */
 export class HistoryRoom {
   /** As of the last tick. */
@@ -80,10 +95,7 @@ export class HistoryRoom {
     const isNew = !this.#gaveWayMs.has(key);
     this.#gaveWayMs.set(key, nowMs);
     if (!isNew) return;
-    const [why, effect] =
-      holder.kind === 'node'
-        ? ['does not answer', 'Its watches and lists may fail with COMPACTED. Start that node']
-        : ['does not advance', 'It fails with COMPACTED if it goes on. Read it without long pauses, or close it'];
+    const [why, effect] = explanations[holder.kind];
     log.warn(
       `stopped keeping old versions for ${holderText(holder)}, which ${why}, because writes need the ${lack} of node ${nodeId}. ${effect}`,
       { keyspace, waitedFor: holder.kind, waitedForNode: holder.nodeId, lackingNode: nodeId },

@@ -35,14 +35,21 @@ async function read({ free, written, load = 'overwrites', unused = 0, stalls, to
   const space = new FreeSpace({ space: async () => ({ freeBytes: disk.free, totalBytes: 0 }) }, options, 'wal');
   const reasons: string[] = [];
   const logged: string[] = [];
-  const reader = { to, readMs: 0, end: (reason: string) => void reasons.push(reason) } satisfies OpenReader;
+  const end = (reason: string): void => {
+    reasons.push(reason);
+    readers.clear();
+  };
+  const reader = { to, readMs: 0, end };
+  const readers = new Set<OpenReader>([reader]);
   const store = { keptBytes: () => disk.kept, unusedBytes: () => disk.unused };
+  const receiver = { state: 'snapshot' };
   const nodeLog = { isNoSpace: free < 160 };
   const guard = new ReaderGuard({
     ...{ options, space, metrics: { wal: disk }, lifecycle: { fail: assert.ifError } },
     env: { clock, log: { warn: (message: string) => logged.push(message) } },
     loop: {
-      all: [{ shard: 1, state: { readers: new Set([reader]), store: { store } } }, idleShard],
+      all: [{ shard: 1, state: { readers, store: { store } } }, idleShard],
+      shard: () => ({ progress: () => new Map([[to, receiver]]) }),
       hasHungDisk: (nodeId: number) => nodeId === 4,
     },
     storage: { nodeLog, unusedBytes: () => disk.unused },
@@ -58,7 +65,7 @@ async function read({ free, written, load = 'overwrites', unused = 0, stalls, to
     await space.measure();
   }
   assert.deepEqual(logged, reasons);
-  return { clock, guard, space, reason: reasons[0], free: Math.round(disk.free) };
+  return { clock, guard, receiver, space, reason: reasons[0], free: Math.round(disk.free) };
 }
 
 test('a transfer ends only if its reader is about to fill the disk', async () => {
@@ -87,9 +94,18 @@ test('the log and health say which transfer was ended and why, and do not advise
   );
   const { clock, guard, reason } = await read({ free: 2_160, written: 10, stalls: true, to: 3 });
   assert.match(reason ?? '', /^ended a copy for node 3, .* made no progress.* tried again later/);
-  clock.advance(5 * 60_000 - 1);
+  guard.tick(clock.nowMs() + 5 * 60_000 - 1);
   assert.deepEqual(guard.warnings(), [{ code: 'TRANSFER_ENDED', message: reason }]);
-  clock.advance(1);
+  guard.tick(clock.nowMs() + 5 * 60_000);
+  assert.deepEqual(guard.warnings(), []);
+});
+
+test('the warning of a copy ends when its receiver has caught up', async () => {
+  const { clock, guard, receiver } = await read({ free: 400, written: 10, to: 3 });
+  guard.tick(clock.nowMs());
+  assert.equal(guard.warnings().length, 1);
+  receiver.state = 'replicate';
+  guard.tick(clock.nowMs());
   assert.deepEqual(guard.warnings(), []);
 });
 

@@ -21,6 +21,14 @@ import type { NodeParts } from '../node-parts.js';
 
 type ReaderGuardDeps = Pick<NodeParts, 'env' | 'lifecycle' | 'loop' | 'metrics' | 'options' | 'space' | 'storage'>;
 
+interface Ended {
+  readonly message: string;
+  readonly atMs: number;
+  readonly shard: number;
+  /** Undefined for a backup. */
+  readonly to: number | undefined;
+}
+
 /** The writes of this time, in milliseconds, stand for those that come before the guard can act. */
 const RECENT_MS = 1_000;
 /** The most disk space for a written byte: once in the log, and twice in the pages of a store. */
@@ -39,7 +47,7 @@ export class ReaderGuard {
   #period = { sinceMs: 0, fromBytes: 0, bytesBefore: 0 };
   #measured = { atMs: Number.NEGATIVE_INFINITY, atBytes: 0 };
   #unused = { atMs: Number.NEGATIVE_INFINITY, bytes: 0 };
-  #lastEnd: { readonly message: string; readonly atMs: number } | undefined;
+  #lastEnd: Ended | undefined;
 
   constructor(deps: ReaderGuardDeps) {
     this.#deps = deps;
@@ -49,6 +57,7 @@ export class ReaderGuard {
   tick(nowMs: number): void {
     const { loop, options, space } = this.#deps;
     if (!space.isLimited) return;
+    if (this.#lastEnd !== undefined && this.#isOver(this.#lastEnd, nowMs)) this.#lastEnd = undefined;
     const reading = [...loop.all].filter(({ state }) => state.readers.size > 0);
     const recentBytes = this.#recentBytes(nowMs);
     this.#measureIfDue(nowMs, reading.length > 0);
@@ -63,8 +72,15 @@ export class ReaderGuard {
   }
 
   warnings(): readonly Warning[] {
-    const { message, atMs = Number.NEGATIVE_INFINITY } = this.#lastEnd ?? {};
-    return warn('TRANSFER_ENDED', this.#deps.env.clock.nowMs() - atMs < WARNING_MS ? message : undefined);
+    return warn('TRANSFER_ENDED', this.#lastEnd?.message);
+  }
+
+  /** The warning of a copy ends early when its receiver follows the log again, or another node leads. */
+  #isOver({ atMs, shard, to }: Ended, nowMs: number): boolean {
+    if (nowMs - atMs >= WARNING_MS) return true;
+    if (to === undefined) return false;
+    const state = this.#deps.loop.shard(shard)?.progress()?.get(to)?.state;
+    return state === undefined || state === 'replicate';
   }
 
   #recentBytes(nowMs: number): number {
@@ -119,7 +135,7 @@ export class ReaderGuard {
         : 'It is tried again later. Check that node and the network, raise snapshotBytesPerSecond, or write less meanwhile';
     const message = `ended ${what}, so that writes go on: it ${isStalled ? 'made no progress' : 'was too slow'}, and the old pages that it kept (${inMiB(keptBytes)}) were about to fill the disk. ${faster}`;
     log.warn(message, { shard, keptBytes });
-    this.#lastEnd = { message, atMs: clock.nowMs() };
+    this.#lastEnd = { message, atMs: clock.nowMs(), shard, to };
     reader.end(message);
   }
 }
