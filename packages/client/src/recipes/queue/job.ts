@@ -83,9 +83,9 @@ export class Job<T = unknown> {
    * Resolves after one turn of the event loop, without waiting for the write. Await it in a loop that only computes, so
    * that the progress is sent and the worker keeps its job.
    *
-   * It returns a `Promise<void>`. `Result` is that type, or `void` where a program expects it.
+   * `Result` lets the promise also stand where a program expects `void`.
    */
-  progress<Result extends void | object = Promise<void>>(value: unknown): Result;
+  progress<Result extends void | object = Promise<void>>(value: unknown): Promise<void> & Result;
   /** Lets a mock of this method return a promise or nothing. Calls use the first signature. */
   // A mock's parameter gets its type only if both signatures have the same type parameter.
   // oxlint-disable-next-line typescript/no-explicit-any -- 0.4.0 declared `void` and 0.5.0 a promise; only `any` is both
