@@ -164,6 +164,12 @@ export const parts = {
     scenarios: ['recover', 'shards-offline'],
     after: [...MEMBERSHIP, ...RESTORE, ...CLUSTER_RIGS],
   },
+  room: {
+    about: 'small nodes beside a dead node or a hung disk, and slow readers on nearly full ones',
+    needs: [...NETWORK, 'gcc', 'libc6-dev'],
+    scenarios: ['dead-node', 'hung-disk', 'nearly-full-memory', 'nearly-full-disk'],
+    after: [...CLUSTER_RIGS, ...inServer('backups/ cluster/ compaction/ node/ service/ shard/ storage/ transport/')],
+  },
   'off-site': {
     about: 'backups to MinIO and rclone, and a restore after the loss of all disks',
     needs: ['iproute2', 's3-servers'],

@@ -8,6 +8,8 @@ import { scenarios } from './scenarios/all.mjs';
 /** Every other scenario runs unless it is left out, so that a new one cannot be forgotten. */
 const ONLY_BY_NAME = ['overwrite', 'soak'];
 const PHASES = Object.keys(phases);
+const WITH_RELEASE = scenarios.flatMap(({ name, takesRelease }) => (takesRelease ? name : []));
+const AWAY_SECONDS = 360;
 const KILLS = 20;
 const MEGABYTES = 200;
 const MINUTES = 60;
@@ -26,11 +28,13 @@ ${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${a
   --minutes N     the length of the soak after its upgrade (default: ${MINUTES})
   --jobs N        shared-queue also does this many jobs while leaders and workers are killed (default: 0);
                   queue-results has this many callers
+  --away-seconds N  how long the node of dead-node and hung-disk stays away (default: ${AWAY_SECONDS})
   --kills N       how often failover kills the leader (default: ${KILLS})
   --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)
   --phase NAME    dull runs only this phase; can be repeated:
                     ${PHASES.join(', ')}
-  --release COMMIT  dull and overload run the nodes, client and command of this release
+  --release COMMIT  these scenarios run the nodes, client and command of this release:
+                    ${WITH_RELEASE.join(', ')}
   --keep DIR      failover writes its histories there, one file per key, for \`npm run check-history\``;
 
 const FLAGS = {
@@ -41,6 +45,7 @@ const FLAGS = {
   megabytes: { type: 'string', default: String(MEGABYTES) },
   minutes: { type: 'string', default: String(MINUTES) },
   jobs: { type: 'string', default: '0' },
+  'away-seconds': { type: 'string', default: String(AWAY_SECONDS) },
   kills: { type: 'string', default: String(KILLS) },
   increments: { type: 'string', default: '0' },
   phase: { type: 'string', multiple: true, default: PHASES },
@@ -70,6 +75,7 @@ export function readOptions(args) {
       megabytes: integer('megabytes', 1, 1_000_000),
       minutes: integer('minutes', MINUTES_MIN, MINUTES_MAX),
       jobs: integer('jobs', 0, 100_000_000),
+      awaySeconds: integer('away-seconds', 30, 3600),
       kills: integer('kills', 0, 1000),
       increments: integer('increments', 0, 10_000_000),
       keep: values.keep,
@@ -86,8 +92,7 @@ function requireOneOf(flag, value, known) {
 
 function onRelease(scenario, release) {
   requireOneOf('--release', release, RELEASES);
-  if (!['dull', 'overload'].includes(scenario.name))
-    throw new Error('--release works only with the scenarios dull and overload');
+  if (!scenario.takesRelease) throw new Error(`--release works only with the scenarios ${WITH_RELEASE.join(', ')}`);
   return { ...scenario, needs: [...scenario.needs, release] };
 }
 

@@ -43,7 +43,7 @@ test('dull runs the named phases in their usual order, and needs the release tha
   assert.ok(readOptions(['dull', '--release', '2e417b46']).scenarios[0].needs.includes('2e417b46'));
   assert.throws(() => readOptions(['--phase', 'nothing']), /--phase must be one of lossy-dns, /);
   assert.throws(() => readOptions(['dull', '--release', 'main']), /--release must be one of /);
-  assert.throws(() => readOptions(['join', '--release', '2e417b46']), /only with the scenarios dull and overload/);
+  assert.throws(() => readOptions(['join', '--release', '2e417b46']), /only with the scenarios dull, overload, /);
 });
 
 test('--skip leaves scenarios out, but neither unknown ones nor all', () => {

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from '@kvorum/client';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
+import { mustRun } from '../../../scripts/lib/run.mjs';
 import { requireEqualReplicas } from '../../crash/verify.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
 import { Problems } from '../../failover/problems.mjs';
@@ -39,6 +40,7 @@ export class Lab {
   #dataRoot;
   #loads = [];
   #clients = [];
+  #mounts = [];
   /** How each process is started: `place`, `flags`, `dataDir`. */
   #plans = new Map();
 
@@ -100,6 +102,16 @@ export class Lab {
 
   dataDir(id) {
     return this.#plans.get(id).dataDir;
+  }
+
+  /**
+   * Gives a process that has not started yet a disk of this size, in memory. Only for scenarios that need `network`:
+   * their mounts end with the test.
+   */
+  async mountDisk(id, bytes) {
+    assert.ok(this.#network !== undefined, 'the test has its own namespaces');
+    await mustRun('mount', ['-t', 'tmpfs', '-o', `size=${bytes},mode=700`, 'tmpfs', this.dataDir(id)]);
+    this.#mounts.push(this.dataDir(id));
   }
 
   /** The complete lines that this process has logged in all its runs. */
@@ -164,13 +176,14 @@ export class Lab {
 
   /**
    * Starts a cluster that manages its own membership: one node creates it, and the others join by its address. Resolves
-   * with the places when all are members and `voters` of them vote.
+   * with the places when all are members and `voters` of them vote. `beforeStart(node)` can prepare each.
    */
-  async startManaged({ size = 3, voters = VOTERS, inNetwork = false, flags = [], script } = {}) {
+  async startManaged({ size = 3, voters = VOTERS, inNetwork = false, flags = [], script, beforeStart } = {}) {
     const places = await this.places(size, { inNetwork });
     for (const [at, place] of places.entries()) {
       const way = at === 0 ? ['--bootstrap'] : joinFlags(places[0]);
-      this.addNode({ id: at + 1, place, script, flags: [...way, ...flags] });
+      const node = this.addNode({ id: at + 1, place, script, flags: [...way, ...flags] });
+      await beforeStart?.(node);
     }
     assert.ok(await this.cluster.startMissing(), 'the nodes start');
     await this.members(this.cluster.ids, { voters });
@@ -277,6 +290,7 @@ export class Lab {
     await Promise.all(this.#clients.map((client) => client.close()));
     await this.cluster.kill(this.cluster.ids);
     this.http.close();
+    for (const path of this.#mounts.splice(0)) await mustRun('umount', [path]);
     if (this.#dataRoot !== this.root) rmSync(this.#dataRoot, { recursive: true, force: true });
     if (!keepsData) rmSync(this.root, { recursive: true, force: true });
   }

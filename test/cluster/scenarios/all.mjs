@@ -3,10 +3,12 @@ import { catchUp } from './catch-up.mjs';
 import { dns } from './dns.mjs';
 import { dull } from './dull.mjs';
 import { etcdMutex } from './etcd-mutex.mjs';
+import { failedNodes } from './failed-node.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { queueClear, queueResults } from './large-queue.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
+import { nearlyFull } from './nearly-full.mjs';
 import { offSite } from './off-site.mjs';
 import { overload } from './overload.mjs';
 import { overwrite } from './overwrite.mjs';
@@ -25,7 +27,8 @@ import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
 /**
  * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, or commits and programs; `limitMs`,
  * a number or a function of the sizes; and `run(lab, versions, sizes)`, which fails or
- * resolves with its measurements as text. The sizes are what `readOptions` returns.
+ * resolves with its measurements as text. The sizes are what `readOptions` returns. With `takesRelease`, it obeys
+ * `--release`.
  */
 export const scenarios = [
   join,
@@ -61,6 +64,8 @@ export const scenarios = [
   failover,
   ...floods,
   overload,
+  ...failedNodes,
+  ...nearlyFull,
   idle,
   catchUp,
   overwrite,

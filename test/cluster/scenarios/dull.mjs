@@ -7,6 +7,7 @@ export const dull = {
   name: 'dull',
   about: 'bad DNS, a slow line, forgotten connections and little CPU',
   needs: ['network', 'slow line', 'cgroups'],
+  takesRelease: true,
   limitMs: 900_000,
   async run(lab, versions, { phases: chosen, release }) {
     const site = new Site(lab, versions[release]);

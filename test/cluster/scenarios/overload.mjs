@@ -21,6 +21,7 @@ export const overload = {
   name: 'overload',
   about: 'three times the calls that the nodes can serve',
   needs: ['cgroups'],
+  takesRelease: true,
   limitMs: 240_000,
   async run(lab, versions, { release }) {
     const version = versions[release];
