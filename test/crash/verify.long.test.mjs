@@ -33,3 +33,24 @@ for (const id of ids) {
     });
   });
 }
+
+const compacted = (change) => ({ shards: [{ ...replica, compactRevision: 5, ...change }] });
+
+test('replicas are equal if one only finishes its compaction later', async () => {
+  const ledger = new Ledger();
+  const cluster = clusterWith(2, [compacted({ contentHash: 'd' }), compacted({ contentHash: 'c' })]);
+  assert.equal(await requireEqualReplicas(cluster, ledger), 'b');
+  assert.ok(ledger.isClean);
+});
+
+test('a compaction excuses no other chain, no corruption, and no content that stays different', async () => {
+  for (const changes of [
+    [compacted({ chainHash: 'c' })],
+    [compacted({ contentHash: 'c', corruption: 'other content' })],
+    Array.from({ length: 1000 }, () => compacted({ contentHash: 'c' })),
+  ]) {
+    const ledger = new Ledger();
+    assert.equal(await requireEqualReplicas(clusterWith(2, changes), ledger), undefined);
+    assert.deepEqual([...ledger.problems.keys()], ['diverged']);
+  }
+});

@@ -6,6 +6,8 @@ import { until } from '../lib/until.mjs';
 const CONVERGE_MS = 30_000;
 /** A shorter wait, used when a problem is already known and only lost writes remain to be counted. */
 const CONVERGE_WRONG_MS = 5000;
+/** A replica whose content has not changed for this long is not compacting. */
+const AT_REST_MS = 3000;
 const HISTORY_SAMPLE = 1500;
 const READS_AT_ONCE = 16;
 
@@ -29,11 +31,16 @@ export async function verify({ cluster, client, ledger, models, chance }) {
 export async function requireEqualReplicas(cluster, ledger) {
   const convergeMs = ledger.isClean ? CONVERGE_MS : CONVERGE_WRONG_MS;
   let last = '';
+  let changedMs = 0;
   const hash = await until(convergeMs, async () => {
     const statuses = [...(await cluster.statuses()).values()];
-    last = statuses.map(describe).join('; ');
+    const now = statuses.map(describe).join('; ');
+    if (now !== last) changedMs = performance.now();
+    last = now;
     if (statuses.length < cluster.ids.length || !haveApplied(statuses)) return undefined;
-    return hashOf(statuses);
+    const found = hashOf(statuses);
+    const isAtRest = performance.now() - changedMs >= AT_REST_MS;
+    return found === false && !isAtRest && mayBeCompacting(statuses) ? undefined : found;
   });
   if (hash === undefined) ledger.report('stuck', `replicas did not become equal in ${convergeMs} ms: ${last}`);
   if (hash === false) ledger.report('diverged', `replicas differ at the same index: ${last}`);
@@ -60,6 +67,14 @@ function haveApplied(statuses) {
       ([{ appliedIndex, lastIndex }, first]) =>
         appliedIndex === first.appliedIndex && lastIndex === appliedIndex && appliedIndex > 0,
     )
+  );
+}
+
+/** Each replica deletes compacted records at its own pace, after it has applied the entry. Only its content shows that. */
+function mayBeCompacting(statuses) {
+  return pairsOf(statuses).every(
+    ([{ chainHash, contentHash, compactRevision, corruption }, first]) =>
+      !corruption && chainHash === first.chainHash && (contentHash === first.contentHash || compactRevision > 0),
   );
 }
 
