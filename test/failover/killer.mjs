@@ -62,11 +62,11 @@ export function resumption(writers, killedMs, signal) {
 }
 
 /** The node has all data that the others had when it was started. */
-export async function hasReturned(cluster, node) {
+export async function hasReturned(cluster, node, timeoutMs = RETURN_WAIT_MS) {
   const revisionOf = (status) => status?.shards.find(({ keyspace }) => keyspace === 'default')?.revision ?? 0;
   const wanted = Math.max(...[...(await cluster.statuses()).values()].map(revisionOf));
   return (
-    (await until(RETURN_WAIT_MS, async () => {
+    (await until(timeoutMs, async () => {
       const statuses = await cluster.statuses();
       return statuses.size === cluster.ids.length && revisionOf(statuses.get(node)) >= wanted ? true : undefined;
     })) === true

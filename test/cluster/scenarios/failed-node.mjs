@@ -18,6 +18,8 @@ const BACKLOG_MAX = 200;
 /** The share of the planned jobs that must be done while the node is away. */
 const DONE_SHARE_MIN = 0.75;
 const WARM_UP_MS = 20_000;
+/** The node needs a copy of the shard, with all the history that the others have kept. */
+const CATCH_UP_MS = 120_000;
 const DRAIN_MS = 30_000;
 
 export const failedNodes = [
@@ -66,7 +68,10 @@ function scenarioOf({ name, about, victimOf, fail, repair }) {
       let catchUpMs;
       const comeBack = async () => {
         await repair({ lab, nodes, node });
-        assert.ok(await hasReturned(lab.cluster, node.id), `node ${node.id} catches up`);
+        assert.ok(
+          await hasReturned(lab.cluster, node.id, CATCH_UP_MS),
+          `node ${node.id} has not caught up, after ${work}`,
+        );
         catchUpMs = performance.now() - repairedMs;
       };
       await Promise.all([comeBack(), jobs.addWhile(() => catchUpMs === undefined, { on, phase: 'after the repair' })]);
