@@ -97,11 +97,12 @@ export class ModelStore {
   }
 
   /** The current rows, whatever revision is requested. */
-  *list({ limit, revision, reverse, ...range }: ListRequest): Generator<Uint8Array> {
+  *list({ limit, revision, reverse, keysOnly, ...range }: ListRequest): Generator<Uint8Array> {
     const keys = reverse ? this.#keysIn(range).reverse() : this.#keysIn(range);
     for (const key of limit === 0 ? keys : keys.slice(0, limit)) {
       const shown = revision === 0 ? this.revision : revision;
-      yield kvMethods.list.response.encode({ key: Buffer.from(key), ...this.rows.get(key), revision: shown });
+      const row = { key: Buffer.from(key), ...this.rows.get(key), revision: shown };
+      yield kvMethods.list.response.encode(keysOnly ? { ...row, value: undefined } : row);
     }
   }
 
