@@ -104,7 +104,7 @@ export class CompactionCalls {
     this.#lacksRoom = short !== undefined;
     const lacking = short ?? this.#deps.refusal();
     const compactRevision = this.#deps.compactRevision();
-    // What nobody needs goes first, and may be enough. An operator's compaction has no second try.
+    // Delete unneeded history first, because that may free enough. A manual compaction is not repeated, so it skips this step.
     const isPressed = lacking !== undefined && (patient <= compactRevision || this.#wasUrgent || !waitsForSilent);
     this.#wasUrgent = lacking !== undefined;
     const firm = isPressed ? lowestOf(holds.filter(({ isIdle }) => !isIdle)) : undefined;

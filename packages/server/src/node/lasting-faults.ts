@@ -45,7 +45,7 @@ export class LastingFaults {
     const { directory, ports, storage } = this.#deps;
     const links = [...directory.peers().keys()].map((nodeId) => ({
       nodeId,
-      brokenMs: ports.transport?.isConnected(nodeId) ? undefined : this.#ageMs(this.#unconnectedSinceMs.get(nodeId)),
+      brokenMs: ports.transport?.isConnected(nodeId) ? undefined : this.unconnectedMs(nodeId),
       obstacle: ports.transport?.obstacleTo(nodeId),
     }));
     const isLogHung = this.#ageMs(storage.nodeLog.syncStartedMs) >= LOG_HUNG_MS;
