@@ -13,6 +13,7 @@ export {
 export { checkFiles, type FilesCheck } from './node/check-files.js';
 export type {
   ClusterHealth,
+  RoomAnswer,
   StopAnswer,
   StopQuestion,
   ClusterMember,

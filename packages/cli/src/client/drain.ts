@@ -1,16 +1,32 @@
 /** `demote`, `remove` and `leave` in a cluster with keyspaces: they wait while the node's replicas move away. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import { printLine } from '../output.js';
 import { showBytes } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { CHANGE_MS, changeCluster } from './cluster.js';
+import { askCluster, CHANGE_MS, changeCluster, withQuery } from './cluster.js';
 import type { ConnectionFlags } from './connection.js';
 import type { ShownAnswer } from './json-answer.js';
 import { askRebalance, fetchKeyspaces } from './keyspaces.js';
 
 /** Time between two lines of progress. */
 const PROGRESS_MS = 2_000;
+
+const roomAnswer = z.object({ hasRoom: z.boolean(), summary: z.string(), notes: z.array(z.string()) });
+
+/**
+ * Whether the other nodes have room for the replicas of these, or else of the node that is asked. Prints the notes.
+ * Undefined if that node has an older version.
+ */
+export async function askRoom(terminal: Terminal, flags: ConnectionFlags, nodes: readonly number[]) {
+  const target = withQuery('/cluster/room', { without: nodes.join() || undefined });
+  const answer = await readIfPossible(terminal, flags, (_, own) =>
+    askCluster(terminal, own, 'GET', target, roomAnswer),
+  );
+  for (const note of answer?.notes ?? []) printLine(terminal.stderr, `note: ${note}`);
+  return answer;
+}
 
 /** Whether there are keyspaces besides `default`. False also without an answer: the change will report that. */
 export async function hasKeyspaces(terminal: Terminal, flags: ConnectionFlags): Promise<boolean> {

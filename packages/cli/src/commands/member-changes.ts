@@ -3,7 +3,7 @@ import { nodeIdMax } from '@kvorum/server/options/option-table.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command } from 'commander';
 import { changeCluster } from '../client/cluster.js';
-import { drainNode, hasKeyspaces } from '../client/drain.js';
+import { askRoom, drainNode, hasKeyspaces } from '../client/drain.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
@@ -62,11 +62,11 @@ const verbs: readonly Verb[] = [
     name: 'leave',
     summary: 'remove a running node gracefully and permanently',
     description:
-      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles and its replicas of keyspaces. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
+      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles and its replicas of keyspaces. It is refused if one of them would become full. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
     isNodeOptional: true,
     drains: true,
     done: (node) => `${node} has left`,
-    examples: ['leave 3', 'leave --endpoint 10.0.0.3:2379'],
+    examples: ['leave 3', 'leave --endpoint 10.0.0.3:2379', 'leave --cancel 3'],
   },
   {
     name: 'transfer-leader',
@@ -91,20 +91,29 @@ function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
     .summary(summary)
     .description(description)
     .argument(isNodeOptional ? '[node]' : '<node>', 'id of the node, from kvorum members', readNode);
+  if (name === 'leave') command.option('--cancel', 'keep a node that is leaving');
   return addClientFlags(
     command,
     `how long to wait for the result; after that, the change continues in the background (default: 30s${drains ? ', or as long as replicas move' : ''})`,
   )
     .addHelpText('after', ['', 'Examples:', ...examples.map((example) => `  kvorum ${example}`)].join('\n'))
-    .action(async (node: number | undefined, flags: ClientFlags) => {
+    .action(async (node: number | undefined, flags: ClientFlags & { readonly cancel?: boolean }) => {
       if (node === undefined) requireOneEndpoint(name, readEndpoints(flags, terminal.env).length);
-      const answer =
-        drains && (await hasKeyspaces(terminal, flags))
-          ? await drainNode(terminal, flags, name, node)
-          : await changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
+      const who = node === undefined ? 'the node' : `node ${node}`;
+      const answer = flags.cancel
+        ? await changeCluster(terminal, flags, 'cancel-leave', { node })
+        : await change(terminal, flags, verb, node);
       if (flags.json === true) printJson(terminal.stdout, answer);
-      else printLine(terminal.stdout, done(node === undefined ? 'the node' : `node ${node}`));
+      else printLine(terminal.stdout, flags.cancel ? `${who} stays in the cluster` : done(who));
     });
+}
+
+async function change(terminal: Terminal, flags: ClientFlags, { name, drains }: Verb, node: number | undefined) {
+  // The change itself is refused if there is no room.
+  if (drains && name !== 'remove') await askRoom(terminal, flags, node === undefined ? [] : [node]);
+  return drains && (await hasKeyspaces(terminal, flags))
+    ? drainNode(terminal, flags, name, node)
+    : changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
 }
 
 /** With several endpoints, any of them could answer. */

@@ -9,7 +9,7 @@ import { integer } from '@kvorum/server/options/option-kinds.js';
 import { AUTO_VOTERS_MIN, voterChoices } from '@kvorum/server/options/voters.js';
 import { Command, Option } from 'commander';
 import { changeCluster, fetchMembers, type SeenCluster, type SeenMember } from '../client/cluster.js';
-import { drainNode, hasKeyspaces } from '../client/drain.js';
+import { askRoom, drainNode, hasKeyspaces } from '../client/drain.js';
 import { surplusMembers, votersOf, type WantedPods } from '../client/pods.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine, printLines } from '../output.js';
@@ -102,6 +102,12 @@ class Scaler {
     const cluster = await this.#members();
     const wantedVoters = Math.min(cluster.wantedVoters, this.#votersFor(cluster));
     const surplus = surplusMembers(cluster, this.#wanted);
+    const ids = surplus.map(({ nodeId }) => nodeId);
+    const room = ids.length === 0 ? undefined : await askRoom(this.#terminal, this.#flags, ids);
+    if (room?.hasRoom === false) {
+      const message = `nothing was changed, because the cluster needs more pods: ${room.summary}`;
+      throw new CommandError('failed', message, { code: 'MEMBERSHIP_REFUSED' });
+    }
     // Repeated even if it was requested before, because it may not have been completed.
     await this.#withVoters(cluster, wantedVoters, () => this.#changeAll('demote', surplus));
     const demoted = surplus.filter(({ pin }) => pin !== 'learner').map(({ nodeId }) => nodeId);

@@ -25,6 +25,11 @@ export class ChildRebuild extends Rebuild {
     return this.state.index.liveBytes;
   }
 
+  /** The same for keys. */
+  get keyCount(): number {
+    return this.state.index.liveKeys;
+  }
+
   /** Undefined removes the row. @throws CorruptError */
   setSideRow(sub: number, row: Uint8Array | undefined): void {
     const table = sub < LEASE_ROWS_START ? this.state.sessions : this.state.lifetimes.leases;

@@ -44,6 +44,8 @@ import { PlacedAutopilot, type PlacedAutopilotDeps } from './placed-autopilot.js
 import { RecentIndex } from './recent-index.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
+import { stuckLeave } from './stuck-leaves.js';
+import { takeBackLeave } from '../registry/leave-on-stop.js';
 import { raiseVoters } from '../placement/voter-count.js';
 import { handOverIfUnfit } from './unfit-leader.js';
 
@@ -75,6 +77,9 @@ export interface AutopilotOptions extends Omit<ShardAutopilotOptions, 'pollMs'> 
  */
 export const DEAD_LEARNER_MS_MAX = 72 * 60 * 60 * 1_000;
 
+/** Election timeouts for which a leave must have been stuck before it is taken back. */
+const STUCK_TIMEOUTS = 10;
+
 /**
  * One per node. Call `start` when the shards are open. `close` starts nothing new; running work ends with the shards at
  * the latest.
@@ -91,6 +96,7 @@ export class Autopilot {
   readonly #ownRow: CoalescedTask;
   readonly #rebalancer: Rebalancer;
   readonly #endings: (() => void)[] = [];
+  #stuck: { readonly nodeId: number; readonly sinceMs: number } | undefined;
 
   constructor(deps: AutopilotDeps, options: AutopilotOptions) {
     this.#deps = deps;
@@ -197,6 +203,7 @@ export class Autopilot {
   /** The leader of the system shard creates the registry, and cleans it up. */
   async #keepRegistry(): Promise<void> {
     const { registry, missingRegistry } = this.#deps;
+    if (!this.#all.leadsSystem) this.#stuck = undefined;
     if (!this.#all.leadsSystem) return;
     const local = registry.local();
     if (local.cluster === undefined) {
@@ -206,6 +213,7 @@ export class Autopilot {
     }
     await this.#openForWrites(local.cluster);
     if (raiseVoters(local) !== undefined) await registry.setCluster((now) => raiseVoters(now) ?? {});
+    await this.#takeBackStuckLeave();
     if (this.#taskIn(local) === undefined) return;
     const wanted = await registry.read(true);
     // Only a linearizable read shows for certain who is in another shard.
@@ -224,6 +232,23 @@ export class Autopilot {
     if (Math.min(...voters) < Math.min(minimumVoters, wantedVoters)) return;
     await this.#deps.registry.setCluster({ minimumVoters: 0 });
     this.#deps.log.info('the new cluster has enough voters and now accepts writes', { voters: minimumVoters });
+  }
+
+  async #takeBackStuckLeave(): Promise<void> {
+    const { clock, log, registry } = this.#deps;
+    const nodeId = stuckLeave(registry.local(), this.#all.confStates());
+    if (nodeId !== this.#stuck?.nodeId)
+      this.#stuck = nodeId === undefined ? undefined : { nodeId, sinceMs: clock.nowMs() };
+    if (
+      this.#stuck === undefined ||
+      clock.nowMs() < this.#stuck.sinceMs + STUCK_TIMEOUTS * this.#options.electionTimeoutMs
+    )
+      return;
+    await registry.update(this.#stuck.nodeId, takeBackLeave);
+    log.warn(
+      'a leaving node stays in the cluster, because no other node can take its replicas or its vote; add a node, then repeat kvorum leave',
+      { nodeId },
+    );
   }
 
   #taskIn(registry: Registry): CleanupTask | undefined {

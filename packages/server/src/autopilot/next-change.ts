@@ -7,10 +7,11 @@ import { slotCount } from '@kvorum/protocol';
 import { isMajority } from '../shard/configuration/membership.js';
 import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
 import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from '../registry/placement.js';
-import { isDraining, type PlanInput, replan } from '../placement/replan.js';
+import { type PlanInput, replan } from '../placement/replan.js';
+import { Room } from '../placement/room.js';
 import { nextSplitChange } from '../placement/splits.js';
 import type { MemberState } from './member-views.js';
-import { isFull, lacksRoom } from '../placement/node-choice.js';
+import { isDraining, isFull, lacksRoom } from '../placement/node-choice.js';
 
 /** Replicas that a node receives at a time. */
 export const INCOMING_MOVES_MAX = 2;
@@ -136,6 +137,8 @@ function startMovesAmong(movable: readonly ShardRow[], view: LeaderView): ShardR
   for (const row of movable)
     count(row.wanted.filter((id) => !row.voters.includes(id) && !lacksRoom(view.nodes.get(id), row.keyspace)));
   const waiting = movable.filter((row) => String(row.planned) !== String(row.wanted));
+  if (waiting.length === 0) return [];
+  const room = new Room(view);
   const started: ShardRow[] = [];
   for (const reason of reasons) {
     if (placement.isPaused && reason !== 'repair' && reason !== 'restore') break;
@@ -146,6 +149,7 @@ function startMovesAmong(movable: readonly ShardRow[], view: LeaderView): ShardR
       const newcomers = planned.filter((id) => !wanted.includes(id) && !keepsDeadVoter(id));
       if (reason === 'balance' && (!haveSameNodes(wanted, row.voters) || row.split !== undefined)) continue;
       if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
+      if (!room.reserve(row, newcomers)) continue;
       count(newcomers);
       started.push(startMove(row));
     }

@@ -8,15 +8,19 @@
  */
 import { SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Children, Quota } from '@kvorum/core/kv/meta.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { slotCount } from '@kvorum/protocol';
 import type { Clock, Log, Timer } from '../env/env.js';
 import { isSizeOutdated } from '../placement/exchange.js';
 import { isSameQuota, shardQuota } from '../placement/quotas.js';
+import { differsOn, type ShardSize } from '../placement/sizes.js';
 import { oversizeOf } from '../placement/splits.js';
+import { REPLICA_BYTES } from '../shard/node-budget.js';
 import type { Replica } from '../shard/replica.js';
 import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { passBarrier } from '../shard/shard-requests.js';
+import { StoreError, usedBytes } from '../storage/revision-store.js';
 import type { Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import type { HungDisks } from './hung-disks.js';
@@ -63,7 +67,7 @@ type Action =
   | { readonly kind: 'quota'; readonly quota: Quota | undefined }
   | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
 
-/** Election timeouts between two reports of a shard's size, because every node applies each of them. */
+/** Election timeouts between two reports of a small change in size, because every node applies each of them. */
 const SIZE_TIMEOUTS = 10;
 /** Election timeouts between two reads of a shard's row at another node. */
 const PEER_READ_TIMEOUTS = 4;
@@ -83,6 +87,8 @@ export class PlacedAutopilot {
   #seen = { voters: '', sinceMs: 0 };
   #reportedMs = Number.NEGATIVE_INFINITY;
   #nextPeerReadMs = 0;
+  /** The size of the store, and until when it counts. */
+  #disk = { bytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   /** When this leader was elected, or last changed the shard. */
   #steppedMs = 0;
   #nextLook: Timer | undefined;
@@ -169,7 +175,7 @@ export class PlacedAutopilot {
     const quota = shardQuota(keyspace?.quota, slotCount / (row.slots[1] - row.slots[0]));
     if (keyspace !== undefined && !isDropped && !isSameQuota(quota, machine.quota)) return { kind: 'quota', quota };
     if (!isDropped && isSettled(row, raw.confState()))
-      return this.#planSplit(row, keyspace) ?? this.#planSize(row, machine.sizes.liveBytes);
+      return this.#planSplit(row, keyspace) ?? this.#planSize(row, this.#sizeOf(machine));
     const { confState, sinceIndex, progress, isJoint, isChangePending, transferringTo } = replica.membershipStatus();
     const { hasCommittedInTerm, lastIndex } = raw.basicStatus();
     if (!raw.isLeader || !hasCommittedInTerm || isChangePending || transferringTo !== undefined) return undefined;
@@ -185,14 +191,15 @@ export class PlacedAutopilot {
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);
     const firstRevision = row.firstRevision ?? (row.origin === 'copy' ? machine.currentRevision : undefined);
-    return after && { kind: 'report', before: row, after: { ...after, firstRevision, bytes: machine.sizes.liveBytes } };
+    return after && { kind: 'report', before: row, after: { ...after, firstRevision, ...this.#sizeOf(machine) } };
   }
 
   /** Only for a shard whose members are all voters, and as wanted. */
   #planSplit(row: ShardRow, keyspace: KeyspaceRow | undefined): Action | undefined {
     const { machine, raw, state } = this.#replica;
     if (machine === undefined || machine.featureLevel < SPLITS_LEVEL) return undefined;
-    const isOversized = oversizeOf(row, keyspace, machine.sizes.liveBytes);
+    const live = { bytes: machine.sizes.liveBytes, memoryBytes: machine.memoryBytes - machine.tombstoneBytes };
+    const isOversized = oversizeOf(row, keyspace, live, this.#deps.registry.local().nodes);
     if (isOversized !== row.isOversized) return { kind: 'report', before: row, after: { ...row, isOversized } };
     const { children, split } = row;
     // After a restart, the row can still say that this node is nearly done.
@@ -203,9 +210,27 @@ export class PlacedAutopilot {
     return [...members.values()].every(({ isLive }) => isLive) ? { kind: 'split', children } : undefined;
   }
 
-  #planSize(row: ShardRow, bytes: number): Action | undefined {
-    const isDue = this.#deps.clock.nowMs() >= this.#reportedMs + SIZE_TIMEOUTS * this.#options.electionTimeoutMs;
-    return isDue && isSizeOutdated(row, bytes) ? { kind: 'report', before: row, after: { ...row, bytes } } : undefined;
+  #planSize(row: ShardRow, size: ShardSize): Action | undefined {
+    const { clock, registry } = this.#deps;
+    const { electionTimeoutMs, nodeId } = this.#options;
+    const own = registry.local().nodes.get(nodeId);
+    const timeouts = (clock.nowMs() - this.#reportedMs) / electionTimeoutMs;
+    const isUrgent = timeouts >= 1 && own !== undefined && differsOn(own, row, size);
+    const isDue = isUrgent || (timeouts >= SIZE_TIMEOUTS && isSizeOutdated(row, size));
+    return isDue ? { kind: 'report', before: row, after: { ...row, ...size } } : undefined;
+  }
+
+  /** Every change of the registry asks for it, so the store is asked at most twice in an election timeout. */
+  #sizeOf({ memoryBytes, sizes }: StateMachine): ShardSize {
+    const nowMs = this.#deps.clock.nowMs();
+    const untilMs = nowMs + this.#options.electionTimeoutMs / 2;
+    try {
+      if (nowMs >= this.#disk.untilMs) this.#disk = { bytes: usedBytes(this.#replica.state.store.store), untilMs };
+    } catch (error) {
+      // Its commit reports the failure.
+      if (!(error instanceof StoreError)) throw error;
+    }
+    return { bytes: sizes.liveBytes, memoryBytes: Math.ceil(REPLICA_BYTES + memoryBytes), diskBytes: this.#disk.bytes };
   }
 
   #isDrained(voters: string): boolean {

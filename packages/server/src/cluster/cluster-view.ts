@@ -13,7 +13,7 @@ export function viewOf({ self, shards, peers }: ClusterParts, registry: Registry
   const { clusterId, epoch, clusterName, wantedVoters } = self;
   const { cluster, revision, nodes, removed } = registry;
   const rows = cluster === undefined ? self.metNodes() : [...nodes.values()];
-  const members = rows.map((row: NodeRow): ClusterMember => {
+  const members = rows.map(({ room: _room, ...row }: NodeRow): ClusterMember => {
     const { nodeId } = row;
     const isSelf = nodeId === self.nodeId;
     return {

@@ -1,6 +1,7 @@
 /** Decides whether the placed replicas of a node can move to other nodes, and says what would help if not. Pure. */
 import { isReplaced, knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../registry/placement.js';
-import { isDraining, type PlanInput, replan } from '../placement/replan.js';
+import { isDraining } from '../placement/node-choice.js';
+import { type PlanInput, replan } from '../placement/replan.js';
 import { isMajority } from '../shard/configuration/membership.js';
 
 /** Keyspaces that a message names. */
@@ -42,9 +43,12 @@ export function whyNotDrained(
   const silent = committing.flatMap(knownVoters).find((id) => isDown(id) && isConnected(id));
   if (silent !== undefined) return `node ${silent} is connected, but does not answer. To see why: kvorum health`;
   if (stopped.length > 0) return withoutMajority(stopped, stopped.flatMap(knownVoters).filter(isDown), placement);
-  const kept = moving.filter(({ planned }) => planned.includes(nodeId));
   const staying = ({ planned }: ShardRow): number =>
     planned.filter((id) => !isDraining(nodes.get(id), placement)).length;
+  const others = [...nodes.values()].filter((node) => !isDraining(node, placement)).length;
+  // A removal does not wait for room: the shard goes on with fewer replicas.
+  const mayShrink = (row: ShardRow): boolean => isLost && staying(row) > 0 && staying(row) < others;
+  const kept = moving.filter((row) => row.planned.includes(nodeId) && !mayShrink(row));
   if (kept.length > 0) return withoutTaker(kept, Math.min(...kept.map(staying)));
   const [taker] = moving.flatMap((row) => row.planned.filter((id) => isDown(id) && !knownVoters(row).includes(id)));
   if (taker !== undefined) return withoutAnswer(taker, 'should take a replica from it');
@@ -78,7 +82,7 @@ function withoutMajority(rows: readonly ShardRow[], down: readonly number[], { k
 }
 
 /** @param count replicas that the other nodes can hold */
-function withoutTaker(rows: readonly ShardRow[], count: number): string {
+export function withoutTaker(rows: readonly ShardRow[], count: number): string {
   const other =
     count > 0
       ? `keep fewer replicas: kvorum keyspace alter ${nameOf(rows)} --replicas ${count}`

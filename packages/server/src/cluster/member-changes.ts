@@ -8,12 +8,13 @@
 import { KvorumError } from '@kvorum/protocol';
 import { voterChoices } from '../options/voters.js';
 import { memberKind } from '../shard/configuration/membership.js';
-import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../membership/cluster-service.js';
+import type { ClusterMember, ClusterService, ClusterView, NodeHealth } from '../membership/cluster-service.js';
 import { DrainStoppedError } from '../membership/drain-error.js';
+import { isDraining } from '../placement/node-choice.js';
 import { type ShardRow, shardsHeldBy } from '../registry/placement.js';
 import type { WantedNodeChange } from '../registry/changes.js';
-import { takeBackLeaveOnStop, wishToLeaveOnStop } from '../registry/leave-on-stop.js';
-import type { NodeState, Registry } from '../registry/registry.js';
+import { takeBackLeave, takeBackLeaveOnStop, wishToLeaveOnStop } from '../registry/leave-on-stop.js';
+import type { NodeRow, NodeState, Registry } from '../registry/registry.js';
 import { notManaged, RegistryError } from '../registry/registry-error.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
@@ -36,6 +37,7 @@ interface Patience {
 /** What a change waits for. */
 interface Goal {
   readonly isDone: () => boolean;
+  readonly isTakenBack: (row: NodeRow) => boolean;
   /** What will happen in the background. */
   readonly wish: string;
 }
@@ -43,12 +45,12 @@ interface Goal {
 export class MemberChanges {
   readonly #parts: ClusterParts;
   readonly #isConnected = (nodeId: number): boolean => this.#parts.peers.isConnected(nodeId);
-  readonly #health: () => Promise<ClusterHealth>;
+  readonly #cluster: Pick<ClusterService, 'health' | 'roomWithout'>;
 
-  /** @param health the present health of all nodes, to find one that can replace a voter */
-  constructor(parts: ClusterParts, health: () => Promise<ClusterHealth>) {
+  /** @param cluster to find the nodes that can take over */
+  constructor(parts: ClusterParts, cluster: Pick<ClusterService, 'health' | 'roomWithout'>) {
     this.#parts = parts;
-    this.#health = health;
+    this.#cluster = cluster;
   }
 
   /** Resolves when the node is a voter in every shard, and pinned as one. */
@@ -73,7 +75,9 @@ export class MemberChanges {
   async demote(nodeId: number, timeoutMs: number | undefined): Promise<void> {
     const { member, view } = await this.#find(nodeId);
     await this.#requireDispensable(view, member, 'learner');
-    await this.#drain(nodeId, { pin: 'learner' }, patienceOf(timeoutMs), {
+    await this.#save(member, { pin: 'learner' }, { pin: member.pin });
+    await this.#drain(nodeId, patienceOf(timeoutMs), {
+      isTakenBack: ({ state, pin }) => state === 'active' && pin !== 'learner',
       isDone: () => this.#isEverywhere(nodeId, 'learner') && this.#heldBy(nodeId).length === 0,
       wish: `node ${nodeId} will become a learner as soon as another node can replace it`,
     });
@@ -88,6 +92,13 @@ export class MemberChanges {
   /** Resolves when no shard has the node any more. `lost`: its data no longer counts. */
   takeOut(nodeId: number, state: 'leaving' | 'lost', timeoutMs: number | undefined): Promise<void> {
     return this.#letGo(nodeId, state, { state, leaveOnStop: undefined }, patienceOf(timeoutMs));
+  }
+
+  /** Repeating it does no harm. The replicas that have moved come back like those of a new node. */
+  async cancelLeave(nodeId: number): Promise<void> {
+    await this.#find(nodeId);
+    const { state } = await this.#parts.registry.update(nodeId, takeBackLeave);
+    if (state === 'lost') throw refusedChange(`node ${nodeId} was removed or has lost its data, so it cannot stay`);
   }
 
   /** Like {@link MemberChanges.takeOut}, but if it fails, the node stays a member: it was only stopped. */
@@ -126,7 +137,9 @@ export class MemberChanges {
     try {
       const { member, view } = await this.#find(nodeId);
       await this.#requireDispensable(view, member, state === 'lost' ? 'lost' : 'left');
-      await this.#drain(nodeId, change, patience, { isDone, wish });
+      if (state === 'lost') await this.#parts.registry.update(nodeId, change);
+      else await this.#save(member, change, takeBackLeave);
+      await this.#drain(nodeId, patience, { isDone, isTakenBack: (row) => row.state === 'active', wish });
     } catch (error) {
       // An earlier request can complete the removal between any two of these steps.
       const isRefusal = error instanceof RegistryError || error instanceof KvorumError;
@@ -162,7 +175,7 @@ export class MemberChanges {
 
   async #requireDispensable(view: ClusterView, member: ClusterMember, end: 'left' | 'lost' | 'learner'): Promise<void> {
     const { nodeId } = member;
-    const { nodes: health } = await this.#health();
+    const { nodes: health } = await this.#cluster.health();
     const registry = this.#parts.registry.local();
     const { minimumVoters = 0 } = registry.cluster ?? {};
     const why = whyNeeded(view, { member, after: end === 'learner' ? end : 'gone', health, minimumVoters });
@@ -174,34 +187,57 @@ export class MemberChanges {
     if (obstacle !== undefined) throw refusedChange(`the cluster needs node ${nodeId}: ${obstacle}`);
   }
 
-  /** Writes a change after which the node gets no placed replicas, and waits for `goal`. */
-  async #drain(nodeId: number, change: WantedNodeChange, patience: Patience, { isDone, wish }: Goal): Promise<void> {
+  /**
+   * Writes a change after which the node gives its replicas away, if the others have room. Of two changes at once, the
+   * later one sees the other when it is written, and checks again.
+   */
+  async #save({ nodeId }: ClusterMember, change: WantedNodeChange, undo: WantedNodeChange): Promise<void> {
+    const { registry } = this.#parts;
+    const draining = ({ nodes, placement } = registry.local()) =>
+      [...nodes.keys()].filter((id) => isDraining(nodes.get(id), placement));
+    const requireRoom = async (onRefusal?: () => Promise<unknown>): Promise<void> => {
+      const { hasRoom, summary } = await this.#cluster.roomWithout([nodeId]);
+      if (hasRoom) return;
+      await onRefusal?.();
+      throw refusedChange(`the cluster needs node ${nodeId}: ${summary}`);
+    };
+    const before = draining();
+    const isNew = !before.includes(nodeId) && this.#heldBy(nodeId).length > 0;
+    if (isNew) await requireRoom();
+    await registry.update(nodeId, change);
+    if (isNew && draining().some((id) => id !== nodeId && !before.includes(id)))
+      await requireRoom(() => registry.update(nodeId, undo));
+  }
+
+  /** Waits for `goal`, while the node gives its placed replicas away. */
+  async #drain(nodeId: number, patience: Patience, { isDone, isTakenBack, wish }: Goal): Promise<void> {
     const { clock, registry } = this.#parts;
     const { timeoutMs, outlastsMoves } = patience;
+    const isOver = (row = registry.local().nodes.get(nodeId)): boolean =>
+      isDone() || (row !== undefined && isTakenBack(row));
     let untilMs = clock.nowMs() + timeoutMs;
-    await registry.update(nodeId, change);
-    let isMoving = await this.#isMoving(nodeId);
-    while (!(await waitUntil(clock, untilMs, isDone))) {
+    let isMoving = await this.#isMoving(nodeId, isTakenBack);
+    while (!(await waitUntil(clock, untilMs, () => isOver()))) {
       if (!isMoving) throw unfinished(timeoutMs, wish);
-      isMoving = await this.#isMoving(nodeId);
+      isMoving = await this.#isMoving(nodeId, isTakenBack);
       if (!outlastsMoves) throw stillMoving(timeoutMs, nodeId, this.#heldBy(nodeId));
       untilMs = clock.nowMs() + timeoutMs;
     }
+    if (!isDone()) throw takenBack(nodeId);
   }
 
   /** Whether the node still holds placed replicas. Throws if they cannot move. */
-  async #isMoving(nodeId: number): Promise<boolean> {
+  async #isMoving(nodeId: number, isTakenBack: Goal['isTakenBack']): Promise<boolean> {
     if (this.#heldBy(nodeId).length === 0) return false;
-    const isUp = answering((await this.#health()).nodes);
+    const isUp = answering((await this.#cluster.health()).nodes);
     const { nodes, placement } = await this.#readWhileDraining(nodeId);
     const row = nodes.get(nodeId);
+    if (row !== undefined && isTakenBack(row)) throw takenBack(nodeId);
     const why = whyNotDrained(
       { nodes, placement },
       { nodeId, isLost: row?.state === 'lost', isUp, isConnected: this.#isConnected },
     );
-    if (why !== undefined) throw new DrainStoppedError(nodeId, why);
-    if (row?.state === 'active' && row.pin !== 'learner')
-      throw refusedChange(`node ${nodeId} keeps its replicas, because the change was taken back; see kvorum members`);
+    if (why !== undefined) throw new DrainStoppedError(nodeId, why, row?.state === 'leaving');
     return true;
   }
 
@@ -240,6 +276,12 @@ function patienceOf(timeoutMs: number | undefined): Patience {
 function answering(health: readonly NodeHealth[]): (nodeId: number) => boolean {
   const up = new Set(health.filter(({ error }) => error === undefined).map(({ nodeId }) => nodeId));
   return (nodeId) => up.has(nodeId);
+}
+
+function takenBack(nodeId: number): KvorumError {
+  return refusedChange(
+    `node ${nodeId} stays as it was, because the change was taken back: by an operator, or because no other node could take over. See kvorum health, then try again`,
+  );
 }
 
 function unfinished(timeoutMs: number, wish: string): KvorumError {

@@ -12,6 +12,7 @@ import type {
   ClusterService,
   ClusterView,
   MemberHistory,
+  RoomAnswer,
   StopAnswer,
   StopQuestion,
 } from '../membership/cluster-service.js';
@@ -24,6 +25,7 @@ import { viewOf } from './cluster-view.js';
 import { answerStop, askedNodes } from './health/can-stop.js';
 import { diagnose, withoutTolerance } from './health/diagnose.js';
 import { nodeSuggestions } from './health/node-suggestions.js';
+import { roomWarnings, waitingForRoom } from './health/room-warnings.js';
 import { suggestHosts } from './health/shared-hosts.js';
 import { lacksShards, reportsOf } from './keyspaces/keyspace-view.js';
 import { NodeKeyspaceService } from './keyspaces/node-keyspace-service.js';
@@ -37,6 +39,7 @@ import {
 } from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
+import { roomWithout } from './room-without.js';
 import { fetchHistory, fetchWithClock } from './health/fetch-stats.js';
 import { suggestVoters } from '../placement/voter-count.js';
 
@@ -56,7 +59,7 @@ export class NodeClusterService implements ClusterService {
     this.#parts = parts;
     this.gossipKeys = parts.gossipKeys;
     this.keyspaces = new NodeKeyspaceService(parts);
-    this.#changes = new MemberChanges(parts, () => this.health());
+    this.#changes = new MemberChanges(parts, this);
     this.#transfer = new LeaderTransfer(parts);
     this.calls = new Map([
       answerCall(historyCall, ({ sinceMs }) => parts.self.history(sinceMs)),
@@ -111,8 +114,13 @@ export class NodeClusterService implements ClusterService {
       ...suggestHosts(votes, view.members),
       ...(isWarned ? [] : resume),
       ...nodeSuggestions(answers),
+      ...view.members.flatMap(({ nodeId, state }) =>
+        state === 'leaving' ? `node ${nodeId} is leaving the cluster. To keep it: kvorum leave --cancel ${nodeId}` : [],
+      ),
     ];
-    const shards = { votes, areRightsOn: this.#parts.self.areRightsOn() };
+    const waiting = waitingForRoom(registry);
+    const room = { waiting: waiting.map(({ row }) => row.id), warnings: roomWarnings(registry, waiting, reports) };
+    const shards = { votes, areRightsOn: this.#parts.self.areRightsOn(), room };
     const diagnosis = diagnose(view, answers, placed, shards);
     const isOld = lacksShards(this.#parts.self.nodeId, registry.placement, reports);
     const health = { ...(isOld ? withoutTolerance(diagnosis) : diagnosis), suggestions };
@@ -129,6 +137,14 @@ export class NodeClusterService implements ClusterService {
     if (isCurrent || !answer.canStop) return answer;
     const message = 'this node cannot read the current list of shards; try again in a moment, or ask another node';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+
+  async roomWithout(nodeIds: readonly number[]): Promise<RoomAnswer> {
+    const { registry } = this.#parts;
+    const nodes = askedNodes({ nodes: nodeIds }, viewOf(this.#parts, registry.local()).members);
+    const hasKeyspaces = registry.local().placement.keyspaces.size > 0;
+    const reports = hasKeyspaces ? await this.keyspaces.askAll(registry.local()) : new Map();
+    return roomWithout(registry.local(), reports, nodes);
   }
 
   async history(sinceMs = 0): Promise<readonly MemberHistory[]> {
@@ -154,6 +170,10 @@ export class NodeClusterService implements ClusterService {
 
   leave(nodeId: number, timeoutMs?: Timeout): Promise<void> {
     return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', readIfGiven(timeoutMs)));
+  }
+
+  cancelLeave(nodeId: number): Promise<void> {
+    return this.#change(() => this.#changes.cancelLeave(nodeId));
   }
 
   /** For this node before it stops: like `leave`, but if it does not succeed in time, the node stays a member. */

@@ -90,6 +90,15 @@ export const warningTable = {
     'Add nodes, or lower its `--replicas`.',
     'KvorumReplicasMissing',
   ],
+  NO_ROOM_FOR_REPLICA: [
+    'A shard lacks a replica, and no node has room for it.',
+    '[Add a node](memory.md#room-for-the-loss-of-a-node) of the size that the warning says.',
+    'KvorumReplicasMissing',
+  ],
+  ZONE_HOLDS_MAJORITY: [
+    'The failure of one zone would stop a shard, because the other zones are down or lack room.',
+    'Add a node in the zone that the warning names.',
+  ],
   RESTORE_NEEDED: [
     'A keyspace has no data since a restore.',
     'Type `kvorum keyspace restore FILE`.',
@@ -106,6 +115,10 @@ export const warningTable = {
   ],
   MOVES_PAUSED: ['Replicas should move, but moves are paused.', 'Type `kvorum rebalance --resume`.'],
   SPLIT_BLOCKED: ['A shard cannot split.', '[Remove the cause](operations.md#12-a-shard-does-not-split).'],
+  SPLIT_NEEDED: [
+    'A shard does not split by itself, and may soon take too much memory to split.',
+    '[Split it now](keyspaces.md#split-shards), or turn splits off.',
+  ],
   SHARD_TOO_LARGE: [
     'A shard is over its limit, and has too few slots to split.',
     'Spread the keys over more tags, or raise `--split-at`.',

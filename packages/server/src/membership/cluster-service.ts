@@ -12,7 +12,7 @@ import type { NodeRow, RemovedRow } from '../registry/registry.js';
 import type { ClusterSettings } from '../registry/settings.js';
 
 /** A node of the cluster. */
-export interface ClusterMember extends NodeRow {
+export interface ClusterMember extends Omit<NodeRow, 'room'> {
   /** Its role in the default keyspace. */
   readonly membership: 'voter' | 'learner' | 'none';
   /** Whether it leads the default keyspace. */
@@ -169,6 +169,16 @@ export interface StopObstacle {
   readonly message: string;
 }
 
+/** The result of `roomWithout`. */
+export interface RoomAnswer {
+  /** Whether the other nodes can take the replicas, and none becomes full. */
+  readonly hasRoom: boolean;
+  /** The answer in a sentence or two. */
+  readonly summary: string;
+  /** What gets worse all the same: a node passes 80 %, or the cluster no longer survives the loss of a zone. */
+  readonly notes: readonly string[];
+}
+
 /** `node.cluster`: shows and changes the cluster. */
 export interface ClusterService {
   /** The keys that encrypt gossip, and changes of them. */
@@ -181,6 +191,8 @@ export interface ClusterService {
   health(timeoutMs?: Timeout): Promise<ClusterHealth>;
   /** Whether every shard keeps a working majority without these nodes. It changes and reserves nothing. */
   canStop(question: StopQuestion): Promise<StopAnswer>;
+  /** Whether the other nodes have room for the replicas of these. It changes and reserves nothing. */
+  roomWithout(nodeIds: readonly number[]): Promise<RoomAnswer>;
   /** The last hour of each node, limited to what is later than `sinceMs` of the wall clock. */
   history(sinceMs?: number): Promise<readonly MemberHistory[]>;
   /** Makes a learner a voter and pins it as one. Resolves when this is done. */
@@ -194,8 +206,10 @@ export interface ClusterService {
   unpin(nodeId: number): Promise<void>;
   /** Removes a node that is gone for good. Resolves when no shard has it any more. */
   remove(nodeId: number, timeoutMs?: Timeout): Promise<void>;
-  /** The node itself asks to leave; refused for a voter that no other node can replace. */
+  /** The node itself asks to leave; refused if other nodes cannot take its vote or its replicas. */
   leave(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  /** Makes a leaving node active again. Resolves when this is saved. */
+  cancelLeave(nodeId: number): Promise<void>;
   /** For all shards. Resolves with the new leader of the default keyspace. */
   transferLeader(to: number, timeoutMs?: Timeout): Promise<number>;
   /** 1, 3, 5 or 7; or `auto`, which keeps the number, and raises it with the replicas of keyspaces. */

@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
 import { type CollectDeps, collectMetrics } from './collect-metrics.js';
 import { READY_TIMEOUT_MS } from '../api/http/options.js';
+import { waitingForRoom } from '../cluster/health/room-warnings.js';
 import type { RecentHealth, Survey } from '../cluster/health/recent-health.js';
 import type { LastingFaults } from './lasting-faults.js';
 import { type Warning, warn, warningFields } from '../env/warnings.js';
@@ -353,7 +354,13 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#deps.gate.warnings(),
       ...disks,
       ...warn('DISK_FULL', ownDisk),
-      ...memoryWarning(this.#deps.budget, served.all, rights, advice.memory),
+      ...memoryWarning(
+        this.#deps.budget,
+        served.all,
+        rights,
+        advice.memory,
+        waitingForRoom(membership.registry.local()).length > 0,
+      ),
       ...this.#deps.spaceGuard.warnings(
         advice[storage.nodeLog.isNoSpace || !this.#deps.budget.isMemoryFull ? 'disk space' : 'memory'],
       ),

@@ -8,18 +8,23 @@ import { DraftNode, type DraftShard } from './draft.js';
 import { storageRanks } from './node-choice.js';
 import { takesReplicas } from './planner.js';
 import { type PlanInput, planNodes, planShards } from './replan.js';
+import type { ShardSize } from './sizes.js';
 
 /** Of the mean. With sizes that are off by `SIZE_ERROR`, the true figure stays below 1.2. */
 const FULLEST_MAX = 1.15;
 const SIZE_ERROR = 0.02;
+/** For sizes that include history, which comes and goes. */
+const HISTORY_ERROR = 0.1;
 const SIZE_ERROR_BYTES = 256 * 1024;
 /** The fuller of the two nodes must lose so many bytes, and this share of the bytes that are copied. */
 const GAIN_BYTES_MIN = 4 * 1024 * 1024;
 const GAIN_MIN = 0.05;
 
 /** Whether a shard's leader should write its size into the row again. */
-export function isSizeOutdated({ bytes }: Pick<ShardRow, 'bytes'>, liveBytes: number): boolean {
-  return bytes === undefined || Math.abs(liveBytes - bytes) > Math.max(SIZE_ERROR_BYTES, SIZE_ERROR * bytes);
+export function isSizeOutdated(row: ShardSize, now: ShardSize): boolean {
+  const isOff = (name: keyof ShardSize, error: number, bytes = row[name]): boolean =>
+    bytes === undefined || Math.abs((now[name] ?? 0) - bytes) > Math.max(SIZE_ERROR_BYTES, error * bytes);
+  return isOff('bytes', SIZE_ERROR) || isOff('memoryBytes', HISTORY_ERROR) || isOff('diskBytes', HISTORY_ERROR);
 }
 
 /** The one or two rows of the next exchange, with their new `planned`. None while a size is unknown. */
@@ -53,8 +58,9 @@ function draftOf(registry: PlanInput): readonly DraftNode[] {
   const nodes = takers.flatMap(({ nodeId, zone, status, replicasMax }) =>
     status === rank ? new DraftNode(nodeId, zone, replicasMax) : [],
   );
-  for (const { nodes: present, tooLargeFor = [], ...rest } of shards) {
-    const shard = { ...rest, present, allowed: nodes.filter(({ nodeId }) => !tooLargeFor.includes(nodeId)), on: [] };
+  for (const { nodes: present, tooLargeFor = [], tightOn = {}, ...rest } of shards) {
+    const allowed = nodes.filter(({ nodeId }) => !tooLargeFor.includes(nodeId) && tightOn[nodeId] === undefined);
+    const shard = { ...rest, present, allowed, on: [] };
     for (const node of nodes) if (present.includes(node.nodeId)) node.add(shard);
   }
   return nodes;

@@ -2,6 +2,7 @@
  * Which nodes suit a shard, for the votes of shards 0 and 1 and for placed replicas alike: first by their storage,
  * then those in the zone that has the fewest of the shard's voters. Pure.
  */
+import type { Placement } from '../registry/placement.js';
 import type { NodeRow } from '../registry/registry.js';
 
 /** Lower is better. */
@@ -19,7 +20,7 @@ export function storageRankOf(node: NodeRow | undefined): StorageRank {
   return isFull(node) ? 'full' : 'usable';
 }
 
-/** Whether a new replica of the keyspace would not fit on the node's disk. */
+/** Whether a new replica of the keyspace would not fit on the node, by its own word. */
 export function lacksRoom(node: NodeRow | undefined, keyspace: string): boolean {
   return isFull(node) || node?.noRoomFor?.includes(keyspace) === true;
 }
@@ -27,6 +28,27 @@ export function lacksRoom(node: NodeRow | undefined, keyspace: string): boolean 
 /** A full node gets no new replica, and leads only if no other voter can. */
 export function isFull(node: Pick<NodeRow, 'isShortOfSpace'> | undefined): boolean {
   return node?.isShortOfSpace === true;
+}
+
+/** Whether a node should hold no replicas: it is leaving, lost, pinned as a learner, or dead. */
+export function isDraining(row: NodeRow | undefined, { deadNodes }: Placement): boolean {
+  return row?.state !== 'active' || row.pin === 'learner' || deadNodes.includes(row.nodeId);
+}
+
+/** Whether the node's replicas count as missing. */
+export function isGone({ nodeId, state }: NodeRow, { deadNodes }: Placement): boolean {
+  return state === 'lost' || deadNodes.includes(nodeId);
+}
+
+/** Whether the failure of one zone leaves no majority of these voters. */
+export function needsOneZone(voters: readonly Pick<NodeRow, 'zone'>[]): boolean {
+  return voters.some(({ zone }) => 2 * countInZone(voters, zone) >= voters.length);
+}
+
+/** Whether so many voters can be chosen among these nodes, without needing one zone. */
+export function canSpread(nodes: readonly Pick<NodeRow, 'zone'>[], count: number): boolean {
+  const zones = [...new Set(nodes.map(({ zone }) => zone))];
+  return zones.reduce((sum, zone) => sum + Math.min(countInZone(nodes, zone), Math.ceil(count / 2) - 1), 0) >= count;
 }
 
 /** How many of `voters` fail together with a zone. Nodes without a zone count as one zone. */

@@ -5,6 +5,7 @@
  * `optimize.ts` then corrects what such single choices get wrong: of the plans that keep zones apart and are most even,
  * the result is one that copies the fewest replicas.
  */
+import { REPLICAS_PER_NODE_MAX } from '../registry/placement.js';
 import { byZone, copies, DraftNode, type DraftShard } from './draft.js';
 import { countInZone, least, type StorageRank, storageRanks } from './node-choice.js';
 import { optimize } from './optimize.js';
@@ -29,7 +30,14 @@ export interface PlanShard {
   readonly nodes: readonly number[];
   /** Nodes that have no room for it. */
   readonly tooLargeFor?: readonly number[];
+  /** By node: how tight it would make its room, from 1 to 3. It goes to a tighter node only if it has to. */
+  readonly tightOn?: Readonly<Record<number, number | undefined>>;
+  /** Full nodes that need not give it away. */
+  readonly keptBy?: readonly number[];
 }
+
+/** The values of `tightOn`, with 0. */
+const TIGHT_STEPS = 4;
 
 /** The nodes of each shard, its leader first. The order of the input does not matter. */
 export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanShard[]): Map<number, number[]> {
@@ -42,7 +50,7 @@ export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanS
   const leaders = assign(
     staying.filter(({ status }) => status !== 'full').map((node) => ({ ...node, zone: '' })),
     sorted.map((shard) => ({ ...shard, replicas: 1, nodes: shard.nodes.slice(0, 1) })),
-    ({ id }, nodeId) => replicas.get(id)?.includes(nodeId) === true,
+    ({ id }, { nodeId }) => replicas.get(id)?.includes(nodeId) === true,
     ring,
   );
   const nodesOf = (shard: PlanShard): number[] => {
@@ -55,19 +63,27 @@ export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanS
   return new Map(sorted.map((shard) => [shard.id, nodesOf(shard)]));
 }
 
-/** The nodes of each rank get only the replicas that better ones could not take. */
+/** For each shard, nodes rank by their storage, then by their room. A rank gets what better ones could not take. */
 function assignByRank(nodes: readonly PlanNode[], shards: readonly PlanShard[], ring: Ring): Map<number, number[]> {
-  const takers = new Set(nodes.filter(takesReplicas).map(({ nodeId }) => nodeId));
-  const mayHold = (shard: PlanShard, id: number): boolean =>
-    shard.nodes.includes(id) || (takers.has(id) && shard.tooLargeFor?.includes(id) !== true);
+  const byId = new Map(nodes.map((node) => [node.nodeId, node]));
+  const rankOf = ({ nodes: present, tooLargeFor, tightOn, keptBy }: PlanShard, nodeId: number): number | undefined => {
+    const node = byId.get(nodeId);
+    if (node === undefined || !(present.includes(nodeId) || (takesReplicas(node) && !tooLargeFor?.includes(nodeId))))
+      return undefined;
+    const status = node.status === 'full' && keptBy?.includes(nodeId) ? 'usable' : node.status;
+    return storageRanks.findIndex((one) => one === status) * TIGHT_STEPS + (tightOn?.[nodeId] ?? 0);
+  };
   const plan = new Map<number, number[]>(shards.map(({ id }) => [id, []]));
-  for (const rank of storageRanks) {
-    const ofRank = nodes.filter(({ status }) => status === rank);
-    if (ofRank.length === 0) continue;
-    const rest = shards
-      .map((shard) => ({ ...shard, replicas: shard.replicas - (plan.get(shard.id)?.length ?? 0) }))
-      .filter(({ replicas }) => replicas > 0);
-    for (const [id, chosen] of assign(ofRank, rest, mayHold, ring)) plan.get(id)?.push(...chosen);
+  const earlier = ({ id }: PlanShard) => (plan.get(id) ?? []).flatMap((nodeId) => byId.get(nodeId) ?? []);
+  for (let rank = 0; rank < storageRanks.length * TIGHT_STEPS; rank += 1) {
+    const rest = shards.filter((shard) => earlier(shard).length < shard.replicas);
+    const isOfRank = (shard: PlanShard, { nodeId }: Pick<PlanNode, 'nodeId'>) => rankOf(shard, nodeId) === rank;
+    const ofRank = nodes.flatMap((node) => {
+      if (!rest.some((shard) => isOfRank(shard, node))) return [];
+      const count = [...plan.values()].filter((ids) => ids.includes(node.nodeId)).length;
+      return { ...node, replicasMax: (node.replicasMax ?? REPLICAS_PER_NODE_MAX) - count };
+    });
+    if (ofRank.length > 0) for (const [id, ids] of assign(ofRank, rest, isOfRank, ring, earlier)) plan.set(id, ids);
   }
   return plan;
 }
@@ -76,16 +92,20 @@ export function takesReplicas({ status, isAway }: PlanNode): boolean {
   return (status === 'usable' || status === 'memory') && isAway !== true;
 }
 
+/** @param earlier nodes that have the shard in any case; only their zones count */
 function assign(
   planNodes: readonly PlanNode[],
   planShards: readonly PlanShard[],
-  isAllowed: (shard: PlanShard, nodeId: number) => boolean,
+  isAllowed: (shard: PlanShard, node: DraftNode) => boolean,
   ring: Ring,
+  earlier: (shard: PlanShard) => readonly PlanNode[] = () => [],
 ): Map<number, number[]> {
-  const nodes = planNodes.map(({ nodeId, zone, replicasMax }) => new DraftNode(nodeId, zone, replicasMax));
+  const draftOf = ({ nodeId, zone, replicasMax }: PlanNode): DraftNode => new DraftNode(nodeId, zone, replicasMax);
+  const nodes = planNodes.map(draftOf);
   const shards = planShards.map((shard): DraftShard => {
     const { id, keyspace, replicas, nodes: present } = shard;
-    return { id, keyspace, replicas, present, allowed: nodes.filter(({ nodeId }) => isAllowed(shard, nodeId)), on: [] };
+    const allowed = nodes.filter((node) => isAllowed(shard, node));
+    return { id, keyspace, replicas, present, allowed, on: earlier(shard).map(draftOf) };
   });
   for (const shard of shards) for (const node of shard.allowed) if (copies(shard, node) === 0) node.add(shard);
   for (const shard of shards) fit(shard, ring);
@@ -106,7 +126,8 @@ function fit(shard: DraftShard, ring: Ring): void {
     (node: DraftNode) => ring.distance(shard.id, node.nodeId),
   ];
   const gains = costs.map((cost) => (node: DraftNode) => -cost(node));
-  while (shard.on.length > shard.replicas) least(shard.on, gains)?.remove(shard);
+  const movable = () => shard.on.filter((node) => shard.allowed.includes(node));
+  while (shard.on.length > shard.replicas) least(movable(), gains)?.remove(shard);
   while (shard.on.length < shard.replicas) {
     const free = shard.allowed.filter((node) => node.hasRoom && !shard.on.includes(node));
     if (free.length === 0) return;

@@ -1,8 +1,9 @@
 /** Gives the planner its input from the registry, and turns its result into rows. */
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { isReplaced, knownVoters, type Placement, type ShardRow } from '../registry/placement.js';
-import { isFull, lacksRoom, storageRankOf } from './node-choice.js';
+import { isDraining, isFull, lacksRoom, storageRankOf } from './node-choice.js';
 import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
+import { Room } from './room.js';
 
 export type PlanInput = Pick<Registry, 'nodes' | 'placement'>;
 
@@ -48,32 +49,38 @@ export function planNodes({ nodes, placement }: PlanInput): PlanNode[] {
 }
 
 /** All shards but those that are being dropped or replaced. */
-export function planShards({ nodes, placement }: PlanInput, from: 'planned' | 'wanted'): PlanShard[] {
-  return [...placement.shards.values()].flatMap((row) => {
-    const keyspace = placement.keyspaces.get(row.keyspace);
-    if (keyspace === undefined || keyspace.state === 'dropping' || row.isStopped === true) return [];
-    if (isReplaced(row)) return [];
-    const voters = knownVoters(row);
-    const tooLargeFor = [...nodes.keys()].filter(
-      (id) => lacksRoom(nodes.get(id), row.keyspace) && !voters.includes(id),
-    );
-    const isDrained = (id: number): boolean => isDraining(nodes.get(id), placement);
-    // A node that should be drained, or has no room, does not keep a replica that it has not got yet.
-    const present = row[from].filter((id) => voters.includes(id) || !(isDrained(id) || tooLargeFor.includes(id)));
-    // If no other node can take over any more, a voter that was giving its replica away keeps it.
-    const isRefused = row[from].some((id) => tooLargeFor.includes(id));
-    const givers = voters.filter(
-      (id) => !present.includes(id) && (isRefused || isDrained(id) || isFull(nodes.get(id))),
-    );
-    return [
-      { id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: [...present, ...givers], tooLargeFor },
-    ];
+export function plannedRows({ keyspaces, shards }: Placement): readonly ShardRow[] {
+  return [...shards.values()].filter((row) => {
+    const state = keyspaces.get(row.keyspace)?.state ?? 'dropping';
+    return state !== 'dropping' && row.isStopped !== true && !isReplaced(row);
   });
 }
 
-/** Whether a node should hold no replicas: it is leaving, lost, pinned as a learner, or dead. */
-export function isDraining(row: NodeRow | undefined, { deadNodes }: Placement): boolean {
-  return row?.state !== 'active' || row.pin === 'learner' || deadNodes.includes(row.nodeId);
+export function planShards(registry: PlanInput, from: 'planned' | 'wanted'): PlanShard[] {
+  const { nodes, placement } = registry;
+  const rows = plannedRows(placement);
+  const room = new Room(registry);
+  const fullGivers = room.givers(rows);
+  const isDrained = (id: number): boolean => isDraining(nodes.get(id), placement);
+  return rows.map((row) => {
+    const { id: shard, keyspace } = row;
+    const voters = knownVoters(row);
+    const tight = room.tightNodes(row, fullGivers.get(shard));
+    const isRefused = (id: number): boolean => lacksRoom(nodes.get(id), keyspace) && !voters.includes(id);
+    const tooLargeFor = [...nodes.keys()].filter((id) => isRefused(id) || (tight.has(id) && !tight.get(id)));
+    // A node that should be drained, or has no room, does not keep a replica that it has not got yet.
+    const present = row[from].filter((id) => voters.includes(id) || !(isDrained(id) || tooLargeFor.includes(id)));
+    // If no other node can take over any more, a voter that was giving its replica away keeps it.
+    const isInDoubt = row[from].some((id) => isRefused(id) || tight.has(id));
+    const givers = voters.filter(
+      (id) => !present.includes(id) && (isInDoubt || isDrained(id) || isFull(nodes.get(id))),
+    );
+    return {
+      ...{ id: shard, keyspace, replicas: placement.keyspaces.get(keyspace)?.replicas ?? 0 },
+      ...{ nodes: [...present, ...givers], tooLargeFor, tightOn: Object.fromEntries(tight) },
+      keptBy: voters.filter((id) => isFull(nodes.get(id)) && !fullGivers.get(shard)?.includes(id)),
+    };
+  });
 }
 
 function statusOf(row: NodeRow, placement: Placement): PlanNode['status'] {

@@ -30,12 +30,19 @@ import {
   REPLICAS_PER_NODE_MAX,
   SHARDS_MAX,
   type ShardRow,
+  SPLIT_AT_BYTES_DEFAULT,
   shardsHeldBy,
 } from '../registry/placement.js';
+import type { NodeRow } from '../registry/registry.js';
 import { isMajority } from '../shard/configuration/membership.js';
 import type { PlanInput } from './replan.js';
+import { type ShardSize, useOf } from './sizes.js';
 
 const SLOTS_MIN = slotCount / SHARDS_MAX;
+/** Of a node's memory for keys. The copy of such a shard still fits on a node that is at 74 %. */
+export const SPLIT_AT_MEMORY = 1 / 6;
+/** Of the limit that it has passed. */
+export const OVERSIZED_DOWN_TO = 0.9;
 
 const waitTexts = {
   paused: () => 'moves and splits are paused',
@@ -48,7 +55,7 @@ const waitTexts = {
   memory: (node) => `${node} has no memory for a second copy of the shard's keys; give it more (memoryBytes)`,
   quota: () => "one half needs more than half of the shard's quota; raise the quota, or spread the keys over more tags",
   uneven: () =>
-    'one half would get most of the bytes, but only half of the quota; spread the keys over more tags, raise --split-at, or split anyway with --shards',
+    'one half would get most of the data, but only half of any quota; spread the keys over more tags, raise --split-at, or split anyway with --shards',
 } satisfies Record<string, (node: string) => string>;
 
 interface Wait {
@@ -134,9 +141,31 @@ export function replaceByChildren(
 }
 
 /** What the row's `isOversized` should be. It stays a little below the limit, so that a few deletes cancel no copy. */
-export function oversizeOf(row: ShardRow, keyspace: KeyspaceRow | undefined, liveBytes: number): true | undefined {
-  const bytesMax = keyspace?.splitAtBytes ?? Number.POSITIVE_INFINITY;
-  return liveBytes > (row.isOversized === true ? 0.9 : 1) * bytesMax || undefined;
+export function oversizeOf(
+  row: ShardRow,
+  keyspace: KeyspaceRow | undefined,
+  live: ShardSize,
+  nodes: PlanInput['nodes'],
+): true | undefined {
+  const ofBytes = (live.bytes ?? 0) / (keyspace?.splitAtBytes ?? Number.POSITIVE_INFINITY);
+  const ofMemory = splitsByMemory(row, keyspace, nodes) ? memoryShareOf(row, live, nodes) / SPLIT_AT_MEMORY : 0;
+  return Math.max(ofBytes, ofMemory) > (row.isOversized === true ? OVERSIZED_DOWN_TO : 1) || undefined;
+}
+
+/** Not where an operator has chosen a size, or a split would halve a tag's quota. An older leader would cancel it. */
+export function splitsByMemory(row: ShardRow, keyspace: KeyspaceRow | undefined, nodes: PlanInput['nodes']): boolean {
+  const isDefault = keyspace?.splitAtBytes === SPLIT_AT_BYTES_DEFAULT && keyspace.quota === undefined;
+  return isDefault && row.holders.every((id) => nodes.get(id)?.room !== undefined);
+}
+
+/** What a shard of this size takes of the memory for keys, on the smallest of its voters. */
+export function memoryShareOf({ voters }: ShardRow, size: ShardSize, nodes: PlanInput['nodes']): number {
+  const shareOn = (node: NodeRow) => useOf(node, [size]).memory / (node.room?.memory?.limitBytes ?? Infinity);
+  return Math.max(0, ...voters.flatMap((id) => nodes.get(id) ?? []).map(shareOn));
+}
+
+export function hasSlotsToSplit(row: ShardRow): boolean {
+  return widthOf(row) >= 2 * SLOTS_MIN;
 }
 
 /** Why a split waits, as a clause; undefined if it does not. */
@@ -160,7 +189,7 @@ function needsParent(child: ShardRow | undefined, { split }: ShardRow): boolean 
 }
 
 function countSplits(row: ShardRow, keyspace: KeyspaceRow | undefined): number {
-  if (keyspace?.state !== 'active' || keyspace.isSharded !== true || widthOf(row) < 2 * SLOTS_MIN) return 0;
+  if (keyspace?.state !== 'active' || keyspace.isSharded !== true || !hasSlotsToSplit(row)) return 0;
   if (row.isStopped === true || row.recovery !== undefined) return 0;
   const isOversized = row.isOversized === true && keyspace.splitAtBytes !== undefined;
   return Math.max(splitsToTarget(row, keyspace), Number(isOversized));

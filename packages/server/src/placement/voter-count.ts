@@ -4,7 +4,7 @@
  */
 import { AUTO_VOTERS_MIN, oddUpTo } from '../options/voters.js';
 import type { Registry } from '../registry/registry.js';
-import { isDraining } from './replan.js';
+import { isDraining } from './node-choice.js';
 
 type VoterInput = Pick<Registry, 'cluster' | 'nodes' | 'placement'>;
 

@@ -15,7 +15,7 @@ import type { Env } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { type CopiesAnswer, copiesCall } from '../membership/calls/call-table.js';
 import { existingKeyspace, newShardRow } from '../placement/keyspace-changes.js';
-import { isFull } from '../placement/node-choice.js';
+import { isDraining, isFull } from '../placement/node-choice.js';
 import {
   type KeyspaceRow,
   type Placement,
@@ -24,7 +24,6 @@ import {
   shardsHeldBy,
   successorOf,
 } from '../registry/placement.js';
-import { isDraining } from '../placement/replan.js';
 import type { Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';

@@ -27,6 +27,7 @@ export type NodeChange = Partial<
     | 'pin'
     | 'isShortOfSpace'
     | 'noRoomFor'
+    | 'room'
     | 'isInMemory'
     | 'isNew'
     | 'replicasMax'

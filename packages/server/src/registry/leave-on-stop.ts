@@ -11,6 +11,11 @@ export function wishToLeaveOnStop({ state }: NodeRow): NodeChange {
 }
 
 /** Nothing if there is no such mark. */
-export function takeBackLeaveOnStop({ state, leaveOnStop }: NodeRow): NodeChange {
-  return state === 'leaving' && leaveOnStop === true ? { state: 'active', leaveOnStop: undefined } : {};
+export function takeBackLeaveOnStop(row: NodeRow): NodeChange {
+  return row.leaveOnStop === true ? takeBackLeave(row) : {};
+}
+
+/** Of any kind. Nothing unless the node is leaving. */
+export function takeBackLeave({ state }: NodeRow): NodeChange {
+  return state === 'leaving' ? { state: 'active', leaveOnStop: undefined } : {};
 }

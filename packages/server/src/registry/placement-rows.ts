@@ -75,6 +75,8 @@ export const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
     }),
   ),
   bytes: optional(count(0)),
+  memoryBytes: optional(count(0)),
+  diskBytes: optional(count(0)),
   firstRevision: optional(count(0)),
   parent: optional(shardId),
   originalSlots: optional(range),

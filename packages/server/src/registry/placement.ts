@@ -86,10 +86,14 @@ export interface ShardRow {
   readonly split?: ShardSplit | undefined;
   /** Why a voter cannot split it, until that voter finds that it can. */
   readonly splitObstacle?: { readonly nodeId: number; readonly reason: SplitObstacle } | undefined;
-  /** Its leader has found more live bytes than `splitAtBytes`. */
+  /** Its leader has found more live bytes than `splitAtBytes`, or keys that take too much of a node's memory. */
   readonly isOversized?: true | undefined;
   /** Its live bytes, roughly; missing until its leader has reported them. */
   readonly bytes?: number | undefined;
+  /** What a replica takes of the memory for keys, roughly. Older versions leave it out. */
+  readonly memoryBytes?: number | undefined;
+  /** The same for the disk. */
+  readonly diskBytes?: number | undefined;
   /** When the row was last written, for compare-and-set. Not stored; 0 in a new row. */
   readonly revision: number;
 }

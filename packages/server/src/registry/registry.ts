@@ -33,14 +33,34 @@ export interface NodeRow {
   readonly replaces?: number | undefined;
   /** It has joined, and has not been ready yet. */
   readonly isNew?: true | undefined;
-  /** Its disk or memory is almost full, so it gives away what other nodes can take. */
+  /** Its disk or memory is almost full, so it gives replicas to nodes that can take them. */
   readonly isShortOfSpace?: true | undefined;
   /** Keyspaces of which one more replica does not fit on its disk, or into its memory. */
   readonly noRoomFor?: readonly string[] | undefined;
+  /** Missing in a cluster without keyspaces, and if the node has an older version. */
+  readonly room?: NodeRoom | undefined;
   /** It has `storage: memory`. */
   readonly isInMemory?: true | undefined;
   /** Set if its open file limit allows fewer placed replicas than usual. */
   readonly replicasMax?: number | undefined;
+}
+
+/** What a node has for data, roughly. A part without a limit is missing. */
+export interface NodeRoom {
+  /** The memory for keys. */
+  readonly memory?: RoomPart | undefined;
+  /** Its own files, and the free space above the reserve. */
+  readonly disk?: RoomPart | undefined;
+}
+
+/** The memory or the disk of a node. */
+export interface RoomPart {
+  /** At this size, the node is full. */
+  readonly limitBytes: number;
+  /** What it uses beyond the sizes in the rows of its shards; can be negative. */
+  readonly otherBytes: number;
+  /** What a copy must leave free below the limit. */
+  readonly keptBytes?: number | undefined;
 }
 
 /** Why a node is no longer a member. */

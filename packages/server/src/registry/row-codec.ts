@@ -15,6 +15,7 @@ import {
   hexId,
   Invalid,
   list,
+  number,
   object,
   oneOf,
   optional,
@@ -54,6 +55,8 @@ const clusterRow: Field<ClusterRow> = object({
   historyBytes: optional(count(0)),
 });
 
+const roomPart = optional(object({ limitBytes: count(1), otherBytes: number, keptBytes: optional(number) }));
+
 /** The row of a node that is not removed. */
 export const nodeRow: Field<NodeRow> = object({
   nodeId: count(1),
@@ -70,6 +73,7 @@ export const nodeRow: Field<NodeRow> = object({
   replicasMax: optional(count(0)),
   isShortOfSpace: optional(oneOf([true])),
   noRoomFor: optional(list(text)),
+  room: optional(object({ memory: roomPart, disk: roomPart })),
   isInMemory: optional(oneOf([true])),
   isNew: optional(oneOf([true])),
 });

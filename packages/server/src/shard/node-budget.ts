@@ -66,7 +66,7 @@ export const memoryLevels = {
 } as const;
 
 /** The first arrays of an empty replica. */
-const REPLICA_BYTES = 128 * 1024;
+export const REPLICA_BYTES = 128 * 1024;
 
 /** One per node. */
 export class NodeBudget {
@@ -153,13 +153,8 @@ export class NodeBudget {
 
   /** Call it with every tick. */
   count(replicas: readonly { readonly machine: StateMachine | undefined; readonly isLeader?: boolean }[]): void {
-    this.#dataBytes = this.splitBytes;
-    let open = 0;
-    for (const { machine } of replicas) {
-      if (machine === undefined) continue;
-      open += 1;
-      this.#dataBytes += this.bytesOf(machine);
-    }
+    this.#dataBytes = this.countOf(replicas);
+    const open = replicas.filter(({ machine }) => machine !== undefined).length;
     const mayRise = !this.#isMemoryFull || open > this.#openMax;
     if (mayRise || this.#dataBytes < this.#fullAtBytes) this.#fullAtBytes = this.#dataBytes;
     this.#openMax = Math.max(open, this.#openMax);
@@ -169,6 +164,13 @@ export class NodeBudget {
     // Other leaders hear of a shortage only when it stops their writes.
     for (const { machine, isLeader } of replicas)
       if (machine !== undefined && (isLeader || this.#isMemoryFull)) this.#historyBytes += this.historyBytesOf(machine);
+  }
+
+  /** What the data of a node with these replicas takes now. */
+  countOf(replicas: Iterable<{ readonly machine: StateMachine | undefined }>): number {
+    let bytes = this.splitBytes;
+    for (const { machine } of replicas) bytes += this.bytesOf(machine);
+    return bytes;
   }
 
   /** What one replica counts. */

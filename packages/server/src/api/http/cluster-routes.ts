@@ -63,6 +63,9 @@ export const clusterRoutes: readonly Route[] = [
   read('can-stop', { nodes: parseNodes, zone: parseText, erase: parseFlag }, ({ cluster }, question) =>
     cluster.canStop(question),
   ),
+  read('room', { without: parseNodes }, ({ cluster, info }, { without }) =>
+    cluster.roomWithout(without ?? [info.status().nodeId]),
+  ),
   // `since` is in milliseconds since 1970.
   read('history', { since: integerIn(1, Number.MAX_SAFE_INTEGER) }, async ({ cluster }, { since }) => ({
     nodes: await cluster.history(since),
@@ -101,6 +104,11 @@ export const clusterRoutes: readonly Route[] = [
     const nodeId = node ?? info.status().nodeId;
     await cluster.leave(nodeId, timeout);
     return { nodeId, membership: 'none' };
+  }),
+  change('cancel-leave', nodeParameters, async ({ cluster, info }, { node }) => {
+    const nodeId = node ?? info.status().nodeId;
+    await cluster.cancelLeave(nodeId);
+    return { nodeId };
   }),
   nodeChange('transfer-leader', async ({ cluster }, nodeId, timeoutMs) => ({
     leader: await cluster.transferLeader(nodeId, timeoutMs),

@@ -36,6 +36,8 @@ interface ServingShards {
   readonly votes: readonly ShardVotes[];
   /** Then every request needs the system shard. */
   readonly areRightsOn: boolean;
+  /** From `room-warnings.ts`: the ids of the shards that wait for room, and the warnings. */
+  readonly room?: { readonly waiting: readonly number[]; readonly warnings: readonly Warning[] };
 }
 
 /** The result of the rules. */
@@ -46,7 +48,7 @@ export function diagnose(
   view: ClusterView,
   answers: ReadonlyMap<number, NodeAnswer>,
   placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
-  { votes, areRightsOn }: ServingShards = { votes: [], areRightsOn: false },
+  { votes, areRightsOn, room }: ServingShards = { votes: [], areRightsOn: false },
 ): Diagnosis {
   const situation = situationOf(view, answers, votes);
   const { nodes, voters, hasQuorum, hasLeader } = situation;
@@ -60,7 +62,8 @@ export function diagnose(
     ...nodeWarnings(situation),
     ...(hasDefault && stoppedSystem !== undefined ? systemWarning(stoppedSystem, areRightsOn) : []),
     ...memoryWarnings(nodes, placed.keyspaces),
-    ...keyspaceWarnings(others, holding, placed.isRebalancePaused, hasQuorum),
+    ...keyspaceWarnings(others, holding, placed.isRebalancePaused, hasQuorum, room?.waiting),
+    ...(hasQuorum ? (room?.warnings ?? []) : []),
   ];
   const active = others.filter(({ state }) => state === 'active');
   const health = {

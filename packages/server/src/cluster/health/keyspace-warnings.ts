@@ -23,12 +23,16 @@ export interface HoldingNode extends ClusterMember {
   readonly isLogHung?: boolean | undefined;
 }
 
-/** @param hasQuorum whether the cluster has one */
+/**
+ * @param hasQuorum whether the cluster has one
+ * @param waiting shards whose repair waits for room; `room-warnings.ts` has the advice
+ */
 export function keyspaceWarnings(
   keyspaces: readonly KeyspaceInfo[],
   nodes: readonly HoldingNode[],
   isPaused: boolean,
   hasQuorum: boolean,
+  waiting: readonly number[] = [],
 ): readonly Warning[] {
   // Without a quorum, recover --keyspace is refused, and the offline recovery covers all keyspaces.
   const advice = (some: readonly KeyspaceInfo[]) => (hasQuorum ? wayOut(some, nodes) : 'First restore the quorum');
@@ -51,9 +55,9 @@ export function keyspaceWarnings(
       (names) => `no majority in ${names}, so reads and writes fail there. ${advice(byName)}`,
     ),
     ...about('NO_LEADER', leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
-    ...nodes.flatMap((node) => missingOn(node, up, nodes).map((own) => ({ ...own, nodeId: node.nodeId }))),
+    ...nodes.flatMap((node) => missingOn(node, up, nodes, waiting).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
-    ...tooFewNodes(up),
+    ...tooFewNodes(up.filter(({ shards }) => !shards.some(({ id }) => waiting.includes(id)))),
     ...nearQuota(up, false),
     ...nearQuota(up, true),
     ...blockedSplits(up),
@@ -125,7 +129,12 @@ function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): s
   return `Too many replicas are lost or corrupt. To go on with what is left: ${recover}`;
 }
 
-function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): readonly Warning[] {
+function missingOn(
+  node: HoldingNode,
+  up: readonly KeyspaceInfo[],
+  nodes: readonly HoldingNode[],
+  waiting: readonly number[],
+): readonly Warning[] {
   const { nodeId, isOnlyConnected } = node;
   if (isOnlyConnected) return [];
   const isMissing = ({ missing, corrupt }: ShardInfo) => missing.includes(nodeId) && !corrupt.includes(nodeId);
@@ -135,6 +144,7 @@ function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readon
     if (node.isLogHung) return `${what}, because its disk hangs`;
     if (!node.isAway) return `${what}: the node answers, and gets a new copy; wait a moment`;
     const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
+    if (shards.some(({ id }) => waiting.includes(id))) return `${what}: start it, or add a node`;
     if (shards.every(({ planned }) => !planned.includes(nodeId)))
       return `${what}: other nodes take over. To see the progress: kvorum rebalance`;
     const usable = nodes.filter(({ isAway, state, pin }) => !isAway && state === 'active' && pin !== 'learner');

@@ -7,6 +7,7 @@ import type {
   ClusterView,
   MemberHistory,
   NodeHealth,
+  RoomAnswer,
   StopAnswer,
   StopQuestion,
 } from '../cluster-service.js';
@@ -41,6 +42,7 @@ export class FakeClusterService implements ClusterService {
     keyspaces: [],
     isRebalancePaused: false,
   };
+  room: RoomAnswer = { hasRoom: true, summary: 'there is room', notes: [] };
   /** The next answers of `canStop`; after them, it says yes. */
   readonly stopAnswers: StopAnswer[] = [];
   histories: readonly MemberHistory[] = [];
@@ -63,6 +65,10 @@ export class FakeClusterService implements ClusterService {
     this.asked.push(['canStop', question]);
     this.#fail();
     return this.stopAnswers.shift() ?? { canStop: true, nodes: [], summary: 'Yes.', obstacles: [] };
+  }
+
+  async roomWithout(): Promise<RoomAnswer> {
+    return this.room;
   }
 
   history(sinceMs?: number): Promise<readonly MemberHistory[]> {
@@ -92,6 +98,10 @@ export class FakeClusterService implements ClusterService {
 
   leave(nodeId: number, timeoutMs?: number | string): Promise<void> {
     return this.#change('leave', nodeId, timeoutMs, () => undefined);
+  }
+
+  cancelLeave(nodeId: number): Promise<void> {
+    return this.#change('cancelLeave', nodeId, undefined, (member) => ({ ...member, state: 'active' }));
   }
 
   async transferLeader(to: number, timeoutMs?: number | string): Promise<number> {

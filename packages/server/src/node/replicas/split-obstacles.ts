@@ -1,9 +1,10 @@
 /** What keeps this node from splitting a shard, and for how long. */
 import { isCache } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { splitsToTarget } from '../../placement/splits.js';
-import type { ShardRow, SplitObstacle } from '../../registry/placement.js';
+import { OVERSIZED_DOWN_TO, splitsToTarget } from '../../placement/splits.js';
+import { type ShardRow, SPLIT_AT_BYTES_DEFAULT, type SplitObstacle } from '../../registry/placement.js';
 import type { Replica } from '../../shard/replica.js';
+import type { SplitCopy } from '../../shard/state/split-copy.js';
 import { usedBytes } from '../../storage/revision-store.js';
 import type { ShardsDeps } from '../shards.js';
 
@@ -14,6 +15,8 @@ const WAIT_TIMEOUTS_MIN = 10;
 const QUOTA_TIMEOUTS_MAX = 3_600;
 /** A half with more than this share of the bytes has large tags, which may need the whole quota later. */
 const UNEVEN_SHARE = 0.6;
+/** A split for memory is useless if a half gets more than this share of the keys. */
+const ONE_TAG_SHARE = 0.9;
 /** One half of a full cache is always a little above its part. */
 const CACHE_SHARE_MAX = 0.55;
 
@@ -61,11 +64,18 @@ export class SplitObstacles {
     return !machine.isSealed && this.#deps.budget.roomBelow('recovered') < 0 ? 'memory' : undefined;
   }
 
-  /** Half of the quota may be too little for the larger half. */
-  ofQuota(row: ShardRow, { quota, sizes }: StateMachine, halfBytes: number): SplitObstacle | undefined {
+  /** Half of the quota may be too little for the larger half. And no split makes the memory of one tag smaller. */
+  ofHalves(row: ShardRow, { keyCount, quota, sizes }: StateMachine, copy: SplitCopy): SplitObstacle | undefined {
     const keyspace = this.#deps.registry.local().placement.keyspaces.get(row.keyspace);
-    if (quota === undefined || keyspace === undefined) return undefined;
+    if (keyspace === undefined) return undefined;
     const isAutomatic = splitsToTarget(row, keyspace) === 0;
+    const halfBytes = copy.largerHalfBytes;
+    if (quota === undefined) {
+      const isForMemory =
+        keyspace.splitAtBytes === SPLIT_AT_BYTES_DEFAULT &&
+        sizes.liveBytes < OVERSIZED_DOWN_TO * SPLIT_AT_BYTES_DEFAULT;
+      return isAutomatic && isForMemory && copy.largerHalfKeys > ONE_TAG_SHARE * keyCount ? 'uneven' : undefined;
+    }
     if (isAutomatic && halfBytes > UNEVEN_SHARE * sizes.liveBytes) return 'uneven';
     return halfBytes > (isCache(quota) ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes ? 'quota' : undefined;
   }
@@ -80,7 +90,8 @@ export class SplitObstacles {
       return timeouts < (machine.isSealed ? 1 : WAIT_TIMEOUTS_MIN) || this.beforeCopy(parent, machine) === reason;
     // Only another copy can tell the size of the halves.
     const hasSameSize = Math.abs(machine.sizes.liveBytes - liveBytes) <= (GROWTH - 1) * liveBytes;
-    return hasSameSize && settings === this.#settings(row) && timeouts < QUOTA_TIMEOUTS_MAX;
+    const isOld = machine.quota !== undefined && timeouts >= QUOTA_TIMEOUTS_MAX;
+    return hasSameSize && settings === this.#settings(row) && !isOld;
   }
 
   #settings({ id, keyspace }: ShardRow): string {

@@ -143,7 +143,7 @@ export class Splitter {
     else if (job.stores.size > 0) this.#giveUp(job, this.#obstacles.duringCopy(machine));
     // Once this node has reported that it is nearly done, the seal may be on its way.
     const mayObject = !copy.isCancelled && copy.isNear && row?.split?.waitsFor.includes(parent.raw.id) === true;
-    if (mayObject && !machine.isSealed) this.#giveUp(job, this.#obstacles.ofQuota(row, machine, copy.largerHalfBytes));
+    if (mayObject && !machine.isSealed) this.#giveUp(job, this.#obstacles.ofHalves(row, machine, copy));
   }
 
   /** Does nothing without a reason. */

@@ -2,6 +2,7 @@
  * Decides which snapshots a node takes. It refuses one that does not fit before it stores any data, and waits longer after
  * each move that fails. The shards of a keyspace have about the same size, so it waits by keyspace.
  *
+ * The planner has lower limits (`placement/room.ts`), so this is for copies that may use all room, and for old figures.
  * What a running split, snapshot or rewrite of a store has yet to write counts as used space.
  */
 import { type Warning, warn } from '../../env/warnings.js';
@@ -76,6 +77,11 @@ export class IncomingCopies {
   /** Whether something depends on the free space now. */
   get isActive(): boolean {
     return this.#running.size > 0 || this.#waiting().length > 0;
+  }
+
+  /** Of the running copies. */
+  get receivedBytes(): number {
+    return [...this.#running].reduce((sum, { receivedBytes }) => sum + receivedBytes, 0);
   }
 
   /** Whether a copy waits for disk space. */
@@ -155,9 +161,11 @@ export class IncomingCopies {
   }
 
   #fitsMemory({ level, memoryBytes }: Copy): boolean {
-    const { budget } = this.#deps;
+    const { budget, loop } = this.#deps;
     const bytes = [...this.#running].reduce((sum, other) => sum + other.memoryBytes, memoryBytes);
-    return level === 'newReplica' ? bytes < budget.roomBelow('full') : bytes <= Math.max(0, budget.roomBelow('last'));
+    // Several copies can end between two ticks.
+    if (level === 'newReplica') return bytes + budget.countOf(loop.all) < budget.plan.data;
+    return bytes <= Math.max(0, budget.roomBelow('last'));
   }
 
   #awaitsVote(keyspace: string): boolean {

@@ -11,6 +11,7 @@
  * | `cluster/health/voter-space.ts` | decides on a leader whether a majority has room |
  * | `shard/proposals/room-gate.ts` | refuses commands on a leader |
  * | `shard/intake.ts` | refuses entries on a follower |
+ * | `own-room.ts` | tells the planner how full the node is |
  * | `incoming-copies.ts` | refuses snapshots |
  * | `history-room.ts` | tells leaders when compactions can wait no longer |
  * | `room-changes.ts` | ends the pauses between their questions |
@@ -43,6 +44,7 @@ import type { NodeParts } from '../node-parts.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 import { askForSnapshot, fitWhenCaughtUp } from './memory-room.js';
 import { OldDataRoom } from './old-data-room.js';
+import { OwnRoom } from './own-room.js';
 import { ReaderGuard } from './reader-guard.js';
 
 type SpaceGuardDeps = IncomingCopiesDeps &
@@ -73,6 +75,7 @@ export class SpaceGuard {
   readonly #deps: SpaceGuardDeps;
   readonly #space: FreeSpace;
   readonly #readers: ReaderGuard;
+  readonly #room: OwnRoom;
   /** Replicas that were paused since the node became full. Each has the free disk space from when it was last spare. */
   readonly #behind = new Map<Replica, number>();
   #fullSinceMs: number | undefined;
@@ -90,6 +93,7 @@ export class SpaceGuard {
     this.copies = new IncomingCopies(deps, this.#space);
     this.oldData = new OldDataRoom(deps);
     this.#readers = new ReaderGuard(deps);
+    this.#room = new OwnRoom(deps, this.copies);
   }
 
   /** Whether the disk has no room for a replica. */
@@ -110,6 +114,7 @@ export class SpaceGuard {
     const nowMs = env.clock.nowMs();
     this.copies.tick(nowMs);
     this.#readers.tick(nowMs);
+    this.#room.tick(nowMs);
     this.oldData.tick(this.lacksDiskSpace);
     this.#watchMemory(nowMs);
     this.#knowsFullNode = [...registry.local().nodes.values()].some(isFull);
@@ -132,7 +137,8 @@ export class SpaceGuard {
     const isShort = isNodeFull(this.#deps) || (isFull(row) && this.#space.missingBytes('recovered') !== 0);
     this.#isShort = isShort && registry.local().nodes.size > 1;
     const tooLarge = this.copies.tooLarge();
-    return { isShortOfSpace: this.#isShort || undefined, noRoomFor: tooLarge.length > 0 ? tooLarge : undefined };
+    const noRoomFor = tooLarge.length > 0 ? tooLarge : undefined;
+    return { isShortOfSpace: this.#isShort || undefined, noRoomFor, room: this.#room.of(row) };
   }
 
   /** @param holderAdvice if the room is taken by history whose compaction waits */

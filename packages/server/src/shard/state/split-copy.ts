@@ -76,6 +76,10 @@ export class SplitCopy implements RunningSplit {
     return Math.max(...this.#halves.map(({ rebuild }) => rebuild.liveBytes));
   }
 
+  get largerHalfKeys(): number {
+    return Math.max(...this.#halves.map(({ rebuild }) => rebuild.keyCount));
+  }
+
   cancel(): void {
     this.#isCancelled = true;
     this.#wake?.();

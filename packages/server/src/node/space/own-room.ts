@@ -1,0 +1,74 @@
+/** Measures the limits that a node reports in its row, and what it uses of them (`placement/sizes.ts`). */
+import { isRoomOutdated, type Use, useOf } from '../../placement/sizes.js';
+import type { NodeRoom, NodeRow } from '../../registry/registry.js';
+import type { RegistryStore } from '../../registry/registry-store.js';
+import type { NodeParts } from '../node-parts.js';
+import type { IncomingCopies } from './incoming-copies.js';
+
+export interface OwnRoomDeps extends Pick<NodeParts, 'budget' | 'lifecycle' | 'loop' | 'space' | 'storage'> {
+  readonly registry: Pick<RegistryStore, 'local'>;
+}
+
+/** The figures of one moment. A disk without a limit has an infinite one. */
+interface Measured {
+  readonly shards: readonly number[];
+  readonly used: Use;
+  readonly limits: Use;
+}
+
+const MEASURE_MS = 500;
+
+/** One per node. */
+export class OwnRoom {
+  readonly #deps: OwnRoomDeps;
+  readonly #copies: Pick<IncomingCopies, 'receivedBytes'>;
+  #measured: Measured | undefined;
+  #nextMs = 0;
+
+  constructor(deps: OwnRoomDeps, copies: Pick<IncomingCopies, 'receivedBytes'>) {
+    this.#deps = deps;
+    this.#copies = copies;
+  }
+
+  /** Without keyspaces, no replica moves, and nothing is measured. */
+  tick(nowMs: number): void {
+    const { lifecycle, registry, space } = this.#deps;
+    if (nowMs < this.#nextMs || registry.local().placement.keyspaces.size === 0) return;
+    this.#nextMs = Number.POSITIVE_INFINITY;
+    const note = (): void => {
+      this.#measured = this.#measure();
+      this.#nextMs = nowMs + MEASURE_MS;
+    };
+    space.measure().then(note).catch(lifecycle.fail);
+  }
+
+  /** What the row should say. */
+  of(row: NodeRow): NodeRoom | undefined {
+    if (this.#measured === undefined) return row.room;
+    const { registry, space } = this.#deps;
+    const { shards, used, limits } = this.#measured;
+    const { placement } = registry.local();
+    const rows = shards.flatMap((id) => placement.shards.get(id) ?? []);
+    const ofReplicas = useOf(row, rows);
+    const part = (name: keyof Use, keptBytes?: number) =>
+      Number.isFinite(limits[name])
+        ? { limitBytes: limits[name], otherBytes: used[name] - ofReplicas[name], ...(keptBytes && { keptBytes }) }
+        : undefined;
+    const room = { memory: part('memory'), disk: part('disk', space.bytesAt('newReplica') - space.bytesAt('full')) };
+    return row.room === undefined || isRoomOutdated(row.room, room) ? room : row.room;
+  }
+
+  #measure(): Measured {
+    const { budget, loop, space, storage } = this.#deps;
+    const open = [...loop.all].filter(({ machine }) => machine !== undefined);
+    const disk = storage.diskBytes() ?? 0;
+    const aboveReserve = (space.bytes ?? Number.POSITIVE_INFINITY) - space.bytesAt('full');
+    // Under a quota, a full disk still shows free space.
+    const free = storage.nodeLog.isNoSpace ? Math.min(0, aboveReserve) : aboveReserve;
+    return {
+      shards: open.map(({ shard }) => shard),
+      used: { memory: budget.countOf(open), disk },
+      limits: { memory: budget.plan.data, disk: Math.max(1, disk + free + this.#copies.receivedBytes) },
+    };
+  }
+}

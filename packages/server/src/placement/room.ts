@@ -1,0 +1,148 @@
+/**
+ * Which nodes have room for a copy of a shard, and which replicas a full node keeps. Pure.
+ *
+ * The more a copy is needed, the further it may fill its receiver. The gaps between the levels leave room for writes,
+ * and keep replicas from moving back and forth. Moves that have started count, and are never cancelled for a level.
+ * While a node of an older version runs, there are no levels: it would get every copy that the others refuse.
+ */
+import { knownVoters, type ShardRow } from '../registry/placement.js';
+import type { NodeRow, Registry } from '../registry/registry.js';
+import { memoryLevels } from '../shard/node-budget.js';
+import { isDraining, isGone, lacksRoom, least, storageRankOf } from './node-choice.js';
+import { plus, ROOM_ERROR, shareOf, type Use, useOf } from './sizes.js';
+
+/** How far a copy may fill its receiver, the lowest first. At `any`, only the receiver decides. */
+export const copyLevels = {
+  /** It evens out nodes, or spreads a shard over zones. */
+  balance: memoryLevels.near,
+  /** It adds a missing replica. */
+  repair: 0.9,
+  /** It relieves a full node, or fills a new node as far as the others are. */
+  relief: memoryLevels.recovered,
+  /** A node leaves or has a new disk, or the shard is restored or has a single copy. */
+  any: Number.POSITIVE_INFINITY,
+} as const;
+
+const levels: readonly number[] = Object.values(copyLevels);
+
+/** The figures of two nodes can differ by this much, although they are equally full. */
+const MARGIN = 2 * ROOM_ERROR;
+
+const NOTHING: Use = { memory: 0, disk: 0 };
+
+/** The position of the lowest level that a share is within. */
+export function stepOf(share: number): number {
+  return levels.findIndex((level) => share <= level);
+}
+
+/** The room of all nodes in one registry. */
+export class Room {
+  readonly #registry: Pick<Registry, 'nodes' | 'placement'>;
+  /** By node. Empty while there are no levels. */
+  readonly #used = new Map<number, Use>();
+  readonly #reserved = new Set<NodeRow>();
+
+  /** @param holds the lists of nodes that count */
+  constructor(registry: Pick<Registry, 'nodes' | 'placement'>, holds: 'holders' | 'wanted' = 'holders') {
+    this.#registry = registry;
+    const { nodes, placement } = registry;
+    const isOld = (node: NodeRow): boolean => node.room === undefined && !node.isNew && !isGone(node, placement);
+    if ([...nodes.values()].some(isOld)) return;
+    for (const nodeId of nodes.keys()) this.#used.set(nodeId, NOTHING);
+    for (const row of placement.shards.values()) for (const nodeId of row[holds]) this.add(nodeId, row);
+  }
+
+  /** What its replicas take, together with this one. */
+  useOn(node: NodeRow, row?: ShardRow): Use {
+    return plus(this.#used.get(node.nodeId) ?? NOTHING, useOf(node, row ? [row] : []));
+  }
+
+  /** How full the node is, or would be with a further replica. */
+  shareOn(node: NodeRow, row?: ShardRow): number {
+    return this.#used.size === 0 ? 0 : shareOf(node, this.useOn(node, row));
+  }
+
+  /** Counts a further replica, or with -1 one less. */
+  add(nodeId: number, row: ShardRow, times = 1): void {
+    const [node, used] = [this.#registry.nodes.get(nodeId), this.#used.get(nodeId)];
+    if (node !== undefined && used !== undefined) this.#used.set(nodeId, plus(used, useOf(node, [row]), times));
+  }
+
+  /** Counts a move that starts. False if it has to be planned again, because an earlier one has taken its room. */
+  reserve(row: ShardRow, nodeIds: readonly number[]): boolean {
+    const nodes = nodeIds.flatMap((id) => this.#registry.nodes.get(id) ?? []);
+    if (nodes.some((node) => this.#reserved.has(node) && this.shareOn(node, row) > copyLevels.balance)) return false;
+    for (const node of nodes) this.#reserved.add(node);
+    for (const nodeId of nodeIds) this.add(nodeId, row);
+    return true;
+  }
+
+  /** The nodes that a copy would fill beyond 80 %, each with {@link stepOf}; or with undefined if it may not. */
+  tightNodes(row: ShardRow, givers: readonly number[] = []): ReadonlyMap<number, number | undefined> {
+    const others = [...this.#registry.nodes.values()].filter(({ nodeId }) => !hasOrGets(row, nodeId));
+    const tight = others.filter((node) => this.shareOn(node, row) > copyLevels.balance);
+    if (tight.length === 0) return new Map();
+    const levelOn = this.#levels(row, givers);
+    const stepOn = (node: NodeRow, share = this.shareOn(node, row)) =>
+      share <= levelOn(node) ? stepOf(share) : undefined;
+    return new Map(tight.map((node) => [node.nodeId, stepOn(node)]));
+  }
+
+  /** By shard, the full nodes that give it away. Each gives its largest replicas, until it is no longer full. */
+  givers(rows: readonly ShardRow[]): ReadonlyMap<number, readonly number[]> {
+    const givers = new Map<number, number[]>();
+    const full = [...this.#registry.nodes.values()].filter((node) => storageRankOf(node) === 'full');
+    const afterMoves = full.length === 0 ? this : new Room(this.#registry, 'wanted');
+    const fits = (row: ShardRow, node: NodeRow): boolean =>
+      storageRankOf(node) === 'usable' && this.shareOn(node, row) <= copyLevels.relief;
+    for (const node of full) {
+      const { nodeId } = node;
+      const held = rows.filter((row) => hasOrGets(row, nodeId));
+      for (const row of held.sort((a, b) => this.shareOn(node, b) - this.shareOn(node, a))) {
+        const isNeeded = () =>
+          afterMoves.shareOn(node) > copyLevels.relief - MARGIN && this.takers(row).some((taker) => fits(row, taker));
+        const stays = row.wanted.includes(nodeId);
+        if (stays && this.#used.size > 0 && !isNeeded()) continue;
+        if (stays) afterMoves.add(nodeId, row, -1);
+        givers.set(row.id, [...(givers.get(row.id) ?? []), nodeId]);
+      }
+    }
+    return givers;
+  }
+
+  /** The nodes that could get a further replica, if they have room for it. */
+  takers(row: ShardRow): readonly NodeRow[] {
+    const { nodes, placement } = this.#registry;
+    return [...nodes.values()].filter(
+      (node) => !hasOrGets(row, node.nodeId) && !isDraining(node, placement) && !lacksRoom(node, row.keyspace),
+    );
+  }
+
+  /** How far a copy of this shard may fill each node. */
+  #levels(row: ShardRow, givers: readonly number[]): (node: NodeRow) => number {
+    const { nodes, placement } = this.#registry;
+    const { replicas = 0, state } = placement.keyspaces.get(row.keyspace) ?? {};
+    const voters = knownVoters(row);
+    const live = [...nodes.values()].filter((node) => {
+      const mayGet = !isDraining(node, placement) && !lacksRoom(node, row.keyspace);
+      return !isGone(node, placement) && (voters.includes(node.nodeId) || (row.wanted.includes(node.nodeId) && mayGet));
+    });
+    const staying = live.filter((node) => !isDraining(node, placement) && !givers.includes(node.nodeId));
+    if (staying.length >= replicas) return () => copyLevels.balance;
+    if (state === 'restoring' || row.recovery !== undefined || live.some((node) => isDraining(node, placement)))
+      return () => copyLevels.any;
+    const level = staying.length < live.length ? copyLevels.relief : copyLevels.repair;
+    // A single node gets the second copy, so that a third does not come with it.
+    const second = live.length < 2 ? least(this.takers(row), [(node) => this.shareOn(node, row)]) : undefined;
+    const likeOthers = Math.min(copyLevels.relief, Math.max(...live.map((node) => this.shareOn(node))) + MARGIN);
+    return (node) => {
+      if ((node === second && staying.length === live.length) || voters.includes(node.replaces ?? 0))
+        return copyLevels.any;
+      return Math.max(level, node.isNew ? likeOthers : 0);
+    };
+  }
+}
+
+function hasOrGets(row: ShardRow, nodeId: number): boolean {
+  return row.wanted.includes(nodeId) || knownVoters(row).includes(nodeId);
+}
