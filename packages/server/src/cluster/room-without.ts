@@ -14,10 +14,11 @@ import {
   storageRanks,
 } from '../placement/node-choice.js';
 import { type PlanInput, plannedRows } from '../placement/replan.js';
-import { copyLevels, Room, stepOf } from '../placement/room.js';
+import { FULL, Room, stepOf } from '../placement/room.js';
 import { roomParts, shareOfPart, useOf } from '../placement/sizes.js';
 import type { ShardRow } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
+import { memoryLevels } from '../shard/node-budget.js';
 import { withoutTaker } from './drain-rules.js';
 import { listed, nodeSize } from './health/words.js';
 import type { Reports } from './keyspaces/keyspace-view.js';
@@ -42,7 +43,7 @@ export function roomWithout(registry: Registry, reports: Reports, nodeIds: reado
     while (on.length < count) {
       const takers = room.takers({ ...row, voters: row.wanted }).filter((node) => !goes(node) && !on.includes(node));
       const taker = least(takers, [
-        (node) => Number(room.shareOn(node, row) >= 1),
+        (node) => Number(room.shareOn(node, row) > FULL),
         (node) => storageRanks.indexOf(storageRankOf(node)),
         (node) => stepOf(room.shareOn(node, row)),
         (node) => countInZone(on, node.zone),
@@ -70,8 +71,8 @@ export function roomWithout(registry: Registry, reports: Reports, nodeIds: reado
   }
   const fullest = least([...receivers], [(node) => -room.shareOn(node)]);
   const share = fullest === undefined ? 0 : room.shareOn(fullest);
-  const figures = fullest && share > copyLevels.balance ? describe(fullest, room) : undefined;
-  if (share >= 1) {
+  const figures = fullest && share > memoryLevels.near ? describe(fullest, room) : undefined;
+  if (share > FULL) {
     const advice = `First add a node with about ${nodeSize(useOf({}, moved))}, or delete keys`;
     return {
       hasRoom: false,

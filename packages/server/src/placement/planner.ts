@@ -30,14 +30,14 @@ export interface PlanShard {
   readonly nodes: readonly number[];
   /** Nodes that have no room for it. */
   readonly tooLargeFor?: readonly number[];
-  /** By node: how tight it would make its room, from 1 to 3. It goes to a tighter node only if it has to. */
+  /** By node: how tight it would make its room, from 1 to 4. It goes to a tighter node only if it has to. */
   readonly tightOn?: Readonly<Record<number, number | undefined>>;
   /** Full nodes that need not give it away. */
   readonly keptBy?: readonly number[];
 }
 
 /** The values of `tightOn`, with 0. */
-const TIGHT_STEPS = 4;
+const TIGHT_STEPS = 5;
 
 /** The nodes of each shard, its leader first. The order of the input does not matter. */
 export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanShard[]): Map<number, number[]> {

@@ -11,19 +11,25 @@ import { memoryLevels } from '../shard/node-budget.js';
 import { isDraining, isGone, lacksRoom, least, storageRankOf } from './node-choice.js';
 import { plus, ROOM_ERROR, shareOf, type Use, useOf } from './sizes.js';
 
-/** How far a copy may fill its receiver, the lowest first. At `any`, only the receiver decides. */
+/**
+ * How far a copy may fill its receiver, the lowest first. The first two hold also if the figures are off. At `any`, only
+ * the receiver decides.
+ */
 export const copyLevels = {
   /** It evens out nodes, or spreads a shard over zones. */
-  balance: memoryLevels.near,
+  balance: memoryLevels.near - ROOM_ERROR,
   /** It adds a missing replica. */
-  repair: 0.9,
+  repair: 0.9 - ROOM_ERROR,
   /** It relieves a full node, or fills a new node as far as the others are. */
   relief: memoryLevels.recovered,
   /** A node leaves or has a new disk, or the shard is restored or has a single copy. */
   any: Number.POSITIVE_INFINITY,
 } as const;
 
-const levels: readonly number[] = Object.values(copyLevels);
+/** From here on, a node may be full, since its figures may be off. */
+export const FULL = memoryLevels.full - ROOM_ERROR;
+
+const levels = [...Object.values(copyLevels), FULL].sort((a, b) => a - b);
 
 /** The figures of two nodes can differ by this much, although they are equally full. */
 const MARGIN = 2 * ROOM_ERROR;
