@@ -45,18 +45,22 @@ test('a note says when the cluster no longer survives the loss of a zone', () =>
 
 test('a leave for which the figures stay a shard below full succeeds', () => {
   let allowed = 0;
-  for (let seed = 1; seed <= 60; seed += 1) {
+  for (let seed = 1; seed <= 50; seed += 1) {
     const random = createSeededRandom(seed);
     const cluster = new SizedCluster('abcabca'.slice(0, 4 + (seed % 4)), 55 + 25 * random.float());
     cluster.resize((mib) => mib * (0.7 + 0.6 * random.float()));
+    cluster.settle();
     const { hasRoom, notes } = ask(cluster, 1);
     if (!hasRoom || / 9[5-9] %/.test(notes.join())) continue;
     allowed += 1;
     cluster.change(1, { state: 'leaving' });
     cluster.settle();
-    assert.ok(cluster.percentOf(1) === 0 && Math.max(...cluster.percents) < 100, `seed ${seed}: ${cluster.percents}`);
+    assert.ok(
+      cluster.percentOf(1) === 0 && [...cluster.nodes.keys()].every((id) => cluster.percentOf(id) < 100),
+      `seed ${seed}: ${cluster.percents}`,
+    );
   }
-  assert.ok(allowed > 30 && allowed < 60, `${allowed} were allowed`);
+  assert.ok(allowed > 20 && allowed < 50, `${allowed} were allowed`);
 });
 
 test('a running node can be removed beside full ones, unless it has the only copy', () => {

@@ -86,6 +86,7 @@ export class SizedCluster {
         this.change(node.nodeId, { isShortOfSpace: isShort || undefined });
       }
       const change = nextPlacementChange({ ...this.registry, stateOf, isSettled: true });
+      for (const row of change?.keyspaces ?? []) this.keyspaces.set(row.name, row);
       this.deadNodes = [...(change?.deadNodes ?? this.deadNodes)];
       for (const row of change?.shards ?? []) {
         const { holders = [] } = this.shards.get(row.id) ?? {};
