@@ -135,6 +135,19 @@ Codes: NODE_DOWN
   assert.match((await ask(api, 'health')).out, /^Voters that can still fail: 0$/m, 'a node of an earlier version');
 });
 
+test('leave and demote print what gets worse, and go on', async (t) => {
+  const api = await startTestApi(t);
+  api.cluster.room = { hasRoom: true, summary: '', notes: ['it gets tight'] };
+  for (const [verb, err] of [
+    ['demote', 'note: it gets tight\n'],
+    ['leave', 'note: it gets tight\n'],
+    ['unpin', ''],
+  ] as const) {
+    const ran = await ask(api, verb, verb === 'unpin' ? '2' : '3');
+    assert.deepEqual([ran.code, ran.err], [0, err]);
+  }
+});
+
 test('each change of a node is sent, and answered when it is done', async (t) => {
   const api = await startTestApi(t);
   for (const [args, asked, out] of [
@@ -143,6 +156,7 @@ test('each change of a node is sent, and answered when it is done', async (t) =>
     [['unpin', '2'], ['unpin', 2, undefined], 'from now on, the cluster chooses whether node 2 is a voter'],
     [['transfer-leader', '3'], ['transferLeader', 3, undefined], 'node 3 is the leader'],
     [['remove', '2'], ['remove', 2, undefined], 'node 2 was removed'],
+    [['leave', '--cancel', '3'], ['cancelLeave', 3, undefined], 'node 3 stays in the cluster'],
     [['leave', '3'], ['leave', 3, undefined], 'node 3 has left'],
     [['leave'], ['leave', 1, undefined], 'the node has left'],
   ] as const) {

@@ -48,6 +48,19 @@ test('scale with keyspaces pins all surplus nodes first, then waits for as long 
   assert.deepEqual(asked.map(String), ['4,1', '5,1', '4,900']);
 });
 
+test('scale changes nothing without room for all surplus nodes, but goes on with --gone, and with older nodes', async (t) => {
+  const gone = { isConnected: false };
+  const { scale, asked, cluster } = await fivePods(t, { 3: gone, 4: gone });
+  cluster.roomWithout = async (...ids: unknown[]) => ({ hasRoom: false, summary: `no room for ${ids}`, notes: [] });
+  const { code, err } = await scale('3');
+  assert.deepEqual([code, asked], [exitCodes.failed.code, []]);
+  assert.equal(err, 'kvorum: nothing was changed, because the cluster needs more pods: no room for 4,5\n');
+  cluster.roomWithout = () => Promise.reject(new KvorumError('ROUTE_NOT_FOUND', 'no such route'));
+  assert.equal((await scale('3')).code, 0);
+  cluster.roomWithout = () => assert.fail();
+  assert.equal((await scale('3', '--gone')).code, 0);
+});
+
 test('scale: new pods change nothing before they exist, and get votes afterwards', async (t) => {
   const { scale, asked } = await fivePods(t, {}, 3);
   assert.equal((await scale('5', '--voters', '5')).code, 0);

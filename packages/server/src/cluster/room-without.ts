@@ -25,81 +25,82 @@ import type { Reports } from './keyspaces/keyspace-view.js';
 
 const partWords = { memory: 'its memory for keys', disk: 'its disk' } as const;
 
+/** A shard before and after its replicas are given out. */
+interface Outcome {
+  readonly row: ShardRow;
+  readonly before: readonly NodeRow[];
+  readonly after: readonly NodeRow[];
+  readonly isComplete: boolean;
+}
+
 /** @param nodeIds nodes that are leaving already count, too */
 export function roomWithout(registry: Registry, reports: Reports, nodeIds: readonly number[]): RoomAnswer {
-  const { nodes, placement } = withFreshMemory(registry, reports);
+  const fresh = withFreshMemory(registry, reports);
+  const room = new Room(fresh, 'wanted');
+  const outcomes = giveOut(fresh, room, nodeIds);
+  const kept = outcomes.filter(({ row, isComplete }) => !isComplete && nodeIds.some((id) => row.wanted.includes(id)));
+  if (kept.length > 0) {
+    const rows = kept.map(({ row }) => row);
+    return refusal(withoutTaker(rows, Math.min(...kept.map(({ after }) => after.length))));
+  }
+  const copies = outcomes.flatMap(({ row, before, after }) =>
+    after.flatMap((node) => (before.includes(node) ? [] : { row, node })),
+  );
+  const fullest = least(copies, [({ node }) => -room.shareOn(node)])?.node;
+  const share = fullest === undefined ? 0 : room.shareOn(fullest);
+  const figures = fullest && share > memoryLevels.near ? describe(fullest, room) : undefined;
+  if (share > FULL) {
+    const rows = copies.map(({ row }) => row);
+    const advice = `First add a node with about ${nodeSize(useOf({}, rows))}, or delete keys`;
+    return refusal(`the other nodes have no room for the replicas: ${figures}. ${advice}`);
+  }
+  const notes = [figures && `afterwards, ${figures}; add a node soon`, zoneNote(registry, outcomes, nodeIds)];
+  return {
+    hasRoom: true,
+    summary: 'the other nodes have room for the replicas',
+    notes: notes.flatMap((note) => note ?? []),
+  };
+}
+
+function refusal(summary: string): RoomAnswer {
+  return { hasRoom: false, summary, notes: [] };
+}
+
+/** Adds the copies to `room`, the largest first. */
+function giveOut({ nodes, placement }: PlanInput, room: Room, nodeIds: readonly number[]): readonly Outcome[] {
   const goes = (node: NodeRow): boolean =>
     nodeIds.includes(node.nodeId) || (isDraining(node, placement) && !isGone(node, placement));
-  const room = new Room({ nodes, placement }, 'wanted');
   const rows = [...plannedRows(placement)].sort((a, b) => (b.memoryBytes ?? 0) - (a.memoryBytes ?? 0));
-  const receivers = new Set<NodeRow>();
-  const moved: ShardRow[] = [];
-  const kept: { row: ShardRow; count: number }[] = [];
-  let needsZone = false;
-  for (const row of rows) {
-    const all = row.wanted.flatMap((id) => nodes.get(id) ?? []);
-    const on = all.filter((node) => !goes(node));
-    const count = Math.min(all.length, placement.keyspaces.get(row.keyspace)?.replicas ?? 0);
-    while (on.length < count) {
-      const takers = room.takers({ ...row, voters: row.wanted }).filter((node) => !goes(node) && !on.includes(node));
+  return rows.map((row) => {
+    const before = row.wanted.flatMap((id) => nodes.get(id) ?? []);
+    const after = before.filter((node) => !goes(node));
+    const count = Math.min(before.length, placement.keyspaces.get(row.keyspace)?.replicas ?? 0);
+    while (after.length < count) {
+      const takers = room.takers({ ...row, voters: row.wanted }).filter((node) => !goes(node) && !after.includes(node));
       const taker = least(takers, [
         (node) => Number(room.shareOn(node, row) > FULL),
         (node) => storageRanks.indexOf(storageRankOf(node)),
         (node) => stepOf(room.shareOn(node, row)),
-        (node) => countInZone(on, node.zone),
+        (node) => countInZone(after, node.zone),
         (node) => room.shareOn(node, row),
       ]);
       if (taker === undefined) break;
       room.add(taker.nodeId, row);
-      on.push(taker);
-      receivers.add(taker);
-      moved.push(row);
+      after.push(taker);
     }
-    if (on.length < count && nodeIds.some((id) => row.wanted.includes(id))) kept.push({ row, count: on.length });
-    needsZone ||= needsOneZone(on);
-  }
-  if (kept.length > 0) {
-    const count = Math.min(...kept.map((one) => one.count));
-    return {
-      hasRoom: false,
-      summary: withoutTaker(
-        kept.map(({ row }) => row),
-        count,
-      ),
-      notes: [],
-    };
-  }
-  const fullest = least([...receivers], [(node) => -room.shareOn(node)]);
-  const share = fullest === undefined ? 0 : room.shareOn(fullest);
-  const figures = fullest && share > memoryLevels.near ? describe(fullest, room) : undefined;
-  if (share > FULL) {
-    const advice = `First add a node with about ${nodeSize(useOf({}, moved))}, or delete keys`;
-    return {
-      hasRoom: false,
-      summary: `the other nodes have no room for the replicas: ${figures}. ${advice}`,
-      notes: [],
-    };
-  }
+    return { row, before, after, isComplete: after.length >= count };
+  });
+}
+
+function zoneNote({ cluster, nodes, placement }: Registry, outcomes: readonly Outcome[], nodeIds: readonly number[]) {
   const active = [...nodes.values()].filter((node) => !isDraining(node, placement));
-  const voters = registry.cluster?.wantedVoters ?? 1;
-  const survives =
-    canSpread(active, voters) && rows.every(({ wanted }) => !needsOneZone(wanted.flatMap((id) => nodes.get(id) ?? [])));
-  const willSurvive =
-    !needsZone &&
-    canSpread(
-      active.filter((node) => !goes(node)),
-      voters,
-    );
+  const staying = active.filter(({ nodeId }) => !nodeIds.includes(nodeId));
+  const survives = (all: readonly NodeRow[], when: 'before' | 'after'): boolean =>
+    canSpread(all, cluster?.wantedVoters ?? 1) && !outcomes.some((outcome) => needsOneZone(outcome[when]));
+  if (!survives(active, 'before') || survives(staying, 'after')) return undefined;
   const zones = [...new Set(nodeIds.flatMap((id) => nodes.get(id)?.zone || []))];
-  const notes = [
-    ...(figures === undefined ? [] : [`afterwards, ${figures}; add a node soon`]),
-    ...(survives && !willSurvive
-      ? [
-          `afterwards, the cluster no longer survives the loss of a zone; add a node${zones.length > 0 ? ` in zone ${listed(zones, 'and')}` : ''}`,
-        ]
-      : []),
-  ];
-  return { hasRoom: true, summary: 'the other nodes have room for the replicas', notes };
+  const where = zones.length === 0 ? '' : ` in zone ${listed(zones, 'and')}`;
+  return `afterwards, the cluster no longer survives the loss of a zone; add a node${where}`;
 }
 
 function describe(node: NodeRow, room: Room): string {

@@ -93,11 +93,12 @@ export class CompactionCalls {
   async compactable(revision: number, waitsForSilent: boolean): Promise<Compactable> {
     const answers = await this.#askAll({ revision, shard: this.#deps.shard, waitsFor: this.#waitsFor });
     const holds: NodeHold[] = [];
-    let patient = revision;
+    /** How far it may go if it waits for every reader. */
+    let forAll = revision;
     let short: Lacking | undefined;
     for (const [nodeId, answer] of answers) {
       const silent = answer === undefined && waitsForSilent ? this.#holdOfSilent(nodeId) : [];
-      patient = Math.min(patient, answer?.neededFrom ?? silent[0]?.from ?? revision);
+      forAll = Math.min(forAll, answer?.neededFrom ?? silent[0]?.from ?? revision);
       holds.push(...(answer === undefined ? silent : holdsIn(answer, revision)).map((hold) => ({ ...hold, nodeId })));
       if (answer?.lack !== undefined) short ??= { nodeId, lack: answer.lack };
     }
@@ -105,12 +106,12 @@ export class CompactionCalls {
     const lacking = short ?? this.#deps.refusal();
     const compactRevision = this.#deps.compactRevision();
     // Delete unneeded history first, because that may free enough. A manual compaction is not repeated, so it skips this step.
-    const isPressed = lacking !== undefined && (patient <= compactRevision || this.#wasUrgent || !waitsForSilent);
+    const skipsIdle = lacking !== undefined && (forAll <= compactRevision || this.#wasUrgent || !waitsForSilent);
     this.#wasUrgent = lacking !== undefined;
-    const firm = isPressed ? lowestOf(holds.filter(({ isIdle }) => !isIdle)) : undefined;
-    const allowed = isPressed ? Math.max(patient, firm?.from ?? revision) : patient;
-    if (isPressed && allowed > Math.max(patient, compactRevision)) this.#giveWay(holds, allowed, lacking);
-    const holder = allowed < revision ? (firm ?? lowestOf(holds)) : undefined;
+    const active = skipsIdle ? lowestOf(holds.filter(({ isIdle }) => !isIdle)) : undefined;
+    const allowed = skipsIdle ? Math.max(forAll, active?.from ?? revision) : forAll;
+    if (skipsIdle && allowed > Math.max(forAll, compactRevision)) this.#giveWay(holds, allowed, lacking);
+    const holder = allowed < revision ? (active ?? lowestOf(holds)) : undefined;
     if (waitsForSilent) this.#waitsFor = holder && { nodeId: holder.nodeId, kind: holder.kind };
     return { revision: allowed, isUrgent: lacking !== undefined };
   }

@@ -12,7 +12,7 @@ function copiesAt(nowMs: () => number) {
   const deps = {
     data: {},
     env: { clock: { nowMs }, disk: { space: async () => ({ freeBytes: 100 }) }, log: { warn: () => undefined } },
-    budget: { roomBelow: () => Number.POSITIVE_INFINITY },
+    budget: { roomBelow: () => Number.POSITIVE_INFINITY, countOf: () => 0, plan: { data: Number.POSITIVE_INFINITY } },
     loop: { shard: () => undefined },
     options: { electionTimeoutMs: 1_000, storage: 'disk', diskReserveBytes: 1 },
     storage: { nodeLog: { isNoSpace: false } },
