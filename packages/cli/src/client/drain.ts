@@ -17,15 +17,23 @@ const roomAnswer = z.object({ hasRoom: z.boolean(), summary: z.string(), notes: 
 
 /**
  * Whether the other nodes have room for the replicas of these, or else of the node that is asked. Prints the notes.
- * Undefined if that node has an older version.
+ * Undefined if that node has an older version, or the user may not ask. `--timeout` is meant for the change.
  */
-export async function askRoom(terminal: Terminal, flags: ConnectionFlags, nodes: readonly number[]) {
+export async function askRoom(
+  terminal: Terminal,
+  { timeout: _timeout, ...flags }: ConnectionFlags,
+  nodes: readonly number[],
+) {
   const target = withQuery('/cluster/room', { without: nodes.join() || undefined });
-  const answer = await readIfPossible(terminal, flags, (_, own) =>
-    askCluster(terminal, own, 'GET', target, roomAnswer),
-  );
-  for (const note of answer?.notes ?? []) printLine(terminal.stderr, `note: ${note}`);
-  return answer;
+  try {
+    const { shown } = await askCluster(terminal, { ...flags, timeout: CHANGE_MS }, 'GET', target, roomAnswer);
+    for (const note of shown.notes) printLine(terminal.stderr, `note: ${note}`);
+    return shown;
+  } catch (error) {
+    if (error instanceof CommandError && ['ROUTE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code))
+      return undefined;
+    throw error;
+  }
 }
 
 /** Whether there are keyspaces besides `default`. False also without an answer: the change will report that. */

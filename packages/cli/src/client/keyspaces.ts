@@ -15,6 +15,7 @@ const keyLocation = z.object({ keyspace: z.string(), slot: z.number().nullable()
 
 const rebalance = z.object({
   isPaused: z.boolean(),
+  waitingForRoom: z.number().default(0),
   movesLeft: z.number(),
   bytesLeft: z.number(),
   msLeft: z.number().nullable(),

@@ -135,6 +135,18 @@ Codes: NODE_DOWN
   assert.match((await ask(api, 'health')).out, /^Voters that can still fail: 0$/m, 'a node of an earlier version');
 });
 
+test('rebalance names a repair that waits for room, and --wait fails', async (t) => {
+  const api = await startTestApi(t);
+  const idle = { isPaused: false, movesLeft: 0, bytesLeft: 0, msLeft: 0, moves: [], splits: [] };
+  api.cluster.keyspaces.rebalance = async () => ({ ...idle, waitingForRoom: 2 });
+  const [shown, waited] = [await ask(api, 'rebalance'), await ask(api, 'rebalance', '--wait')];
+  assert.deepEqual([shown.code, shown.out], [0, 'No moves left. No node has room to repair 2 shards.\n']);
+  assert.deepEqual(
+    [waited.code, waited.err],
+    [exitCodes.failed.code, 'kvorum: a repair waits for room\n  To see what to add: kvorum health\n'],
+  );
+});
+
 test('leave and demote print what gets worse, and go on', async (t) => {
   const api = await startTestApi(t);
   api.cluster.room = { hasRoom: true, summary: '', notes: ['it gets tight'] };

@@ -37,7 +37,7 @@ export function rebalanceCommand(terminal: Terminal): Command {
       ]),
     )
     .option('--resume', 'undo --pause')
-    .option('--wait', 'print the progress until nothing is left; fails if a pause holds it back');
+    .option('--wait', 'print the progress until nothing is left; fails if a pause or a lack of room holds it back');
   return addClientFlags(command, 'time limit for each answer (default: 5s)')
     .addHelpText('after', EXAMPLES)
     .action((flags: RebalanceFlags) => rebalance(terminal, flags));
@@ -65,6 +65,8 @@ async function rebalance(terminal: Terminal, flags: RebalanceFlags): Promise<voi
     if (flags.json === true) printJson(stdout, raw);
     else printLine(stdout, summary(shown, copiedBytes));
   }
+  if (flags.wait === true && shown.waitingForRoom > 0)
+    throw new CommandError('failed', 'a repair waits for room', { hint: 'To see what to add: kvorum health' });
 }
 
 function isHeldBack({ moves, splits }: SeenRebalance): boolean {
@@ -93,7 +95,8 @@ function table(columns: readonly string[], rows: readonly string[][]): readonly 
   return rows.length === 0 ? [] : [...formatTable(columns, rows.slice(0, ROWS_MAX)), ...more, ''];
 }
 
-function summary({ isPaused, movesLeft, bytesLeft, msLeft, moves, splits }: SeenRebalance, copiedBytes = 0): string {
+function summary(shown: SeenRebalance, copiedBytes = 0): string {
+  const { isPaused, movesLeft, bytesLeft, msLeft, moves, splits, waitingForRoom } = shown;
   const done =
     copiedBytes === 0 || bytesLeft === 0
       ? ''
@@ -104,6 +107,7 @@ function summary({ isPaused, movesLeft, bytesLeft, msLeft, moves, splits }: Seen
   return [
     movesLeft === 0 ? 'No moves left.' : left,
     ...(blocked === 0 ? [] : [`${blocked} of them cannot go on; to see the reason: kvorum health.`]),
+    ...(waitingForRoom === 0 ? [] : [`No node has room to repair ${counted(waitingForRoom, 'shard')}.`]),
     ...(isPaused ? ['Paused: only repairs start. To continue: kvorum rebalance --resume'] : []),
   ].join(' ');
 }

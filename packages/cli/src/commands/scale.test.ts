@@ -54,7 +54,10 @@ test('scale changes nothing without room for all surplus nodes, but goes on with
   cluster.roomWithout = async (...ids: unknown[]) => ({ hasRoom: false, summary: `no room for ${ids}`, notes: [] });
   const { code, err } = await scale('3');
   assert.deepEqual([code, asked], [exitCodes.failed.code, []]);
-  assert.equal(err, 'kvorum: nothing was changed, because the cluster needs more pods: no room for 4,5\n');
+  assert.equal(
+    err,
+    'kvorum: nothing was changed, because no room for 4,5. Keep more pods, or first give them more room\n',
+  );
   cluster.roomWithout = () => Promise.reject(new KvorumError('ROUTE_NOT_FOUND', 'no such route'));
   assert.equal((await scale('3')).code, 0);
   cluster.roomWithout = () => assert.fail();

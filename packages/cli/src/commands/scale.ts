@@ -105,7 +105,7 @@ class Scaler {
     const ids = surplus.map(({ nodeId }) => nodeId);
     const room = ids.length === 0 ? undefined : await askRoom(this.#terminal, this.#flags, ids);
     if (room?.hasRoom === false) {
-      const message = `nothing was changed, because the cluster needs more pods: ${room.summary}`;
+      const message = `nothing was changed, because ${room.summary}. Keep more pods, or first give them more room`;
       throw new CommandError('failed', message, { code: 'MEMBERSHIP_REFUSED' });
     }
     // Repeated even if it was requested before, because it may not have been completed.

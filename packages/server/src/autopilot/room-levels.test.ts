@@ -91,6 +91,15 @@ test('a new node gets as full as the others, but not a smaller one', () => {
   }
 });
 
+test('so does one that was ready before the old node was removed', () => {
+  const cluster = new SizedCluster('abc', 92);
+  cluster.add('c');
+  cluster.settle();
+  cluster.change(3, { state: 'lost' });
+  cluster.settle();
+  assert.deepEqual([cluster.missing, cluster.percents], [0, [92, 92, 92]]);
+});
+
 test('a repair prefers nodes that stay below 80 %, and among fuller ones the missing zone', () => {
   const roomy = new SizedCluster('abcabc', 55);
   roomy.deadNodes = [6];

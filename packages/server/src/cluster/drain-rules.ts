@@ -82,7 +82,7 @@ function withoutMajority(rows: readonly ShardRow[], down: readonly number[], { k
 }
 
 /** @param count replicas that the other nodes can hold */
-export function withoutTaker(rows: readonly ShardRow[], count: number): string {
+function withoutTaker(rows: readonly ShardRow[], count: number): string {
   const other =
     count > 0
       ? `keep fewer replicas: kvorum keyspace alter ${nameOf(rows)} --replicas ${count}`

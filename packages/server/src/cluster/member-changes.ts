@@ -94,7 +94,7 @@ export class MemberChanges {
     return this.#letGo(nodeId, state, { state, leaveOnStop: undefined }, patienceOf(timeoutMs));
   }
 
-  /** Repeating it does no harm. The replicas that have moved come back like those of a new node. */
+  /** Repeating it does no harm. Moves that have begun go on, and their replicas come back like those of a new node. */
   async cancelLeave(nodeId: number): Promise<void> {
     await this.#find(nodeId);
     const { state } = await this.#parts.registry.update(nodeId, takeBackLeave);
@@ -137,8 +137,10 @@ export class MemberChanges {
     try {
       const { member, view } = await this.#find(nodeId);
       await this.#requireDispensable(view, member, state === 'lost' ? 'lost' : 'left');
+      // The command repeats its request while replicas move, which must not undo a cancel.
+      const isRepeat = member.state === 'leaving' && !member.leaveOnStop;
       if (state === 'lost') await this.#parts.registry.update(nodeId, change);
-      else await this.#save(member, change, takeBackLeave);
+      else await this.#save(member, isRepeat ? {} : change, takeBackLeave);
       await this.#drain(nodeId, patience, { isDone, isTakenBack: (row) => row.state === 'active', wish });
     } catch (error) {
       // An earlier request can complete the removal between any two of these steps.
@@ -191,21 +193,22 @@ export class MemberChanges {
    * Writes a change after which the node gives its replicas away, if the others have room. Of two changes at once, the
    * later one sees the other when it is written, and checks again.
    */
-  async #save({ nodeId }: ClusterMember, change: WantedNodeChange, undo: WantedNodeChange): Promise<void> {
+  async #save({ nodeId, isConnected }: ClusterMember, change: WantedNodeChange, undo: WantedNodeChange): Promise<void> {
     const { registry } = this.#parts;
     const draining = ({ nodes, placement } = registry.local()) =>
       [...nodes.keys()].filter((id) => isDraining(nodes.get(id), placement));
     const requireRoom = async (onRefusal?: () => Promise<unknown>): Promise<void> => {
-      const { hasRoom, summary } = await this.#cluster.roomWithout([nodeId]);
+      const { hasRoom, summary, advice } = await this.#cluster.roomWithout([nodeId]);
       if (hasRoom) return;
       await onRefusal?.();
-      throw refusedChange(`the cluster needs node ${nodeId}: ${summary}`);
+      const remove = isConnected ? '' : `. If it is gone for good: kvorum remove ${nodeId}`;
+      throw refusedChange(`the cluster needs node ${nodeId}: without it, ${summary}. ${advice}${remove}`);
     };
     const before = draining();
-    const isNew = !before.includes(nodeId) && this.#heldBy(nodeId).length > 0;
-    if (isNew) await requireRoom();
+    const needsRoom = !before.includes(nodeId) && this.#heldBy(nodeId).length > 0;
+    if (needsRoom) await requireRoom();
     await registry.update(nodeId, change);
-    if (isNew && draining().some((id) => id !== nodeId && !before.includes(id)))
+    if (needsRoom && draining().some((id) => id !== nodeId && !before.includes(id)))
       await requireRoom(() => registry.update(nodeId, undo));
   }
 
@@ -280,7 +283,7 @@ function answering(health: readonly NodeHealth[]): (nodeId: number) => boolean {
 
 function takenBack(nodeId: number): KvorumError {
   return refusedChange(
-    `node ${nodeId} stays as it was, because the change was taken back: by an operator, or because no other node could take over. See kvorum health, then try again`,
+    `node ${nodeId} stays as it was, because the change was taken back. If no operator did that, no other node could take over: add a node, then try again`,
   );
 }
 

@@ -118,8 +118,9 @@ export class NodeClusterService implements ClusterService {
         state === 'leaving' ? `node ${nodeId} is leaving the cluster. To keep it: kvorum leave --cancel ${nodeId}` : [],
       ),
     ];
-    const waiting = waitingForRoom(registry);
-    const room = { waiting: waiting.map(({ row }) => row.id), warnings: roomWarnings(registry, waiting, reports) };
+    const planned = { ...registry, placement: this.keyspaces.planOf(registry) };
+    const waiting = waitingForRoom(planned);
+    const room = { waiting: waiting.map(({ row }) => row.id), warnings: roomWarnings(planned, waiting, reports) };
     const shards = { votes, areRightsOn: this.#parts.self.areRightsOn(), room };
     const diagnosis = diagnose(view, answers, placed, shards);
     const isOld = lacksShards(this.#parts.self.nodeId, registry.placement, reports);

@@ -18,8 +18,8 @@ test('a leave is refused with figures if a node would become full, and has a not
   });
   assert.deepEqual(ask(new SizedCluster('aaaa', 78, { part: 'disk' }), 4), {
     hasRoom: false,
-    summary:
-      'the other nodes have no room for the replicas: node 2 would use 104 % of its disk. First add a node with about 256 MiB of memory and 1,999 MiB of disk, or delete keys',
+    summary: 'node 2 would use 104 % of its disk',
+    advice: 'First add a node with about 256 MiB of memory and 1,999 MiB of disk, or enlarge the disks',
     notes: [],
   });
 });
@@ -27,7 +27,7 @@ test('a leave is refused with figures if a node would become full, and has a not
 test('nodes that go together, or are leaving already, count together', () => {
   const cluster = new SizedCluster('aaaaaa', 70);
   assert.deepEqual([ask(cluster, 5).hasRoom, ask(cluster, 5, 6).hasRoom], [true, false]);
-  assert.match(ask(cluster, 3, 4, 5, 6).summary, /^no other node can take its replica of keyspace data/);
+  assert.match(ask(cluster, 3, 4, 5, 6).summary, /^too few nodes can take the replicas of keyspace data/);
   cluster.change(6, { state: 'leaving' });
   assert.equal(ask(cluster, 5).hasRoom, false);
 });
@@ -43,24 +43,28 @@ test('a note says when the cluster no longer survives the loss of a zone', () =>
   for (const [zones, percent, notes] of table) assert.deepEqual(ask(new SizedCluster(zones, percent), 3).notes, notes);
 });
 
-test('a leave for which the figures stay a shard below full succeeds', () => {
+test('a leave that is allowed succeeds, also beside an open repair, and leaves no node full', () => {
   let allowed = 0;
-  for (let seed = 1; seed <= 50; seed += 1) {
+  for (let seed = 1; seed <= 40; seed += 1) {
     const random = createSeededRandom(seed);
-    const cluster = new SizedCluster('abcabca'.slice(0, 4 + (seed % 4)), 55 + 25 * random.float());
-    cluster.resize((mib) => mib * (0.7 + 0.6 * random.float()));
+    const cluster = new SizedCluster('abcabca'.slice(0, 4 + (seed % 4)), 55 + 25 * random.float(), { shards: 16 });
+    cluster.resize((mib) => mib * (0.85 + 0.3 * random.float()));
     cluster.settle();
-    const { hasRoom, notes } = ask(cluster, 1);
-    if (!hasRoom || / 9[5-9] %/.test(notes.join())) continue;
+    if (seed % 3 === 0) cluster.change(2, { state: 'lost' });
+    if (!ask(cluster, 1).hasRoom) continue;
     allowed += 1;
     cluster.change(1, { state: 'leaving' });
     cluster.settle();
-    assert.ok(
-      cluster.percentOf(1) === 0 && [...cluster.nodes.keys()].every((id) => cluster.percentOf(id) < 100),
-      `seed ${seed}: ${cluster.percents}`,
-    );
+    assert.ok(cluster.percentOf(1) === 0 && Math.max(...cluster.percents) <= 100, `seed ${seed}: ${cluster.percents}`);
   }
-  assert.ok(allowed > 20 && allowed < 50, `${allowed} were allowed`);
+  assert.ok(allowed > 20 && allowed < 40, `${allowed} were allowed`);
+});
+
+test('a leave that fits only as a whole is allowed, and one beside an older node says that it is not checked', () => {
+  const cluster = new SizedCluster('aaaaa', 70.4, { shards: 8 });
+  assert.match(ask(cluster, 1).notes.join(), / 88 % /);
+  cluster.change(2, { room: undefined });
+  assert.deepEqual(ask(cluster, 1).notes, ['the room is not checked until all nodes are upgraded']);
 });
 
 test('a running node can be removed beside full ones, unless it has the only copy', () => {

@@ -1,114 +1,110 @@
 /**
- * Whether the other nodes have room for the replicas of some that go. It gives out each replica as the planner would,
- * with the memory that the nodes have just reported. Pure.
+ * Whether the other nodes have room for the replicas of some that go. It runs the planner to its end, with the memory
+ * that the nodes have just reported. So it counts open repairs, and nodes that are leaving already. Pure.
  */
 import type { RoomAnswer } from '../membership/cluster-service.js';
-import {
-  canSpread,
-  countInZone,
-  isDraining,
-  isGone,
-  least,
-  needsOneZone,
-  storageRankOf,
-  storageRanks,
-} from '../placement/node-choice.js';
-import { type PlanInput, plannedRows } from '../placement/replan.js';
-import { FULL, Room, stepOf } from '../placement/room.js';
+import { canSpread, isDraining, least, needsOneZone } from '../placement/node-choice.js';
+import { type PlanInput, plannedRows, replan, rowsOf } from '../placement/replan.js';
+import { FULL, Room } from '../placement/room.js';
 import { roomParts, shareOfPart, useOf } from '../placement/sizes.js';
-import type { ShardRow } from '../registry/placement.js';
+import { haveSameNodes, knownVoters, type ShardRow } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { memoryLevels } from '../shard/node-budget.js';
-import { withoutTaker } from './drain-rules.js';
-import { listed, nodeSize } from './health/words.js';
+import { keyspacesOf } from './drain-rules.js';
+import { nodeSizeFor } from './health/room-warnings.js';
+import { listed } from './health/words.js';
 import type { Reports } from './keyspaces/keyspace-view.js';
 
-const partWords = { memory: 'its memory for keys', disk: 'its disk' } as const;
+const partWords = {
+  memory: { name: 'its memory for keys', advice: 'delete keys' },
+  disk: { name: 'its disk', advice: 'enlarge the disks' },
+} as const;
 
-/** A shard before and after its replicas are given out. */
-interface Outcome {
-  readonly row: ShardRow;
-  readonly before: readonly NodeRow[];
-  readonly after: readonly NodeRow[];
-  readonly isComplete: boolean;
-}
+/** Each round takes a node to its next level, so a few are enough. */
+const ROUNDS_MAX = 100;
 
-/** @param nodeIds nodes that are leaving already count, too */
 export function roomWithout(registry: Registry, reports: Reports, nodeIds: readonly number[]): RoomAnswer {
-  const fresh = withFreshMemory(registry, reports);
-  const room = new Room(fresh, 'wanted');
-  const outcomes = giveOut(fresh, room, nodeIds);
-  const kept = outcomes.filter(({ row, isComplete }) => !isComplete && nodeIds.some((id) => row.wanted.includes(id)));
-  if (kept.length > 0) {
-    const rows = kept.map(({ row }) => row);
-    return refusal(withoutTaker(rows, Math.min(...kept.map(({ after }) => after.length))));
-  }
-  const copies = outcomes.flatMap(({ row, before, after }) =>
-    after.flatMap((node) => (before.includes(node) ? [] : { row, node })),
+  const before = withFreshMemory(registry, reports);
+  const after = afterMoves(before, nodeIds);
+  const rows = plannedRows(before.placement).filter(({ wanted }) => wanted.some((id) => nodeIds.includes(id)));
+  const endOf = ({ id }: ShardRow) => after.placement.shards.get(id)?.wanted ?? [];
+  const kept = rows.filter((row) => endOf(row).some((id) => nodeIds.includes(id)));
+  if (kept.length > 0)
+    return refusal(`too few nodes can take the replicas of ${keyspacesOf(kept)}`, 'First add a node');
+  const room = new Room(after);
+  if (!room.isKnown && rows.length > 0)
+    return {
+      hasRoom: true,
+      summary: 'the room is unknown',
+      notes: ['the room is not checked until all nodes are upgraded'],
+    };
+  const receivers = rowsOf(
+    after,
+    rows.flatMap((row) => endOf(row).filter((id) => !knownVoters(row).includes(id))),
   );
-  const fullest = least(copies, [({ node }) => -room.shareOn(node)])?.node;
-  const share = fullest === undefined ? 0 : room.shareOn(fullest);
-  const figures = fullest && share > memoryLevels.near ? describe(fullest, room) : undefined;
-  if (share > FULL) {
-    const rows = copies.map(({ row }) => row);
-    const advice = `First add a node with about ${nodeSize(useOf({}, rows))}, or delete keys`;
-    return refusal(`the other nodes have no room for the replicas: ${figures}. ${advice}`);
-  }
-  const notes = [figures && `afterwards, ${figures}; add a node soon`, zoneNote(registry, outcomes, nodeIds)];
-  return {
-    hasRoom: true,
-    summary: 'the other nodes have room for the replicas',
-    notes: notes.flatMap((note) => note ?? []),
-  };
+  const fullest = least(receivers, [(node) => -room.shareOn(node)]);
+  const { share = 0, figures, advice } = fullest === undefined ? {} : describe(fullest, room);
+  if (share > FULL)
+    return refusal(`${figures}`, `First add a node with about ${nodeSizeFor(before, rows)}, or ${advice}`);
+  const notes = [
+    ...(share > memoryLevels.near ? [`afterwards, ${figures}; add a node soon`] : []),
+    ...zoneNotes(
+      registry,
+      rows.map((row) => [row.wanted, endOf(row)]),
+      nodeIds,
+    ),
+  ];
+  return { hasRoom: true, summary: 'the other nodes have room for the replicas', notes };
 }
 
-function refusal(summary: string): RoomAnswer {
-  return { hasRoom: false, summary, notes: [] };
+function refusal(summary: string, advice: string): RoomAnswer {
+  return { hasRoom: false, summary, advice, notes: [] };
 }
 
-/** Adds the copies to `room`, the largest first. */
-function giveOut({ nodes, placement }: PlanInput, room: Room, nodeIds: readonly number[]): readonly Outcome[] {
-  const goes = (node: NodeRow): boolean =>
-    nodeIds.includes(node.nodeId) || (isDraining(node, placement) && !isGone(node, placement));
-  const rows = [...plannedRows(placement)].sort((a, b) => (b.memoryBytes ?? 0) - (a.memoryBytes ?? 0));
-  return rows.map((row) => {
-    const before = row.wanted.flatMap((id) => nodes.get(id) ?? []);
-    const after = before.filter((node) => !goes(node));
-    const count = Math.min(before.length, placement.keyspaces.get(row.keyspace)?.replicas ?? 0);
-    while (after.length < count) {
-      const takers = room.takers({ ...row, voters: row.wanted }).filter((node) => !goes(node) && !after.includes(node));
-      const taker = least(takers, [
-        (node) => Number(room.shareOn(node, row) > FULL),
-        (node) => storageRanks.indexOf(storageRankOf(node)),
-        (node) => stepOf(room.shareOn(node, row)),
-        (node) => countInZone(after, node.zone),
-        (node) => room.shareOn(node, row),
-      ]);
-      if (taker === undefined) break;
-      room.add(taker.nodeId, row);
-      after.push(taker);
+/** The registry when these nodes have been leaving until no move is left. */
+function afterMoves(before: PlanInput, nodeIds: readonly number[]): PlanInput {
+  const nodes = new Map(before.nodes);
+  for (const node of rowsOf(before, nodeIds))
+    if (node.state === 'active') nodes.set(node.nodeId, { ...node, state: 'leaving' });
+  const shards = new Map(before.placement.shards);
+  const after = { nodes, placement: { ...before.placement, shards } };
+  for (let round = 0, isMoving = true; isMoving && round < ROUNDS_MAX; round += 1) {
+    for (const row of replan(after)) shards.set(row.id, row);
+    const [room, roomOfPlan] = [new Room(after), new Room(after)];
+    const moving = plannedRows(after.placement).filter(({ planned, holders }) => !haveSameNodes(planned, holders));
+    for (const row of moving) {
+      const { planned, holders } = row;
+      const newcomers = planned.filter((id) => !holders.includes(id));
+      if (room.reserve(row, newcomers, roomOfPlan))
+        shards.set(row.id, { ...row, wanted: planned, holders: planned, voters: planned });
     }
-    return { row, before, after, isComplete: after.length >= count };
-  });
+    isMoving = moving.length > 0;
+  }
+  return after;
 }
 
-function zoneNote({ cluster, nodes, placement }: Registry, outcomes: readonly Outcome[], nodeIds: readonly number[]) {
+/** @param moves the nodes of each shard, before and after */
+function zoneNotes(registry: Registry, moves: readonly (readonly (readonly number[])[])[], nodeIds: readonly number[]) {
+  const { cluster, nodes, placement } = registry;
   const active = [...nodes.values()].filter((node) => !isDraining(node, placement));
   const staying = active.filter(({ nodeId }) => !nodeIds.includes(nodeId));
-  const survives = (all: readonly NodeRow[], when: 'before' | 'after'): boolean =>
-    canSpread(all, cluster?.wantedVoters ?? 1) && !outcomes.some((outcome) => needsOneZone(outcome[when]));
-  if (!survives(active, 'before') || survives(staying, 'after')) return undefined;
-  const zones = [...new Set(nodeIds.flatMap((id) => nodes.get(id)?.zone || []))];
+  const survivals = [
+    [active, staying].map((some) => canSpread(some, cluster?.wantedVoters ?? 1)),
+    ...moves.map((lists) => lists.map((ids) => !needsOneZone(rowsOf(registry, ids)))),
+  ];
+  if (!survivals.some(([now, later]) => now && !later)) return [];
+  const zones = [...new Set(rowsOf(registry, nodeIds).flatMap(({ zone }) => zone || []))];
   const where = zones.length === 0 ? '' : ` in zone ${listed(zones, 'and')}`;
-  return `afterwards, the cluster no longer survives the loss of a zone; add a node${where}`;
+  return [`afterwards, the cluster no longer survives the loss of a zone; add a node${where}`];
 }
 
-function describe(node: NodeRow, room: Room): string {
-  const use = room.useOn(node);
-  const share = (name: keyof typeof partWords): number => shareOfPart(node.room?.[name], use[name]);
-  const name = least(roomParts, [(one) => -share(one)]) ?? 'memory';
-  const percent = share(name) > 10 ? 'far more than' : `${Math.round(100 * share(name))} % of`;
-  return `node ${node.nodeId} would use ${percent} ${partWords[name]}`;
+function describe(node: NodeRow, room: Room) {
+  const shareOf = (name: keyof typeof partWords): number => shareOfPart(node.room?.[name], room.useOn(node)[name]);
+  const part = least(roomParts, [(one) => -shareOf(one)]) ?? 'memory';
+  const { name, advice } = partWords[part];
+  // A disk can have next to no room.
+  const percent = shareOf(part) > 10 ? 'far more than' : `${Math.round(100 * shareOf(part))} % of`;
+  return { share: shareOf(part), figures: `node ${node.nodeId} would use ${percent} ${name}`, advice };
 }
 
 /** The errors of many rows add up, and a leave may use all the room there is. */

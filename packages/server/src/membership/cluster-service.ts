@@ -173,8 +173,10 @@ export interface StopObstacle {
 export interface RoomAnswer {
   /** Whether the other nodes can take the replicas, and none becomes full. */
   readonly hasRoom: boolean;
-  /** The answer in a sentence or two. */
+  /** The answer in words; for a no, with figures. */
   readonly summary: string;
+  /** For a no: what would help. */
+  readonly advice?: string;
   /** What gets worse all the same: a node passes 80 %, or the cluster no longer survives the loss of a zone. */
   readonly notes: readonly string[];
 }

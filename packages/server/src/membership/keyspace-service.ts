@@ -117,6 +117,8 @@ export interface Rebalance {
   readonly isPaused: boolean;
   /** Replicas to add, remove or move, plus the splits. */
   readonly movesLeft: number;
+  /** Shards that lack a replica for which no node has room. Missing if there are none. */
+  readonly waitingForRoom?: number;
   /** How much these moves and splits still have to copy. */
   readonly bytesLeft: number;
   /** An estimate; null until a speed was measured, and while a move is paused or blocked, or a split is left. */

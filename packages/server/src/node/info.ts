@@ -359,7 +359,7 @@ export class RunningNodeInfo implements NodeInfo {
         served.all,
         rights,
         advice.memory,
-        waitingForRoom(membership.registry.local()).length > 0,
+        () => waitingForRoom(membership.registry.local()).length > 0,
       ),
       ...this.#deps.spaceGuard.warnings(
         advice[storage.nodeLog.isNoSpace || !this.#deps.budget.isMemoryFull ? 'disk space' : 'memory'],

@@ -5,7 +5,6 @@
  * `optimize.ts` then corrects what such single choices get wrong: of the plans that keep zones apart and are most even,
  * the result is one that copies the fewest replicas.
  */
-import { REPLICAS_PER_NODE_MAX } from '../registry/placement.js';
 import { byZone, copies, DraftNode, type DraftShard } from './draft.js';
 import { countInZone, least, type StorageRank, storageRanks } from './node-choice.js';
 import { optimize } from './optimize.js';
@@ -30,14 +29,11 @@ export interface PlanShard {
   readonly nodes: readonly number[];
   /** Nodes that have no room for it. */
   readonly tooLargeFor?: readonly number[];
-  /** By node: how tight it would make its room, from 1 to 4. It goes to a tighter node only if it has to. */
-  readonly tightOn?: Readonly<Record<number, number | undefined>>;
+  /** By node: how tight it would make its room, from 1 up. It goes to a tighter node only if it has to. */
+  readonly tightOn?: Readonly<Record<number, number>>;
   /** Full nodes that need not give it away. */
   readonly keptBy?: readonly number[];
 }
-
-/** The values of `tightOn`, with 0. */
-const TIGHT_STEPS = 5;
 
 /** The nodes of each shard, its leader first. The order of the input does not matter. */
 export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanShard[]): Map<number, number[]> {
@@ -66,46 +62,48 @@ export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanS
 /** For each shard, nodes rank by their storage, then by their room. A rank gets what better ones could not take. */
 function assignByRank(nodes: readonly PlanNode[], shards: readonly PlanShard[], ring: Ring): Map<number, number[]> {
   const byId = new Map(nodes.map((node) => [node.nodeId, node]));
+  const steps = 1 + shards.reduce((most, { tightOn = {} }) => Math.max(most, ...Object.values(tightOn)), 0);
   const rankOf = ({ nodes: present, tooLargeFor, tightOn, keptBy }: PlanShard, nodeId: number): number | undefined => {
     const node = byId.get(nodeId);
     if (node === undefined || !(present.includes(nodeId) || (takesReplicas(node) && !tooLargeFor?.includes(nodeId))))
       return undefined;
     const status = node.status === 'full' && keptBy?.includes(nodeId) ? 'usable' : node.status;
-    return storageRanks.findIndex((one) => one === status) * TIGHT_STEPS + (tightOn?.[nodeId] ?? 0);
+    return storageRanks.findIndex((one) => one === status) * steps + (tightOn?.[nodeId] ?? 0);
   };
-  const plan = new Map<number, number[]>(shards.map(({ id }) => [id, []]));
-  const earlier = ({ id }: PlanShard) => (plan.get(id) ?? []).flatMap((nodeId) => byId.get(nodeId) ?? []);
-  for (let rank = 0; rank < storageRanks.length * TIGHT_STEPS; rank += 1) {
-    const rest = shards.filter((shard) => earlier(shard).length < shard.replicas);
+  const plan = new Map<PlanShard, readonly PlanNode[]>(shards.map((shard) => [shard, []]));
+  for (let rank = 0; rank < storageRanks.length * steps; rank += 1) {
+    const rest = shards.filter((shard) => (plan.get(shard)?.length ?? 0) < shard.replicas);
     const isOfRank = (shard: PlanShard, { nodeId }: Pick<PlanNode, 'nodeId'>) => rankOf(shard, nodeId) === rank;
-    const ofRank = nodes.flatMap((node) => {
-      if (!rest.some((shard) => isOfRank(shard, node))) return [];
-      const count = [...plan.values()].filter((ids) => ids.includes(node.nodeId)).length;
-      return { ...node, replicasMax: (node.replicasMax ?? REPLICAS_PER_NODE_MAX) - count };
-    });
-    if (ofRank.length > 0) for (const [id, ids] of assign(ofRank, rest, isOfRank, ring, earlier)) plan.set(id, ids);
+    const ofRank = nodes.filter((node) => rest.some((shard) => isOfRank(shard, node)));
+    if (ofRank.length === 0) continue;
+    const chosen = assign(ofRank, rest, isOfRank, ring, plan);
+    for (const shard of rest) plan.set(shard, chosen.get(shard.id)?.flatMap((id) => byId.get(id) ?? []) ?? []);
   }
-  return plan;
+  return new Map([...plan].map(([{ id }, on]) => [id, on.map(({ nodeId }) => nodeId)]));
 }
 
 export function takesReplicas({ status, isAway }: PlanNode): boolean {
   return (status === 'usable' || status === 'memory') && isAway !== true;
 }
 
-/** @param earlier nodes that have the shard in any case; only their zones count */
+/** @param earlier by shard, the nodes that have it in any case */
 function assign(
   planNodes: readonly PlanNode[],
   planShards: readonly PlanShard[],
   isAllowed: (shard: PlanShard, node: DraftNode) => boolean,
   ring: Ring,
-  earlier: (shard: PlanShard) => readonly PlanNode[] = () => [],
+  earlier: ReadonlyMap<PlanShard, readonly PlanNode[]> = new Map(),
 ): Map<number, number[]> {
   const draftOf = ({ nodeId, zone, replicasMax }: PlanNode): DraftNode => new DraftNode(nodeId, zone, replicasMax);
   const nodes = planNodes.map(draftOf);
+  // What a node has already counts towards even nodes, and cannot move.
+  for (const [{ id, keyspace }, holders] of earlier)
+    for (const holder of holders)
+      nodes[planNodes.indexOf(holder)]?.add({ id, keyspace, replicas: 0, present: [], allowed: [], on: [] });
   const shards = planShards.map((shard): DraftShard => {
     const { id, keyspace, replicas, nodes: present } = shard;
     const allowed = nodes.filter((node) => isAllowed(shard, node));
-    return { id, keyspace, replicas, present, allowed, on: earlier(shard).map(draftOf) };
+    return { id, keyspace, replicas, present, allowed, on: earlier.get(shard)?.map(draftOf) ?? [] };
   });
   for (const shard of shards) for (const node of shard.allowed) if (copies(shard, node) === 0) node.add(shard);
   for (const shard of shards) fit(shard, ring);

@@ -65,22 +65,27 @@ export function planShards(registry: PlanInput, from: 'planned' | 'wanted'): Pla
   return rows.map((row) => {
     const { id: shard, keyspace } = row;
     const voters = knownVoters(row);
-    const tight = room.tightNodes(row, fullGivers.get(shard));
+    const { tooLargeFor: aboveLevel, tightOn } = room.limitsOf(row, fullGivers.get(shard));
     const isRefused = (id: number): boolean => lacksRoom(nodes.get(id), keyspace) && !voters.includes(id);
-    const tooLargeFor = [...nodes.keys()].filter((id) => isRefused(id) || (tight.has(id) && !tight.get(id)));
+    const tooLargeFor = [...aboveLevel, ...[...nodes.keys()].filter(isRefused)];
     // A node that should be drained, or has no room, does not keep a replica that it has not got yet.
     const present = row[from].filter((id) => voters.includes(id) || !(isDrained(id) || tooLargeFor.includes(id)));
     // If no other node can take over any more, a voter that was giving its replica away keeps it.
-    const isInDoubt = row[from].some((id) => isRefused(id) || tight.has(id));
+    const isInDoubt = row[from].some((id) => tooLargeFor.includes(id) || id in tightOn);
     const givers = voters.filter(
       (id) => !present.includes(id) && (isInDoubt || isDrained(id) || isFull(nodes.get(id))),
     );
     return {
       ...{ id: shard, keyspace, replicas: placement.keyspaces.get(keyspace)?.replicas ?? 0 },
-      ...{ nodes: [...present, ...givers], tooLargeFor, tightOn: Object.fromEntries(tight) },
+      ...{ nodes: [...present, ...givers], tooLargeFor, tightOn },
       keptBy: voters.filter((id) => isFull(nodes.get(id)) && !fullGivers.get(shard)?.includes(id)),
     };
   });
+}
+
+/** Leaves out the nodes that are removed. */
+export function rowsOf({ nodes }: Pick<PlanInput, 'nodes'>, ids: readonly number[]): readonly NodeRow[] {
+  return ids.flatMap((id) => nodes.get(id) ?? []);
 }
 
 function statusOf(row: NodeRow, placement: Placement): PlanNode['status'] {

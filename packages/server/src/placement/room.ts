@@ -9,7 +9,8 @@ import { knownVoters, type ShardRow } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { memoryLevels } from '../shard/node-budget.js';
 import { isDraining, isGone, lacksRoom, least, storageRankOf } from './node-choice.js';
-import { plus, ROOM_ERROR, shareOf, type Use, useOf } from './sizes.js';
+import type { PlanShard } from './planner.js';
+import { plus, ROOM_ERROR, roomParts, shareOf, shareOfPart, type Use, useOf } from './sizes.js';
 
 /**
  * How far a copy may fill its receiver, the lowest first. The first two hold also if the figures are off. At `any`, only
@@ -37,7 +38,7 @@ const MARGIN = 2 * ROOM_ERROR;
 const NOTHING: Use = { memory: 0, disk: 0 };
 
 /** The position of the lowest level that a share is within. */
-export function stepOf(share: number): number {
+function stepOf(share: number): number {
   return levels.findIndex((level) => share <= level);
 }
 
@@ -46,7 +47,8 @@ export class Room {
   readonly #registry: Pick<Registry, 'nodes' | 'placement'>;
   /** By node. Empty while there are no levels. */
   readonly #used = new Map<number, Use>();
-  readonly #reserved = new Set<NodeRow>();
+  /** {@link stepOf} the nodes that stay, if they had all replicas in equal shares. */
+  #meanStep: number | undefined;
 
   /** @param holds the lists of nodes that count */
   constructor(registry: Pick<Registry, 'nodes' | 'placement'>, holds: 'holders' | 'wanted' = 'holders') {
@@ -65,7 +67,7 @@ export class Room {
 
   /** How full the node is, or would be with a further replica. */
   shareOn(node: NodeRow, row?: ShardRow): number {
-    return this.#used.size === 0 ? 0 : shareOf(node, this.useOn(node, row));
+    return this.isKnown ? shareOf(node, this.useOn(node, row)) : 0;
   }
 
   /** Counts a further replica, or with -1 one less. */
@@ -74,24 +76,37 @@ export class Room {
     if (node !== undefined && used !== undefined) this.#used.set(nodeId, plus(used, useOf(node, [row]), times));
   }
 
-  /** Counts a move that starts. False if it has to be planned again, because an earlier one has taken its room. */
-  reserve(row: ShardRow, nodeIds: readonly number[]): boolean {
+  /** False while a node of an older version runs. */
+  get isKnown(): boolean {
+    return this.#used.size > 0;
+  }
+
+  /** Counts a move that starts. False if moves since `planned` have taken its room, so that it must be planned again. */
+  reserve(row: ShardRow, nodeIds: readonly number[], planned: Room): boolean {
     const nodes = nodeIds.flatMap((id) => this.#registry.nodes.get(id) ?? []);
-    if (nodes.some((node) => this.#reserved.has(node) && this.shareOn(node, row) > copyLevels.balance)) return false;
-    for (const node of nodes) this.#reserved.add(node);
+    if (nodes.some((node) => stepOf(this.shareOn(node, row)) !== stepOf(planned.shareOn(node, row)))) return false;
     for (const nodeId of nodeIds) this.add(nodeId, row);
     return true;
   }
 
-  /** The nodes that a copy would fill beyond 80 %, each with {@link stepOf}; or with undefined if it may not. */
-  tightNodes(row: ShardRow, givers: readonly number[] = []): ReadonlyMap<number, number | undefined> {
-    const others = [...this.#registry.nodes.values()].filter(({ nodeId }) => !hasOrGets(row, nodeId));
-    const tight = others.filter((node) => this.shareOn(node, row) > copyLevels.balance);
-    if (tight.length === 0) return new Map();
-    const levelOn = this.#levels(row, givers);
-    const stepOn = (node: NodeRow, share = this.shareOn(node, row)) =>
-      share <= levelOn(node) ? stepOf(share) : undefined;
-    return new Map(tight.map((node) => [node.nodeId, stepOn(node)]));
+  /** The nodes that a copy may not go to, and those that it should go to last. @param givers from {@link givers} */
+  limitsOf(row: ShardRow, givers: readonly number[] = []): Required<Pick<PlanShard, 'tooLargeFor' | 'tightOn'>> {
+    const { nodes, placement } = this.#registry;
+    const others = [...nodes.values()].filter(({ nodeId }) => !hasOrGets(row, nodeId));
+    const leaves = (node?: NodeRow) => node !== undefined && isDraining(node, placement) && !isGone(node, placement);
+    // A leave must fit as a whole, so it spreads its copies evenly over nodes that all have to pass a level.
+    const lowest = row.wanted.some((id) => leaves(nodes.get(id))) ? (this.#meanStep ??= this.#stepOfMean()) : 0;
+    const tooLargeFor: number[] = [];
+    const tightOn: Record<number, number> = {};
+    let levelOn: ((node: NodeRow) => number) | undefined;
+    for (const node of others) {
+      const share = this.shareOn(node, row);
+      if (share <= copyLevels.balance && lowest === 0) continue;
+      levelOn ??= this.#levels(row, givers);
+      if (share > levelOn(node)) tooLargeFor.push(node.nodeId);
+      else tightOn[node.nodeId] = Math.max(lowest, stepOf(share));
+    }
+    return { tooLargeFor, tightOn };
   }
 
   /** By shard, the full nodes that give it away. Each gives its largest replicas, until it is no longer full. */
@@ -106,9 +121,9 @@ export class Room {
       const held = rows.filter((row) => hasOrGets(row, nodeId));
       for (const row of held.sort((a, b) => this.shareOn(node, b) - this.shareOn(node, a))) {
         const isNeeded = () =>
-          afterMoves.shareOn(node) > copyLevels.relief - MARGIN && this.takers(row).some((taker) => fits(row, taker));
+          afterMoves.shareOn(node) > copyLevels.relief - MARGIN && this.#takers(row).some((taker) => fits(row, taker));
         const stays = row.wanted.includes(nodeId);
-        if (stays && this.#used.size > 0 && !isNeeded()) continue;
+        if (stays && this.isKnown && !isNeeded()) continue;
         if (stays) afterMoves.add(nodeId, row, -1);
         givers.set(row.id, [...(givers.get(row.id) ?? []), nodeId]);
       }
@@ -117,11 +132,25 @@ export class Room {
   }
 
   /** The nodes that could get a further replica, if they have room for it. */
-  takers(row: ShardRow): readonly NodeRow[] {
+  #takers(row: ShardRow): readonly NodeRow[] {
     const { nodes, placement } = this.#registry;
     return [...nodes.values()].filter(
       (node) => !hasOrGets(row, node.nodeId) && !isDraining(node, placement) && !lacksRoom(node, row.keyspace),
     );
+  }
+
+  #stepOfMean(): number {
+    const { nodes, placement } = this.#registry;
+    const staying = [...nodes.values()].filter((node) => !isDraining(node, placement) && !node.isInMemory);
+    if (!this.isKnown || staying.length === 0) return 0;
+    const replicas = [...placement.shards.values()].flatMap((row) => row.wanted.map(() => row));
+    const shares = roomParts.map((name) => {
+      const sum = (field: 'limitBytes' | 'otherBytes', orElse: number): number =>
+        staying.reduce((total, { room }) => total + (room?.[name]?.[field] ?? orElse), 0);
+      const all = { limitBytes: sum('limitBytes', Number.POSITIVE_INFINITY), otherBytes: sum('otherBytes', 0) };
+      return shareOfPart(all, useOf({}, replicas)[name]);
+    });
+    return stepOf(Math.max(...shares));
   }
 
   /** How far a copy of this shard may fill each node. */
@@ -139,12 +168,16 @@ export class Room {
       return () => copyLevels.any;
     const level = staying.length < live.length ? copyLevels.relief : copyLevels.repair;
     // A single node gets the second copy, so that a third does not come with it.
-    const second = live.length < 2 ? least(this.takers(row), [(node) => this.shareOn(node, row)]) : undefined;
+    const second = live.length < 2 ? least(this.#takers(row), [(node) => this.shareOn(node, row)]) : undefined;
     const likeOthers = Math.min(copyLevels.relief, Math.max(...live.map((node) => this.shareOn(node))) + MARGIN);
+    const youngest = voters.length > live.length ? Math.max(...nodes.keys()) : undefined;
     return (node) => {
       if ((node === second && staying.length === live.length) || voters.includes(node.replaces ?? 0))
         return copyLevels.any;
-      return Math.max(level, node.isNew ? likeOthers : 0);
+      const hasNoMore = (other: NodeRow) =>
+        roomParts.every((name) => this.useOn(node, row)[name] <= this.useOn(other)[name]);
+      const isReplacement = node.isNew || (node.nodeId === youngest && live.some(hasNoMore));
+      return Math.max(level, isReplacement ? likeOthers : 0);
     };
   }
 }

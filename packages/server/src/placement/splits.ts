@@ -55,7 +55,7 @@ const waitTexts = {
   memory: (node) => `${node} has no memory for a second copy of the shard's keys; give it more (memoryBytes)`,
   quota: () => "one half needs more than half of the shard's quota; raise the quota, or spread the keys over more tags",
   uneven: () =>
-    'one half would get most of the data, but only half of any quota; spread the keys over more tags, raise --split-at, or split anyway with --shards',
+    'one half would get most of the data; spread the keys over more tags, turn splits off with --split-at off, or split anyway with --shards',
 } satisfies Record<string, (node: string) => string>;
 
 interface Wait {

@@ -433,7 +433,7 @@ test('a learner that went wrong after its last comparison gets no vote', async (
   assert.ok(rig.alarms.some((line) => /^10.0.0.4: .* is corrupt/.test(line)));
 });
 
-test('a move that does not fit stores nothing, waits longer each time, and goes on when there is room', async (t) => {
+test('a move that does not fit is not tried, says so, and goes on when there is room', async (t) => {
   const rig = new Rig();
   t.after(() => rig.end());
   await rig.begin('placed');
@@ -442,22 +442,13 @@ test('a move that does not fit stores nothing, waits longer each time, and goes 
   await rig.join(4);
   await rig.pass(1_000);
   await rig.setFree(4, 13 * MIB);
-  await rig.drive(keyspaces.alter('placed', { replicas: 4 }));
-  const refusals = () => rig.lines.filter((line) => line.includes('has no room for a copy')).length;
-  const timesMs = [];
-  for (const count of [1, 2, 3]) {
-    for (let seconds = 0; refusals() < count; seconds += 1) {
-      assert.ok(seconds < 200, 'another attempt');
-      await rig.pass(1_000);
-    }
-    timesMs.push(rig.clock.nowMs());
-  }
-  const [first = 0, second = 0, third = 0] = timesMs;
-  assert.ok(third - second > 1.5 * (second - first), timesMs.join());
   await rig.pass(2_000);
-  assert.match(await rig.warnings('NO_ROOM_FOR_COPY'), /node 4 .* placed \(2 MiB\); free 1 MiB/);
-  assert.equal((await rig.drive(keyspaces.describe('placed'))).movesLeft, 0);
-  assert.ok(!rig.lines.some((line) => line.includes('copied a keyspace')));
+  await rig.drive(keyspaces.alter('placed', { replicas: 4 }));
+  await rig.pass(20_000);
+  assert.match(await rig.warnings('NO_ROOM_FOR_REPLICA'), /1 shard of keyspace placed.* add a node with about/);
+  const { movesLeft, waitingForRoom } = await rig.drive(keyspaces.rebalance());
+  assert.deepEqual([movesLeft, waitingForRoom], [0, 1]);
+  assert.ok(!rig.lines.some((line) => /copied a keyspace|has no room for a copy/.test(line)));
   await rig.setFree(4, 20 * MIB);
   await rig.pass(6_000);
   assert.deepEqual([rig.voters, await rig.warnings()], [[1, 2, 3, 4], '']);
@@ -473,5 +464,5 @@ test('a repair goes to another node if the planned one has no room', async (t) =
   await rig.join(5);
   rig.machine(3).kill();
   await rig.untilVoters(1, 2, 5);
-  assert.match(await rig.warnings('NO_ROOM_FOR_COPY'), /node 4 /);
+  assert.ok(!rig.lines.some((line) => line.includes('has no room for a copy')));
 });

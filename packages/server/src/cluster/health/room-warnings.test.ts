@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SizedCluster } from '../../autopilot/testing/sized-cluster.js';
+import { MIB, SizedCluster } from '../../autopilot/testing/sized-cluster.js';
 import { oversizeOf } from '../../placement/splits.js';
 import { type KeyspaceRow, SPLIT_AT_BYTES_DEFAULT } from '../../registry/placement.js';
 import { roomWarnings, waitingForRoom } from './room-warnings.js';
@@ -21,6 +21,18 @@ test('a repair that waits names the node to add, and the zone that has a majorit
   ]);
   for (const _ of 'cc') cluster.add('c');
   assert.deepEqual(warningsOf(cluster), []);
+});
+
+test('the node to add also holds `default`', () => {
+  const cluster = new SizedCluster('aaaa', 35);
+  const room = { memory: { limitBytes: 1_000 * MIB, otherBytes: 450 * MIB } };
+  for (const id of cluster.nodes.keys()) cluster.change(id, { room });
+  cluster.deadNodes = [4];
+  const [, mib = ''] = /about ([\d,]+) MiB of memory/.exec(warningsOf(cluster).join()) ?? assert.fail();
+  // Keys get half of what the process leaves.
+  const limitBytes = ((Number(mib.replace(',', '')) - 256) / 2) * MIB;
+  cluster.add('a', 0, { room: { memory: { ...room.memory, limitBytes } } });
+  assert.deepEqual([warningsOf(cluster), cluster.missing], [[], 0]);
 });
 
 test('too few nodes, two zones and a small node are no lack of room', () => {

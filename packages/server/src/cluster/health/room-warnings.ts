@@ -2,13 +2,13 @@
 import { slotCount } from '@kvorum/protocol';
 import { type Warning, warn } from '../../env/warnings.js';
 import { canSpread, isDraining, isGone, needsOneZone } from '../../placement/node-choice.js';
-import { type PlanInput, plannedRows } from '../../placement/replan.js';
-import { useOf } from '../../placement/sizes.js';
+import { type PlanInput, plannedRows, rowsOf } from '../../placement/replan.js';
+import { type Use, useOf } from '../../placement/sizes.js';
 import { hasSlotsToSplit, memoryShareOf, SPLIT_AT_MEMORY, splitsByMemory } from '../../placement/splits.js';
 import { knownVoters, REPLICAS_PER_NODE_MAX, type ShardRow, shardsHeldBy } from '../../registry/placement.js';
 import type { NodeRow } from '../../registry/registry.js';
 import type { Reports } from '../keyspaces/keyspace-view.js';
-import { counted, listed, namesOf, nodeSize } from './words.js';
+import { counted, inMiB, listed, namesOf } from './words.js';
 
 /** A shard that lacks replicas, although there are nodes for them. */
 export interface WaitingShard {
@@ -21,13 +21,14 @@ const SPLIT_WARNINGS_MAX = 3;
 
 export function waitingForRoom({ nodes, placement }: PlanInput): readonly WaitingShard[] {
   const mayHoldMore = (node: NodeRow): boolean =>
-    !isDraining(node, placement) &&
     shardsHeldBy(placement, node.nodeId).length < (node.replicasMax ?? REPLICAS_PER_NODE_MAX);
-  const takers = [...nodes.values()].filter(mayHoldMore);
+  let takers: readonly NodeRow[] | undefined;
   return plannedRows(placement).flatMap((row) => {
-    const live = rowsOf(nodes, row.planned).filter((node) => !isGone(node, placement));
+    const live = rowsOf({ nodes }, row.planned).filter((node) => !isGone(node, placement));
     const missing = (placement.keyspaces.get(row.keyspace)?.replicas ?? 0) - live.length;
-    return missing > 0 && takers.some((node) => !live.includes(node)) ? { row, missing } : [];
+    if (missing <= 0) return [];
+    takers ??= [...nodes.values()].filter((node) => !isDraining(node, placement) && mayHoldMore(node));
+    return takers.some((node) => !live.includes(node)) ? { row, missing } : [];
   });
 }
 
@@ -43,7 +44,7 @@ function missingReplicas({ nodes, placement }: PlanInput, waiting: readonly Wait
   const gone = [...nodes.values()].filter((node) => isGone(node, placement) && node.zone !== '');
   const zones = [...new Set(gone.map(({ zone }) => `zone ${zone}`))];
   const where = zones.length === 0 ? '' : `, if possible in ${listed(zones, 'and')}`;
-  const advice = `add ${count === 1 ? 'a node' : `${count} nodes, each`} with about ${nodeSize(useOf({}, rows))}${where}`;
+  const advice = `add ${count === 1 ? 'a node' : `${count} nodes, each`} with about ${nodeSizeFor({ nodes, placement }, rows)}${where}`;
   return warn(
     'NO_ROOM_FOR_REPLICA',
     `${what}; the other replicas serve. The repair goes on when there is room: ${advice}. Do not restart a node to give it more, because that stops shards with two replicas`,
@@ -56,7 +57,7 @@ function zoneMajorities({ nodes, placement }: PlanInput): readonly Warning[] {
   const holders = members.filter(({ isInMemory }) => !isInMemory);
   const rows = plannedRows(placement).filter(
     (row) =>
-      [knownVoters(row), row.planned].every((ids) => needsOneZone(rowsOf(nodes, ids))) &&
+      [knownVoters(row), row.planned].every((ids) => needsOneZone(rowsOf({ nodes }, ids))) &&
       canSpread(holders, row.planned.length),
   );
   if (rows.length === 0) return [];
@@ -80,21 +81,27 @@ function lateSplits({ nodes, placement }: PlanInput, reports: Reports): readonly
     if (row.isOversized || (keyspace.targetShards ?? 1) >= shards || !hasSlotsToSplit(row)) continue;
     const sizes = row.voters.flatMap((id) => reports.get(id)?.get(row.id)?.memoryBytes ?? []);
     const size = row.memoryBytes === undefined ? { memoryBytes: Math.max(0, ...sizes) } : row;
+    // Shards never merge, so fewer than there are would be refused.
+    const least = 2 ** Math.ceil(Math.log2(keyspace.shards.length));
     if (memoryShareOf(row, size, nodes) > SPLIT_AT_MEMORY)
-      late.set(row.keyspace, Math.max(shards, late.get(row.keyspace) ?? 0));
+      late.set(row.keyspace, Math.max(shards, least, late.get(row.keyspace) ?? 0));
   }
   return [...late]
     .slice(0, SPLIT_WARNINGS_MAX)
     .flatMap(([name, shards]) =>
       warn(
         'SPLIT_NEEDED',
-        `a shard of keyspace ${name} takes over a sixth of a node's memory for keys, and cannot split once a second copy no longer fits. If it will grow, split it now: kvorum keyspace alter ${name} --shards ${shards}. If not: kvorum keyspace alter ${name} --split-at off`,
+        `a shard of keyspace ${name} takes over a sixth of a node's memory for keys, and cannot split once a second copy no longer fits. If it will grow, split it now: kvorum keyspace alter ${name} --shards ${shards}. If not, or if most keys have one tag: kvorum keyspace alter ${name} --split-at off`,
       ),
     );
 }
 
-function rowsOf(nodes: PlanInput['nodes'], ids: readonly number[]): readonly NodeRow[] {
-  return ids.flatMap((id) => nodes.get(id) ?? []);
+/** The node that these replicas need beside `default`, by the rules of docs/memory.md. */
+export function nodeSizeFor({ nodes, placement }: PlanInput, rows: readonly ShardRow[]): string {
+  const running = [...nodes.values()].filter((node) => !isGone(node, placement));
+  const bytesOf = (name: keyof Use): number =>
+    useOf({}, rows)[name] + Math.max(0, ...running.map(({ room }) => room?.[name]?.otherBytes ?? 0));
+  return `${inMiB(2 ** 28 + 2.5 * bytesOf('memory'))} of memory and ${inMiB(2 ** 30 + 1.25 * bytesOf('disk'))} of disk`;
 }
 
 function shardsOf(rows: readonly ShardRow[]): string {

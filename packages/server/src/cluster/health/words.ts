@@ -77,11 +77,6 @@ export function inMiB(bytes: number): string {
   return `${Math.ceil(bytes / 2 ** 20).toLocaleString('en-US')} MiB`;
 }
 
-/** The node that replicas of this size need, by the rules of docs/memory.md. */
-export function nodeSize({ memory, disk }: { readonly memory: number; readonly disk: number }): string {
-  return `${inMiB(2 ** 28 + 2.5 * memory)} of memory and ${inMiB(2 ** 30 + 1.25 * disk)} of disk`;
-}
-
 /** `a, b or c`. */
 export function listed(words: readonly string[], last: string): string {
   const [end = ''] = words.slice(-1);

@@ -52,6 +52,7 @@ import {
   shardsOf,
   unplacedVotes,
 } from './keyspace-view.js';
+import { waitingForRoom } from '../health/room-warnings.js';
 import { rebalanceOf } from './rebalance-view.js';
 import { ReplicaReports } from './replica-reports.js';
 import { withSplits } from './split-view.js';
@@ -177,21 +178,21 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   /** As {@link NodeKeyspaceService.list}, from reports that the caller has. */
   describeAll(registry: Registry, reports: Reports): readonly KeyspaceInfo[] {
-    const placement = this.#planOf(registry);
+    const placement = this.planOf(registry);
     const all = describeAll(this.#default(registry), placement, reports, this.#needed(registry, reports));
     return withSplits(all, { ...registry, placement }, reports);
   }
 
   /** The voters of all shards, from reports that the caller has. */
   votes(registry: Registry, reports: Reports): ClusterVotes {
-    const { serving, loading } = placedVotes(this.#planOf(registry), reports);
+    const { serving, loading } = placedVotes(this.planOf(registry), reports);
     return { serving: [...this.#unplaced(registry, reports), ...serving], loading };
   }
 
   /** For metrics, which wait for no other node: by this node's registry and connections, and what others said recently. */
   known(recent: Survey | undefined): KeyspacesHealth {
     const registry = this.#parts.registry.local();
-    const placement = this.#planOf(registry);
+    const placement = this.planOf(registry);
     const connected = viewOf(this.#parts, registry).members.filter(({ isConnected }) => isConnected);
     const reports = new Map(connected.map(({ nodeId }) => [nodeId, undefined]));
     const detailed = new Map(connected.map(({ nodeId }) => [nodeId, recent?.reports.get(nodeId)]));
@@ -204,7 +205,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 
   /** The placement as it will be when the planner has run: right after a join, its rows would show no move. */
-  #planOf(registry: Registry): Placement {
+  planOf(registry: Registry): Placement {
     if (this.#plan?.registry !== registry) {
       const { placement } = registry;
       const shards = new Map(placement.shards);
@@ -225,11 +226,16 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async #rebalance(registry: Registry): Promise<Rebalance> {
     const reports = await this.askAll(registry);
-    return rebalanceOf(this.describeAll(registry, reports), this.#planOf(registry), reports);
+    const placement = this.planOf(registry);
+    const { length } = waitingForRoom({ ...registry, placement });
+    return {
+      ...rebalanceOf(this.describeAll(registry, reports), placement, reports),
+      ...(length > 0 && { waitingForRoom: length }),
+    };
   }
 
   async #describe(registry: Registry, row: KeyspaceRow): Promise<{ info: KeyspaceInfo; reports: Reports }> {
-    const placement = this.#planOf(registry);
+    const placement = this.planOf(registry);
     const { nodes } = registry;
     const nodeIds = new Set(shardsOf(row, placement).flatMap(({ holders, planned }) => [...holders, ...planned]));
     const { self, shards } = this.#parts;

@@ -56,14 +56,14 @@ export async function askForSnapshot({ peers }: MemoryRoomDeps, { leader, raw, s
 /**
  * For `health`; none while there is enough.
  * @param holderAdvice if the room is taken by history whose compaction waits
- * @param lacksReplicas a restart would stop one of its shards
+ * @param lacksReplicas whether a repair waits for room; a restart could then stop shards
  */
 export function memoryWarning(
   budget: NodeBudget,
   shards: readonly { readonly name: string; readonly replica: Replica }[],
   rights: Rights,
   holderAdvice?: string,
-  lacksReplicas = false,
+  lacksReplicas = () => false,
 ): readonly Warning[] {
   if (budget.roomBelow('near') > 0) return [];
   const byName = new Map<string, number>();
@@ -78,7 +78,7 @@ export function memoryWarning(
   const [state, effect] = budget.isMemoryFull
     ? ['full', 'Writes are refused unless other nodes can take over']
     : ['almost full', 'At the limit, writes are refused'];
-  const more = lacksReplicas ? 'Add a node' : `Give the node more than ${inMiB(budget.plan.total)} (memoryBytes)`;
+  const more = lacksReplicas() ? 'Add a node' : `Give the node more than ${inMiB(budget.plan.total)} (memoryBytes)`;
   const advice = `${START_WORKERS} ${more}, or delete keys: kvorum del PREFIX --prefix${flag} && kvorum compact${flag}${leases}`;
   const message = `the memory for keys, leases and sessions is ${state}: ${inMiB(budget.dataBytes)} of ${inMiB(budget.plan.data)}, most of it in keyspace ${largest}. ${effect}. ${holderAdvice ?? advice}`;
   return warnWithUser(budget.isMemoryFull ? 'MEMORY_FULL' : 'MEMORY_ALMOST_FULL', message, user);

@@ -36,9 +36,9 @@ for (const keyspace of ['default', 'orders']) {
     await says(/you can delete/);
 
     await machine.disk.remove('data/shards');
-    await says(/^$/);
     // The stores of this machine take no room on its disk.
     await leaveFree(100 * MIB);
+    await says(/^$/);
     await cluster.settle(shard, 3);
     await cluster.until(() => cluster.registry(3).local().removed.has(3), 'the end of the old node');
     await machine.stop();

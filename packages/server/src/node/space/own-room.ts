@@ -1,11 +1,13 @@
 /** Measures the limits that a node reports in its row, and what it uses of them (`placement/sizes.ts`). */
-import { isRoomOutdated, type Use, useOf } from '../../placement/sizes.js';
-import type { NodeRoom, NodeRow } from '../../registry/registry.js';
+import { waitingForRoom } from '../../cluster/health/room-warnings.js';
+import { copyLevels, Room } from '../../placement/room.js';
+import { isRoomOutdated, shareOfPart, type Use, useOf } from '../../placement/sizes.js';
+import type { NodeRoom, NodeRow, Registry } from '../../registry/registry.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
 import type { NodeParts } from '../node-parts.js';
 import type { IncomingCopies } from './incoming-copies.js';
 
-export interface OwnRoomDeps extends Pick<NodeParts, 'budget' | 'lifecycle' | 'loop' | 'space' | 'storage'> {
+export interface OwnRoomDeps extends Pick<NodeParts, 'budget' | 'data' | 'lifecycle' | 'loop' | 'space' | 'storage'> {
   readonly registry: Pick<RegistryStore, 'local'>;
 }
 
@@ -24,6 +26,7 @@ export class OwnRoom {
   readonly #copies: Pick<IncomingCopies, 'receivedBytes'>;
   #measured: Measured | undefined;
   #nextMs = 0;
+  #repair: { readonly registry: Registry; readonly isHeldUp: boolean } | undefined;
 
   constructor(deps: OwnRoomDeps, copies: Pick<IncomingCopies, 'receivedBytes'>) {
     this.#deps = deps;
@@ -40,6 +43,22 @@ export class OwnRoom {
       this.#nextMs = nowMs + MEASURE_MS;
     };
     space.measure().then(note).catch(lifecycle.fail);
+  }
+
+  /** Whether a repair waits that this node's disk has no room for. Such a copy is never offered. */
+  get holdsUpRepair(): boolean {
+    const registry = this.#deps.registry.local();
+    const node = registry.nodes.get(this.#deps.data.nodeId);
+    if (node?.room?.disk === undefined) return false;
+    if (this.#repair?.registry !== registry) {
+      const waiting = waitingForRoom(registry).find(({ row }) => !row.planned.includes(node.nodeId));
+      const use = waiting && new Room(registry).useOn(node, waiting.row);
+      this.#repair = {
+        registry,
+        isHeldUp: use !== undefined && shareOfPart(node.room.disk, use.disk) > copyLevels.repair,
+      };
+    }
+    return this.#repair.isHeldUp;
   }
 
   /** What the row should say. */

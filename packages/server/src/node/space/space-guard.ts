@@ -98,7 +98,7 @@ export class SpaceGuard {
 
   /** Whether the disk has no room for a replica. */
   get lacksDiskSpace(): boolean {
-    return this.#deps.storage.nodeLog.isNoSpace || this.copies.lacksDiskSpace;
+    return this.#deps.storage.nodeLog.isNoSpace || this.copies.lacksDiskSpace || this.#room.holdsUpRepair;
   }
 
   /** As of the last tick; it may be this one. */

@@ -207,7 +207,7 @@ test('if leaveOnStop does not succeed in time, the node stays a member, and retu
     assert.equal((await world.start(2, {})).status().nodeId, nodeId);
   }));
 
-test('an interrupted stop does not leave the node marked as leaving; a removal by an operator stays', () =>
+test('an interrupted stop does not leave the node marked as leaving; a removal by an operator stays for now', () =>
   inWorld(async (world) => {
     const [first, second, third] = await world.cluster(3);
     const shards = world.machine(1).life?.shards;
@@ -221,8 +221,8 @@ test('an interrupted stop does not leave the node marked as leaving; a removal b
     assert.deepEqual([stateOf(second), stateOf(third)], ['leaving', 'leaving']);
     await world.start(2, {});
     await world.until(() => stateOf(second) === 'active', 'the wish to be taken back');
-    await world.pass(1000);
     assert.equal(stateOf(third), 'leaving');
+    await world.until(() => stateOf(third) === 'active', 'the end of a leave for which there is no spare');
   }));
 
 test('a node with damaged data joins anew beside it; the data moves away when the node is replaced', () =>
