@@ -52,6 +52,15 @@ test("the values' schema accepts the chart's own and tested values, and refuses 
     assert.equal(schema.safeParse({ ...values, ...wrong }).success, false, JSON.stringify(wrong));
 });
 
+test('a node accepts the highest bootstrapExpect of the schema, which is enough for its most pods', () => {
+  const { replicas, bootstrapExpect } = JSON.parse(read(`${chart}/values.schema.json`)).properties;
+  assert.ok(2 * bootstrapExpect.maximum > replicas.maximum);
+  const manifests = read('deploy/kubernetes/kvorum.yaml');
+  const expecting = (count) => readObjects(manifests.replace(/(?<=KVORUM_BOOTSTRAP_EXPECT, value: ")3/, count));
+  assert.deepEqual(problemsOf(expecting(bootstrapExpect.maximum)), []);
+  assert.equal(problemsOf(expecting(bootstrapExpect.maximum + 1)).length, 1);
+});
+
 test('compose.yaml has only settings that a node knows', () => {
   const known = new Set(settingRows.map(({ variable }) => variable));
   const { services } = parse(read('compose.yaml'), { merge: true });

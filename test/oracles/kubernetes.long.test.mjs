@@ -18,7 +18,8 @@ const chart = 'deploy/helm/kvorum';
 const releases = JSON.parse(readFileSync(new URL('kubernetes/releases.json', import.meta.url), 'utf8'));
 /** Values that Helm must refuse, with a part of the error. */
 const refused = [
-  { name: 'two-clusters', values: { replicas: 6 }, says: /more than half of the replicas/ },
+  { name: 'two-clusters', values: { replicas: 6 }, says: /more than half of the replicas.* to 4 or more/ },
+  { name: 'two-large-ones', values: { replicas: 256, bootstrapExpect: 128 }, says: /to 129 or more/ },
   { name: 'waits-forever', values: { replicas: 1 }, says: /nodes wait forever/ },
   { name: 'typing-mistake', values: { replica: 5 }, says: /additional propert.*replica/i },
   { name: 'as-root', values: { userId: 0 }, says: /userId/ },
@@ -156,6 +157,27 @@ test('jobs scale the cluster if the number of pods changes, and only then', { sk
 test('an upgrade is refused only if it would stop a pod that the majority needs', { skip }, () => {
   const { Problems } = ask(upgrades.map((upgrade) => releaseOf(upgrade, setIn(rendered[upgrade.name]))));
   for (const { name, says = /^$/ } of upgrades) assert.match(Problems[name].join(), says, `${name}: ${Problems[name]}`);
+});
+
+test('a large cluster grows only by fewer pods than could create another one', { skip }, () => {
+  const claim = (name) => ({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name } });
+  const disks = (count, set = 'kvorum') => Array.from({ length: count }, (_, pod) => claim(`data-${set}-${pod}`));
+  const cases = [
+    [disks(5), 30, 26, /^$/],
+    [disks(5), 30, 25, /25 pods get new disks.* to 26 or more/],
+    [disks(5), 30, 3, /more than half.* to 26 or more/],
+    [disks(29), 30, 3, /more than half.* to 16 or more/],
+    [disks(128), 256, 129, /^$/],
+    [disks(127), 256, 129, /at most 128 at once/],
+    [disks(3), 17, 9, /^$/],
+    [disks(5, 'kvorum-2'), 30, 16, /^$/],
+    // Disks that no pod uses hold no member.
+    [disks(60).slice(25), 30, 16, /25 pods get new disks/],
+  ];
+  for (const [objects, replicas, bootstrapExpect, says] of cases) {
+    const { Problems } = ask([{ name: 'kvorum', values: { replicas, bootstrapExpect }, objects }]);
+    assert.match(Problems.kvorum.join(), says, JSON.stringify([replicas, bootstrapExpect, Problems.kvorum]));
+  }
 });
 
 test('a StatefulSet keeps the size of its disks, however that is written', { skip }, () => {

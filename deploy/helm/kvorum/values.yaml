@@ -6,8 +6,8 @@ replicas: 3
 # Further nodes are learners: they serve reads and replace failed voters.
 # Empty: auto for a new cluster, while an existing one keeps what it has.
 voters: ""
-# If this many pods find no cluster, they create one. Must be more than half of the pods. A change restarts the pods one
-# by one.
+# If this many pods find no cluster, they create one. Must be more than half of the pods, and should be more than the
+# pods that you add at once. At most 129. A change restarts the pods one by one.
 bootstrapExpect: 3
 # Nodes refuse nodes of clusters with another name.
 clusterName: kvorum

@@ -50,6 +50,25 @@ app.kubernetes.io/component: node
 {{- .Values.voters | default (dig "metadata" "annotations" "kvorum/voters" (include "kvorum.firstVoters" .) $set) }}
 {{- end }}
 
+{{/*
+How many pods get new disks beside those of an existing cluster; 0 for a new cluster. If they are as many as
+bootstrapExpect, and find no member because those are still starting or cut off, they create a cluster of their own.
+
+Up to 17 pods, this is 0 too: earlier charts allowed any such step, and needed no right to list claims for it.
+*/}}
+{{- define "kvorum.addedPods" -}}
+{{- $pods := int .Values.replicas }}
+{{- $kept := 0 }}
+{{- if gt $pods 17 }}
+  {{- $prefix := printf "data-%s-" (include "kvorum.name" .) }}
+  {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
+    {{- $isOwn := regexMatch (printf "^%s[0-9]+$" $prefix) .metadata.name }}
+    {{- if and $isOwn (lt (trimPrefix $prefix .metadata.name | atoi) $pods) }}{{ $kept = add1 $kept }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- if $kept }}{{ sub $pods $kept }}{{ else }}0{{ end }}
+{{- end }}
+
 {{/* The size of new disks. Kubernetes refuses to change it in a StatefulSet, so one that exists keeps its own. */}}
 {{- define "kvorum.diskSize" -}}
 {{- $size := .Values.storage.size }}

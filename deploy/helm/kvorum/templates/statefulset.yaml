@@ -2,8 +2,15 @@
 {{- $auth := include "kvorum.authSecret" . }}
 {{- $secrets := include "kvorum.peerSecrets" . | fromYaml }}
 {{- $pod := include "kvorum.nodePod" . | trim }}
+{{- $added := include "kvorum.addedPods" . | int }}
+{{- if gt $added 128 }}
+{{- fail (printf "%d pods get new disks, and could form a second cluster; allowed: at most 128 at once" $added) }}
+{{- end }}
 {{- if le (mul 2 (int .Values.bootstrapExpect)) (int .Values.replicas) }}
-{{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: more than half of the replicas, otherwise two clusters could form" .Values.bootstrapExpect .Values.replicas) }}
+{{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: more than half of the replicas, otherwise two clusters could form. Set it to %d or more" .Values.bootstrapExpect .Values.replicas (add1 (max $added (div .Values.replicas 2)))) }}
+{{- end }}
+{{- if ge $added (int .Values.bootstrapExpect) }}
+{{- fail (printf "bootstrapExpect is %v, but %d pods get new disks, and could form a second cluster. Set it to %d or more, or add fewer pods at once" .Values.bootstrapExpect $added (add1 $added)) }}
 {{- end }}
 {{- if and .Release.IsInstall (gt (int .Values.replicas) 0) (gt (int .Values.bootstrapExpect) (int .Values.replicas)) }}
 {{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: at most the number of replicas, otherwise the nodes wait forever" .Values.bootstrapExpect .Values.replicas) }}

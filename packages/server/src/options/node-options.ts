@@ -58,8 +58,8 @@ export interface NodeOptions {
    */
   readonly bootstrap?: boolean | undefined;
   /**
-   * With `join`: if there is no cluster yet, this many nodes create one. 1 to 9, and more than half of the nodes that
-   * you start; otherwise there may be two clusters.
+   * With `join`: if there is no cluster yet, this many nodes create one. 1 to 129, and more than half of the nodes
+   * that you start; otherwise there may be two clusters.
    */
   readonly bootstrapExpect?: number | undefined;
   /**

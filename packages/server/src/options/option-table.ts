@@ -49,8 +49,8 @@ export const nodeIdMax = 65_535;
 export const votersMax = 9;
 /** Places to look for a cluster. */
 const JOIN_TARGETS_MAX = 32;
-/** Limit of `bootstrapExpect`. */
-const EXPECTED_NODES_MAX = 9;
+/** Limit of `bootstrapExpect`: more than half of the 256 nodes that a cluster can have. */
+const EXPECTED_NODES_MAX = 129;
 /** Limit of gossip keys. */
 const GOSSIP_KEYS_MAX = 8;
 /** Limit of `peerTlsNames` and `browserHosts`. */

@@ -75,6 +75,30 @@ test('a node with damaged data waits for its own cluster, even if another one wi
   }
 });
 
+test('of 21 new nodes that expect 11, only the larger side of a partition creates a cluster, and the others join it', async () => {
+  const world = new JoiningWorld();
+  try {
+    const numbers = Array.from({ length: 21 }, (_, at) => at + 1);
+    const hosts = numbers.map((number) => `10.0.0.${number}`);
+    for (const one of hosts.slice(0, 11)) {
+      for (const other of hosts.slice(11)) {
+        world.network.cut(one, other);
+        world.network.cut(other, one);
+      }
+    }
+    const lives = numbers.map((number) => world.machine(number).start({ join: hosts.join(), bootstrapExpect: 11 }));
+    const members = () => lives.flatMap(({ node }) => node ?? []);
+    await world.until(() => members().length >= 11, 'the larger side to create a cluster');
+    await world.pass(5_000);
+    assert.equal(members().length, 11);
+    world.network.heal();
+    await world.until(() => members().length === 21, 'the smaller side to join');
+    assert.equal(new Set(members().map((node) => node.status().clusterId)).size, 1);
+  } finally {
+    world.end();
+  }
+});
+
 test('a node with a promise to a coordinator creates no cluster itself, whatever its options say', async () => {
   const world = new JoiningWorld();
   try {
