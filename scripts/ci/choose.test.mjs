@@ -113,7 +113,7 @@ test('a change calls for the extra parts that can notice it', () => {
     ['packages/client/src/recipes/queue/queue.ts', 'slow seeds scenarios releases languages dashboard docs'],
     ['packages/cli/src/commands/restore.ts', 'slow scenarios recovery off-site docs'],
     ['packages/core/src/kv/deadlines.ts', 'slow seeds scenarios recovery off-site releases memory leaks oracles'],
-    ['packages/server/src/placement/planner.ts', 'slow seeds scenarios recovery leaks'],
+    ['packages/server/src/placement/planner.ts', 'slow seeds scenarios recovery room leaks'],
     ['packages/server/src/placement/planner.test.ts', ''],
     ['test/deploy/systemd.long.test.mjs', 'systemd'],
     ['deploy/helm/kvorum/values.yaml', 'kubernetes chart docker systemd'],

@@ -165,10 +165,23 @@ export const parts = {
     after: [...MEMBERSHIP, ...RESTORE, ...CLUSTER_RIGS],
   },
   room: {
-    about: 'small nodes beside a dead node or a hung disk, and slow readers on nearly full ones',
+    about: 'small nodes beside a dead node, a hung disk or a lost zone, and nearly full ones',
     needs: [...NETWORK, 'gcc', 'libc6-dev'],
-    scenarios: ['dead-node', 'hung-disk', 'nearly-full-memory', 'nearly-full-disk'],
-    after: [...CLUSTER_RIGS, ...inServer('backups/ cluster/ compaction/ node/ service/ shard/ storage/ transport/')],
+    scenarios: [
+      'dead-node',
+      'hung-disk',
+      'nearly-full-memory',
+      'nearly-full-disk',
+      'lost-zone',
+      'lost-zone-mixed',
+      'many-sessions',
+    ],
+    after: [
+      ...CLUSTER_RIGS,
+      ...inServer(
+        'autopilot/ backups/ cluster/ compaction/ node/ placement/ registry/ service/ shard/ storage/ transport/',
+      ),
+    ],
   },
   'off-site': {
     about: 'backups to MinIO and rclone, and a restore after the loss of all disks',

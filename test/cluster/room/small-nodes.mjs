@@ -1,4 +1,4 @@
-/** Three nodes with 512 MiB of memory each, on disks that are small and can hang. Needs root and gcc. */
+/** Nodes with 512 MiB of memory each, on disks that are small and can hang. Needs root and gcc. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,12 +11,13 @@ const MEMORY_MIB = 512;
 const HUNG_DISK = fileURLToPath(new URL('hung-disk.c', import.meta.url));
 
 export class SmallNodes {
-  ids = [1, 2, 3];
+  ids;
   /** The highest values that `measure` has seen on any node. `keys` and `disk` are shares of their limits. */
   #peak = { keys: 0, disk: 0, residentMib: 0 };
   #lab;
 
-  constructor(lab) {
+  constructor(lab, count = 3) {
+    this.ids = Array.from({ length: count }, (_, at) => at + 1);
     this.#lab = lab;
   }
 
@@ -63,11 +64,9 @@ export class SmallNodes {
     assert.ok(address !== undefined, `node ${id} has ended`);
     const residentMib = Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))[1]) / 1024;
     assert.ok(residentMib <= MEMORY_MIB, `node ${id} takes ${Math.round(residentMib)} MiB of memory`);
-    const { kind, status, body } = await this.#lab.http.send(address, { method: 'GET', path: '/metrics' });
-    assert.equal(status, 200, `the metrics of node ${id}: ${kind} ${body}`);
-    const bytes = (name) => Number(new RegExp(`^kvorum_memory_${name}_bytes{.*"data".*} (.+)`, 'm').exec(body)[1]);
+    const { share } = await memoryForKeys(this.#lab, id);
     const disk = this.#disk(id);
-    const now = { keys: bytes('used') / bytes('limit'), disk: disk.usedBytes / disk.bytes, residentMib };
+    const now = { keys: share, disk: disk.usedBytes / disk.bytes, residentMib };
     for (const name of Object.keys(now)) this.#peak[name] = Math.max(this.#peak[name], now[name]);
     return now;
   }
@@ -86,4 +85,12 @@ export class SmallNodes {
   #markOf(id) {
     return join(this.#lab.root, `node-${id}.hangs`);
   }
+}
+
+/** The size of a node's memory for keys, and the share of it that is in use. */
+export async function memoryForKeys(lab, id) {
+  const { kind, status, body } = await lab.http.send(lab.node(id).address, { method: 'GET', path: '/metrics' });
+  assert.equal(status, 200, `the metrics of node ${id}: ${kind} ${body}`);
+  const bytes = (name) => Number(new RegExp(`^kvorum_memory_${name}_bytes{.*"data".*} (.+)`, 'm').exec(body)[1]);
+  return { limitBytes: bytes('limit'), share: bytes('used') / bytes('limit') };
 }

@@ -7,6 +7,8 @@ import { failedNodes } from './failed-node.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { queueClear, queueResults } from './large-queue.mjs';
+import { lostZones } from './lost-zone.mjs';
+import { manySessions } from './many-sessions.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { nearlyFull } from './nearly-full.mjs';
 import { offSite } from './off-site.mjs';
@@ -66,6 +68,8 @@ export const scenarios = [
   overload,
   ...failedNodes,
   ...nearlyFull,
+  ...lostZones,
+  manySessions,
   idle,
   catchUp,
   overwrite,
