@@ -26,7 +26,7 @@ export async function askRoom(
 ) {
   const target = withQuery('/cluster/room', { without: nodes.join() || undefined });
   try {
-    const { shown } = await askCluster(terminal, { ...flags, timeout: CHANGE_MS }, 'GET', target, roomAnswer);
+    const { shown } = await askCluster(terminal, flags, 'GET', target, roomAnswer);
     for (const note of shown.notes) printLine(terminal.stderr, `note: ${note}`);
     return shown;
   } catch (error) {

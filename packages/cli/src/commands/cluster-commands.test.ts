@@ -158,6 +158,9 @@ test('leave and demote print what gets worse, and go on', async (t) => {
     const ran = await ask(api, verb, verb === 'unpin' ? '2' : '3');
     assert.deepEqual([ran.code, ran.err], [0, err]);
   }
+  // Such as for a node that has left already.
+  api.cluster.roomWithout = () => Promise.reject(new KvorumError('NODE_NOT_FOUND', 'no node'));
+  assert.equal((await ask(api, 'leave', '2')).code, 0);
 });
 
 test('each change of a node is sent, and answered when it is done', async (t) => {

@@ -109,8 +109,11 @@ function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
 }
 
 async function change(terminal: Terminal, flags: ClientFlags, { name, drains }: Verb, node: number | undefined) {
-  // The change itself is refused if there is no room.
-  if (drains && name !== 'remove') await askRoom(terminal, flags, node === undefined ? [] : [node]);
+  // Only for the notes. The change itself reports a lack of room, and any failure.
+  if (drains && name !== 'remove')
+    await askRoom(terminal, flags, node === undefined ? [] : [node]).catch((error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+    });
   return drains && (await hasKeyspaces(terminal, flags))
     ? drainNode(terminal, flags, name, node)
     : changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
