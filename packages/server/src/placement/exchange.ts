@@ -14,7 +14,7 @@ import type { ShardSize } from './sizes.js';
 const FULLEST_MAX = 1.15;
 const SIZE_ERROR = 0.02;
 /** For sizes that include history, which comes and goes. */
-const HISTORY_ERROR = 0.1;
+const HISTORY_ERROR = 0.05;
 const SIZE_ERROR_BYTES = 256 * 1024;
 /** The fuller of the two nodes must lose so many bytes, and this share of the bytes that are copied. */
 const GAIN_BYTES_MIN = 4 * 1024 * 1024;

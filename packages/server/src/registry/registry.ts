@@ -57,7 +57,7 @@ export interface NodeRoom {
 export interface RoomPart {
   /** At this size, the node is full. */
   readonly limitBytes: number;
-  /** What it uses beyond the sizes in the rows of its shards; can be negative. */
+  /** What it uses beyond the sizes in the rows of its shards. */
   readonly otherBytes: number;
   /** What a copy must leave free below the limit. */
   readonly keptBytes?: number | undefined;

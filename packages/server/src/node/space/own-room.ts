@@ -2,6 +2,7 @@
 import { waitingForRoom } from '../../cluster/health/room-warnings.js';
 import { copyLevels, Room } from '../../placement/room.js';
 import { isRoomOutdated, shareOfPart, type Use, useOf } from '../../placement/sizes.js';
+import { isPlaced } from '../../registry/placement.js';
 import type { NodeRoom, NodeRow, Registry } from '../../registry/registry.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
 import type { NodeParts } from '../node-parts.js';
@@ -15,6 +16,8 @@ export interface OwnRoomDeps extends Pick<NodeParts, 'budget' | 'data' | 'lifecy
 interface Measured {
   readonly shards: readonly number[];
   readonly used: Use;
+  /** What is surely no part of a placed replica. */
+  readonly unplaced: Use;
   readonly limits: Use;
 }
 
@@ -65,13 +68,15 @@ export class OwnRoom {
   of(row: NodeRow): NodeRoom | undefined {
     if (this.#measured === undefined) return row.room;
     const { registry, space } = this.#deps;
-    const { shards, used, limits } = this.#measured;
+    const { shards, used, unplaced, limits } = this.#measured;
     const { placement } = registry.local();
     const rows = shards.flatMap((id) => placement.shards.get(id) ?? []);
     const ofReplicas = useOf(row, rows);
+    // Rows that are too high are about to fall, and the node would then look emptier than it is.
+    const otherBytes = (name: keyof Use): number => Math.max(unplaced[name], used[name] - ofReplicas[name]);
     const part = (name: keyof Use, keptBytes?: number) =>
       Number.isFinite(limits[name])
-        ? { limitBytes: limits[name], otherBytes: used[name] - ofReplicas[name], ...(keptBytes && { keptBytes }) }
+        ? { limitBytes: limits[name], otherBytes: otherBytes(name), ...(keptBytes && { keptBytes }) }
         : undefined;
     const room = { memory: part('memory'), disk: part('disk', space.bytesAt('newReplica') - space.bytesAt('full')) };
     return row.room === undefined || isRoomOutdated(row.room, room) ? room : row.room;
@@ -87,6 +92,7 @@ export class OwnRoom {
     return {
       shards: open.map(({ shard }) => shard),
       used: { memory: budget.countOf(open), disk },
+      unplaced: { memory: budget.countOf(open.filter(({ shard }) => !isPlaced(shard))), disk: 0 },
       limits: { memory: budget.plan.data, disk: Math.max(1, disk + free + this.#copies.receivedBytes) },
     };
   }
