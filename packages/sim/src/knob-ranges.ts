@@ -92,7 +92,7 @@ const choices: ReadonlyMap<string, readonly (string | number)[]> = new Map<strin
   ['incident', incidentNames],
   ['trouble', troubleNames],
   ['load', loadNames],
-  ['shards', [0, 1, 2, 4, 8]],
+  ['shards', [0, 1, 2, 4, 8, 16]],
   ['targetShards', [0, 2, 4, 8, 16]],
 ]);
 

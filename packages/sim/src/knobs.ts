@@ -171,7 +171,7 @@ export interface Knobs extends FoundingKnobs, BurstKnobs {
   /** How many of the programs with recipes let the server choose their jobs. Never drawn. */
   readonly claimingPrograms: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */
-  readonly shards: 0 | 1 | 2 | 4 | 8;
+  readonly shards: 0 | 1 | 2 | 4 | 8 | 16;
   readonly keys: number;
   readonly valueBytesMax: number;
   /** Mean time between faults. */

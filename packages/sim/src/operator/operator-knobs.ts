@@ -1,8 +1,9 @@
 /** The knobs of a run with an operator, and the cluster with which it begins. */
+import type { CreateKeyspaceOptions } from '@kvorum/server/internal/membership/keyspace-service.js';
 import { withIncidentKnobs } from '../incidents/incident-knobs.js';
 import { definedOf, drawKnobs, type FixedKnobs, type Knobs } from '../knobs.js';
 import { withRoomKnobs } from '../room/room-knobs.js';
-import { withTroubleKnobs } from '../troubles/trouble-knobs.js';
+import { shapeOf, withTroubleKnobs } from '../troubles/trouble-knobs.js';
 import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
 
 export const operatorKnobs: FixedKnobs = { operatorActions: 8 };
@@ -17,7 +18,7 @@ export interface Layout {
   readonly hasRights: boolean;
   /** A number stands for a cluster from before `auto`. */
   readonly voters: 3 | 'auto';
-  readonly keyspaces: readonly { readonly name: string; readonly replicas: number; readonly shards?: number }[];
+  readonly keyspaces: readonly (CreateKeyspaceOptions & { readonly name: string; readonly replicas: number })[];
 }
 
 /** In some runs the grace time never passes, so a replaced disk must be recognized without it. */
@@ -38,14 +39,16 @@ export function drawOperatorKnobs(seed: number, fixed: FixedKnobs): Knobs {
   };
 }
 
-export function drawLayout(seed: number, { nodes, shards, fillings, incidents, troubles }: Knobs): Layout {
+export function drawLayout(seed: number, knobs: Knobs): Layout {
+  const { nodes, shards, fillings, incidents, troubles } = knobs;
   if (fillings) return { firstNodes: nodes, hasRights: false, voters: 'auto', keyspaces: [] };
   if (troubles)
     return {
-      firstNodes: nodes,
+      firstNodes: nodes - (shapeOf(knobs)?.spares ?? 0),
       hasRights: false,
       voters: 'auto',
-      keyspaces: [{ name: 'orders', replicas: 3, shards }],
+      // Each of several shards is filled below one tag, which no split divides.
+      keyspaces: [{ name: 'orders', replicas: 3, shards, ...(shards > 1 && { splitAt: 'off' }) }],
     };
   const random = stream(seed, 'layout');
   const firstNodes = Math.min(nodes, pick(random, [3, 3, 3, 4, 5, 5, 6]));

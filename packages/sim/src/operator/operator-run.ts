@@ -17,6 +17,7 @@ import { Script } from '../script.js';
 import { type ClusterEvents, SimCluster } from '../sim-cluster.js';
 import { finiteOptions } from '../troubles/finite-nodes.js';
 import { Rest } from '../troubles/rest.js';
+import { movesReplicas } from '../troubles/trouble-knobs.js';
 import { runTroubles } from '../troubles/troubles.js';
 import { codeOf, textOf } from '../words.js';
 import { spread, stream } from '../world/chance.js';
@@ -55,7 +56,7 @@ export class OperatorRun {
     const layout = drawLayout(seed, knobs);
     const sizes = stream(seed, 'sizes of nodes');
     for (const machine of cluster.machines) {
-      const limits = knobs.troubles ? finiteOptions(sizes, knobs) : { diskReserveBytes: RESERVE_BYTES };
+      const limits = knobs.troubles ? finiteOptions(sizes, knobs, machine) : { diskReserveBytes: RESERVE_BYTES };
       machine.moreOptions = { voters: layout.voters, ...limits };
     }
     this.#seed = seed;
@@ -172,10 +173,14 @@ export class OperatorRun {
     if (why !== undefined) return why;
     const health = await this.#signals.health();
     const { keyspaces, voters } = this.#layout;
-    const fewest = Math.min(...keyspaces.map(({ replicas }) => replicas), voters === 'auto' ? members.length : voters);
+    const { placement } = this.#checks.registry;
+    const replicas = keyspaces.map(({ name, replicas: first }) => placement.keyspaces.get(name)?.replicas ?? first);
+    const fewest = Math.min(...replicas, voters === 'auto' ? members.length : voters);
     const due = Math.floor((fewest - 1) / 2);
     if (health === undefined) return 'health gives no answer';
-    const warnings = warningsOf(health, members);
+    // A node that has taken replicas beyond 80 % keeps them, and has no room to split one.
+    const accepted = movesReplicas(this.#knobs.trouble) ? ['MEMORY_ALMOST_FULL', 'SPLIT_BLOCKED'] : [];
+    const warnings = warningsOf({ problems: health.problems.filter(({ code }) => !accepted.includes(code)) }, members);
     if (warnings.length === 0 && health.toleratedFailures === due) return undefined;
     return `health should be ok and tolerate ${due} failures: ${health.summary} ${warnings.join('; ')}`;
   }

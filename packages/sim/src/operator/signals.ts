@@ -17,7 +17,10 @@ type Missing = () => Promise<string | undefined> | string | undefined;
  * The warnings, except those that a healthy simulated cluster can have. Its network has no TLS, of which a cluster with
  * rights warns. Spikes, and a hang a few minutes ago, can make 1% of a node's syncs slow.
  */
-export function warningsOf({ problems }: ClusterHealth, machines: readonly Machine[]): readonly string[] {
+export function warningsOf(
+  { problems }: Pick<ClusterHealth, 'problems'>,
+  machines: readonly Machine[],
+): readonly string[] {
   const isSlow = (id: number | undefined): boolean =>
     machines.some(({ nodeId, diskLatency }) => nodeId === id && diskLatency.hasSlowSyncs);
   return problems

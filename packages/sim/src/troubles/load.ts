@@ -6,7 +6,7 @@ import type { Place } from '../operator/writes.js';
 import type { Answered } from '../rights/node-calls.js';
 import { KIB } from '../room/room-knobs.js';
 import { pick } from '../world/chance.js';
-import type { LoadName } from './trouble-knobs.js';
+import { isRefusedTooLong, type LoadName } from './trouble-knobs.js';
 
 const STEP_MS = 250;
 /** Keys that stay at any time. */
@@ -30,6 +30,7 @@ export class Load {
   mayBeRefused = false;
   lastRefusedMs = 0;
   #lastWrittenMs = 0;
+  #refusedSinceMs: number | undefined;
   #isStopped = false;
   /** Oldest first. */
   readonly #keys: Uint8Array[] = [];
@@ -57,6 +58,12 @@ export class Load {
         script.violate('writes go on', `no put has succeeded for ${STALL_MS_MAX} ms`);
       await this.#incident.sleep(STEP_MS);
     }
+  }
+
+  /** These nodes get the trouble. */
+  avoid(machines: readonly Machine[]): void {
+    this.#incident.log('the trouble strikes', machines);
+    this.healthy = this.healthy.filter((machine) => !machines.includes(machine));
   }
 
   stop(): void {
@@ -101,11 +108,14 @@ export class Load {
   }
 
   async #put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    const { script } = this.#incident.deps;
+    const { counts, knobs, script } = this.#incident.deps;
     const told = await this.call('put a job', (kv) => kv.put(key, value));
     if (told.code === 'NO_SPACE') {
       this.lastRefusedMs = told.answeredMs;
-      if (!this.mayBeRefused) script.violate('writes go on', String(told.problem));
+      this.#refusedSinceMs ??= told.answeredMs;
+      counts.add('refused jobs');
+      if (!this.mayBeRefused && isRefusedTooLong(knobs, told.answeredMs - this.#refusedSinceMs))
+        script.violate('writes go on', String(told.problem));
       return;
     }
     // After another error, the key may be there.
@@ -113,6 +123,7 @@ export class Load {
     if (told.value === undefined) return;
     this.#revisions.push(told.value.revision);
     this.#lastWrittenMs = told.answeredMs;
+    this.#refusedSinceMs = undefined;
   }
 
   async #delete(key: Uint8Array): Promise<void> {

@@ -1,4 +1,5 @@
 /** Whether a cluster has come to rest, by its copies, elections, messages and connections. */
+import { isPlaced } from '@kvorum/server/internal/registry/placement.js';
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import type { LoggedEvent } from '../machine/machine.js';
 import type { SimCluster } from '../sim-cluster.js';
@@ -6,15 +7,28 @@ import { Tally } from '../world/tally.js';
 
 const REST_SECONDS = 30;
 const RESTS_WITHIN_SECONDS = 120;
+/** A node dials a dead one again after 750 ms on average, however many shards they have. */
+const REDIALS = REST_SECONDS / 0.75;
 
 type Activity = Readonly<Record<'copies' | 'elections' | 'messages' | 'connections', number>>;
+
+/** What a cluster that has changed may need beyond the usual. */
+interface Allowance {
+  /** Of its messages and connections. */
+  readonly factor: number;
+  /** Dead nodes whose redials come on top. */
+  readonly redialed: number;
+}
 
 export class Rest {
   /** How many copies of each shard have begun. */
   readonly copies = new Tally();
+  /** Their sum, without `default` and the system shard. */
+  placedCopies = 0;
   #endedCopies = 0;
   #elections = 0;
   #usual: Activity = { copies: 0, elections: 0, messages: 0, connections: 0 };
+  #usualNodes = 0;
   readonly #cluster: SimCluster;
 
   constructor(cluster: SimCluster) {
@@ -23,6 +37,7 @@ export class Rest {
 
   logged({ event, shard, role }: LoggedEvent): void {
     if (event === logEvents.sendingSnapshot) this.copies.add(`shard ${shard}`);
+    if (event === logEvents.sendingSnapshot && isPlaced(shard)) this.placedCopies += 1;
     if (event === logEvents.snapshotEnded) this.#endedCopies += 1;
     if (event === logEvents.roleChanged && (role === 'candidate' || role === 'leader')) this.#elections += 1;
   }
@@ -32,12 +47,12 @@ export class Rest {
     const before = this.#totals();
     await this.#sleep(REST_SECONDS);
     this.#usual = this.#since(before);
+    this.#usualNodes = this.#running();
     this.#cluster.log.add('--', `usual in ${REST_SECONDS} s: ${JSON.stringify(this.#usual)}`);
   }
 
   /** Resolves with undefined at the end of the first quiet period, or in the end with the last period's figures. */
-  async whyNot(): Promise<string | undefined> {
-    const { messages, connections } = this.#usual;
+  async whyNot(allowance: Allowance): Promise<string | undefined> {
     const earlier: Activity[] = [];
     for (let seconds = 0; ; seconds += 1) {
       earlier.push(this.#totals());
@@ -45,7 +60,7 @@ export class Rest {
       if (before !== undefined) {
         const now = this.#since(before);
         const figures = `${JSON.stringify(now)} in ${REST_SECONDS} s, and earlier ${JSON.stringify(this.#usual)}`;
-        if (now.copies + now.elections === 0 && now.messages <= 2 * messages && now.connections <= 2 * connections) {
+        if (this.#isQuiet(now, allowance)) {
           this.#cluster.log.add('--', `at rest after ${seconds} s: ${figures}`);
           return undefined;
         }
@@ -53,6 +68,17 @@ export class Rest {
       }
       await this.#sleep(1);
     }
+  }
+
+  /** The limits grow with the cluster. */
+  #isQuiet({ copies, elections, messages, connections }: Activity, { factor, redialed }: Allowance): boolean {
+    const times = 2 * factor * Math.max(1, this.#running() / this.#usualNodes);
+    const connectionsMax = times * this.#usual.connections + REDIALS * redialed * this.#running();
+    return copies + elections === 0 && messages <= times * this.#usual.messages && connections <= connectionsMax;
+  }
+
+  #running(): number {
+    return this.#cluster.machines.filter(({ isOn }) => isOn).length;
   }
 
   /** A copy counts at its start and at its end. */

@@ -9,8 +9,9 @@ import type { Machine } from '../machine/machine.js';
 import { chance, pick } from '../world/chance.js';
 import { DISK_RESERVE_BYTES, enlargeShard, fillMemory, SHARE_MIN, sizeDisk, sizeDisks } from './finite-nodes.js';
 import { Load } from './load.js';
+import { beginMoves } from './moves.js';
 import type { Rest } from './rest.js';
-import type { TroubleName } from './trouble-knobs.js';
+import { type MovingTrouble, movesReplicas, type TroubleName } from './trouble-knobs.js';
 
 /** Several times as long as the load needs to fill the nodes, and shorter than they wait for a reader or a silent node. */
 const LASTS_MS = 120_000;
@@ -24,7 +25,7 @@ const ALWAYS_FULL_SHARE = 0.45;
 /** Begins a trouble, and resolves with its repair. */
 type Plan = (incident: Incident, load: Load) => Promise<() => unknown>;
 
-const plans: Record<TroubleName, Plan> = {
+const plans: Record<Exclude<TroubleName, MovingTrouble>, Plan> = {
   'dead node': async (incident, load) => {
     const dead = strike(incident, load, incident.votersOf(load.shard));
     dead.cutPower();
@@ -61,8 +62,11 @@ export async function runTroubles(deps: IncidentDeps, rest: Rest): Promise<void>
   if (troubles === 0 || trouble === undefined || loadName === undefined) return;
   const { calls, cluster, faults, random, script, settle, signals, writes } = deps;
   const incident = new Incident(deps);
+  const beginsEmpty = trouble === 'one shard';
   const expectRest = async (when: string): Promise<void> => {
-    const why = await rest.whyNot();
+    const lost = movesReplicas(trouble) ? deps.operator.members.filter(({ isOn }) => !isOn) : [];
+    // Before the only shard splits, just three nodes have heartbeats for it.
+    const why = await rest.whyNot({ factor: beginsEmpty ? 2 : 1, redialed: lost.length });
     if (why !== undefined) script.end('the cluster comes to rest', `${when}: ${why}`);
   };
   await settle();
@@ -77,22 +81,28 @@ export async function runTroubles(deps: IncidentDeps, rest: Rest): Promise<void>
   void load.run(loadName);
   await incident.sleep(HISTORY_MS);
   if (trouble === 'hung disk') await enlargeShard(incident, load.place);
-  await fillMemory(incident);
+  if (!beginsEmpty) await fillMemory(incident, incident.members, writes.places);
   await incident.sleep(HISTORY_MS);
   for (let number = 1; number <= troubles; number += 1) {
-    sizeDisks(incident);
+    if (!beginsEmpty) await sizeDisks(incident);
     await rest.learn();
     cluster.log.add('--', `a trouble begins: ${trouble}`);
-    const repair = await plans[trouble](incident, load);
+    const repair = await (movesReplicas(trouble)
+      ? beginMoves(trouble, incident, load, rest)
+      : plans[trouble](incident, load));
     // With one write, each idle shard gets history that is soon due.
     const touching = load.mayBeRefused ? undefined : incident.expectServing();
-    await Promise.all([touching, expectRest('while the trouble lasts'), incident.sleep(LASTS_MS)]);
+    await Promise.all([
+      touching,
+      expectRest('while the trouble lasts'),
+      incident.sleep(movesReplicas(trouble) ? 0 : LASTS_MS),
+    ]);
     cluster.log.add('--', 'the trouble is repaired');
     const copies = new Map(rest.copies.entries());
     await Promise.all([repair(), expectRest('after the repair')]);
-    load.healthy = incident.members;
+    load.healthy = deps.operator.members;
     await settle();
-    for (const [shard, count] of rest.copies.entries()) {
+    for (const [shard, count] of movesReplicas(trouble) ? [] : rest.copies.entries()) {
       const made = count - (copies.get(shard) ?? 0);
       if (made > 1) script.end('replicas are copied once', `${shard} was copied ${made} times after the repair`);
       deps.counts.add('copies after a trouble', made);
@@ -105,8 +115,7 @@ export async function runTroubles(deps: IncidentDeps, rest: Rest): Promise<void>
 /** Chooses the node that gets the trouble. */
 function strike(incident: Incident, load: Load, among: readonly Machine[]): Machine {
   const struck = pick(incident.deps.random, among);
-  incident.log('the trouble strikes', [struck]);
-  load.healthy = load.healthy.filter((machine) => machine !== struck);
+  load.avoid([struck]);
   return struck;
 }
 
