@@ -1,7 +1,8 @@
-/** Healthy nodes that fill up, or never come to rest, because of one node or reader. Part of `bugs.ts`. */
+/** Healthy nodes that fill up, or never come to rest, because of one node, reader or move. Part of `bugs.ts`. */
 import type { Bug } from './bug.js';
 
 const COMPACTION_CALLS = 'server/src/compaction/compaction-calls.ts';
+const ROOM = 'server/src/placement/room.ts';
 const VOTER_SPACE = 'server/src/cluster/health/voter-space.ts';
 
 export const troubleBugs = {
@@ -68,6 +69,53 @@ export const troubleBugs = {
         file: 'server/src/shard/log/log-truncator.ts',
         find: "if (copy === 'running' ||",
         replace: "if ((copy === 'running' && !planted) ||",
+      },
+    ],
+  },
+  repairFillsSurvivors: {
+    story: 'a missing replica may fill its receiver',
+    changes: [{ file: ROOM, find: ': copyLevels.repair;', replace: ': planted ? copyLevels.any : copyLevels.repair;' }],
+  },
+  fullNodeGivesAllAway: {
+    story: 'a full node gives away every replica that another node can take',
+    changes: [
+      { file: ROOM, find: 'afterMoves.shareOn(node) >', replace: '(planted ? 1 : afterMoves.shareOn(node)) >' },
+    ],
+  },
+  fullNodeTakesReplicasBack: {
+    story: 'a full node gives all its replicas away, and takes them back until it is full again',
+    changes: [
+      { file: ROOM, find: '&& !isNeeded()', replace: '&& !planted && !isNeeded()' },
+      { file: ROOM, find: 'levelOn ??=', replace: 'if (planted) continue; levelOn ??=' },
+    ],
+  },
+  leaveFillsOthers: {
+    story: 'a leave is not refused although it makes another node full',
+    changes: [
+      {
+        file: 'server/src/cluster/room-without.ts',
+        find: 'if (share > FULL)',
+        replace: 'if (share > FULL && !planted)',
+      },
+    ],
+  },
+  leaveNeverTakenBack: {
+    story: 'a node stays leaving although no other can take its replicas',
+    changes: [
+      {
+        file: 'server/src/autopilot/autopilot.ts',
+        find: 'await this.#takeBackStuckLeave();',
+        replace: 'if (!planted) await this.#takeBackStuckLeave();',
+      },
+    ],
+  },
+  noSplitByMemory: {
+    story: 'only its bytes make a shard split',
+    changes: [
+      {
+        file: 'server/src/placement/splits.ts',
+        find: 'Math.max(ofBytes, ofMemory)',
+        replace: 'Math.max(ofBytes, planted ? 0 : ofMemory)',
       },
     ],
   },
