@@ -96,7 +96,12 @@ export class Filling {
     };
     const split = async (shards: number): Promise<void> => {
       await this.sleep(random.float() * withinMs);
-      await this.atNode('split', ({ node }) => node.cluster.keyspaces.alter(this.keyspace, { shards }));
+      await this.atNode('split', async ({ node }) => {
+        const { keyspaces } = node.cluster;
+        // Splits for memory may have gone further already.
+        const now = (await keyspaces.list()).find(({ name }) => name === this.keyspace)?.shards.length ?? 0;
+        if (now <= shards) await keyspaces.alter(this.keyspace, { shards });
+      });
     };
     if (chance(random, 0.4)) this.#beside.push(cut(pick(random, cluster.machines)));
     if (this.#shards > 0 && chance(random, 0.7)) this.#beside.push(split(2 * this.#shards));
