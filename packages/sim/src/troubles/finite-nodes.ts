@@ -52,7 +52,8 @@ export function finiteOptions(random: Random, knobs: Knobs, { id }: Machine): St
 export async function fillMemory(incident: Incident, machines: readonly Machine[], places: readonly Place[]) {
   const { cluster, knobs, random } = incident.deps;
   // The last round comes on top.
-  const share = spread(random, shapeOf(knobs)?.shareMin ?? SHARE_MIN * MEMORY_SPREAD, SHARE_MAX - 0.04);
+  const { shareMin = SHARE_MIN * MEMORY_SPREAD, shareMax = SHARE_MAX - 0.04 } = shapeOf(knobs) ?? {};
+  const share = spread(random, shareMin, shareMax);
   const shares = () => Promise.all(machines.map((machine) => memoryShareOf(incident, machine)));
   while (Math.max(...(await shares())) < share) {
     await Promise.all(places.map((place) => putStock(incident, place)));

@@ -24,8 +24,9 @@ interface Shape {
   readonly spares?: number;
   /** The memory of `ODD_MACHINE`, in relation to that of the others. */
   readonly oddSize?: number;
-  /** How full the fullest node is at least. */
+  /** How full the fullest node is at least, and at most, before the last round of writes. */
   readonly shareMin?: number;
+  readonly shareMax?: number;
   /** How long a shard may refuse puts. */
   readonly refusedMsMax?: number;
 }
@@ -40,10 +41,10 @@ const shapes = {
   'lost zone': { sizes: [4, 6, 6, 6, 7].map((nodes) => ({ nodes, zones: nodes === 6 ? 3 : 4 })) },
   'new zone': { sizes: [6, 7].map((nodes) => ({ nodes, zones: 2 })), spares: 2 },
   'more replicas': { sizes: [{ nodes: 7 }], spares: 2 },
-  leave: { sizes: [{ nodes: 5 }, { nodes: 6, zones: 2 }, { nodes: 7 }] },
+  leave: { sizes: [{ nodes: 5 }, { nodes: 6, zones: 2 }, { nodes: 7 }], shareMax: 0.68 },
   'leave without room': { sizes: [{ nodes: 5 }], spares: 1, oddSize: 0.8, shareMin: 0.72 },
   'two leaves': { sizes: [{ nodes: 4 }, { nodes: 5 }], shareMin: 0.72 },
-  'leave without a caller': { sizes: [{ nodes: 4 }] },
+  'leave without a caller': { sizes: [{ nodes: 4 }], shareMax: 0.64 },
   'small node': { sizes: [{ nodes: 5 }, { nodes: 6 }], spares: 1, oddSize: 0.8, ...handsOver },
   'lone node': { sizes: [{ nodes: 6, zones: 3 }], spares: 1, oddSize: 1.5, shareMin: 0.72, ...handsOver },
   'one shard': { sizes: [5, 6].map((nodes) => ({ nodes, shards: 1, load: 'light' })) },
