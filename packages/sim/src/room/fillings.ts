@@ -6,6 +6,7 @@ import { START_WORKERS } from '@kvorum/server/internal/cluster/health/words.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
+import { shardsOn } from '../keyspaces/unplaced.js';
 import type { Knobs } from '../knobs.js';
 import type { AtNode } from '../rights/node-calls.js';
 import { chance, integerIn, pick, shuffled, spread } from '../world/chance.js';
@@ -96,7 +97,9 @@ async function fillMemoryWithJobs(filling: Filling): Promise<Keys> {
   await filling.expectAdvice(MEMORY_CODES, START_WORKERS, 'kvorum del');
   await backlog.work();
   await expectMemoryKept(filling);
-  await expectRecovery(filling);
+  // The history of the jobs gives way only to refused writes. A node that holds more shards than others can stay full.
+  const held = cluster.machines.map((machine) => new Set(shardsOn(machine)).size).filter((count) => count > 0);
+  await (new Set(held).size > 1 ? expectWrites(filling) : expectRecovery(filling));
   await filling.setMemory([]);
   return keys;
 }
@@ -227,9 +230,13 @@ async function writeHistory(filling: Filling): Promise<(why: string) => Promise<
 
 async function expectRecovery(filling: Filling): Promise<void> {
   const { cluster, signals } = filling.deps;
+  await expectWrites(filling);
+  await signals.reach('nodes become ready', () => signals.whyNotReady(cluster.machines));
+}
+
+async function expectWrites(filling: Filling): Promise<void> {
   // These tags are in all four quarters of the slots.
   for (const key of ['{a}', '{b}', '{c}', '{d}']) await filling.repeat('writes resume', 'put', (kv) => kv.set(key, ''));
-  await signals.reach('nodes become ready', () => signals.whyNotReady(cluster.machines));
 }
 
 /** A node counts its memory once per tick, in which a simulated replica can catch up with any amount. Then it must pause. */
