@@ -82,7 +82,7 @@ function lateSplits({ nodes, placement }: PlanInput, reports: Reports): readonly
     const sizes = row.voters.flatMap((id) => reports.get(id)?.get(row.id)?.memoryBytes ?? []);
     const size = row.memoryBytes === undefined ? { memoryBytes: Math.max(0, ...sizes) } : row;
     // Shards never merge, so fewer than there are would be refused.
-    const least = 2 ** Math.ceil(Math.log2(keyspace.shards.length));
+    const least = 2 ** (32 - Math.clz32(keyspace.shards.length - 1));
     if (memoryShareOf(row, size, nodes) > SPLIT_AT_MEMORY)
       late.set(row.keyspace, Math.max(shards, least, late.get(row.keyspace) ?? 0));
   }
