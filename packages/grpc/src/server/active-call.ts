@@ -54,6 +54,8 @@ export interface ClientEnd {
   readonly peer: string;
   /** The client's certificate as DER, if TLS has verified one. */
   readonly certificate?: Uint8Array | undefined;
+  /** One of its calls has begun to wait at a gate. */
+  onWaiting?(gate: MethodGate, timeoutMs: number | undefined): void;
 }
 
 type Owned = MessageInputOwner & MessageOutputOwner & PumpSink<unknown>;
@@ -381,6 +383,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     if (place?.isRefused === true) return this.refuse();
     if (place?.isWaiting !== true) return this.start();
     place.waiter = this;
+    this.#client.onWaiting?.(gate, timeoutMs);
     // A view would keep all that was read with it.
     if (!this.#isPayloadOwned) {
       this.#payload = allocateLike(payload, payload.length);

@@ -10,6 +10,8 @@ export interface MethodGate {
    * @param behindMs for how long the connection has had more calls than the server could read
    */
   refusesEarly(connection: object, timeoutMs: number | undefined, behindMs: number): boolean;
+  /** Asked when a call has to wait. While it is true, the connection is not read any further. */
+  holdsBack?(connection: object, timeoutMs: number | undefined, behindMs: number): boolean;
   /**
    * Called with the whole request, which is not decoded yet. Undefined: the call starts, and does not count.
    * @param bytes what its request and headers hold, unless `takeMemory` has counted that

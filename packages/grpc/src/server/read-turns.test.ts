@@ -6,10 +6,13 @@ function start() {
   let nowMs = 0;
   const atEnd: (() => void)[] = [];
   const paused = new Set<string>();
-  const turns = new ReadTurns({ now: () => nowMs, setTimer: () => assert.fail(), endOfTurn: (run) => atEnd.push(run) });
+  const timers: (() => void)[] = [];
+  const setTimer = (_ms: number, run: () => void) => ({ index: timers.push(run), cancel: () => assert.fail() });
+  const turns = new ReadTurns({ now: () => nowMs, setTimer, endOfTurn: (run) => atEnd.push(run) });
   return {
     turns,
     atEnd,
+    timers,
     paused: () => [...paused].join(' '),
     open: (name: string) => new Reading({ pause: () => paused.add(name), resume: () => paused.delete(name) }),
     read: (reading: Reading, calls: number) => {
@@ -33,6 +36,19 @@ test('a turn below the limit pauses nothing, and a few calls need no callback', 
   assert.equal(paused(), '');
   read(a, 1);
   assert.equal(paused(), 'a');
+});
+
+test('a connection stays paused while its gate holds it back, without a busy loop, and others go on', () => {
+  const { turns, atEnd, timers, paused, open, read, endTurn } = start();
+  const [held, busy] = [open('held'), open('busy')];
+  turns.pause(held, (behindMs) => behindMs < 350);
+  read(busy, TURN_CALLS);
+  endTurn();
+  endTurn();
+  assert.deepEqual([paused(), atEnd.length, timers.length], ['held', 0, 1]);
+  timers.pop()?.();
+  endTurn(200);
+  assert.deepEqual([paused(), held.behindMs], ['', 400]);
 });
 
 test('busy connections take turns, two at a time, and quiet or closed ones do not wait', () => {

@@ -2,9 +2,11 @@
  * Keeps turns of the loop short while clients send more calls than the server can read. Node.js reads up to 2 MiB from
  * each socket in a turn, which can be 50,000 calls. So once a turn has brought many calls, busy connections are paused,
  * and a few of the paused ones go on in each turn. Connections with few calls, however large, are never paused.
+ *
+ * A gate can keep a connection paused for longer, while it has no memory for more calls.
  */
 import type { ByteConnection } from '../base/byte-connection.js';
-import type { Clock } from '../base/clock.js';
+import type { Clock, Timer } from '../base/clock.js';
 
 /** After so many calls in one turn, a busy connection is paused at the end of its read. */
 export const TURN_CALLS = 1_280;
@@ -16,6 +18,9 @@ export const RESUMED_PER_TURN = 2;
 /** After a turn that took this long, only one connection goes on. */
 export const SLOW_TURN_MS = 150;
 
+/** How often a gate is asked whether a connection may go on. */
+const HELD_POLL_MS = 5;
+
 /** How one connection is read. */
 export class Reading {
   readonly connection: Pick<ByteConnection, 'pause' | 'resume'>;
@@ -26,6 +31,8 @@ export class Reading {
   behindSinceMs: number | undefined = undefined;
   /** How long that was at its last read. Its calls may have waited this long in the socket. */
   behindMs = 0;
+  /** While it is paused for a gate. */
+  isHeld: ((behindMs: number) => boolean) | undefined = undefined;
 
   constructor(connection: Reading['connection']) {
     this.connection = connection;
@@ -42,6 +49,7 @@ export class ReadTurns {
   #calls = 0;
   #sinceMs = 0;
   #isScheduled = false;
+  #poll: Timer | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -53,10 +61,18 @@ export class ReadTurns {
     this.#calls += 1;
     if (this.#calls === BUSY_CALLS) this.#schedule();
     const callsMax = this.#resumed.length === 0 ? TURN_CALLS : BEHIND_TURN_CALLS;
-    if (this.#calls < callsMax || reading.calls < BUSY_CALLS || this.#paused.has(reading)) return;
+    if (this.#calls < callsMax || reading.calls < BUSY_CALLS) return;
+    this.pause(reading, reading.isHeld);
+  }
+
+  /** At the end of its read. */
+  pause(reading: Reading, isHeld: Reading['isHeld']): void {
+    reading.isHeld = isHeld;
+    if (this.#paused.has(reading)) return;
     reading.behindSinceMs ??= this.#clock.now();
     reading.connection.pause();
     this.#paused.add(reading);
+    this.#schedule();
   }
 
   /** For a connection that has closed. */
@@ -84,11 +100,19 @@ export class ReadTurns {
     const resumedMax = this.#clock.now() - this.#sinceMs < SLOW_TURN_MS ? RESUMED_PER_TURN : 1;
     for (const reading of this.#paused) {
       if (this.#resumed.length === resumedMax) break;
+      reading.behindMs = this.#clock.now() - (reading.behindSinceMs ?? 0);
+      if (reading.isHeld?.(reading.behindMs) === true) continue;
+      reading.isHeld = undefined;
       this.#paused.delete(reading);
       this.#resumed.push(reading);
-      reading.behindMs = this.#clock.now() - (reading.behindSinceMs ?? 0);
       reading.connection.resume();
     }
     if (this.#resumed.length > 0) this.#schedule();
+    else if (this.#paused.size > 0) this.#poll ??= this.#clock.setTimer(HELD_POLL_MS, this.#onPoll);
+  };
+
+  readonly #onPoll = (): void => {
+    this.#poll = undefined;
+    this.#schedule();
   };
 }

@@ -10,6 +10,7 @@ import type { Http2Handler } from '../http2/http2-handler.js';
 import type { Http2Stream, StreamHandler } from '../http2/http2-stream.js';
 import { ActiveCall, type ClientEnd } from './active-call.js';
 import type { CallDeps } from './call-deps.js';
+import type { MethodGate } from './method-gate.js';
 import { Reading, type ReadTurns } from './read-turns.js';
 import { type ForeignRequest, isForeign, readRequestHead, type RequestHead } from './request-head.js';
 import { refusalHeaders } from './response-headers.js';
@@ -93,6 +94,11 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
     const call = new ActiveCall(this.#deps, stream, head, this);
     call.begin(isEnd);
     return call;
+  }
+
+  onWaiting(gate: MethodGate, timeoutMs: number | undefined): void {
+    if (gate.holdsBack?.(this, timeoutMs, this.#reading.behindMs) !== true) return;
+    this.#deps.reads.pause(this.#reading, (behindMs) => gate.holdsBack?.(this, timeoutMs, behindMs) === true);
   }
 
   onGoAway(): void {}

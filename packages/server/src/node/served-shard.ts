@@ -17,6 +17,7 @@ import type { Registry } from '../registry/registry.js';
 import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { overQuota } from '../service/public-errors.js';
+import type { ReadTurns } from '../service/read-turns.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import type { WatchTotals } from '../service/watch/watch-memory.js';
 import { memberKind } from '../shard/configuration/membership.js';
@@ -45,6 +46,7 @@ export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'me
 /** What all shards of a node share. */
 export interface SharedParts {
   readonly watchTotals: WatchTotals;
+  readonly readTurns: ReadTurns;
   readonly fetchMarks: FetchMarks;
   readonly ask: AskNode;
   readonly room: HistoryRoom;
@@ -113,7 +115,7 @@ export class ServedShard {
       releaseBelow: (revision) => this.service.held.releaseBelow(revision),
     });
     this.service = new ShardKvService(
-      { shard: requests, clock, random, watchTotals, isPlaced: placed !== undefined },
+      { shard: requests, clock, random, watchTotals, readTurns: shared.readTurns, isPlaced: placed !== undefined },
       {
         requestTimeoutMs: options.requestTimeoutMs,
         readRefusal: membership.readRefusal,

@@ -29,7 +29,14 @@ const REQUEST_BYTES = 4 * 1024;
 export interface Receiver {
   readonly transfers: { readonly answers: TransferPool } | undefined;
   readonly room: AnswerRoom | undefined;
+  /** The call was cancelled, or its deadline has passed. */
+  readonly isGone?: boolean;
 }
+
+/** Ends a read whose answer nobody would get. */
+export const callerHasLeft = new KvorumError('TIMEOUT', 'the read was stopped, because its caller has left', {
+  mayHaveHappened: false,
+});
 
 export interface WaitingRequest {
   /** Its keys and values. Undefined if its memory is counted elsewhere. */

@@ -1,4 +1,4 @@
-/** Lets the whole reads of a shard share the event loop and memory, however many of them come at once. */
+/** Lets the ranges, lists and counts of a node share the event loop and memory, however many of them come at once. */
 import type { Clock } from '../env/env.js';
 
 /** The rows of one answer, and what a sort keeps in memory for it. All later reads together get as much again. */
@@ -31,8 +31,11 @@ export class ReadTurns {
     this.#clock = clock;
   }
 
-  /** Calls `slice` until it is done; the first time at once, unless the turn is used up. */
-  run<Result>(slice: () => IteratorResult<number, Result>): Promise<Result> {
+  /**
+   * Calls `slice` until it is done; the first time at once, unless the turn is used up.
+   * @param hasBegun it goes on with a read that has had a slice, so it waits for the next turn
+   */
+  run<Result>(slice: () => IteratorResult<number, Result>, hasBegun = false): Promise<Result> {
     return new Promise((resolve, reject) => {
       const read: Read = {
         bytes: 0,
@@ -48,7 +51,8 @@ export class ReadTurns {
           this.#holding.delete(read);
         },
       };
-      if (this.#spentMs < TURN_MS && this.#new.size === 0) this.#runSlice(read);
+      if (hasBegun) this.#begun.add(read);
+      else if (this.#spentMs < TURN_MS && this.#new.size === 0) this.#runSlice(read);
       else this.#new.add(read);
       this.#schedule();
     });

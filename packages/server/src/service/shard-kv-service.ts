@@ -25,6 +25,7 @@ import { failureError, tooOldNodes } from './public-errors.js';
 import { touched } from './operation.js';
 import { refusedWith } from './refused.js';
 import { checkTimeout } from './request-checks.js';
+import type { ReadTurns } from './read-turns.js';
 import { ShardReader } from './shard-reader.js';
 import { UnclaimedWaits } from './unclaimed-waits.js';
 import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
@@ -85,13 +86,16 @@ export class ShardKvService {
   #runningBackups = 0;
   #lastBackup: Pick<ShardBackup, 'isStalled' | 'close'> | undefined;
 
-  constructor(deps: WatchHubDeps & { readonly shard: ShardAccess; readonly random: Random }, options: ServiceOptions) {
+  constructor(
+    deps: WatchHubDeps & { readonly shard: ShardAccess; readonly random: Random; readonly readTurns?: ReadTurns },
+    options: ServiceOptions,
+  ) {
     const { shard, clock } = deps;
     this.shard = shard;
     this.clock = clock;
     this.random = deps.random;
     this.#options = options;
-    this.reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal);
+    this.reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal, deps.readTurns);
     this.held = new HeldRevisions(clock);
     this.hub = new WatchHub(deps);
     this.waits = new UnclaimedWaits({ shard, clock, watches: deps.watchTotals ?? new WatchTotals() });

@@ -13,6 +13,7 @@ import { definite } from '../shard/outcome.js';
 import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { OnReadReady } from '../shard/reads/read-queue.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
+import { callerHasLeft, type Receiver } from './answer-room.js';
 import type { KeyValue, ReadOptions } from './kv-service.js';
 import { damageError, failureError, readError, staleError } from './public-errors.js';
 import { ReadTurns, type Sliced } from './read-turns.js';
@@ -46,12 +47,19 @@ export class ShardReader {
   /**
    * @param requestTimeoutMs default time limit
    * @param refusal why reads are refused at the moment
+   * @param turns the same for all shards of a node
    */
-  constructor(shard: ShardAccess, clock: Clock, requestTimeoutMs: number, refusal?: () => KvorumError | undefined) {
+  constructor(
+    shard: ShardAccess,
+    clock: Clock,
+    requestTimeoutMs: number,
+    refusal?: () => KvorumError | undefined,
+    turns = new ReadTurns(clock),
+  ) {
     this.#refusal = refusal;
     this.#shard = shard;
     this.#clock = clock;
-    this.#turns = new ReadTurns(clock);
+    this.#turns = turns;
     this.#requestTimeoutMs = requestTimeoutMs;
   }
 
@@ -205,6 +213,15 @@ export class ShardReader {
       this.requireSame(machine);
       return this.now(slice);
     });
+  }
+
+  /** One slice of a list or count, in its turn, unless the caller has left by then. */
+  inTurn<T>(machine: StateMachine, receiver: Receiver | undefined, hasBegun: boolean, read: () => T): Promise<T> {
+    return this.#turns.run(() => {
+      if (receiver?.isGone === true) throw callerHasLeft;
+      this.requireSame(machine);
+      return { done: true, value: this.now(read) };
+    }, hasBegun);
   }
 
   /** Reads after a wait. Until then, `revision` and the points within it stay readable. */

@@ -17,6 +17,7 @@ export function methodGate(gate: Gate, row: MethodRow, counts: GrpcMethodMetrics
     refusal: row.mapError(refusal, info),
     // A batch may consist of keep-alives.
     refusesEarly: (connection, timeoutMs, behindMs) => !isBatch && gate.refusesNew(connection, timeoutMs, behindMs),
+    holdsBack: (connection, timeoutMs, behindMs) => gate.holdsBack(connection, timeoutMs, behindMs),
     enter(connection, request, bytes, timeoutMs) {
       const operations = isBatch ? operationsOf(request) : 1;
       return operations === 0 ? undefined : gate.enter(connection, operations, bytes, timeoutMs);

@@ -179,6 +179,10 @@ class ServedCall implements MethodCall, Receiver, Origin {
     return this.server.connection;
   }
 
+  get isGone(): boolean {
+    return this.server.isOver;
+  }
+
   get auth(): Authenticator {
     return onceStarted(this.#calls.deps.auth);
   }

@@ -196,6 +196,52 @@ test('a client without deadlines is refused once it has given up on ten waiting 
   assert.ok(count(rig.serve(100, flood), 'refused') > 0);
 });
 
+test('cancels get no call refused whose caller still waits, whether they are behind it or before it', () => {
+  for (const isBefore of [false, true]) {
+    const rig = new Rig();
+    rig.calls(8, 'a');
+    const early = isBefore ? rig.calls(40, 'a') : [];
+    const puts = rig.calls(400, 'a');
+    const reads = isBefore ? early : rig.calls(200, 'a');
+    rig.serve(600);
+    for (const call of reads) rig.cancel(call);
+    rig.serve(25_000);
+    assert.deepEqual([...new Set(puts.map(({ state }) => state))], ['ended']);
+  }
+});
+
+test('calls count as what their connection has cost, also when a part of a batch leaves', () => {
+  const rig = new Rig();
+  rig.cost = 4;
+  const connection = {};
+  const places = [1, 1, 1].map((requests) => rig.gate.enter(connection, requests, 0, undefined));
+  assert.deepEqual(
+    places.map(({ isWaiting }) => isWaiting),
+    [false, false, true],
+  );
+  for (const place of places.reverse()) place.abandon(), place.end(true);
+  rig.turn();
+  const batch = rig.gate.enter(connection, 3, 0, undefined);
+  batch.leave(1);
+  assert.equal(rig.gate.runningOperations, 8);
+  batch.end(true);
+  assert.equal(rig.gate.runningOperations, 0);
+});
+
+test('a crowd with time stays in its socket before the memory is used up; few, hurried or late calls do not', () => {
+  const rig = new Rig({ requestQueueBytes: 400 * WAITING_CALL_BYTES });
+  const holdsBack = (source: string, timeoutMs?: number, unreadMs = 0) =>
+    rig.gate.holdsBack(source, timeoutMs, unreadMs);
+  rig.calls(8 + 80, 'crowd');
+  assert.equal(holdsBack('crowd'), false);
+  rig.calls(20, 'few');
+  assert.deepEqual([holdsBack('crowd'), holdsBack('few'), holdsBack('crowd', 60_000, 20_000)], [true, false, false]);
+  rig.serve(1_000, () => rig.calls(2, 'crowd'));
+  assert.deepEqual([holdsBack('crowd', 60_000), holdsBack('crowd', 2_000)], [true, false]);
+  rig.serve(1_000, () => rig.calls(5, 'hurried', { timeoutMs: 300 }));
+  assert.equal(holdsBack('crowd', 60_000), false);
+});
+
 test('deadlines that are missed in an outage, or right after it, refuse nothing', () => {
   const rig = new Rig();
   const send = () => rig.calls(3, 'a', { timeoutMs: 1_000 });

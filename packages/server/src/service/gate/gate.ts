@@ -2,9 +2,10 @@
  * Bounds the work that a node has under way. Without a bound, a busy turn of the loop finds ever more calls, until no
  * call and no keep-alive ends in time.
  *
- * A call on keys enters once, at the node that its client called. It starts at once if there is room
- * (`running-calls.ts`). Otherwise it waits, and connections take turns (`waiting-calls.ts`). Keep-alives, revokes,
- * watches and the calls of operators do not enter.
+ * A call on keys enters once, at the node that its client called. It counts as the work that the recent calls of its
+ * connection have caused (`load/sender.ts`). It starts at once if there is room (`running-calls.ts`). Otherwise it
+ * waits, and connections take turns (`waiting-calls.ts`). Keep-alives, revokes, watches and the calls of operators do
+ * not enter.
  *
  * Waiting alone does not help under a lasting overload: each call would start just before its deadline. So a connection
  * that has missed a deadline (`late-connections.ts`) keeps only as many calls as can start in time. The others are
@@ -22,7 +23,7 @@ import { Place, type PlaceOwner, type Source } from './place.js';
 import { RunningCalls } from './running-calls.js';
 import { WaitingCalls } from './waiting-calls.js';
 
-/** The first two are numbers of operations. A batch counts as its items. */
+/** The first two are numbers of operations, such as a small put in a batch. Other calls count as what they cost. */
 export interface GateLimits {
   /** So many can always run, and start in one turn. */
   readonly wide: number;
@@ -42,8 +43,18 @@ const TIGHT_MS = 2_000;
 const TURN_MS_MAX = 150;
 /** A call without a deadline has missed one if its client gives up after this time. */
 const PATIENCE_MS_MIN = 500;
-/** A late connection keeps the calls that can start within this time, or a quarter of their timeout. */
+/** Clients give up a little before the deadline that they have sent arrives here. */
+const DEADLINE_SHARE = 0.9;
+/** A call that has waited for this share of its time may not end in time. */
+const WAITED_SHARE_MAX = 1 / 3;
+/** A late connection keeps the calls that can start within this time, or this share of their timeout. */
 const KEPT_MS_MAX = 500;
+const KEPT_SHARE = 1 / 4;
+/** Once waiting calls take this share of their memory, connections with this many of them are no longer read. */
+const CROWDED_SHARE = 1 / 4;
+const CROWDING_CALLS = 64;
+/** The time of a call without a deadline, for that purpose. */
+const UNTIMED_MS = 45_000;
 /** How often the gate looks at its calls while some wait. */
 const POLL_MS = 50;
 /** After so many operations, the gate asks for the end of the turn. Lone calls do not pay for that. */
@@ -58,7 +69,7 @@ export interface GateDeps extends Pick<Env, 'limitCompiler'> {
   /** How long the last sync of the log took. */
   readonly lastSyncMs: () => number;
   readonly outages: Outages;
-  readonly meter: Pick<LoadMeter, 'countRefused' | 'busiestCallers'>;
+  readonly meter: Pick<LoadMeter, 'costOf' | 'countRefused' | 'busiestCallers'>;
 }
 
 export interface GateOptions {
@@ -102,15 +113,17 @@ export class Gate implements PlaceOwner {
 
   /**
    * The place says whether the call runs, waits or is refused. Whoever runs it must end the place.
+   * @param requests the items of a batch, else 1
    * @param bytes what the request holds while it waits, unless that is counted elsewhere
    * @param connection needed if the source is an address
    */
-  enter(source: Source, operations: number, bytes: number, timeoutMs: number | undefined, connection = source): Place {
+  enter(source: Source, requests: number, bytes: number, timeoutMs: number | undefined, connection = source): Place {
     const nowMs = this.clock.nowMs();
     const place = new Place(this, {
       source,
       connection,
-      operations,
+      requests,
+      operations: typeof connection === 'object' ? this.#deps.meter.costOf(connection, requests) : requests,
       bytes: bytes + WAITING_CALL_BYTES,
       timeoutMs,
       nowMs,
@@ -132,6 +145,19 @@ export class Gate implements PlaceOwner {
     return true;
   }
 
+  /**
+   * Whether further calls should stay in their socket, where they take no memory of the node. Not for long: there, a
+   * keep-alive waits behind them, and nobody sees them miss their deadline.
+   * @param timeoutMs of the last call that was read
+   */
+  holdsBack(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
+    const waiting = this.#waiting;
+    if (waiting.bytes < CROWDED_SHARE * this.#options.requestQueueBytes || !this.#late.isEmpty) return false;
+    if (waiting.callsOf(source) < CROWDING_CALLS) return false;
+    const waitedMs = unreadMs + this.clock.nowMs() - waiting.oldestMsOf(source);
+    return waitedMs < WAITED_SHARE_MAX * (timeoutMs ?? UNTIMED_MS);
+  }
+
   #isTooLate(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
     if (this.#late.isEmpty && unreadMs < STANDING_MS) return false;
     const nowMs = this.clock.nowMs();
@@ -139,7 +165,7 @@ export class Gate implements PlaceOwner {
     if (unreadMs >= STANDING_MS) this.#tightUntilMs = nowMs + TIGHT_MS;
     const timeMs = this.#timeIfLate(source, timeoutMs, nowMs);
     if (timeMs === Number.POSITIVE_INFINITY) return false;
-    const keptMs = Math.min(timeMs / 4, KEPT_MS_MAX);
+    const keptMs = Math.min(KEPT_SHARE * timeMs, KEPT_MS_MAX);
     const keptMax = this.#running.startsWithin(keptMs, this.#limits.tight) / this.#waiting.sources;
     return unreadMs > keptMs || this.#waiting.operationsOf(source) > keptMax;
   }
@@ -168,14 +194,15 @@ export class Gate implements PlaceOwner {
 
   onAbandoned(place: Place): void {
     const nowMs = this.clock.nowMs();
+    // An older call that still waits shows that calls without a deadline have more time than this one took.
+    const isCancel = place.timeoutMs === undefined && place.before !== undefined;
     if (place.isWaiting) {
       this.#waiting.remove(place);
       this.#deps.metrics.droppedCalls += 1;
       place.waitedMs = nowMs - place.sinceMs;
     }
-    // Clients give up a little before the deadline that they have sent arrives here.
-    const dueMs = place.timeoutMs === undefined ? PATIENCE_MS_MIN : 0.9 * place.timeoutMs;
-    if (nowMs - place.sinceMs >= dueMs) this.#noteMiss(place, nowMs);
+    const dueMs = place.timeoutMs === undefined ? PATIENCE_MS_MIN : DEADLINE_SHARE * place.timeoutMs;
+    if (!isCancel && nowMs - place.sinceMs >= dueMs) this.#noteMiss(place, nowMs);
   }
 
   #hasRoom(nowMs: number): boolean {
@@ -237,7 +264,8 @@ export class Gate implements PlaceOwner {
   #startOrRefuse(place: Place, nowMs: number): void {
     const { source, timeoutMs, sinceMs } = place;
     if (nowMs - sinceMs >= (timeoutMs ?? Number.POSITIVE_INFINITY)) place.expire();
-    else if (nowMs - sinceMs > this.#timeIfLate(source, timeoutMs, nowMs) / 3) this.#refuseWaiting(place, nowMs);
+    else if (nowMs - sinceMs > WAITED_SHARE_MAX * this.#timeIfLate(source, timeoutMs, nowMs))
+      this.#refuseWaiting(place, nowMs);
     else {
       this.#waiting.remove(place);
       this.#start(place, nowMs);
@@ -254,10 +282,10 @@ export class Gate implements PlaceOwner {
     const { sinceMs, waitedMs, timeoutMs } = place;
     const tookMs = timeoutMs ?? nowMs - sinceMs;
     this.#running.advance(nowMs);
-    if (waitedMs === 0 || waitedMs < tookMs / 3 || this.#running.isStalled(this.#limits.tight)) return;
+    if (waitedMs === 0 || waitedMs < WAITED_SHARE_MAX * tookMs || this.#running.isStalled(this.#limits.tight)) return;
     if (this.#late.isExcused(nowMs)) return;
     this.#tightUntilMs = nowMs + TIGHT_MS;
-    if (this.#options.refuseOverload) this.#late.noteMiss(place, tookMs, nowMs);
+    if (this.#options.refuseOverload) this.#late.noteMiss(place, tookMs, this.#waiting.callsOf(place.source), nowMs);
     else this.#report.note('missed', nowMs);
   }
 
@@ -267,7 +295,7 @@ export class Gate implements PlaceOwner {
   }
 
   #refuse(place: Place, nowMs: number): void {
-    this.#noteRefusal(place.source, place.connection, place.operations, nowMs);
+    this.#noteRefusal(place.source, place.connection, place.requests, nowMs);
     place.refuse();
   }
 

@@ -10,8 +10,9 @@
 import type { Place, Source } from './place.js';
 
 const LATE_MS = 1_000;
-/** A single cancel of a call without a deadline may have any reason. */
+/** Cancels of calls without a deadline may have any reason, below this number and this share of the calls that wait. */
 const UNTIMED_MISSES_MIN = 10;
+const UNTIMED_SHARE_MIN = 0.1;
 /** Short, because an overload can cause an election. */
 const AFTER_ELECTION_MS = 3_000;
 const CATCH_UP_MS = 15_000;
@@ -68,14 +69,17 @@ export class LateConnections {
     return nowMs - electionMs < AFTER_ELECTION_MS || nowMs - connectionMs < this.#catchUpMs;
   }
 
-  /** @param tookMs its timeout, or how long its client has waited */
-  noteMiss({ source, timeoutMs }: Place, tookMs: number, nowMs: number): void {
+  /**
+   * @param tookMs its timeout, or how long its client has waited
+   * @param waiting the calls of its source that still wait
+   */
+  noteMiss({ source, timeoutMs }: Place, tookMs: number, waiting: number, nowMs: number): void {
     const late = this.#late.get(source) ?? newLateness();
     this.#late.set(source, late);
     late.untilMs = nowMs + LATE_MS;
     if (timeoutMs === undefined) {
       late.untimedMisses += 1;
-      if (late.untimedMisses < UNTIMED_MISSES_MIN) return;
+      if (late.untimedMisses < Math.max(UNTIMED_MISSES_MIN, UNTIMED_SHARE_MIN * waiting)) return;
       late.untimedMs = tookMs;
     }
     late.missedMs = Math.max(late.missedMs, tookMs);

@@ -44,6 +44,7 @@ export interface PlaceOwner {
 interface Arrival {
   readonly source: Source;
   readonly connection: Source;
+  readonly requests: number;
   readonly operations: number;
   readonly bytes: number;
   readonly timeoutMs: number | undefined;
@@ -56,7 +57,9 @@ export class Place {
   readonly bytes: number;
   readonly timeoutMs: number | undefined;
   readonly sinceMs: number;
-  /** Those that still count. */
+  /** The items of a batch, else 1; without those that have left. */
+  requests: number;
+  /** What they cost. */
   operations: number;
   /** Set when the wait is over. */
   waitedMs = 0;
@@ -74,10 +77,11 @@ export class Place {
   #state: 'waiting' | 'running' | 'refused' | 'over' = 'waiting';
   #rejectWait: ((error: KvorumError) => void) | undefined = undefined;
 
-  constructor(owner: PlaceOwner, { source, connection, operations, bytes, timeoutMs, nowMs }: Arrival) {
+  constructor(owner: PlaceOwner, { source, connection, requests, operations, bytes, timeoutMs, nowMs }: Arrival) {
     this.#owner = owner;
     this.source = source;
     this.connection = connection;
+    this.requests = requests;
     this.operations = operations;
     this.bytes = bytes;
     this.timeoutMs = timeoutMs;
@@ -109,9 +113,11 @@ export class Place {
     });
   }
 
-  /** The call, or some operations of a batch, now wait for something else than CPU, and stop counting. */
-  leave(operations = this.operations): void {
-    if (this.#state !== 'running' || this.operations === 0) return;
+  /** The call, or some requests of a batch, now wait for something else than CPU, and stop counting. */
+  leave(requests = this.requests): void {
+    if (this.#state !== 'running' || this.requests === 0) return;
+    const operations = Math.floor((this.operations * requests) / this.requests);
+    this.requests -= requests;
     this.operations -= operations;
     this.#owner.onLeft(this, operations);
   }

@@ -12,6 +12,7 @@ const TURN_OPERATIONS = 8;
 interface Line {
   first: Place | undefined;
   last: Place | undefined;
+  calls: number;
   operations: number;
   bytes: number;
   /** What it has not used of its turns. */
@@ -48,10 +49,19 @@ export class WaitingCalls {
     return this.#lines.get(source)?.operations ?? 0;
   }
 
+  callsOf(source: Source): number {
+    return this.#lines.get(source)?.calls ?? 0;
+  }
+
+  /** When its oldest call has arrived. */
+  oldestMsOf(source: Source): number {
+    return this.#lines.get(source)?.first?.sinceMs ?? Number.POSITIVE_INFINITY;
+  }
+
   add(place: Place): void {
     let line = this.#lines.get(place.source);
     if (line === undefined) {
-      line = { first: undefined, last: undefined, operations: 0, bytes: 0, credit: TURN_OPERATIONS };
+      line = { first: undefined, last: undefined, calls: 0, operations: 0, bytes: 0, credit: TURN_OPERATIONS };
       this.#lines.set(place.source, line);
     }
     place.before = line.last;
@@ -109,6 +119,7 @@ export class WaitingCalls {
   }
 
   #count(line: Line, { operations, bytes }: Place, sign: 1 | -1): void {
+    line.calls += sign;
     line.operations += sign * operations;
     line.bytes += sign * bytes;
     this.bytes += sign * bytes;

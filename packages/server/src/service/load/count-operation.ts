@@ -22,6 +22,18 @@ type CountOf<Row> = Row extends Operation<infer Request, infer Result> ? Count<R
 /** About what an encoded row has besides its key and value. */
 const PACKING_BYTES = 14;
 
+/** A count reads only the index. */
+const COUNTED_KEY_WORK = 32;
+
+/** What a request costs besides its rows and bytes, in puts of a batch. Default: 1. */
+export const requestCosts: Readonly<Record<string, number | undefined>> = {
+  list: 8,
+  count: 4,
+  txn: 4,
+  wholeTxn: 2,
+  listLeases: 8,
+} satisfies { readonly [Name in keyof typeof operations]?: number };
+
 const read = (sender: Sender, keyspace: string): void => sender.count('read', keyspace, undefined, 0, 0);
 const write = (sender: Sender, keyspace: string): void => sender.count('write', keyspace, undefined, 0, 0);
 
@@ -33,7 +45,10 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
   expire: writeKey,
   txn: countTxn,
   wholeTxn: countTxn,
-  count: (sender, keyspace, request) => void readRange(sender, keyspace, operations.count, request),
+  count(sender, keyspace, request, running) {
+    readRange(sender, keyspace, operations.count, request);
+    running.then(({ count }) => sender.noteWork(count * COUNTED_KEY_WORK), ignore);
+  },
   waitUnclaimed: (sender, keyspace, request) => void readRange(sender, keyspace, operations.waitUnclaimed, request),
   range(sender, keyspace, query, running) {
     const keys = readRange(sender, keyspace, operations.range, query);
@@ -51,8 +66,10 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
     return running.then((watch) => ({
       ...watch,
       batches: new SeenItems(watch.batches, ({ events }) => {
-        for (const { kv, prevKv } of events)
-          sender.count('more', keyspace, kv.key, 1, kv.key.length + kv.value.length + (prevKv?.value.length ?? 0));
+        for (const { kv, prevKv } of events) {
+          const bytes = kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
+          sender.count('more', keyspace, kv.key, 1, bytes, sender.factorOf(1, bytes));
+        }
       }),
     }));
   },

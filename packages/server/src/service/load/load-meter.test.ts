@@ -6,6 +6,7 @@ import type { LoadTable } from '../../membership/load-report.js';
 import { NO_RIGHTS } from '../../rights/rights.js';
 import { Counters, NAMES_MAX, noCounts } from './counters.js';
 import { LoadMeter } from './load-meter.js';
+import type { Sender } from './sender.js';
 
 function setUp() {
   const clock = new ManualClock();
@@ -34,6 +35,38 @@ function setUp() {
 function assertNear(actual: number, expected: number, share: number): void {
   assert.ok(Math.abs(actual - expected) <= share * expected, `${actual} is not near ${expected}`);
 }
+
+test('a request is likely to cost what the recent ones of its connection did, but watches and refusals add nothing', () => {
+  const { meter, connect } = setUp();
+  const costAfter = (each: (sender: Sender, at: number) => void, requests = 500): number => {
+    const { connection, sender } = connect('a');
+    for (let at = 0; at < requests; at += 1) {
+      sender.noteRequest(1);
+      each(sender, at);
+    }
+    return meter.costOf(connection, 100);
+  };
+  assert.deepEqual([meter.costOf({}, 100), costAfter(() => undefined)], [100, 100]);
+  assert.equal(
+    costAfter((sender) => sender.count('write', '', undefined, 0, 40_960)),
+    1_100,
+  );
+  assertNear(
+    costAfter((sender, at) => at % 10 === 5 && sender.count('more', '', undefined, 160, 0)),
+    200,
+    0.05,
+  );
+  assert.equal(
+    costAfter((sender) => sender.countRefused(5, 'gate')),
+    100,
+  );
+  assert.equal(
+    costAfter((sender) => sender.count('more', '', undefined, 1, 999, sender.factorOf(1, 999))),
+    100,
+  );
+  const hugeList = (sender: Sender, at: number) => at === 0 && sender.count('more', '', undefined, 1e6, 1e9);
+  assert.deepEqual([costAfter(hugeList, 1), costAfter(hugeList) < 105], [6_400, true]);
+});
 
 test('rates are near the true ones at any load, and exact for quiet callers and large calls', () => {
   for (const rate of [20, 300, 20_000]) {

@@ -11,7 +11,7 @@ import type { RightsStore } from '../../rights/rights-store.js';
 import type { Call } from '../execute.js';
 import { LOCAL_OWNER, ownerName } from '../owner.js';
 import { ignore } from '../streams.js';
-import { countOperation } from './count-operation.js';
+import { countOperation, requestCosts } from './count-operation.js';
 import { addCounts, busiestFirst, Counters, type Counts, firstPeriod, noCounts, PERIOD_MS } from './counters.js';
 import { headOf, type Keys, nameOf, prefixesOf } from './prefixes.js';
 import { Sender, type SenderOwner } from './sender.js';
@@ -70,12 +70,18 @@ export class LoadMeter implements SenderOwner {
 
   /** Call it right after the start of an operation. Returns what its caller gets. */
   count<Result>(sender: Sender, name: string, keyspace: string, request: unknown, running: Promise<Result>) {
+    sender.noteRequest(requestCosts[name] ?? 1);
     try {
       return (countOperation[name]?.(sender, keyspace, request, running) ?? running) as Promise<Result>;
     } catch (error) {
       this.#reportIfValid(running, error);
       return running;
     }
+  }
+
+  /** What so many requests are likely to cost, in operations, by the recent ones of their connection. */
+  costOf(connection: object, requests: number): number {
+    return this.#senders.get(connection)?.costOf(requests) ?? requests;
   }
 
   /** The gate has refused a call. */

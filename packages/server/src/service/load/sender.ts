@@ -1,9 +1,11 @@
 /**
  * One caller on one connection: weighs its operations, and takes samples of them.
  *
- * As at the gate, each operation is one unit of work. Rows and bytes add to that. Large operations always count, and so
+ * Each operation is one unit of work. Rows and bytes add to that. Large operations always count, and so
  * do the first small ones of each period, which keeps the figures of quiet callers exact. Of the others, one in n counts
  * n times. An operation that is left out allocates nothing.
+ *
+ * It also tells the gate what the recent requests have cost, because the rows of a read are known only afterwards.
  */
 import type { Caller } from '../../rights/caller.js';
 import type { KeyValue } from '../kv-service.js';
@@ -19,6 +21,10 @@ const LARGE_WORK = 4 * OPERATION_WORK;
 /** n rises by 1 after every 2^this operations of a period. */
 const STEP_BITS = 6;
 const ONE_IN_MAX = 128;
+/** The cost is that of about so many requests. */
+const RECENT_REQUESTS = 128;
+/** One large read must not make the next requests wait for long. */
+const COST_MAX = 64;
 
 /** `more`: further rows or bytes of a read that is counted already. */
 export type Kind = 'read' | 'write' | 'more';
@@ -41,6 +47,8 @@ export class Sender {
   #keyspace = '';
   #text: string | undefined = undefined;
   #isKeyRepeated = false;
+  #recentRequests = 0;
+  #recentWork = 0;
 
   constructor(owner: SenderOwner, name: string, caller: Caller, areRightsOn: boolean) {
     this.#owner = owner;
@@ -49,8 +57,34 @@ export class Sender {
     this.areRightsOn = areRightsOn;
   }
 
+  /** What so many of its requests are likely to cost, in operations. */
+  costOf(requests: number): number {
+    if (this.#recentRequests === 0) return requests;
+    return Math.round((requests * this.#recentWork) / (this.#recentRequests * OPERATION_WORK));
+  }
+
+  /** @param operations what it costs without its rows and bytes */
+  noteRequest(operations: number): void {
+    if (this.#recentRequests === RECENT_REQUESTS) {
+      this.#recentRequests >>= 1;
+      this.#recentWork >>= 1;
+    }
+    this.#recentRequests += 1;
+    this.#recentWork += operations * OPERATION_WORK;
+  }
+
+  noteWork(work: number): void {
+    this.#recentWork = Math.min(this.#recentWork + work, this.#recentRequests * COST_MAX * OPERATION_WORK);
+  }
+
   /** How many times an operation of this size counts; mostly 0. */
   sample(rows: number, bytes: number): number {
+    this.noteWork(rows * ROW_WORK + bytes);
+    return this.factorOf(rows, bytes);
+  }
+
+  /** The same for what is not the work of a request. */
+  factorOf(rows: number, bytes: number): number {
     if (rows * ROW_WORK + bytes >= LARGE_WORK) return 1;
     if (this.#period !== this.#owner.period) this.#operations = 0;
     this.#period = this.#owner.period;
@@ -90,7 +124,7 @@ export class Sender {
    */
   countRefused(operations: number, by: 'gate' | 'rights'): void {
     const work = operations * REFUSAL_WORK;
-    const factor = this.sample(0, work);
+    const factor = this.factorOf(0, work);
     if (factor === 0) return;
     const text = by === 'gate' ? this.#text : undefined;
     const keys = text === undefined ? undefined : { text, isOne: this.#isKeyRepeated };

@@ -1,11 +1,12 @@
 /**
  * Lists and counts of one keyspace. Each shows one revision, which is protected from compaction meanwhile. The work is
- * done in slices of a few milliseconds, so that other work can run in between.
+ * done in slices of a few milliseconds, which take turns with those of other reads (`read-turns.ts`).
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { KeyRange, RangeSlice, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
+import type { Receiver } from '../answer-room.js';
 import type { HeldPin } from '../held-revisions.js';
 import type { CountOptions, KeyValue, Listing, ListOptions } from '../kv-service.js';
 import { cursorNotNeeded } from '../merged/cursor.js';
@@ -40,6 +41,7 @@ interface ListRun {
   /** When the list started. Undefined if compaction need not wait for the list to be continued. */
   readonly beganMs: number | undefined;
   readonly page: PageLimits | undefined;
+  readonly receiver: Receiver | undefined;
   nextKey: Uint8Array | undefined;
 }
 
@@ -53,7 +55,7 @@ export const listOperations = {
     check: checkListRequest,
     streaming: listStreaming,
     merge: mergedList,
-    async run(service, options, timeoutMs) {
+    async run(service, options, timeoutMs, _owner, receiver) {
       const { machine, pin } = await pinned(service, options, timeoutMs);
       const run: ListRun = {
         range: rangeOf(options),
@@ -64,6 +66,7 @@ export const listOperations = {
         // A list at a given revision either continues a list whose revision is already held, or has no known start time.
         beganMs: options.revision === undefined ? service.clock.nowMs() : undefined,
         page: options.page,
+        receiver,
         nextKey: undefined,
       };
       return { revision: pin.revision, pages: pagesOf(service, machine, pin, run), nextKey: () => run.nextKey };
@@ -78,14 +81,14 @@ export const listOperations = {
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
     check: checkCountRequest,
     merge: mergedCount,
-    async run(service, options, timeoutMs) {
+    async run(service, options, timeoutMs, _owner, receiver) {
       const { machine, pin } = await pinned(service, options, timeoutMs);
       const { reader } = service;
       try {
         let range = rangeOf(options);
         let count = 0;
-        for (;;) {
-          const slice = reader.now(() =>
+        for (let hasBegun = false; ; hasBegun = true) {
+          const slice = await reader.inTurn(machine, receiver, hasBegun, () =>
             options.shallow === true
               ? machine.countShallow(range, options.prefix?.length ?? 0, pin.revision)
               : machine.count(range, pin.revision, SLICE_ROWS_MAX),
@@ -93,8 +96,6 @@ export const listOperations = {
           count += slice.count;
           if (slice.nextKey === undefined) return { count, revision: pin.revision };
           range = { start: slice.nextKey, end: range.end };
-          await reader.nextTurn();
-          reader.requireSame(machine);
           pin.advance();
         }
       } finally {
@@ -137,13 +138,18 @@ async function* pagesOf(
     let { range } = run;
     const { keysOnly, reverse, page: limits } = run;
     const bytesMax = Math.min(limits?.bytes ?? SLICE_BYTES_MAX, SLICE_BYTES_MAX);
-    for (let isLargeRowDue = false; ; ) {
-      reader.requireSame(machine);
+    for (let isLargeRowDue = false, hasBegun = false; ; hasBegun = true) {
       pin.advance();
       const rowsMax = Math.min(left, limits?.rows ?? left, SLICE_ROWS_MAX);
       const valueBytesMax: number = limits === undefined || isLargeRowDue ? Number.POSITIVE_INFINITY : bytesMax;
       const options = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
-      const { page, nextKey, isCut } = reader.now(() => pageOf(machine.range(range, options), valueBytesMax, run));
+      const read = () => pageOf(machine.range(range, options), valueBytesMax, run);
+      const { page, nextKey, isCut }: ReturnType<typeof pageOf> = await reader.inTurn(
+        machine,
+        run.receiver,
+        hasBegun,
+        read,
+      );
       isLargeRowDue = isCut;
       left -= page.length;
       run.nextKey = nextKey;
@@ -152,7 +158,6 @@ async function* pagesOf(
       isComplete = nextKey === undefined;
       if (nextKey === undefined || left === 0) return;
       range = reverse ? { start: range.start, end: keyAfter(nextKey) } : { start: nextKey, end: range.end };
-      await reader.nextTurn();
     }
   } finally {
     if (!isComplete) held.leave(pin.revision, run.beganMs);

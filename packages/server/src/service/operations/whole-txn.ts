@@ -5,7 +5,7 @@ import type { Pin } from '@kvorum/core/kv/read-types.js';
 import { SUB_END } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { type Compare, type DeleteOperation, isCompactedRead, type PutOperation } from '@kvorum/core/kv/transaction.js';
-import { type AnswerRoom, type Receiver, roomFor, type WaitingRequest } from '../answer-room.js';
+import { type AnswerRoom, callerHasLeft, type Receiver, roomFor, type WaitingRequest } from '../answer-room.js';
 import type { PackedRows } from '../packed-rows.js';
 import { type RangeQuery, RangeReader, type RangeRows } from '../range-reader.js';
 import type { Sliced } from '../read-turns.js';
@@ -80,7 +80,10 @@ export class WholeReads {
     request: () => WaitingRequest,
   ): Sliced<{ readonly result: Result } | { readonly wait: Promise<void> }> {
     const work = start();
-    for (let step = work.next(); ; step = work.next()) {
+    for (;;) {
+      // A write has happened, and its outcome must not look like a failure.
+      if (receiver?.isGone === true && !request().isWritten) throw callerHasLeft;
+      const step = work.next();
       const { heldBytes } = this.#reader;
       let wait: Promise<void> | undefined;
       if (this.#room === undefined) {

@@ -26,6 +26,8 @@ export class Rig {
   readonly gate: Gate;
   readonly refusals: [connection: object, operations: number][] = [];
   syncMs = 0;
+  /** Of each request of a connection that is an object. */
+  cost = 1;
   compilerLimits = 0;
   readonly outages = { electionMs: Number.NEGATIVE_INFINITY, connectionMs: Number.NEGATIVE_INFINITY };
   /** Running calls, the oldest first. */
@@ -35,6 +37,7 @@ export class Rig {
     const note = (message: string, fields = {}) => void this.lines.push(`${message} ${JSON.stringify(fields)}`);
     const log = { ...silentLog, warn: note, info: note };
     const meter = {
+      costOf: (_connection: object, requests: number) => this.cost * requests,
       countRefused: (connection: object, operations: number) => void this.refusals.push([connection, operations]),
       busiestCallers: () => 'ann',
     };
