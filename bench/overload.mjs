@@ -1,7 +1,7 @@
 /**
  * Goodput against load: three nodes of kvorum beside three of etcd, if Go can build that. Each node has a fifth of a
  * core, so this needs the right to create cgroups. Both get the same calls through etcd's API, from clients that do not
- * wait for answers. Each load is a multiple of what waiting callers get from that cluster.
+ * wait for answers. kvorum also gets an application's mix, through its client. Each load is a multiple of what waiting callers get from that cluster.
  * `npm run bench -- overload [--seconds N] [--against FOLDER] [--chart FILE]`
  */
 import { writeFileSync } from 'node:fs';
@@ -25,8 +25,11 @@ const options = readCounts(
 );
 
 const { program, problem = cpuLimitProblem() } = await prepareEtcd();
-if (problem === undefined) await compare([...checkouts(options.against), etcd(program)]);
-else console.log(`       skipped: ${problem}`);
+if (problem === undefined) {
+  const [own, ...others] = checkouts(options.against);
+  const withMix = ({ name, ...kind }) => ({ ...kind, name: `${name}, an application's mix`, isApplication: true });
+  await compare([own, withMix(own), ...others, etcd(program)]);
+} else console.log(`       skipped: ${problem}`);
 
 async function compare(kinds) {
   const results = [];
@@ -48,10 +51,11 @@ async function compare(kinds) {
 /** Each point has the load that was really sent, because a busy machine may not keep up. */
 async function measure(kind, folder) {
   const cluster = await Nodes.create(kind, folder, { size: 3 });
-  const burst = new Burst({ addresses: cluster.addresses });
   const result = { name: kind.name, points: [] };
+  let burst;
   try {
     await cluster.start(kind.put, { key: Buffer.from('first') });
+    burst = new Burst({ addresses: cluster.addresses, client: kind.isApplication ? kind.client : undefined });
     await burst.waiting(512, WARM_UP_SECONDS);
     await withCpuLimit(cluster.pids, CORES, async () => {
       result.capacity = await burst.capacity();
@@ -64,7 +68,7 @@ async function measure(kind, folder) {
     });
     return result;
   } finally {
-    burst.close();
+    burst?.close();
     await cluster.kill();
   }
 }

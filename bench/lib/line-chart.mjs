@@ -1,9 +1,14 @@
 /** A chart of a few lines, as SVG. It has its own background, so that it can be read on dark pages. */
 
 const SIZE = { width: 640, height: 380 };
-const PLOT = { left: 60, right: 620, top: 80, bottom: 330 };
+const PLOT = { left: 60, right: 620, top: 90, bottom: 330 };
 /** These differ also for readers who cannot tell red from green. The last is for the last line. */
-const STYLES = ['stroke="#0072b2"', 'stroke="#777" stroke-dasharray="2 4"', 'stroke="#d55e00" stroke-dasharray="8 4"'];
+const STYLES = [
+  'stroke="#0072b2"',
+  'stroke="#009e73" stroke-dasharray="12 3 2 3"',
+  'stroke="#777" stroke-dasharray="2 4"',
+  'stroke="#d55e00" stroke-dasharray="8 4"',
+];
 
 /** An axis has a `title`, a `max` and a `step`, and begins at 0. A line has a `name`, and `points` as [x, y]. */
 export function lineChart({ x, y, lines }) {

@@ -1,50 +1,16 @@
 /** The process of `burst.mjs`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  bytesCodec,
-  createRealClock,
-  createRuntime,
-  GrpcClient,
-  Metadata,
-  socketConnector,
-  Status,
-} from '@kvorum/grpc';
-import { defaultLimits } from '@kvorum/grpc/internal/http2/http2-options.js';
-import { kvMethods } from '@kvorum/protocol/etcd/kv.js';
+import { Status } from '@kvorum/grpc';
+import { application, putsAndGets } from './burst-calls.mjs';
 
-const CONNECTIONS_PER_NODE = 4;
-const KEYS = 5_000;
-const TIMEOUT_MS = 2_000;
 const QUICK_MS = 1_000;
+const REFUSALS = [Status.RESOURCE_EXHAUSTED, 'TOO_MANY_REQUESTS'];
 
 // Most calls fail, and their stacks would take all of this process's time.
 Error.stackTraceLimit = 0;
-// etcd's clients keep their connection, however many calls they cancel. By these limits, ours would open another.
-Object.assign(defaultLimits, { resetBurstMax: 1_000_000, resetsPerSecond: 1_000_000 });
 
-const { addresses, ca, token } = JSON.parse(process.argv[2]);
-const runtime = createRuntime(createRealClock());
-const clients = Array.from({ length: CONNECTIONS_PER_NODE * addresses.length }, (_, at) => {
-  const { hostname: host, port } = new URL(`http://${addresses[at % addresses.length]}`);
-  const connector = socketConnector({ host, port: Number(port), tls: ca && { ca } });
-  return new GrpcClient({ runtime, connector }, { connectTimeoutMs: 10_000 });
-});
-const options = { timeoutMs: TIMEOUT_MS, metadata: token && new Metadata().append('token', token) };
-const value = Buffer.alloc(256, 'x');
-const requests = Array.from({ length: KEYS }, (_, n) => Buffer.from(`load/${n}`)).flatMap((key) =>
-  [kvMethods.put, kvMethods.range].map(({ path, request }) => ({
-    method: { path, request: bytesCodec, response: bytesCodec },
-    bytes: request.encode({ key, value }).slice(),
-  })),
-);
-let made = 0;
-
-function call() {
-  made += 1;
-  // Each connection gets puts and gets in turn.
-  const { method, bytes } = requests[made % requests.length];
-  return clients[Math.floor(made / 2) % clients.length].unary(method, bytes, options);
-}
+const target = JSON.parse(process.argv[2]);
+const call = target.client === undefined ? putsAndGets(target) : await application(target);
 
 async function callAndWait({ callers, seconds }) {
   const endMs = performance.now() + seconds * 1_000;
@@ -66,7 +32,7 @@ async function callAtRate({ rate, seconds }) {
   const rows = Array.from({ length: seconds + 1 }, () => ({ sent: 0, quick: 0, answered: 0, refused: 0, failed: 0 }));
   const rowAt = (ms) => rows[Math.min(seconds, Math.floor((ms - startMs) / 1_000))];
   const onFailed = ({ code }) => {
-    rowAt(performance.now())[code === Status.RESOURCE_EXHAUSTED ? 'refused' : 'failed'] += 1;
+    rowAt(performance.now())[REFUSALS.includes(code) ? 'refused' : 'failed'] += 1;
   };
   let sent = 0;
   for (let sentMs = startMs; sentMs < startMs + seconds * 1_000; sentMs = performance.now()) {

@@ -1,4 +1,4 @@
-/** Clients of etcd's API in a process of their own, which do not wait for answers. Half of their calls are puts. */
+/** Clients in a process of their own, which do not wait for answers. `burst-calls.mjs` has their calls. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 
@@ -8,7 +8,10 @@ const CALLERS = [512, 2_048];
 export class Burst {
   #child;
 
-  /** @param target the `addresses` of the nodes, and with TLS and rights `ca` and `token`. Keys begin with `load/`. */
+  /**
+   * @param target the `addresses` of the nodes, and with TLS and rights `ca` and `token`. With `client`, the URL of
+   *   kvorum's client, the calls are those of an application; otherwise puts and gets through etcd's API.
+   */
   constructor(target) {
     const execArgv = ['--max-semi-space-size=64'];
     this.#child = fork(new URL('./burst-child.mjs', import.meta.url), [JSON.stringify(target)], { execArgv });

@@ -12,7 +12,7 @@ import { manySessions } from './many-sessions.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { nearlyFull } from './nearly-full.mjs';
 import { offSite } from './off-site.mjs';
-import { overload } from './overload.mjs';
+import { overload, overloadOfApplication } from './overload.mjs';
 import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
 import { recover } from './recover.mjs';
@@ -66,6 +66,7 @@ export const scenarios = [
   failover,
   ...floods,
   overload,
+  overloadOfApplication,
   ...failedNodes,
   ...nearlyFull,
   ...lostZones,

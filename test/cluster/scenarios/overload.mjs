@@ -1,77 +1,95 @@
-/** Three nodes with little CPU, TLS and rights get three times the calls that they can serve. See ../README.md. */
+/** Three nodes with little CPU, TLS and rights get more calls than they can serve. See ../README.md. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { root } from '../../../scripts/lib/root.mjs';
 import { withCpuLimit } from '../dull/cpu-limit.mjs';
 import { Burst, lateRate, secondsToRecover } from '../lib/burst.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { closeCluster, tokenIn, useTls } from '../lib/rights.mjs';
 
 const CORES = 0.2;
-const SECONDS = { warmUp: 10, burst: 20, calm: 15 };
-const LOAD = { burst: 3, calm: 0.3 };
-const GOODPUT_MIN = 0.3;
+const SECONDS = { warmUp: 10, burst: 20 };
+/** Multiples of the capacity. */
+const CALM_LOAD = 0.3;
 const TOP_MS_MAX = 5_000;
-const RECOVERY_SECONDS_MAX = 10;
 /** The bystander's writes: the pause between them, their limit, and the share that must meet it. */
 const WRITES = { everyMs: 200, timeoutMs: 2_000, inTimeMin: 0.7 };
 
-export const overload = {
-  name: 'overload',
-  about: 'three times the calls that the nodes can serve',
-  needs: ['cgroups'],
-  takesRelease: true,
-  limitMs: 240_000,
-  async run(lab, versions, { release }) {
-    const version = versions[release];
-    const script = version?.script;
-    const { flags, ca, caFile } = await useTls(lab, script);
-    await lab.startStatic({ flags, script });
-    const rights = { keyspace: 'other', grants: ['readwrite --all'], script, flags: ['--ca', caFile] };
-    const { token, asRoot } = await closeCluster(lab, rights);
-    const operator = tokenIn(await asRoot('token create operator --for root'));
-    const tokenFile = join(lab.root, 'token');
-    writeFileSync(tokenFile, operator, { mode: 0o600 });
-    const asOperator = (...words) =>
-      kvorum([...words, '--ca', caFile, '--token-file', tokenFile], { endpoint: lab.anyAddress() });
-    lab.http.headers = { Authorization: `Bearer ${operator}` };
-    const burst = new Burst({ addresses: lab.cluster.nodes.map(({ address }) => address), ca, token });
-    try {
-      await burst.waiting(512, SECONDS.warmUp);
-      const bystander = await lab.client(version, { tls: { ca }, token });
-      let printed;
-      const pids = lab.cluster.nodes.map(({ pid }) => pid);
-      await withCpuLimit(pids, CORES, async () => {
-        printed = await runBurst(lab, burst, bystander, asOperator);
-      });
-      await lab.requireEqualReplicas();
-      return printed;
-    } finally {
-      burst.close();
-    }
-  },
-};
+export const overload = scenario({
+  ...{ name: 'overload', about: 'three times the puts and gets that the nodes can serve' },
+  ...{ load: 3, goodputMin: 0.3, recoverySecondsMax: 10, isApplication: false },
+});
 
-async function runBurst(lab, burst, bystander, asOperator) {
+/** The client's calls have 10 s, so the backlog lasts longer, and a leader may change. */
+export const overloadOfApplication = scenario({
+  ...{ name: 'overload-application', about: "twice the calls of an application's mix that the nodes can serve" },
+  ...{ load: 2, goodputMin: 0.25, recoverySecondsMax: 20, isApplication: true },
+});
+
+function scenario(kind) {
+  const { name, about } = kind;
+  return {
+    name,
+    about,
+    needs: ['cgroups'],
+    takesRelease: true,
+    limitMs: 240_000,
+    run: (...given) => run(kind, ...given),
+  };
+}
+
+async function run(kind, lab, versions, { release }) {
+  const version = versions[release];
+  const script = version?.script;
+  const { flags, ca, caFile } = await useTls(lab, script);
+  await lab.startStatic({ flags, script });
+  const rights = { keyspace: 'other', grants: ['readwrite --all'], script, flags: ['--ca', caFile] };
+  const { token, asRoot } = await closeCluster(lab, rights);
+  const operator = tokenIn(await asRoot('token create operator --for root'));
+  const tokenFile = join(lab.root, 'token');
+  writeFileSync(tokenFile, operator, { mode: 0o600 });
+  const asOperator = (...words) =>
+    kvorum([...words, '--ca', caFile, '--token-file', tokenFile], { endpoint: lab.anyAddress() });
+  lab.http.headers = { Authorization: `Bearer ${operator}` };
+  const client = kind.isApplication ? pathToFileURL(version?.client ?? join(root, 'lib', 'client.js')).href : undefined;
+  const burst = new Burst({ addresses: lab.cluster.nodes.map(({ address }) => address), ca, token, client });
+  try {
+    await burst.waiting(512, SECONDS.warmUp);
+    const bystander = await lab.client(version, { tls: { ca }, token });
+    let printed;
+    const pids = lab.cluster.nodes.map(({ pid }) => pid);
+    await withCpuLimit(pids, CORES, async () => {
+      printed = await runBurst(kind, lab, burst, bystander, asOperator);
+    });
+    await lab.requireEqualReplicas();
+    return printed;
+  } finally {
+    burst.close();
+  }
+}
+
+async function runBurst({ load, goodputMin, recoverySecondsMax, isApplication }, lab, burst, bystander, asOperator) {
   const capacity = await burst.capacity();
   const held = [await bystander.lock('bystander', { ttl: '10s' }), await bystander.lease({ ttl: '10s' })];
   const termsBefore = await termsOf(lab);
   const [during, inTime, warnings, top] = await Promise.all([
-    burst.send(LOAD.burst * capacity, SECONDS.burst),
+    burst.send(load * capacity, SECONDS.burst),
     shareInTime(bystander),
     sleep(SECONDS.burst * 750).then(() => warningsOf(lab)),
     sleep(SECONDS.burst * 600).then(() => busiestCaller(asOperator)),
   ]);
-  const recoverySeconds = secondsToRecover(await burst.send(LOAD.calm * capacity, SECONDS.calm));
+  const recoverySeconds = secondsToRecover(await burst.send(CALM_LOAD * capacity, recoverySecondsMax + 5));
   const goodput = lateRate(during, 'answered') / capacity;
   const require = (isRight, text) => isRight || lab.problems.report('overload', text);
-  require(lateRate(during, 'sent') >= 0.9 * LOAD.burst * capacity, 'the load was too slow: this machine is busy');
-  require(goodput >= GOODPUT_MIN, `the goodput was ${percent(goodput)} of the capacity`);
+  require(lateRate(during, 'sent') >= 0.9 * load * capacity, 'the load was too slow: this machine is busy');
+  require(goodput >= goodputMin, `the goodput was ${percent(goodput)} of the capacity`);
   require(inTime >= WRITES.inTimeMin, `${percent(inTime)} of the bystander's writes were in time`);
-  require(recoverySeconds <= RECOVERY_SECONDS_MAX, `calls were still slow after ${recoverySeconds} s`);
+  require(recoverySeconds <= recoverySecondsMax, `calls were still slow after ${recoverySeconds} s`);
   require(!held.some(({ signal }) => signal.aborted), 'the bystander has lost its lock or its lease');
-  require(String(await termsOf(lab)) === String(termsBefore), 'there was an election');
+  require(isApplication || String(await termsOf(lab)) === String(termsBefore), 'there was an election');
   require(warnings.includes('OVERLOADED'), `no node warned of the overload: ${warnings.join()}`);
   const log = lab.cluster.ids.flatMap((id) => lab.logLines(id)).join('\n');
   require(log.includes('this node is overloaded'), 'no node logged the start of the overload');

@@ -1,0 +1,61 @@
+/** Many reads of many rows at once, on a real node in memory. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { executeOf } from '../../node/kvorum-node.js';
+import { startNode } from '../../node/start.js';
+import type { Call } from '../execute.js';
+import { operations } from './operations.js';
+
+const KEYS = 3_000;
+const prefix = Buffer.from('k/');
+
+async function start(t: TestContext) {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  await node.ready();
+  await Promise.all(Array.from({ length: KEYS }, (_, n) => node.put(`k/${n}`, 'v')));
+  const execute = executeOf(node);
+  const receiver = { transfers: undefined, room: undefined, isGone: false };
+  const call: Call = { keyspace: '', caller: 'local', timeoutMs: 60_000, receiver };
+  const seen = { pages: 0 };
+  const sorted = { key: prefix, rangeEnd: Buffer.from('k0'), sortBy: 'modRevision', limit: 1 } as const;
+  const reads = {
+    async list(): Promise<number> {
+      let rows = 0;
+      for await (const page of (await execute(operations.list, { prefix }, call)).pages) {
+        rows += page.length;
+        seen.pages += 1;
+      }
+      return rows;
+    },
+    count: async () => (await execute(operations.count, { prefix }, call)).count,
+    'sorted range': async () => (await execute(operations.range, sorted, call)).count,
+  };
+  return { reads, receiver, seen };
+}
+
+test('lists share the time of a turn, and all of them end', async (t) => {
+  const { reads, seen } = await start(t);
+  const lists = Promise.all(Array.from({ length: 100 }, reads.list));
+  let most = 0;
+  for (let before = 0; seen.pages < 300; before = seen.pages) {
+    await nextTurn();
+    most = Math.max(most, seen.pages - before);
+  }
+  assert.deepEqual([...new Set(await lists)], [KEYS]);
+  // A page of 1,000 rows takes well over a tenth of a millisecond.
+  assert.ok(most < 100, `${most} pages in one turn`);
+});
+
+for (const name of ['list', 'count', 'sorted range'] as const) {
+  test(`a ${name} stops when its caller has left`, async (t) => {
+    const { reads, receiver } = await start(t);
+    assert.equal(await reads[name](), KEYS);
+    const all = Promise.allSettled(Array.from({ length: 300 }, reads[name]));
+    await nextTurn();
+    receiver.isGone = true;
+    const stopped = (await all).filter((each) => each.status === 'rejected' && /caller has left/.test(each.reason));
+    assert.ok(stopped.length > 100, `${stopped.length} were stopped`);
+  });
+}
