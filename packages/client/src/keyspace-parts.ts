@@ -11,6 +11,7 @@ import type { ResolvedClientOptions } from './base/options.js';
 import { Dispatcher } from './calls/dispatcher.js';
 import { type CallOptions, timeoutOf } from './kv/call-options.js';
 import type { Leases } from './kv/leases.js';
+import { OpenLists } from './kv/open-lists.js';
 import { Turns } from './kv/turns.js';
 import type { VerbDeps } from './kv/verb-deps.js';
 import { Resolver } from './servers/resolver.js';
@@ -37,6 +38,7 @@ export class KeyspaceParts {
   readonly servers: Servers;
   readonly resolver: Resolver;
   readonly dispatcher: Dispatcher;
+  readonly openLists: OpenLists;
   readonly watches: Watches;
   readonly turns: Turns;
   /** For calls that only the client's close ends. */
@@ -51,6 +53,7 @@ export class KeyspaceParts {
     this.servers = servers;
     this.resolver = resolver;
     this.dispatcher = dispatcher;
+    this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
     this.watches = new Watches(upkeep, servers, options);
     this.turns = new Turns(deps.clock);
     const untilLevel: VerbDeps['untilLevel'] = (level, limitMs, signal) =>

@@ -251,12 +251,13 @@ export class KvView extends KeyCalls implements Kv {
 
   #listDeps(): ListDeps {
     this.#parts.use();
-    const { client, servers } = this.#parts;
+    const { client, servers, openLists } = this.#parts;
     const { deps, aborts, options } = client;
     const { timeoutMs, attemptTimeoutMs, extendsAttempts } = options;
+    const times = { timeoutMs, attemptTimeoutMs, extendsAttempts };
     const { keyspace } = servers;
     const { spans, prefix, closer } = this.#verbs;
-    return { deps, servers, aborts, timeoutMs, attemptTimeoutMs, extendsAttempts, keyspace, spans, prefix, closer };
+    return { deps, servers, openLists, aborts, ...times, keyspace, spans, prefix, closer };
   }
 }
 

@@ -30,6 +30,7 @@ import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { type KeyValue, listedRow, pageOf } from '../base/key-value.js';
 import { KeyList, type ListPosition } from './key-list.js';
+import type { OpenLists, Place } from './open-lists.js';
 import { StallTimer } from './stall-timer.js';
 
 /** Which keys `list` reads, and how. Default: all, in ascending order. */
@@ -57,6 +58,7 @@ export interface ListOptions extends ReadOptions {
 export interface ListDeps {
   readonly deps: ClientDeps;
   readonly servers: Servers;
+  readonly openLists: OpenLists;
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly extendsAttempts?: boolean | undefined;
@@ -143,7 +145,9 @@ async function* withRetries<Part>(
   const ends = [list.closer.onClose(() => ended.abort())];
   if (signal !== undefined) ends.push(list.aborts.listen(signal, () => ended.abort(signal.reason)));
   const { clock } = list.deps;
+  const place = list.openLists.enter(listing, laneOf(listing.read));
   try {
+    if (place.turn !== undefined) await waitInLine(list, listing, place);
     while (listing.limit === 0 || listing.rows < listing.limit) {
       if (listing.signal.aborted) throw cancelled(list, listing);
       const lane = hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read);
@@ -153,6 +157,7 @@ async function* withRetries<Part>(
       listing.history = list.servers.history;
       try {
         for await (const part of attempt(list, listing, endpoint)) {
+          list.openLists.leave(place);
           yield part;
           listing.untilMs = clock.nowMs() + listing.timeoutMs;
         }
@@ -164,8 +169,24 @@ async function* withRetries<Part>(
     }
     return undefined;
   } finally {
+    list.openLists.leave(place);
     for (const end of ends) end();
   }
+}
+
+/** The wait counts towards the time for the first row. */
+async function waitInLine(list: ListDeps, listing: Listing, place: Place): Promise<void> {
+  const { clock } = list.deps;
+  const leave = (): void => list.openLists.leave(place);
+  const timer = clock.schedule(listing.untilMs - clock.nowMs(), leave);
+  const stopListening = list.aborts.listen(listing.signal, leave);
+  const hasTurn = await place.turn?.promise;
+  timer.cancel();
+  stopListening();
+  if (listing.signal.aborted) throw cancelled(list, listing);
+  if (hasTurn === true && clock.nowMs() < listing.untilMs) return;
+  const message = `listing keys timed out: no key arrived within ${listing.timeoutMs} ms; it waited for earlier lists and counts of this client, and was not sent`;
+  throw new ClientError('TIMEOUT', message);
 }
 
 function listingOf(

@@ -69,6 +69,8 @@ export class Servers {
   onDoubt: (() => void) | undefined = undefined;
   /** Called when a server says that the history of a named keyspace has ended. */
   onHistoryInDoubt: (() => void) | undefined = undefined;
+  /** Called when the keyspace turns out to be sharded. */
+  onSharded: (() => void) | undefined = undefined;
   /** Probes a server and records the result. Never rejects. */
   tryOut: (endpoint: Endpoint) => Promise<unknown> = () => Promise.resolve();
   /** Called when waiting calls should choose a server again. */
@@ -335,7 +337,9 @@ export class Servers {
     if (list.shards === undefined) return;
     // The calls of a shard without a majority can fill a connection.
     this.#channels.share();
+    const isFirst = this.shards === undefined;
     (this.shards ??= new ShardMap(list.shards)).update(list.shards, listed);
+    if (isFirst) this.onSharded?.();
   }
 }
 

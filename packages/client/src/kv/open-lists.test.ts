@@ -1,0 +1,154 @@
+/** The bound on open lists and counts, against scripted servers. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { KvorumError, slotCount, slotOf } from '@kvorum/protocol';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { Channel } from '../base/deps.js';
+import type { ClientOptions } from '../base/options.js';
+import { createClient } from '../connect.js';
+import { FakeCluster } from '../testing/fake-cluster.js';
+
+const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'ok',
+    (error: { code: string }) => error.code,
+  );
+
+async function start(t: TestContext, options: ClientOptions = {}) {
+  const cluster = new FakeCluster(['a:1']);
+  const { clock } = cluster;
+  const client = createClient(['a:1'], { attemptTimeoutMs: 5_000, timeoutMs: 1_000, ...options }, cluster.deps);
+  t.after(() => clock.until(client.close()));
+  await clock.until(Promise.all(['k1', 'k2'].map((key) => client.set(key, key))));
+  const silence = (): void => {
+    cluster.rowsBeforeFate = 0;
+    cluster.fate = ({ method }) => (method === 'List' || method === 'Count' ? 'silent' : 'ok');
+  };
+  return { cluster, clock, client, silence, sent: () => cluster.seen('List', 'Count').length };
+}
+
+for (const [options, open] of [
+  [{}, 16],
+  [{ maxBatchesInFlight: 10 }, 40],
+] as const) {
+  test(`of 400 lists and counts, ${open} are sent at once, and all succeed`, async (t) => {
+    const { clock, client, sent } = await start(t, options);
+    const calls = times(200, () => [
+      client.count(),
+      client
+        .list()
+        .toArray()
+        .then((rows) => rows.length),
+    ]).flat();
+    await clock.settle();
+    assert.equal(sent(), open);
+    assert.deepEqual(new Set(await clock.until(Promise.all(calls))), new Set([2]));
+  });
+}
+
+test('lists inside lists do not block each other', async (t) => {
+  const { clock, client } = await start(t);
+  const nested = async (): Promise<number> => {
+    let rows = 0;
+    for await (const _ of client.list()) rows += (await client.list().toArray()).length;
+    return rows;
+  };
+  assert.deepEqual(new Set(await clock.until(Promise.all(times(50, nested)))), new Set([4]));
+});
+
+test('a refused list keeps its place while it waits to be repeated', async (t) => {
+  const { cluster, clock, client, sent } = await start(t);
+  cluster.rowsBeforeFate = 0;
+  cluster.fate = ({ method }) => (method === 'List' ? new KvorumError('TOO_MANY_REQUESTS', 'busy') : 'ok');
+  const calls = times(100, () => client.list().toArray());
+  await clock.advance(1);
+  assert.equal(sent(), 16);
+  cluster.fate = () => 'ok';
+  await clock.until(Promise.all(calls));
+});
+
+test('a waiting list ends with its time limit, its signal or its client, and is never sent', async (t) => {
+  const { clock, client, silence, sent } = await start(t);
+  silence();
+  const open = times(16, () => codeOf(client.list().toArray()));
+  const stop = new AbortController();
+  const [late, aborted, closed] = [{ timeoutMs: 50 }, { signal: stop.signal }, {}].map((options) =>
+    codeOf(client.list(options).toArray()),
+  );
+  await clock.advance(50);
+  stop.abort();
+  assert.deepEqual(await Promise.all([late, aborted]), ['TIMEOUT', 'CANCELLED']);
+  await clock.until(Promise.all([client.close(), closed, ...open]));
+  assert.deepEqual([await closed, sent()], [await open[0], 16]);
+});
+
+test('lists that fail or find nothing give their places back', async (t) => {
+  const { cluster, clock, client, silence } = await start(t);
+  silence();
+  await clock.until(Promise.all(times(40, () => codeOf(client.list().toArray()))));
+  cluster.fate = () => 'ok';
+  await clock.until(Promise.all(times(40, () => client.list({ prefix: 'none' }).toArray())));
+});
+
+test('a list whose time is nearly over lets others go first', async (t) => {
+  const { cluster, clock, client, silence } = await start(t);
+  silence();
+  const [one, others] = [new AbortController(), new AbortController()];
+  const open = [one, ...times(15, () => others)].map(({ signal }) => codeOf(client.list({ signal }).toArray()));
+  const order: number[] = [];
+  const waiting = [500, 1_000].map((timeoutMs) => client.count({ timeoutMs }).then(() => order.push(timeoutMs)));
+  await clock.advance(490);
+  cluster.fate = () => 'ok';
+  one.abort();
+  await clock.until(Promise.all(waiting));
+  assert.deepEqual(order, [1_000, 500]);
+  others.abort();
+  await clock.until(Promise.all(open));
+});
+
+test('lists that wait for a quorum do not delay those that need none', async (t) => {
+  const { cluster, clock, client, silence } = await start(t);
+  silence();
+  const stalled = times(40, () => codeOf(client.list().toArray()));
+  await clock.settle();
+  cluster.fate = () => 'ok';
+  assert.equal(await clock.until(client.count({ consistency: 'serializable', timeoutMs: 10 })), 2);
+  await clock.until(Promise.all(stalled));
+});
+
+for (const isKnown of [true, false]) {
+  test(`a silent shard delays no other, ${isKnown ? 'once' : 'also before'} the client knows the shards`, async () => {
+    const cluster = new FakeCluster(['a:1']);
+    const { clock } = cluster;
+    cluster.term = 0;
+    cluster.historyOf = () => 7;
+    const half = slotCount / 2;
+    const shards = [0, half].map((firstSlot, at) => ({
+      ...{ id: at + 2, firstSlot, endSlot: firstSlot + half },
+      ...{ term: 1, leader: '1', replicas: ['1'] },
+    }));
+    const open = (address: string): Channel => {
+      const channel = cluster.open(address);
+      const { getServers, getShards } = kvMethods;
+      const unary: Channel['unary'] = async (path, request, options) => {
+        if (path !== getShards.path) return channel.unary(path, request, options);
+        const servers = getServers.response.decode(await channel.unary(getServers.path, request, options));
+        return getShards.response.encode({ ...servers, isSharded: true, shards });
+      };
+      return { ...channel, unary };
+    };
+    const prefixes = ['{a}', '{b}', '{c}', '{d}'];
+    const [silent = '', well = ''] = [true, false].map((isLow) =>
+      prefixes.find((prefix) => slotOf(Buffer.from(prefix)) < half === isLow),
+    );
+    cluster.fate = ({ request }) => (Buffer.from(request).includes(silent) ? 'silent' : 'ok');
+    const options = { keyspace: 'app', attemptTimeoutMs: 5_000, timeoutMs: 1_000 };
+    const client = createClient(['a:1'], options, { ...cluster.deps, connections: { open } });
+    if (isKnown) await clock.advance(10);
+    const stalled = times(100, () => codeOf(client.count({ prefix: silent })));
+    assert.equal(await clock.until(client.count({ prefix: well, timeoutMs: 20 })), 0);
+    assert.equal(cluster.seen('Count').length, 1 + (isKnown ? 16 : 32));
+    await clock.until(Promise.all([client.close(), ...stalled]));
+  });
+}

@@ -1,0 +1,107 @@
+/**
+ * Bounds the lists and counts that wait for a server; further ones wait here. As with other calls, each shard and lane
+ * has its own line, so a shard without a quorum holds up only the reads that need that quorum. Lists of several slots
+ * need all shards, and share one line.
+ *
+ * A list leaves with its first row. From then on its reader sets the pace, and may itself wait for another list.
+ */
+import { hasTimeForAnother } from '../base/attempt-times.js';
+import { Deferred } from '../base/deferred.js';
+import type { ClientClock } from '../base/deps.js';
+import { LinkedSet } from '../base/linked-set.js';
+import type { LaneIndex } from '../servers/endpoint.js';
+import type { Servers } from '../servers/servers.js';
+import type { KeyChoice } from '../servers/shard-map.js';
+
+/** So many lists may be open for each batch that may be in flight. */
+const LISTS_PER_BATCH = 4;
+
+export interface WantedList extends KeyChoice {
+  readonly timeoutMs: number;
+  readonly untilMs: number;
+}
+
+/** Of one list, from `enter` to `leave`. */
+export interface Place {
+  readonly list: WantedList;
+  readonly lane: LaneIndex;
+  line: Line;
+  /** Set if the list has to wait. Resolves with true at its turn, or with false if it has left before. */
+  turn: Deferred<boolean> | undefined;
+}
+
+interface Line {
+  readonly open: Set<Place>;
+  readonly waiting: LinkedSet<Place>;
+  /** Close to their deadline, so they go last. Otherwise, in an overload, every list would start too late. */
+  readonly late: LinkedSet<Place>;
+}
+
+export class OpenLists {
+  readonly #clock: ClientClock;
+  readonly #servers: Servers;
+  readonly #openMax: number;
+  /** By shard, or by `#servers` for the whole keyspace, and then by lane. */
+  readonly #lines = new WeakMap<object, Map<LaneIndex, Line>>();
+
+  constructor(clock: ClientClock, servers: Servers, maxBatchesInFlight: number) {
+    this.#clock = clock;
+    this.#servers = servers;
+    this.#openMax = LISTS_PER_BATCH * maxBatchesInFlight;
+    servers.onSharded = () => this.#sortByShard();
+  }
+
+  enter(list: WantedList, lane: LaneIndex): Place {
+    const place: Place = { list, lane, line: this.#lineOf(list, lane), turn: undefined };
+    this.#join(place);
+    return place;
+  }
+
+  /** Idempotent. */
+  leave(place: Place): void {
+    const { open, waiting, late } = place.line;
+    if (waiting.delete(place) || late.delete(place)) place.turn?.resolve(false);
+    if (!open.delete(place)) return;
+    const nowMs = this.#clock.nowMs();
+    for (let first = waiting.first; first !== undefined; first = waiting.first) {
+      if (hasTimeForAnother(first.list.untilMs - nowMs, first.list.timeoutMs)) break;
+      waiting.delete(first);
+      late.add(first);
+    }
+    const next = waiting.first ?? late.first;
+    if (next !== undefined) this.#move(next, place.line);
+  }
+
+  #join(place: Place): void {
+    const { open, waiting } = place.line;
+    if (open.size < this.#openMax) {
+      open.add(place);
+      place.turn?.resolve(true);
+    } else {
+      waiting.add(place);
+      place.turn ??= new Deferred();
+    }
+  }
+
+  #move(place: Place, line: Line): void {
+    place.line.waiting.delete(place);
+    place.line.late.delete(place);
+    place.line = line;
+    this.#join(place);
+  }
+
+  #lineOf(list: WantedList, lane: LaneIndex): Line {
+    const owner = this.#servers.shards?.ofKeys(list) ?? this.#servers;
+    const lines = this.#lines.get(owner) ?? new Map<LaneIndex, Line>();
+    const line = lines.get(lane) ?? { open: new Set(), waiting: new LinkedSet(), late: new LinkedSet() };
+    this.#lines.set(owner, lines.set(lane, line));
+    return line;
+  }
+
+  /** For lists that began to wait before the shards were known. */
+  #sortByShard(): void {
+    for (const { waiting, late } of this.#lines.get(this.#servers)?.values() ?? [])
+      for (const place of [...late.toArray(), ...waiting.toArray()])
+        this.#move(place, this.#lineOf(place.list, place.lane));
+  }
+}
