@@ -27,7 +27,7 @@ export interface ClientOptions {
    * or the server is slow but works.
    */
   readonly attemptTimeoutMs?: number | string | undefined;
-  /** Reads prefer followers in this zone. */
+  /** Reads prefer followers in this zone, then a leader in it, then other followers. */
   readonly zone?: string | undefined;
   /** How long {@link connect} waits for the first server. Default 5,000. */
   readonly connectTimeoutMs?: number | string | undefined;

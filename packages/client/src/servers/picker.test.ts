@@ -53,6 +53,17 @@ test('writes go to the leader, reads to followers in turn, those in the same zon
   assert.equal(turns([leader], Lane.read), 'LLLL');
 });
 
+test('reads prefer a leader in their zone to followers elsewhere', () => {
+  for (const lane of [Lane.read, Lane.localRead]) {
+    assert.equal(turns([b, leader], lane, 'a'), 'LLLL');
+    assert.equal(turns([b, leader, server('F', { zone: 'a' }, 11)], lane, 'a'), 'LLLL');
+    assert.equal(turns([b, leader], lane, 'elsewhere'), 'BBBB');
+    assert.equal(turns([b, leader], lane), 'BBBB');
+    assert.equal(turns([b, server('L', { isLeader: true })], lane), 'BBBB');
+    assert.equal(turns([b, { ...leader, avoidUntilMs: 11 }], lane, 'a'), 'BBBB');
+  }
+});
+
 test('servers that failed recently or are disconnected come last', () => {
   const failed = server('F', {}, 11);
   const cutOff = server('C', { isConnected: false });

@@ -46,9 +46,9 @@ export function preferServer<C extends Candidate>(
 /**
  * Chooses the best server that is likely to answer.
  *
- * Writes, and reads that need newer data, prefer the leader. Other reads prefer followers in the same zone, then other
- * followers, then the leader. Next come servers without a replica, then those that are disconnected from the cluster,
- * then unlisted addresses.
+ * Writes, and reads that need newer data, prefer the leader. Other reads prefer followers in the same zone, then a leader
+ * there, then other followers, then a leader elsewhere. Next come servers without a replica, then those that are
+ * disconnected from the cluster, then unlisted addresses.
  *
  * That order applies first to servers that answer, then to those that have stopped answering. After them come servers
  * that report a problem, servers that have never answered, and servers that failed recently (earliest end of backoff
@@ -111,8 +111,8 @@ function preferenceOf(candidate: Candidate, { lane, zone, nowMs, shard }: PickRe
   if (isForwarding === true) return info.isConnected ? 4 : 5;
   if (lane !== Lane.read && lane !== Lane.localRead) return isLeader ? 0 : info.isConnected ? 1 : 5;
   if (!info.isConnected) return 5;
-  if (isLeader) return 3;
-  return zone === undefined || info.zone === zone ? 0 : 1;
+  if (isLeader) return info.zone === zone ? 1 : 3;
+  return zone === undefined || info.zone === zone ? 0 : 2;
 }
 
 function isAmong(candidates: readonly Candidate[], candidate: Candidate): boolean {
