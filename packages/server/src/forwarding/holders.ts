@@ -1,7 +1,7 @@
 /** Which node gets the next request for a shard, and the connections to those nodes. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock } from '../env/env.js';
-import type { ShardRow } from '../registry/placement.js';
+import { knownVoters, type ShardRow } from '../registry/placement.js';
 import { isMajority } from '../shard/configuration/membership.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { ForwardClient } from './forward-client.js';
@@ -76,6 +76,11 @@ export class Holders {
     return !this.routeOf(row).lacksLeader && isMajority(row.voters, (id) => this.#isUsable(row, id));
   }
 
+  /** The other nodes that vote in the shard and can be reached. */
+  otherVoters(row: ShardRow): readonly number[] {
+    return knownVoters(row).filter((id) => id !== this.#deps.replicas.nodeId && this.#isUsable(row, id));
+  }
+
   /** Requests that fail together move the route on by one node. */
   noteFailure(row: ShardRow, route: Route, nodeId: number, hint: number | undefined): void {
     if (route.leader === nodeId) route.leader = undefined;
@@ -101,7 +106,7 @@ export class Holders {
     return route.pause.ended;
   }
 
-  /** For a node that `choose` has returned. */
+  /** For a node that `choose` or `otherVoters` has returned. */
   clientOf(nodeId: number): ForwardClient {
     const known = this.#clients.get(nodeId);
     if (known?.isClosed === false) return known;

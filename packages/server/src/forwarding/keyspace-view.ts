@@ -7,17 +7,18 @@ import type { KeyspaceView } from '../service/operations/operations.js';
 import type { AllShards } from './find-shard.js';
 
 const silentCodes: readonly string[] = ['UNAVAILABLE', 'TIMEOUT', 'TOO_MANY_REQUESTS'];
+const unknownView = { featureLevel: HISTORY_ID_LEVEL, term: 0, leader: undefined, learners: [] };
 
 /** Clients need an answer also while no replica gives one: then the registry's hints have to do. */
 export async function viewOfKeyspace(
   { keyspace, rows }: AllShards,
-  ask: (row: ShardRow) => Promise<KeyspaceView>,
+  ask: (row: ShardRow) => Promise<KeyspaceView | undefined>,
 ): Promise<KeyspaceView> {
   const viewOf = async (row: ShardRow) => {
-    const view = await ask(row).catch((error: unknown) => {
+    const answer = await ask(row).catch((error: unknown) => {
       if (!(error instanceof KvorumError && silentCodes.includes(error.code))) throw error;
-      return { featureLevel: HISTORY_ID_LEVEL, term: 0, leader: undefined, voters: knownVoters(row), learners: [] };
     });
+    const view = answer ?? { ...unknownView, voters: knownVoters(row) };
     return { ...view, id: row.id, slots: row.slots, originalSlots: row.originalSlots };
   };
   const shards = await Promise.all(rows.map(viewOf));

@@ -16,6 +16,9 @@ export interface LocalShard {
 
 export type ReadBudget = NonNullable<GetOptions['budget']>;
 
+/** By shard. */
+export type ReplicaViews = readonly (readonly [number, KeyspaceView])[];
+
 export class LocalReplicas {
   readonly nodeId: number;
   readonly #find: (shard: number) => LocalShard | undefined;
@@ -46,6 +49,15 @@ export class LocalReplicas {
     return replica?.freshness.isBehind === true && !replica.isLeader ? this.leaderOf(shard) : undefined;
   }
 
+  /** Of those of the shards that this node serves. A replica that is catching up may have old members. */
+  viewsOf(shards: readonly number[]): ReplicaViews {
+    return shards.flatMap((shard) => {
+      const local = this.serving(shard);
+      const isCurrent = local?.service.shard.machine() !== 'split' && this.#leaderAhead(shard) === undefined;
+      return local !== undefined && isCurrent ? [[shard, viewOf(local.replica)] as const] : [];
+    });
+  }
+
   /**
    * Resolves with the result of a checked request, or with a `Source` if that is a stream. May throw. Pass errors
    * through `failureOf`.
@@ -58,6 +70,10 @@ export class LocalReplicas {
     owner?: Owner,
     receiver?: Receiver,
   ): Promise<unknown> {
+    if (operation.name === operations.findKeyspace.name) {
+      const { ofShards } = request as { readonly ofShards?: unknown };
+      if (Array.isArray(ofShards)) return Promise.resolve(this.viewsOf(ofShards));
+    }
     const local = this.serving(shard);
     if (local === undefined)
       throw ReplicaFailure.of('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));

@@ -54,6 +54,7 @@ import { viewOfKeyspace } from './keyspace-view.js';
 import { budgetOf, type ReadBudget, withBudget } from './local-replicas.js';
 import { type AnyOperation, failureOf, isWrite, mayRepeat, ReplicaFailure } from './replica-failure.js';
 import { RoutedStream } from './routed-stream.js';
+import { ShardViews } from './shard-views.js';
 import { NotPlainError, readValue, ValueWriter } from './value-codec.js';
 
 /** Running requests of all keyspaces. One shard gets at most half of what the others leave. */
@@ -113,6 +114,7 @@ interface Routed extends Wanted {
 export class Router {
   readonly #deps: RouterDeps;
   readonly #holders: Holders;
+  readonly #views: ShardViews;
   readonly #writer = new ValueWriter('omit');
   readonly #pool = new BytePool();
   readonly #allocate = (length: number): Uint8Array => this.#pool.allocate(length);
@@ -130,6 +132,7 @@ export class Router {
     this.#limits = deps.limits;
     this.#bytesMax = Math.min(ROUTED_BYTES_MAX, Math.max(2 * deps.memory.buffer, 3 * this.#limits.maxRequestBytes));
     this.#holders = new Holders(deps);
+    this.#views = new ShardViews(deps, this.#holders);
   }
 
   /** Requests and results keep their types on the way, which the compiler cannot follow. */
@@ -445,10 +448,14 @@ export class Router {
     const nowMs = this.#deps.clock.nowMs();
     const waitMs = found.keyspace.isSharded === true ? SHARD_VIEW_MS : READ_ATTEMPT_MS;
     const untilMs = nowMs + Math.min(waitMs, (routed.untilMs - nowMs) / 2);
-    return viewOfKeyspace(
-      skipsShards === true ? { ...found, rows: [] } : found,
-      ({ slots }) => this.#run({ ...routed, untilMs, slot: slots[0] }) as Promise<KeyspaceView>,
-    );
+    const asked = skipsShards === true ? { ...found, rows: [] } : found;
+    const known = asked.rows.length > 1 ? await this.#views.collect(asked, untilMs) : undefined;
+    return viewOfKeyspace(asked, async ({ id, slots }) => {
+      const view = known?.views.get(id);
+      if (view !== undefined || known?.isLate === true) return view;
+      // Its holders are of an older version, or the registry is behind a move or a split.
+      return (await this.#run({ ...routed, untilMs, slot: slots[0] })) as KeyspaceView;
+    });
   }
 
   /** Counts a request as running, or refuses it. */
