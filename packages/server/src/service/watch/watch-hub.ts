@@ -4,9 +4,10 @@
  *
  * Watchers that are up to date are *synced*: newly applied records are read once, at `position`, and each event goes to
  * the watchers that want it. A watcher whose reader does not keep up *lags*: it has only its cursor. When its reader
- * asks again, it is *catching up*. All such watchers do so together, by slices of the history that start at the lowest
- * of their cursors, until they reach `position` and are synced again. Watchers whose history is still in memory have
- * separate slices, so that they do not wait for those far behind.
+ * asks again, it is *catching up*. All such watchers do so together, by slices of the history, until they reach
+ * `position` and are synced again. Every other slice starts at the lowest of their cursors, so that they meet and share
+ * their reads. The rest start at the watcher that has lagged longest, so that new ones behind it cannot starve it.
+ * Watchers whose history is still in memory have separate slices, so that they do not wait for those far behind.
  *
  * It never skips an event silently: if undelivered events were compacted, the watch fails with COMPACTED.
  *
@@ -70,6 +71,10 @@ export class WatchHub {
   readonly #synced = new WatcherIndex<Watcher>();
   readonly #catchingUp = new WatcherIndex<Watcher>();
   readonly #catchingUpNow = new Set<Watcher>();
+  /** The next {@link Watcher.lagNumber}. */
+  #lags = 0;
+  /** Whether the next slices for catching up start at the lowest cursor. */
+  #isLowestNext = true;
   /** Watchers that may have a batch to deliver. */
   readonly #toNotify = new Set<Watcher>();
   /**
@@ -127,6 +132,7 @@ export class WatchHub {
     watcher.readMs = this.#deps.clock.nowMs();
     this.#add(watcher);
     watcher.isLagging = isBefore(watcher.position, this.#position);
+    watcher.lagNumber = this.#lags++;
     if (!watcher.isLagging) this.#synced.add(watcher);
     return watcher;
   }
@@ -314,8 +320,10 @@ export class WatchHub {
       watcher.compactRevision = compactRevision;
       if (watcher.position.main < compactRevision) this.#endWatch(watcher, compacted(compactRevision));
     }
-    this.#catchUpSlice(machine, leastPosition(this.#catchingUpNow, oldestRevisionInMemory, Number.POSITIVE_INFINITY));
-    this.#catchUpSlice(machine, leastPosition(this.#catchingUpNow, 0, oldestRevisionInMemory));
+    const order = this.#isLowestNext ? isLower : lagsLonger;
+    this.#isLowestNext = !this.#isLowestNext;
+    this.#catchUpSlice(machine, firstPosition(this.#catchingUpNow, order, oldestRevisionInMemory));
+    this.#catchUpSlice(machine, firstPosition(this.#catchingUpNow, order, 0, oldestRevisionInMemory));
   }
 
   #catchUpSlice(machine: StateMachine, from: Revision | undefined): void {
@@ -393,6 +401,7 @@ export class WatchHub {
   #lag(watcher: Watcher): void {
     if (watcher.isLagging || watcher.hasEnded) return;
     this.#counted(watcher, () => watcher.fallBehind(this.#position));
+    watcher.lagNumber = this.#lags++;
     this.#synced.delete(watcher);
     this.#toNotify.delete(watcher);
   }
@@ -508,13 +517,27 @@ function isBefore(a: Revision, b: Revision): boolean {
   return a.main < b.main || (a.main === b.main && a.sub < b.sub);
 }
 
-/** Among the positions in the revisions [start, end). */
-function leastPosition(watchers: ReadonlySet<Watcher>, start: number, end: number): Revision | undefined {
-  let least: Revision | undefined;
-  for (const { position } of watchers)
-    if (position.main >= start && position.main < end && (least === undefined || isBefore(position, least)))
-      least = position;
-  return least;
+function isLower(a: Watcher, b: Watcher): boolean {
+  return isBefore(a.position, b.position);
+}
+
+function lagsLonger(a: Watcher, b: Watcher): boolean {
+  return a.lagNumber < b.lagNumber;
+}
+
+/** The position of the watcher that precedes all others in the revisions [start, end). */
+function firstPosition(
+  watchers: ReadonlySet<Watcher>,
+  precedes: (a: Watcher, b: Watcher) => boolean,
+  start: number,
+  end = Number.POSITIVE_INFINITY,
+): Revision | undefined {
+  let first: Watcher | undefined;
+  for (const watcher of watchers) {
+    const { main } = watcher.position;
+    if (main >= start && main < end && (first === undefined || precedes(watcher, first))) first = watcher;
+  }
+  return first?.position;
 }
 
 function outOfTouch(): KvorumError {

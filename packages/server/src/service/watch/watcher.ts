@@ -44,6 +44,8 @@ export class Watcher {
   compactRevision: number;
   /** Behind the hub: it gets no new events, and reads the history from `position` on when its reader asks. */
   isLagging = false;
+  /** Of two lagging watchers, the one that began to lag first has the lower number. */
+  lagNumber = 0;
   /** Where it continues to read while lagging. */
   position: Revision;
   /** A reader has requested progress and got no answer yet. */
