@@ -105,6 +105,7 @@ const ROWS = {
   'passwords from one address that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_PER_ADDRESS_MAX'],
   'passwords for one user among these': ['server/src/rights/passwords.ts', 'WAITING_PER_NAME_MAX'],
   'addresses with passwords that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_ADDRESSES_MAX'],
+  'passwords from all addresses that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_PER_NODE_MAX'],
   'time that a password waits': ['server/src/rights/passwords.ts', 'PASSWORD_WAIT_MS_MAX'],
   'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
   'a job of a queue, as JSON and with its keys': ['protocol/src/limits.ts', 'requestBytesMax'],

@@ -14,6 +14,7 @@ import {
   WAITING_ADDRESSES_MAX,
   WAITING_PER_ADDRESS_MAX,
   WAITING_PER_NAME_MAX,
+  WAITING_PER_NODE_MAX,
   WRONG_PASSWORD_PAUSE_MS,
 } from './passwords.js';
 
@@ -134,17 +135,37 @@ test("any number of programs with a user's old password delay the new one by one
   assert.deepEqual([await right, hashed], [true, ['old', 'right']]);
 });
 
-test('the number of waiting addresses is limited', async () => {
-  const { passwords, clock } = rig();
-  await Promise.all(
-    Array.from({ length: WAITING_ADDRESSES_MAX }, (_, at) => passwords.verify('wrong', stored, `${at}`)),
-  );
-  await assert.rejects(passwords.verify('right', stored, 'one more'), tooMany);
-  await turn();
-  clock.advance(WRONG_PASSWORD_PAUSE_MS);
-  await turn();
-  assert.equal(await passwords.verify('right', stored, 'one more'), true);
+test('thousands of machines that send one password at once are all signed in, by one scrypt', async () => {
+  const { passwords, hashed } = rig();
+  const all = await Promise.all(Array.from({ length: 2_000 }, (_, at) => passwords.verify('right', stored, `${at}`)));
+  assert.deepEqual([new Set(all), hashed], [new Set([true]), ['right']]);
 });
+
+/** For each limit: how many fill it, and the address and user of each. */
+const limits: Record<string, readonly [number, (at: number) => readonly [string, string]]> = {
+  'for one user': [WAITING_PER_NAME_MAX, () => ['a', 'shop']],
+  'from one address': [WAITING_PER_ADDRESS_MAX, (at) => ['a', `user${at}`]],
+  'of addresses': [WAITING_ADDRESSES_MAX, (at) => [`${at}`, 'shop']],
+  'of the node': [WAITING_PER_NODE_MAX, (at) => [`${at % 1_000}`, `user${at}`]],
+};
+
+for (const [limit, [count, senderOf]] of Object.entries(limits)) {
+  test(`at the limit ${limit}, a right and a wrong password get the same refusal, until there is room`, async () => {
+    const { passwords, clock } = rig();
+    const send = (password: string, at: number) => passwords.verify(password, stored, ...senderOf(at));
+    await passwords.verify('right', stored, 'elsewhere');
+    await turn();
+    // The right password is both remembered and waiting.
+    const waiting = Array.from({ length: count }, (_, at) => send(at === 0 ? 'right' : `guess ${at}`, at));
+    const refusals = Promise.all(['right', 'guess 1', 'new guess'].map((text) => send(text, count).catch(String)));
+    clock.advance(PASSWORD_WAIT_MS_MAX + 1);
+    await Promise.allSettled(waiting);
+    assert.equal(new Set(await refusals).size, 1);
+    assert.match(String(await refusals), /too many passwords/);
+    await turn();
+    assert.equal(await send('right', count), true);
+  });
+}
 
 test('closing refuses what waits', async () => {
   const { passwords } = rig();

@@ -16,7 +16,13 @@ export const WRONG_PASSWORD_PAUSE_MS = 250;
 export const PASSWORD_WAIT_MS_MAX = 5000;
 export const WAITING_PER_ADDRESS_MAX = 128;
 export const WAITING_PER_NAME_MAX = 16;
-export const WAITING_ADDRESSES_MAX = 256;
+/**
+ * After a failover, all machines of a fleet sign in at once, and etcd's Go client gives up its watches if refused.
+ * Each counts, although they send one password: if equal ones shared a place, a right guess would pass a full limit.
+ */
+export const WAITING_ADDRESSES_MAX = 10_000;
+/** Bounds the memory of all queues together. */
+export const WAITING_PER_NODE_MAX = 32_768;
 /** A check at this cost takes seconds, in which all other passwords wait. etcd's default is 10. */
 export const BCRYPT_COST_MAX = 15;
 /** bcrypt ignores the rest of a password. */
@@ -84,6 +90,8 @@ export class Passwords {
   readonly #correct = new Map<string, Buffer>();
   /** An address has a queue while it has work or pauses. */
   readonly #queues = new Map<string, Queue>();
+  /** The sum of their lengths. */
+  #waiting = 0;
   /** Each queue has at most one step in this chain, which makes them take turns. */
   #lastScrypt: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -179,7 +187,8 @@ export class Passwords {
     const network = networkOf(address);
     const queue = this.#queues.get(network) ?? { network, length: 0, last: Promise.resolve(), names: new Map() };
     if (queue.length >= WAITING_PER_ADDRESS_MAX) throw tooMany('from this address');
-    if (queue.length === 0 && this.#queues.size >= WAITING_ADDRESSES_MAX) throw tooMany('on this node');
+    const isOneAddressMore = queue.length === 0 && this.#queues.size >= WAITING_ADDRESSES_MAX;
+    if (isOneAddressMore || this.#waiting >= WAITING_PER_NODE_MAX) throw tooMany('on this node');
     return queue;
   }
 
@@ -187,7 +196,9 @@ export class Passwords {
   #countUntil(queue: Queue, end: Promise<void>): void {
     this.#queues.set(queue.network, queue);
     queue.length += 1;
+    this.#waiting += 1;
     void end.then(() => {
+      this.#waiting -= 1;
       queue.length -= 1;
       if (queue.length === 0) this.#queues.delete(queue.network);
     });
