@@ -27,6 +27,7 @@ import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../regis
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { HistoryOutlook, MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
 import type { Gate } from '../service/gate/gate.js';
+import { LEADER_EXPECTED_TIMEOUTS } from '../service/node-position.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
@@ -225,6 +226,11 @@ export class RunningNodeInfo implements NodeInfo {
     const { clusterId, nodeId } = this.#deps.data;
     const { leader, machine, raw } = this.#deps.defaultShard.replica;
     return { clusterId, nodeId, leader, term: raw.term, revision: machine?.currentRevision ?? 0 };
+  }
+
+  expectsLeader(): boolean {
+    const { defaultShard, options } = this.#deps;
+    return defaultShard.replica.role.leaderlessMs < LEADER_EXPECTED_TIMEOUTS * options.electionTimeoutMs;
   }
 
   noteEtcdCall(): void {

@@ -19,7 +19,7 @@ import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { createExecute } from '../service/execute.js';
 import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
-import { positionOf } from '../service/node-position.js';
+import { LEADER_EXPECTED_TIMEOUTS, positionOf } from '../service/node-position.js';
 import { version } from './version.js';
 
 export interface WaitingPorts {
@@ -55,7 +55,7 @@ export async function openWaitingPorts(
     storage: options.storage,
     uptimeMs: Math.round(clock.nowMs() - startMs),
   });
-  const info = waitingInfo(status, refuse);
+  const info = waitingInfo(status, refuse, options.electionTimeoutMs);
   const execute = createExecute({ findService: () => undefined, authorizer: noChecks, limits: defaultLimits, refusal });
   const services = {
     execute,
@@ -114,13 +114,14 @@ const noNode = {
   peerAddress: undefined,
 } as const;
 
-function waitingInfo(status: () => NodeStatus, refuse: () => Promise<never>): NodeInfo {
+function waitingInfo(status: () => NodeStatus, refuse: () => Promise<never>, electionTimeoutMs: number): NodeInfo {
   return {
     status,
     checkServing: refuse,
     checkReady: refuse,
     historyId: () => 0,
     position: () => positionOf(status()),
+    expectsLeader: () => status().uptimeMs < LEADER_EXPECTED_TIMEOUTS * electionTimeoutMs,
     isLive: () => true,
     metricsText: () => Promise.resolve(startingMetricsText({ status: status(), problems: status().problems })),
   };

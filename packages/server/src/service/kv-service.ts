@@ -542,6 +542,8 @@ export interface NodeInfo {
   historyId(): number;
   /** Cheap enough for every request. */
   position(): NodePosition;
+  /** While `default` has no leader: whether that is so recent that an ordinary election explains it. */
+  expectsLeader?(): boolean;
   /** A client has called etcd's API, which changes how much history is kept. */
   noteEtcdCall?(): void;
   /** As far as this node knows. */

@@ -17,6 +17,8 @@ const CAMPAIGN_STAGGER_TICKS = 3;
 export class ReplicaRole {
   #current: Role = 'follower';
   #leaderId = NO_NODE;
+  /** When it started, or last lost a leader. */
+  #leaderLostMs: number;
   /** A corrupt replica first transfers its leadership, then is silent for good. */
   #service: 'serving' | 'leaving' | 'silent' = 'serving';
   #leavingTicks = 0;
@@ -25,12 +27,13 @@ export class ReplicaRole {
   /** After a restart, until there is a leader, a new term or an attempt: see {@link #tickRestart}. */
   #restart: { readonly term: number; ticksLeft: number } | undefined;
   readonly #replica: Replica;
-  readonly #deps: Pick<ReplicaDeps, 'loop' | 'random'>;
+  readonly #deps: Pick<ReplicaDeps, 'clock' | 'loop' | 'random'>;
 
   /** @param isRestarted whether the replica continues a log that it found on disk */
-  constructor(replica: Replica, deps: Pick<ReplicaDeps, 'loop' | 'random'>, isRestarted: boolean) {
+  constructor(replica: Replica, deps: Pick<ReplicaDeps, 'clock' | 'loop' | 'random'>, isRestarted: boolean) {
     this.#replica = replica;
     this.#deps = deps;
+    this.#leaderLostMs = deps.clock.nowMs();
     if (isRestarted) this.#restart = { term: replica.raw.term, ticksLeft: this.#drawTicks() };
   }
 
@@ -56,8 +59,14 @@ export class ReplicaRole {
     return this.#leaderId === NO_NODE ? undefined : this.#leaderId;
   }
 
+  /** For how long it has known no leader. */
+  get leaderlessMs(): number {
+    return this.#leaderId === NO_NODE ? this.#deps.clock.nowMs() - this.#leaderLostMs : 0;
+  }
+
   /** The core has reported a change. */
   change(leaderId: number, role: Role): void {
+    if (leaderId === NO_NODE && this.#leaderId !== NO_NODE) this.#leaderLostMs = this.#deps.clock.nowMs();
     this.#current = role;
     this.#leaderId = leaderId;
     if (leaderId === NO_NODE) return;

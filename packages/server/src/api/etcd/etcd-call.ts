@@ -20,7 +20,7 @@ const countedTogether: Readonly<Record<string, string>> = {
 /** The ids of the last header: converting them allocates several times. */
 let ids = { clusterId: '', nodeId: 0, cluster: 0n, member: 0n };
 
-/** The rows of one of etcd's services. A call that {@link wantsLeader} fails at once without one. */
+/** The rows of one of etcd's services. A call that {@link missesLeader} fails at once. */
 export function etcdService<Methods extends Record<keyof Methods, MethodShape<unknown, unknown>>>(
   methods: Methods,
   rows: NoInfer<ServiceRows<Methods>>,
@@ -29,7 +29,7 @@ export function etcdService<Methods extends Record<keyof Methods, MethodShape<un
     const answer = (input: never, call: MethodCall): unknown => {
       // It changes how much history is kept.
       if (row.access !== 'open') call.info.noteEtcdCall?.();
-      if (call.info.position().leader === undefined && wantsLeader(call)) throw etcdError('noLeader');
+      if (missesLeader(call)) throw etcdError('noLeader');
       return row.answer(input, call);
     };
     // The function takes and returns what that of the row does.
@@ -44,6 +44,14 @@ export function etcdService<Methods extends Record<keyof Methods, MethodShape<un
 
 export function wantsLeader(call: MethodCall): boolean {
   return call.server.metadata.get('hasleader') === 'true';
+}
+
+/**
+ * Whether the call is to fail with "no leader". Not during an ordinary election: the clients of a crashed leader arrive
+ * just then, and Go's gives up a watch if its stream, or the sign-in before it, gets that answer.
+ */
+export function missesLeader(call: MethodCall): boolean {
+  return call.info.position().leader === undefined && wantsLeader(call) && call.info.expectsLeader?.() !== true;
 }
 
 /** @param revision default: the newest on this node */

@@ -6,7 +6,7 @@ import type { Clock } from '../../env/env.js';
 import type { Watch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import type { MethodCall } from '../grpc/method-row.js';
-import { etcdLease, wantsLeader } from './etcd-call.js';
+import { etcdLease, missesLeader, wantsLeader } from './etcd-call.js';
 import { etcdError } from './etcd-errors.js';
 
 /** How long a request on a stream waits for a leader, before the whole stream fails. */
@@ -38,7 +38,7 @@ export class LongCall {
     throw signal.aborted ? signal.reason : etcdError('stopped');
   }
 
-  /** Repeats `work` while the node has no leader, unless the client has asked to be told. */
+  /** Repeats `work` while the node has no leader, until the call {@link missesLeader}. */
   retry<T>(work: () => Promise<T>, forMs = Number.POSITIVE_INFINITY): Promise<T> {
     const call = this.#call;
     return retryInOutage(call.clock, forMs, async () => {
@@ -46,8 +46,7 @@ export class LongCall {
       try {
         return await work();
       } catch (error) {
-        const reportsNoLeader = isOutage(error) && wantsLeader(call) && call.info.position().leader === undefined;
-        throw reportsNoLeader ? etcdError('noLeader', error) : error;
+        throw isOutage(error) && missesLeader(call) ? etcdError('noLeader', error) : error;
       }
     });
   }

@@ -5,26 +5,25 @@ import { Metadata, type ServerCall } from '@kvorum/grpc';
 import { watchMethods } from '@kvorum/protocol/etcd/watch.js';
 import { createNodeMetrics } from '../../env/node-metrics.js';
 import { silentLog } from '../../env/silent-log.js';
-import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
+import { executeOf, infoOf, type KvorumNode } from '../../node/kvorum-node.js';
 import type { Caller } from '../../rights/caller.js';
 import { addUser, bytes, enable } from '../../rights/testing/closed-node.js';
 import { noChecks } from '../../service/authorizer.js';
 import { defaultLimits } from '../../service/request-limits.js';
-import { positionOf } from '../../service/node-position.js';
 import { WATCH_PROGRESS_MS } from '../../service/watch/limits.js';
 import { inWorld, type JoiningWorld } from '../../testing/joining/joining-world.js';
 import { ServedCalls } from '../grpc/served-calls.js';
+import { ELECTION_WAIT_MS } from './long-call.js';
 import { watchRows } from './watch.js';
 
 /** Watches the key `k`, and collects what happens except for progress. */
 function follow({ clock }: JoiningWorld, node: KvorumNode, caller: Caller, headers: string[] = []): string[] {
-  const info = { status: () => node.status(), historyId: () => 0, position: () => positionOf(node.status()) };
   const deps = {
     execute: executeOf(node),
     authorizer: noChecks,
     limits: defaultLimits,
     identify: () => caller,
-    info,
+    info: infoOf(node),
     clock,
     log: silentLog,
   };
@@ -68,4 +67,39 @@ test('with rights on, old and new watches wait through a lost quorum, unless the
       'created,event',
       'created,etcdserver: no leader',
     ]);
+  }));
+
+/** Kills the leader, and its followers up to `victims` in all. Resolves with a node that has just noticed. */
+async function loseLeader(world: JoiningWorld, victims: number): Promise<KvorumNode> {
+  const nodes = await world.cluster(3);
+  const leaderOf = (node: KvorumNode) => infoOf(node).position().leader;
+  const leads = (node: KvorumNode) => Number(leaderOf(node) === node.status().nodeId);
+  // Until all nodes know that they vote.
+  await world.pass(1_000);
+  const sorted = nodes.toSorted((a, b) => leads(b) - leads(a));
+  for (const node of sorted.slice(0, victims)) world.machine(nodes.indexOf(node) + 1).kill();
+  const survivor = sorted[2] ?? assert.fail();
+  await world.until(() => leaderOf(survivor) === undefined, 'the loss of the leader');
+  return survivor;
+}
+
+test('a watch with `hasleader` that arrives during an election starts after it', () =>
+  inWorld(async (world) => {
+    const node = await loseLeader(world, 1);
+    const moved = follow(world, node, 'anonymous', ['hasleader', 'true']);
+    await world.until(() => moved.length === 1, 'an answer');
+    assert.deepEqual(moved, ['created']);
+    await world.drive(node.put('k', 'v'));
+    await world.until(() => moved.length === 2, 'the event');
+    assert.deepEqual(moved, ['created', 'event']);
+  }));
+
+test('if no election succeeds, such a watch ends within seconds, and later ones at once', () =>
+  inWorld(async (world) => {
+    const node = await loseLeader(world, 2);
+    const early = follow(world, node, 'anonymous', ['hasleader', 'true']);
+    await world.pass(ELECTION_WAIT_MS + 1_000);
+    const late = follow(world, node, 'anonymous', ['hasleader', 'true']);
+    await world.pass(10);
+    assert.deepEqual([...early, ...late], ['etcdserver: no leader', 'etcdserver: no leader']);
   }));

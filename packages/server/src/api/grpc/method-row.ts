@@ -16,7 +16,7 @@ import type { RequestLimits } from '../../service/request-limits.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { StreamReceiver } from '../paced-streams.js';
 
-export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position' | 'noteEtcdCall'>;
+export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position' | 'expectsLeader' | 'noteEtcdCall'>;
 
 /** What methods for operators need beside `execute`. */
 export interface PortServices {
