@@ -182,6 +182,28 @@ test('a first job that is done does not stand for the second, even if its link h
   await assert.rejects(queue.result(id), { code: 'JOB_NOT_FOUND' });
 });
 
+test('a dropped id stands for the next job under the id of its successor, if that has deleted the result', async (t) => {
+  const { node, kv, queue, start: work } = await setUp(t);
+  await queue.add(1, { id: 'a' });
+  const first = await next(queue);
+  const id = await queue.add(2, { id: 'a', replace: true });
+  await first.retry();
+  const chain = await kv.getMany(['queues/q/ids/%Ca', 'queues/q/ids/%La']);
+  const worker = work(({ value }) => value, { keep: '1h' });
+  await node.advance('1s');
+  worker.stop.abort();
+  await node.advance(0);
+  // As if the worker had crashed before it tidied the chain.
+  await kv.setMany(chain.flatMap((row) => (row === undefined ? [] : [[row.keyText(), row.text()] as const])));
+  assert.equal((await kv.delete('queues/q/results/a')).deleted, true);
+  await queue.add(3, { id, delay: '1m' });
+  work(({ value }) => value, { keep: '1h' });
+  await node.advance('1s');
+  const late = queue.result('a');
+  await Promise.all([late, node.advance('2m')]);
+  assert.deepEqual([await late, await queue.result('a')], [3, 3]);
+});
+
 test('a job is dropped even if its link has no room, as on a full disk', async (t) => {
   const { queue, first } = await withSecondJob(t);
   const { mock } = t.mock.method(TxnBuilder.prototype, 'set');

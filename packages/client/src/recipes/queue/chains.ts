@@ -38,6 +38,8 @@ export interface Member {
   /** Its job or dead letter. */
   readonly job?: StoredJob | undefined;
   readonly isDone: boolean;
+  /** It is done, and a new job has its id. That has deleted its result, and will store the next. */
+  readonly isReused?: boolean;
 }
 
 interface Link {
@@ -187,11 +189,15 @@ export async function tidyChain(call: QueueCall<ProducerDeps>, id: string): Prom
   return false;
 }
 
-/** Those that exist, the first that is done after each of these, and dropped ones whose successor has not ended. */
+/** Those that exist, the first that is done after each of these, and dropped ones whose successor has no result yet. */
 function neededIn(chain: Chain): Member[] {
   let followsJob = false;
   return chain.members.filter((member) => {
-    if (isDropped(member)) return successorOf(chain, member)?.job !== undefined;
+    if (isDropped(member)) {
+      const { job, isReused = false } = successorOf(chain, member) ?? {};
+      followsJob ||= isReused;
+      return job !== undefined || isReused;
+    }
     const isNeeded = member.job !== undefined || (followsJob && canSucceed(chain, member));
     if (isNeeded) followsJob = member.job !== undefined;
     return isNeeded;
@@ -256,7 +262,7 @@ async function readMember(call: QueueCall<QueueStore>, chain: string, id: string
     findJob(call, id, revision),
   ]);
   const link = linkIn(row);
-  if (link?.chain !== chain) return { id, isDone: true };
+  if (link?.chain !== chain) return { id, isDone: true, isReused: pointer !== undefined };
   // Most members of a long chain end here, after reads that share requests. A job that has used the id again is no member.
   if (link.replaced === '') return { id, link, pointer, isDone: false };
   const has = async (start: string): Promise<boolean> =>
