@@ -34,7 +34,7 @@ export type {
 export type { KeyspaceChange } from './placement/keyspace-changes.js';
 export type { NodeRunner } from './membership/node-runner.js';
 export type { ClusterSettings } from './registry/settings.js';
-export type { NodeRow, NodeState, RemovedRow } from './registry/registry.js';
+export type { NodeRoom, NodeRow, NodeState, RemovedRow, RoomPart } from './registry/registry.js';
 export { dedicateHeap } from './env/dedicated-heap.js';
 export type { Log, LogFields } from './env/env.js';
 export type { Warning } from './env/warnings.js';

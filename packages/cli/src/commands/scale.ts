@@ -46,7 +46,7 @@ export function scaleCommand(terminal: Terminal): Command {
   const command = new Command('scale')
     .summary('adjust the members before and after kubectl scale')
     .description(
-      'Adjusts the members to a new number of pods; it does not scale the StatefulSet itself. To scale down, follow the three steps in the example. To scale up, use steps 2 and 3; the option bootstrapExpect of the nodes must stay above half of the pods, so raise it first if needed.',
+      'Adjusts the members to a new number of pods; it does not scale the StatefulSet itself. To scale down, follow the three steps in the example. To scale up, use steps 2 and 3; the option bootstrapExpect of the nodes must stay above half of the pods, and above the number of new ones, so raise it first if needed.',
     )
     .argument('<pods>', 'new number of pods; to scale to 0, kubectl scale alone is enough', readPods)
     .option('--statefulset <name>', 'name of the StatefulSet, whose pods are NAME-0, NAME-1 and so on', 'kvorum')

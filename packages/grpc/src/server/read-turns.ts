@@ -6,7 +6,7 @@
  * A gate can keep a connection paused for longer, while it has no memory for more calls.
  */
 import type { ByteConnection } from '../base/byte-connection.js';
-import type { Clock, Timer } from '../base/clock.js';
+import type { Clock } from '../base/clock.js';
 
 /** After so many calls in one turn, a busy connection is paused at the end of its read. */
 export const TURN_CALLS = 1_280;
@@ -49,7 +49,7 @@ export class ReadTurns {
   #calls = 0;
   #sinceMs = 0;
   #isScheduled = false;
-  #poll: Timer | undefined;
+  #isPolling = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -108,11 +108,12 @@ export class ReadTurns {
       reading.connection.resume();
     }
     if (this.#resumed.length > 0) this.#schedule();
-    else if (this.#paused.size > 0) this.#poll ??= this.#clock.setTimer(HELD_POLL_MS, this.#onPoll);
-  };
-
-  readonly #onPoll = (): void => {
-    this.#poll = undefined;
-    this.#schedule();
+    else if (this.#paused.size > 0 && !this.#isPolling) {
+      this.#isPolling = true;
+      this.#clock.setTimer(HELD_POLL_MS, () => {
+        this.#isPolling = false;
+        this.#schedule();
+      });
+    }
   };
 }

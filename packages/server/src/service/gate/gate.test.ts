@@ -219,7 +219,8 @@ test('calls count as what their connection has cost, also when a part of a batch
     places.map(({ isWaiting }) => isWaiting),
     [false, false, true],
   );
-  for (const place of places.reverse()) place.abandon(), place.end(true);
+  places[2]?.abandon();
+  for (const place of places) place.end(true);
   rig.turn();
   const batch = rig.gate.enter(connection, 3, 0, undefined);
   batch.leave(1);

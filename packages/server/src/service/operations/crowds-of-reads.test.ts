@@ -21,7 +21,7 @@ async function start(t: TestContext) {
   const seen = { pages: 0 };
   const sorted = { key: prefix, rangeEnd: Buffer.from('k0'), sortBy: 'modRevision', limit: 1 } as const;
   const reads = {
-    async list(): Promise<number> {
+    list: async (): Promise<number> => {
       let rows = 0;
       for await (const page of (await execute(operations.list, { prefix }, call)).pages) {
         rows += page.length;
