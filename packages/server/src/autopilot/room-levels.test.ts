@@ -34,6 +34,15 @@ for (const part of ['memory', 'disk'] as const) {
   });
 }
 
+test('a full disk gives away until a quarter of the reserve is free, not the half that a copy must leave', () => {
+  const cluster = new SizedCluster('aaa', 32, { part: 'disk' });
+  const small = cluster.add('a');
+  cluster.settle();
+  cluster.change(small, { room: { disk: { limitBytes: 240 * MIB, otherBytes: 0, keptBytes: 100 * MIB } } });
+  // The model calls a node full as long as no copy would fit.
+  assert.equal(cluster.settle(), 5);
+});
+
 test('each kind of copy fills its receiver up to its level', () => {
   // Three nodes hold all 64 shards. The fourth could hold nine tenths of them.
   const kinds: readonly (readonly [string, number, (cluster: SizedCluster) => void])[] = [

@@ -118,10 +118,13 @@ export class Room {
       storageRankOf(node) === 'usable' && this.shareOn(node, row) <= copyLevels.relief;
     for (const node of full) {
       const { nodeId } = node;
+      // Its disk is no longer full with half of what a copy must leave free (`storage/free-space.ts`).
+      const disk = node.room?.disk && { ...node.room.disk, keptBytes: (node.room.disk.keptBytes ?? 0) / 2 };
+      const giver = { ...node, room: { ...node.room, disk } };
       const held = rows.filter((row) => hasOrGets(row, nodeId));
       for (const row of held.sort((a, b) => this.shareOn(node, b) - this.shareOn(node, a))) {
         const isNeeded = () =>
-          afterMoves.shareOn(node) > copyLevels.relief - MARGIN && this.#takers(row).some((taker) => fits(row, taker));
+          afterMoves.shareOn(giver) > copyLevels.relief - MARGIN && this.#takers(row).some((taker) => fits(row, taker));
         const stays = row.wanted.includes(nodeId);
         if (stays && this.isKnown && !isNeeded()) continue;
         if (stays) afterMoves.add(nodeId, row, -1);

@@ -79,7 +79,7 @@ export const troubleBugs = {
   fullNodeGivesAllAway: {
     story: 'a full node gives away every replica that another node can take',
     changes: [
-      { file: ROOM, find: 'afterMoves.shareOn(node) >', replace: '(planted ? 1 : afterMoves.shareOn(node)) >' },
+      { file: ROOM, find: 'afterMoves.shareOn(giver) >', replace: '(planted ? 1 : afterMoves.shareOn(giver)) >' },
     ],
   },
   fullNodeTakesReplicasBack: {

@@ -195,9 +195,11 @@ async function outgrowOddOne(incident: Incident): Promise<Moves> {
   const places = incident.deps.writes.places.slice(1).filter((place) => holds(incident, odd, place));
   const part = incident.deps.knobs.load === 'large values' ? 'disk' : 'memory';
   const { usedBytes, limitBytes } = part === 'disk' ? diskOf(odd) : await memoryOf(incident.deps.calls, odd);
-  await grow(incident, part, GROWN_SHARE * limitBytes - usedBytes, (number) => places[number % places.length] as Place);
-  // Until they are flushed, new keys also take about a reserve of the disk in the log.
-  const peak = GROWN_SHARE + (part === 'disk' ? DISK_RESERVE_BYTES / limitBytes : 0);
+  const [bytes, disk] = [GROWN_SHARE * limitBytes - usedBytes, diskOf(odd)];
+  await grow(incident, part, bytes, (number) => places[number % places.length] as Place);
+  // A key takes half as much again in memory. Until new keys are flushed, their log takes about a reserve of the disk.
+  const diskBytes = disk.usedBytes + (part === 'disk' ? bytes : bytes / 1.5) + DISK_RESERVE_BYTES;
+  const peak = Math.max(GROWN_SHARE, diskBytes / disk.limitBytes);
   return { due: Math.ceil(places.length * (1 - RELIEVED_SHARE / peak)) };
 }
 
