@@ -16,7 +16,15 @@ async function start(t: TestContext) {
   await node.ready();
   await Promise.all(Array.from({ length: KEYS }, (_, n) => node.put(`k/${n}`, 'v')));
   const execute = executeOf(node);
-  const receiver = { transfers: undefined, room: undefined, isGone: false };
+  const caller = { slicesLeft: Number.POSITIVE_INFINITY };
+  const receiver = {
+    transfers: undefined,
+    room: undefined,
+    get isGone(): boolean {
+      caller.slicesLeft -= 1;
+      return caller.slicesLeft < 0;
+    },
+  };
   const call: Call = { keyspace: '', caller: 'local', timeoutMs: 60_000, receiver };
   const seen = { pages: 0 };
   const sorted = { key: prefix, rangeEnd: Buffer.from('k0'), sortBy: 'modRevision', limit: 1 } as const;
@@ -32,7 +40,7 @@ async function start(t: TestContext) {
     count: async () => (await execute(operations.count, { prefix }, call)).count,
     'sorted range': async () => (await execute(operations.range, sorted, call)).count,
   };
-  return { reads, receiver, seen };
+  return { reads, caller, seen };
 }
 
 test('lists share the time of a turn, and all of them end', async (t) => {
@@ -50,12 +58,9 @@ test('lists share the time of a turn, and all of them end', async (t) => {
 
 for (const name of ['list', 'count', 'sorted range'] as const) {
   test(`a ${name} stops when its caller has left`, async (t) => {
-    const { reads, receiver } = await start(t);
+    const { reads, caller } = await start(t);
     assert.equal(await reads[name](), KEYS);
-    const all = Promise.allSettled(Array.from({ length: 300 }, reads[name]));
-    await nextTurn();
-    receiver.isGone = true;
-    const stopped = (await all).filter((each) => each.status === 'rejected' && /caller has left/.test(each.reason));
-    assert.ok(stopped.length > 100, `${stopped.length} were stopped`);
+    caller.slicesLeft = 1;
+    await assert.rejects(reads[name](), { code: 'TIMEOUT', message: /its caller has left/ });
   });
 }
