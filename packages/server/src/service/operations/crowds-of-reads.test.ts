@@ -60,7 +60,8 @@ for (const name of ['list', 'count', 'sorted range'] as const) {
   test(`a ${name} stops when its caller has left`, async (t) => {
     const { reads, caller } = await start(t);
     assert.equal(await reads[name](), KEYS);
-    caller.slicesLeft = 1;
+    // The index counts the present keys in one slice.
+    caller.slicesLeft = name === 'count' ? 0 : 1;
     await assert.rejects(reads[name](), { code: 'TIMEOUT', message: /its caller has left/ });
   });
 }
