@@ -203,8 +203,10 @@ export class Autopilot {
   /** The leader of the system shard creates the registry, and cleans it up. */
   async #keepRegistry(): Promise<void> {
     const { registry, missingRegistry } = this.#deps;
-    if (!this.#all.leadsSystem) this.#stuck = undefined;
-    if (!this.#all.leadsSystem) return;
+    if (!this.#all.leadsSystem) {
+      this.#stuck = undefined;
+      return;
+    }
     const local = registry.local();
     if (local.cluster === undefined) {
       const first = missingRegistry?.();

@@ -138,7 +138,7 @@ function startMovesAmong(movable: readonly ShardRow[], view: LeaderView): ShardR
     count(row.wanted.filter((id) => !row.voters.includes(id) && !lacksRoom(view.nodes.get(id), row.keyspace)));
   const waiting = movable.filter((row) => String(row.planned) !== String(row.wanted));
   if (waiting.length === 0) return [];
-  const [room, roomOfPlan] = [new Room(view), new Room(view)];
+  const room = new Room(view);
   const started: ShardRow[] = [];
   for (const reason of reasons) {
     if (placement.isPaused && reason !== 'repair' && reason !== 'restore') break;
@@ -149,7 +149,7 @@ function startMovesAmong(movable: readonly ShardRow[], view: LeaderView): ShardR
       const newcomers = planned.filter((id) => !wanted.includes(id) && !keepsDeadVoter(id));
       if (reason === 'balance' && (!haveSameNodes(wanted, row.voters) || row.split !== undefined)) continue;
       if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
-      if (!room.reserve(row, newcomers, roomOfPlan)) continue;
+      if (!room.reserve(row, newcomers)) continue;
       count(newcomers);
       started.push(startMove(row));
     }

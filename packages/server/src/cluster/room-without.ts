@@ -70,12 +70,12 @@ function afterMoves(before: PlanInput, nodeIds: readonly number[]): PlanInput {
   const after = { nodes, placement: { ...before.placement, shards } };
   for (let round = 0, isMoving = true; isMoving && round < ROUNDS_MAX; round += 1) {
     for (const row of replan(after)) shards.set(row.id, row);
-    const [room, roomOfPlan] = [new Room(after), new Room(after)];
+    const room = new Room(after);
     const moving = plannedRows(after.placement).filter(({ planned, holders }) => !haveSameNodes(planned, holders));
     for (const row of moving) {
       const { planned, holders } = row;
       const newcomers = planned.filter((id) => !holders.includes(id));
-      if (room.reserve(row, newcomers, roomOfPlan))
+      if (room.reserve(row, newcomers))
         shards.set(row.id, { ...row, wanted: planned, holders: planned, voters: planned });
     }
     isMoving = moving.length > 0;

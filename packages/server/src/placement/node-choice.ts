@@ -45,7 +45,7 @@ export function needsOneZone(voters: readonly Pick<NodeRow, 'zone'>[]): boolean 
   return voters.some(({ zone }) => 2 * countInZone(voters, zone) >= voters.length);
 }
 
-/** Whether so many voters can be chosen among these nodes, without needing one zone. */
+/** Whether `count` of these nodes can be chosen so that a majority survives the loss of any zone. */
 export function canSpread(nodes: readonly Pick<NodeRow, 'zone'>[], count: number): boolean {
   const zones = [...new Set(nodes.map(({ zone }) => zone))];
   return zones.reduce((sum, zone) => sum + Math.min(countInZone(nodes, zone), Math.ceil(count / 2) - 1), 0) >= count;

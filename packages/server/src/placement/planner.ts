@@ -46,7 +46,7 @@ export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanS
   const leaders = assign(
     staying.filter(({ status }) => status !== 'full').map((node) => ({ ...node, zone: '' })),
     sorted.map((shard) => ({ ...shard, replicas: 1, nodes: shard.nodes.slice(0, 1) })),
-    ({ id }, { nodeId }) => replicas.get(id)?.includes(nodeId) === true,
+    ({ id }, nodeId) => replicas.get(id)?.includes(nodeId) === true,
     ring,
   );
   const nodesOf = (shard: PlanShard): number[] => {
@@ -73,8 +73,8 @@ function assignByRank(nodes: readonly PlanNode[], shards: readonly PlanShard[], 
   const plan = new Map<PlanShard, readonly PlanNode[]>(shards.map((shard) => [shard, []]));
   for (let rank = 0; rank < storageRanks.length * steps; rank += 1) {
     const rest = shards.filter((shard) => (plan.get(shard)?.length ?? 0) < shard.replicas);
-    const isOfRank = (shard: PlanShard, { nodeId }: Pick<PlanNode, 'nodeId'>) => rankOf(shard, nodeId) === rank;
-    const ofRank = nodes.filter((node) => rest.some((shard) => isOfRank(shard, node)));
+    const isOfRank = (shard: PlanShard, nodeId: number) => rankOf(shard, nodeId) === rank;
+    const ofRank = nodes.filter(({ nodeId }) => rest.some((shard) => isOfRank(shard, nodeId)));
     if (ofRank.length === 0) continue;
     const chosen = assign(ofRank, rest, isOfRank, ring, plan);
     for (const shard of rest) plan.set(shard, chosen.get(shard.id)?.flatMap((id) => byId.get(id) ?? []) ?? []);
@@ -90,7 +90,7 @@ export function takesReplicas({ status, isAway }: PlanNode): boolean {
 function assign(
   planNodes: readonly PlanNode[],
   planShards: readonly PlanShard[],
-  isAllowed: (shard: PlanShard, node: DraftNode) => boolean,
+  isAllowed: (shard: PlanShard, nodeId: number) => boolean,
   ring: Ring,
   earlier: ReadonlyMap<PlanShard, readonly PlanNode[]> = new Map(),
 ): Map<number, number[]> {
@@ -102,7 +102,7 @@ function assign(
       nodes[planNodes.indexOf(holder)]?.add({ id, keyspace, replicas: 0, present: [], allowed: [], on: [] });
   const shards = planShards.map((shard): DraftShard => {
     const { id, keyspace, replicas, nodes: present } = shard;
-    const allowed = nodes.filter((node) => isAllowed(shard, node));
+    const allowed = nodes.filter(({ nodeId }) => isAllowed(shard, nodeId));
     return { id, keyspace, replicas, present, allowed, on: earlier.get(shard)?.map(draftOf) ?? [] };
   });
   for (const shard of shards) for (const node of shard.allowed) if (copies(shard, node) === 0) node.add(shard);

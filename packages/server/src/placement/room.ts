@@ -49,6 +49,8 @@ export class Room {
   readonly #used = new Map<number, Use>();
   /** {@link stepOf} the nodes that stay, if they had all replicas in equal shares. */
   #meanStep: number | undefined;
+  /** The room before the first {@link reserve}, with which the moves were planned. */
+  #planned: Room | undefined;
 
   /** @param holds the lists of nodes that count */
   constructor(registry: Pick<Registry, 'nodes' | 'placement'>, holds: 'holders' | 'wanted' = 'holders') {
@@ -81,8 +83,9 @@ export class Room {
     return this.#used.size > 0;
   }
 
-  /** Counts a move that starts. False if moves since `planned` have taken its room, so that it must be planned again. */
-  reserve(row: ShardRow, nodeIds: readonly number[], planned: Room): boolean {
+  /** Counts a move that starts. False if earlier ones have taken its room, so that it must be planned again. */
+  reserve(row: ShardRow, nodeIds: readonly number[]): boolean {
+    const planned = (this.#planned ??= new Room(this.#registry));
     const nodes = nodeIds.flatMap((id) => this.#registry.nodes.get(id) ?? []);
     if (nodes.some((node) => stepOf(this.shareOn(node, row)) !== stepOf(planned.shareOn(node, row)))) return false;
     for (const nodeId of nodeIds) this.add(nodeId, row);

@@ -79,7 +79,7 @@ export class LoadMeter implements SenderOwner {
     }
   }
 
-  /** What so many requests are likely to cost, in operations, by the recent ones of their connection. */
+  /** The expected cost of this number of requests, in operations, from the connection's recent requests. */
   costOf(connection: object, requests: number): number {
     return this.#senders.get(connection)?.costOf(requests) ?? requests;
   }

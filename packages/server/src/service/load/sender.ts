@@ -21,7 +21,7 @@ const LARGE_WORK = 4 * OPERATION_WORK;
 /** n rises by 1 after every 2^this operations of a period. */
 const STEP_BITS = 6;
 const ONE_IN_MAX = 128;
-/** The cost is that of about so many requests. */
+/** The mean cost covers about this many requests. */
 const RECENT_REQUESTS = 128;
 /** One large read must not make the next requests wait for long. */
 const COST_MAX = 64;
@@ -57,7 +57,7 @@ export class Sender {
     this.areRightsOn = areRightsOn;
   }
 
-  /** What so many of its requests are likely to cost, in operations. */
+  /** The expected cost of this number of requests, in operations. */
   costOf(requests: number): number {
     if (this.#recentRequests === 0) return requests;
     return Math.round((requests * this.#recentWork) / (this.#recentRequests * OPERATION_WORK));
