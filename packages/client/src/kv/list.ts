@@ -157,10 +157,11 @@ async function* withRetries<Part>(
       listing.history = list.servers.history;
       try {
         for await (const part of attempt(list, listing, endpoint)) {
-          list.openLists.leave(place);
+          list.openLists.answered(place);
           yield part;
           listing.untilMs = clock.nowMs() + listing.timeoutMs;
         }
+        list.openLists.answered(place);
         endpoint.succeeded();
         return undefined;
       } catch (cause) {

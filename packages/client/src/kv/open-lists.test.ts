@@ -47,6 +47,25 @@ for (const [options, open] of [
   });
 }
 
+for (const latencyMs of [20, 50, 200]) {
+  test(`2,000 counts at once end in time with a round trip of ${latencyMs} ms`, async (t) => {
+    const { cluster, clock, client } = await start(t, { timeoutMs: 1_500 });
+    cluster.latencyMs = latencyMs;
+    const calls = times(2_000, () => codeOf(client.count()));
+    assert.deepEqual(new Set(await clock.until(Promise.all(calls))), new Set(['ok']));
+  });
+}
+
+test('a server that has become slow gets no more lists at once than before', async (t) => {
+  const { cluster, clock, client, sent } = await start(t);
+  await clock.until(client.count());
+  cluster.latencyMs = 100;
+  const calls = times(100, () => client.count());
+  await clock.advance(150);
+  assert.equal(sent(), 1 + 16 + 16);
+  await clock.until(Promise.all(calls));
+});
+
 test('lists inside lists do not block each other', async (t) => {
   const { clock, client } = await start(t);
   const nested = async (): Promise<number> => {

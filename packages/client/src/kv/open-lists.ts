@@ -4,6 +4,9 @@
  * need all shards, and share one line.
  *
  * A list leaves with its first row. From then on its reader sets the pace, and may itself wait for another list.
+ *
+ * A fixed bound would limit the rate of lists to distant servers. So it grows with the time of the quickest list,
+ * which an overload does not change.
  */
 import { hasTimeForAnother } from '../base/attempt-times.js';
 import { Deferred } from '../base/deferred.js';
@@ -15,6 +18,9 @@ import type { KeyChoice } from '../servers/shard-map.js';
 
 /** So many lists may be open for each batch that may be in flight. */
 const LISTS_PER_BATCH = 4;
+/** The bound is multiplied by the time of the quickest list in these units, up to a limit. */
+const NEAR_MS = 4;
+const FACTOR_MAX = 64;
 
 export interface WantedList extends KeyChoice {
   readonly timeoutMs: number;
@@ -26,6 +32,7 @@ export interface Place {
   readonly list: WantedList;
   readonly lane: LaneIndex;
   line: Line;
+  openSinceMs: number;
   /** Set if the list has to wait. Resolves with true at its turn, or with false if it has left before. */
   turn: Deferred<boolean> | undefined;
 }
@@ -35,6 +42,8 @@ interface Line {
   readonly waiting: LinkedSet<Place>;
   /** Close to their deadline, so they go last. Otherwise, in an overload, every list would start too late. */
   readonly late: LinkedSet<Place>;
+  /** The least time from a list's start to its first row. */
+  quickestMs?: number;
 }
 
 export class OpenLists {
@@ -52,9 +61,17 @@ export class OpenLists {
   }
 
   enter(list: WantedList, lane: LaneIndex): Place {
-    const place: Place = { list, lane, line: this.#lineOf(list, lane), turn: undefined };
+    const place: Place = { list, lane, line: this.#lineOf(list, lane), openSinceMs: 0, turn: undefined };
     this.#join(place);
     return place;
+  }
+
+  /** Its first row has come, or its end. Idempotent. */
+  answered(place: Place): void {
+    const { line, openSinceMs } = place;
+    if (!line.open.has(place)) return;
+    line.quickestMs = Math.min(line.quickestMs ?? Number.POSITIVE_INFINITY, this.#clock.nowMs() - openSinceMs);
+    this.leave(place);
   }
 
   /** Idempotent. */
@@ -68,14 +85,22 @@ export class OpenLists {
       waiting.delete(first);
       late.add(first);
     }
-    const next = waiting.first ?? late.first;
-    if (next !== undefined) this.#move(next, place.line);
+    while (this.#hasRoom(place.line)) {
+      const next = waiting.first ?? late.first;
+      if (next === undefined) return;
+      this.#move(next, place.line);
+    }
+  }
+
+  #hasRoom({ open, quickestMs = 0 }: Line): boolean {
+    return open.size < this.#openMax * Math.min(Math.max(1, quickestMs / NEAR_MS), FACTOR_MAX);
   }
 
   #join(place: Place): void {
     const { open, waiting } = place.line;
-    if (open.size < this.#openMax) {
+    if (this.#hasRoom(place.line)) {
       open.add(place);
+      place.openSinceMs = this.#clock.nowMs();
       place.turn?.resolve(true);
     } else {
       waiting.add(place);

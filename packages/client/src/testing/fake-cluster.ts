@@ -35,7 +35,6 @@ class Failed extends Error implements ChannelError {
   }
 }
 
-const LATENCY_MS = 1;
 const LATE_MS = 50;
 const UNIMPLEMENTED = 12;
 const UNAVAILABLE = 14;
@@ -58,6 +57,8 @@ export class FakeCluster implements Connections {
   historyOf: (address: string) => number = () => 0;
   /** The role of a server that does not lead. */
   roleOf: (address: string) => number = () => ServerRole.FOLLOWER;
+  /** Of an answer, and of each row. */
+  latencyMs = 1;
   rowsBeforeFate = 3;
   /** Whether a server has a version that ignores `reverse` and has no method Count. */
   isOld: (address: string) => boolean = () => false;
@@ -117,7 +118,7 @@ export class FakeCluster implements Connections {
     for (const row of this.store.list({ ...asked, reverse })) {
       if (left === 0) break;
       left -= 1;
-      await this.#pause(LATENCY_MS);
+      await this.#pause(this.latencyMs);
       if (signal?.aborted === true) throw new Failed(1, 'cancelled', 'unknown');
       yield row;
     }
@@ -144,7 +145,7 @@ export class FakeCluster implements Connections {
     const isRefused = planned === 'ok' && historyId !== 0 && historyId !== this.historyOf(address);
     const fate = isRefused ? new KvorumError('HISTORY_CHANGED', 'another history') : planned;
     return new Promise((resolve, reject) => {
-      const end = (error: Error): unknown => this.clock.schedule(LATENCY_MS, () => reject(error));
+      const end = (error: Error): unknown => this.clock.schedule(this.latencyMs, () => reject(error));
       if (fate === 'silent') {
         this.clock.schedule(timeoutMs ?? 0, () => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown')));
       } else if (fate === 'notSent') end(new Failed(UNAVAILABLE, 'refused', 'not_sent'));
@@ -155,7 +156,7 @@ export class FakeCluster implements Connections {
         this.clock.schedule(LATE_MS, () => this.#execute(call));
         end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       } else {
-        this.clock.schedule(LATENCY_MS, () => {
+        this.clock.schedule(this.latencyMs, () => {
           const answer = fate instanceof KvorumError ? fate : this.#execute(call);
           if (fate === 'answerLost') reject(new Failed(UNAVAILABLE, 'lost', 'unknown'));
           else if (answer instanceof KvorumError) reject(answered(answer));
