@@ -104,6 +104,7 @@ const ROWS = {
   'requests that wait until a node knows the newest rights': ['server/src/service/authorizer.ts', 'WAITING_BYTES_MAX'],
   'passwords from one address that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_PER_ADDRESS_MAX'],
   'passwords for one user among these': ['server/src/rights/passwords.ts', 'WAITING_PER_NAME_MAX'],
+  'different passwords for one user, from all addresses': ['server/src/rights/passwords.ts', 'GUESSES_PER_NAME_MAX'],
   'addresses with passwords that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_ADDRESSES_MAX'],
   'passwords from all addresses that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_PER_NODE_MAX'],
   'time that a password waits': ['server/src/rights/passwords.ts', 'PASSWORD_WAIT_MS_MAX'],

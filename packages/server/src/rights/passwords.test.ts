@@ -7,6 +7,7 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import {
   cheapScrypt,
+  GUESSES_PER_NAME_MAX,
   hashPassword,
   PASSWORD_BYTES_MAX,
   PASSWORD_WAIT_MS_MAX,
@@ -145,7 +146,7 @@ test('thousands of machines that send one password at once are all signed in, by
 const limits: Record<string, readonly [number, (at: number) => readonly [string, string]]> = {
   'for one user': [WAITING_PER_NAME_MAX, () => ['a', 'shop']],
   'from one address': [WAITING_PER_ADDRESS_MAX, (at) => ['a', `user${at}`]],
-  'of addresses': [WAITING_ADDRESSES_MAX, (at) => [`${at}`, 'shop']],
+  'of addresses': [WAITING_ADDRESSES_MAX, (at) => [`${at}`, `user${at}`]],
   'of the node': [WAITING_PER_NODE_MAX, (at) => [`${at % 1_000}`, `user${at}`]],
 };
 
@@ -166,6 +167,22 @@ for (const [limit, [count, senderOf]] of Object.entries(limits)) {
     assert.equal(await send('right', count), true);
   });
 }
+
+test('many addresses cannot compare more guesses with a remembered password than may wait for one user', async () => {
+  const { passwords, clock, hashed } = rig();
+  await passwords.verify('right', stored, 'elsewhere', 'shop');
+  const send = (password: string, address: string, name = 'shop') =>
+    passwords.verify(password, stored, address, name).catch(String);
+  const guesses = Array.from({ length: GUESSES_PER_NAME_MAX }, (_, at) => send(`guess ${at}`, `${at}`));
+  const later = [send('right', 'a'), send('guess 1', 'b'), send('new guess', 'c'), send('right', 'd', 'other user')];
+  const refusal =
+    'KvorumError: too many passwords for this user are waiting to be checked. Try again later, or use a token';
+  assert.deepEqual(await Promise.all(later), [refusal, refusal, refusal, true]);
+  assert.deepEqual(new Set(await Promise.all(guesses)), new Set([false]));
+  assert.equal(hashed.length, 1 + GUESSES_PER_NAME_MAX);
+  clock.advance(WRONG_PASSWORD_PAUSE_MS);
+  assert.equal(await send('right', 'a'), true);
+});
 
 test('closing refuses what waits', async () => {
   const { passwords } = rig();

@@ -21,6 +21,11 @@ export const WAITING_PER_NAME_MAX = 16;
  * Each counts, although they send one password: if equal ones shared a place, a right guess would pass a full limit.
  */
 export const WAITING_ADDRESSES_MAX = 10_000;
+/**
+ * Different passwords for one user that wait for a scrypt, from all addresses. Each was compared with the remembered one
+ * at no cost, so this number bounds how fast many addresses can guess.
+ */
+export const GUESSES_PER_NAME_MAX = 256;
 /** Bounds the memory of all queues together. */
 export const WAITING_PER_NODE_MAX = 32_768;
 /** A check at this cost takes seconds, in which all other passwords wait. etcd's default is 10. */
@@ -92,6 +97,8 @@ export class Passwords {
   readonly #queues = new Map<string, Queue>();
   /** The sum of their lengths. */
   #waiting = 0;
+  /** By user name: the passwords that wait for a scrypt, named as in {@link NameLine.checks}. */
+  readonly #guesses = new Map<string, Set<string>>();
   /** Each queue has at most one step in this chain, which makes them take turns. */
   #lastScrypt: Promise<unknown> = Promise.resolve();
   #isClosed = false;
@@ -130,7 +137,10 @@ export class Passwords {
     if (equal !== undefined) return equal;
     const sinceMs = this.#deps.clock.nowMs();
     const scrypt = () => this.#alone(sinceMs, () => this.#check(password, keyed, stored));
-    const check = async () => this.#isRemembered(keyed, stored) || this.#append(queue, sinceMs, scrypt);
+    const check = async () => {
+      if ((this.#guesses.get(name)?.size ?? 0) >= GUESSES_PER_NAME_MAX) throw tooMany('for this user');
+      return this.#isRemembered(keyed, stored) || this.#asGuess(name, id, this.#append(queue, sinceMs, scrypt));
+    };
     const result = this.#append(line, sinceMs, check).finally(() => line.checks.delete(id));
     line.checks.set(id, result);
     line.length += 1;
@@ -154,6 +164,15 @@ export class Passwords {
     const result = this.#append(queue, sinceMs, () => this.#alone(sinceMs, scrypt));
     this.#countUntil(queue, queue.last);
     return result;
+  }
+
+  #asGuess(name: string, id: string, result: Promise<boolean>): Promise<boolean> {
+    this.#guesses.set(name, (this.#guesses.get(name) ?? new Set<string>()).add(id));
+    return result.finally(() => {
+      const guesses = this.#guesses.get(name);
+      guesses?.delete(id);
+      if (guesses?.size === 0) this.#guesses.delete(name);
+    });
   }
 
   #isRemembered(keyed: Buffer, stored: string | undefined): boolean {
