@@ -1,6 +1,6 @@
 // Steps of `npm run pack-test` that look at the package without running it. `folder` is where it is installed.
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
 import { deadLinks } from './links.mjs';
@@ -17,6 +17,9 @@ export function checkContent(folder) {
   const needless = /\.test\.|(^|\/)(testing|scenario|node_modules)\/|(^|\/)src\/.*\.tsx?$|tsbuildinfo/;
   const wrong = files.filter((file) => needless.test(file));
   if (wrong.length > 0) throw new Error(`the package has files that users do not need:\n${wrong.join('\n')}`);
+  const hasSwitch = (file) =>
+    statSync(join(path, file)).isFile() && readFileSync(join(path, file)).includes('KVORUM_TEST_SWITCH');
+  assert.deepEqual(files.filter(hasSwitch), [], 'only the crash test may know the variable that plants a bug');
   const docs = filesIn(join(root, 'docs')).map((name) => `docs/${name}`);
   for (const file of ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', ...docs])
     if (!files.includes(file)) throw new Error(`the package lacks ${file}`);

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../lib/cluster.mjs';
 import { HttpClient } from '../lib/http-client.mjs';
 import { until } from '../lib/until.mjs';
+import { nodesWith } from './lib/bugs.mjs';
 import { runIncident } from './lib/incidents.mjs';
 import { verify } from './verify.mjs';
 import { Ledger } from './workload/ledger.mjs';
@@ -23,16 +24,17 @@ export async function runCampaign({ plan, chance, testSwitch, keepsData, onRound
   const ledger = new Ledger();
   const http = new HttpClient();
   const onEnded = (text) => ledger.report('ended', text);
-  const cluster = await startCluster({ http, testSwitch, onEnded });
+  const cluster = await startCluster({ http, onEnded, ...nodesWith(testSwitch) });
   const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
   const client = new StoreClient({ http, ledger, ports: () => cluster.ports });
   const campaign = { cluster, client, ledger, chance, models: [], kills: new Map(), hash: undefined, wear: undefined };
   try {
     if ((await cluster.leader(FORM_MS)) === undefined)
       ledger.report('stuck', `no leader ${FORM_MS} ms after the start`);
-    for (const [at, kind] of plan.entries()) {
+    let number = 0;
+    for (const kind of plan) {
       if (!ledger.isClean) break;
-      onRound(await runRound(campaign, { number: at + 1, kind }));
+      onRound(await runRound(campaign, { number: ++number, kind }));
     }
     // A node that repairs itself may have no log.
     if (ledger.isClean) campaign.wear = cluster.wear();

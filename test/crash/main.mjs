@@ -10,29 +10,36 @@ import { caughtWords, problemLines, roundLine, summaryLines } from './report.mjs
 
 const MUTANT = 'ack-before-append';
 const MUTANT_ROUNDS = 10;
+/**
+ * Fewer writes prove too little, so a slow machine runs more rounds. That ends: a round fails unless it has the
+ * `RECOVERED_WRITES` of campaign.mjs.
+ */
 const ACKNOWLEDGED_PER_ROUND_MIN = 700;
 
 async function run({ rounds, seed, testSwitch, onStarted, keepsData = true }) {
   // Loads the new build.
   const { runCampaign } = await import('./campaign.mjs');
   const chance = createChance(seed);
-  const plan = testSwitch === undefined ? planIncidents(rounds, chance) : Array.from({ length: rounds }, () => 'all');
+  let acknowledged = 0;
+  const isEnough = () => acknowledged >= rounds * ACKNOWLEDGED_PER_ROUND_MIN;
+  const plan =
+    testSwitch === undefined ? planIncidents(rounds, chance, isEnough) : Array.from({ length: rounds }, () => 'all');
   const startedMs = performance.now();
-  const onRound = (round) => console.log(roundLine(round));
+  const onRound = (round) => {
+    acknowledged += round.acknowledged;
+    console.log(roundLine(round));
+  };
   const result = await runCampaign({ plan, chance, testSwitch, keepsData, onRound, onStarted });
   for (const line of summaryLines(result, (performance.now() - startedMs) / 1000)) console.log(line);
   return result;
 }
 
-/** True if nothing is wrong and enough was tested. */
+/** True if nothing is wrong. */
 async function runReal(options) {
   const result = await run(options);
   const { ledger } = result;
-  const wanted = options.rounds * ACKNOWLEDGED_PER_ROUND_MIN;
-  const isEnough = ledger.acknowledged.length >= wanted;
   if (!ledger.isClean) for (const line of ['PROBLEMS', ...problemLines(result)]) console.log(line);
-  if (!isEnough) console.log(`  fewer than ${wanted} acknowledged writes: too few to prove anything`);
-  return ledger.isClean && isEnough;
+  return ledger.isClean;
 }
 
 /** True if nothing is wrong. */

@@ -25,11 +25,10 @@ const SERVE_FLAGS = [
 ];
 
 /**
- * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves; `testSwitch` plants a bug in the nodes.
- * `variablesOf(id)` adds to a node's environment, and `logFlags` replace the small sizes of the log. `script`
- * replaces the command's file.
+ * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves. `variablesOf(id)` adds to a node's
+ * environment, and `logFlags` replace the small sizes of the log. `script` replaces the command's file.
  */
-export async function startCluster({ http, testSwitch, onEnded, variablesOf, logFlags = SMALL_LOG, script }) {
+export async function startCluster({ http, onEnded, variablesOf, logFlags = SMALL_LOG, script }) {
   const root = mkdtempSync(join(tmpdir(), 'kvorum-crash-'));
   const ports = await freePorts(IDS.length);
   const peers = IDS.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
@@ -38,7 +37,7 @@ export async function startCluster({ http, testSwitch, onEnded, variablesOf, log
     mkdirSync(dataDir, { mode: 0o700 });
     const identity = ['--node-id', String(id), '--data-dir', dataDir, '--peers', peers];
     const args = [...identity, '--client-address', '127.0.0.1:0', ...logFlags, ...SERVE_FLAGS];
-    const env = { ...nodeEnvironment(testSwitch), ...variablesOf?.(id) };
+    const env = { ...nodeEnvironment(), ...variablesOf?.(id) };
     return new NodeProcess({ id, args, env, script, logPath: join(root, `node-${id}.log`), onEnded });
   });
   const cluster = new Cluster({ http, root, nodes });
@@ -47,9 +46,8 @@ export async function startCluster({ http, testSwitch, onEnded, variablesOf, log
 }
 
 /** This process's environment without variables that would configure a node. */
-export function nodeEnvironment(testSwitch) {
-  const own = Object.entries(process.env).filter(([name]) => !name.startsWith('KVORUM_'));
-  return { ...Object.fromEntries(own), ...(testSwitch === undefined ? {} : { KVORUM_TEST_SWITCH: testSwitch }) };
+export function nodeEnvironment() {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KVORUM_')));
 }
 
 export class Cluster {

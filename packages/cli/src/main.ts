@@ -1,6 +1,5 @@
 /** The process of the `kvorum` command. */
 import { fileURLToPath } from 'node:url';
-import { withTestSwitch } from './node/test-switch.js';
 import { guardOutput } from './process-output.js';
 import { runProgram } from './program.js';
 import { processTerminal } from './terminal.js';
@@ -13,7 +12,7 @@ const code = await runProgram(process.argv.slice(2), {
     const { dedicateHeap } = await import('@kvorum/server/internal/env/dedicated-heap.js');
     dedicateHeap();
     const { startNode } = await import('@kvorum/server');
-    return withTestSwitch(startNode, process.env);
+    return startNode;
   },
   nodeScript: fileURLToPath(import.meta.url),
 });

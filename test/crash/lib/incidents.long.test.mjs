@@ -19,12 +19,19 @@ function fakeCluster() {
 }
 
 test('every ten rounds have every kind of incident, and the same seed gives the same plan', () => {
-  const plan = planIncidents(30, createChance(5));
-  assert.deepEqual(plan, planIncidents(30, createChance(5)));
+  const plan = [...planIncidents(30, createChance(5), () => true)];
+  assert.equal(plan.length, 30);
+  assert.deepEqual(plan, [...planIncidents(30, createChance(5), () => true)]);
   for (const from of [0, 10, 20]) {
     const kinds = new Set(plan.slice(from, from + 10));
     assert.deepEqual([...kinds].sort(), ['again at start', 'all', 'any', 'follower', 'leader', 'overlap', 'two']);
   }
+});
+
+test('rounds are added until there is enough', () => {
+  const done = [];
+  for (const kind of planIncidents(10, createChance(5), () => done.length >= 13)) done.push(kind);
+  assert.equal(done.length, 13);
 });
 
 test('incidents kill the planned nodes', async () => {

@@ -20,12 +20,14 @@ const INCIDENTS = new Map([
   ['again at start', againAtStart],
 ]);
 
-/** The kinds for this many rounds; every ten rounds have all of them. */
-export function planIncidents(rounds, chance) {
+/** The kinds for this many rounds, and for more until `isEnough()`. Every ten rounds have all of them. */
+export function* planIncidents(rounds, chance, isEnough) {
   const ten = Object.entries(SHARES).flatMap(([kind, share]) => Array.from({ length: share }, () => kind));
   const plan = [];
-  while (plan.length < rounds) plan.push(...chance.shuffled(ten));
-  return plan.slice(0, rounds);
+  for (let done = 0; done < rounds || !isEnough(); done++) {
+    if (plan.length === 0) plan.push(...chance.shuffled(ten));
+    yield plan.shift();
+  }
 }
 
 /** Runs an incident; resolves with the number of killed processes. */
