@@ -22,7 +22,6 @@ const BENCH_MS = 20 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';
 const WITH_OPTIONS = [
-  'audit',
   'costs',
   'etcd',
   'footprint',
