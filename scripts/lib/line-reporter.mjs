@@ -1,6 +1,7 @@
 // A reporter for node:test that writes JSON lines to file descriptor 3: `{ name, state, reason?, error? }` per finished
 // test, `{ note }` per `t.diagnostic`, and `{ isEnd, cpuSeconds }` at the end of a file. Leaves out suites, and tests that
-// failed only because of a subtest.
+// failed only because of a subtest. `{ begun }` names a test that begins, and `{ isProgress }` is from `noteProgress`.
+import { channel } from 'node:diagnostics_channel';
 import { readFileSync, writeSync } from 'node:fs';
 import { inspect } from 'node:util';
 
@@ -10,6 +11,13 @@ export const endOfFile = '\u0000 end of the file';
 /** Writes synchronously, so that nothing is lost if the process ends at once. */
 export function report(found) {
   writeSync(3, `${JSON.stringify(found)}\n`);
+}
+
+const progress = channel('kvorum:test-progress');
+
+/** For a test with many steps: starts its time limit again. Does nothing without this reporter. */
+export function noteProgress() {
+  progress.publish(undefined);
 }
 
 /** CPU time that this process has used so far; on Linux with that of the processes that it started and that have ended. */
@@ -30,6 +38,7 @@ function note({ data: { message, file } }) {
 }
 
 function outcome({ type, data }) {
+  if (type === 'test:dequeue' && data.name !== endOfFile) return { begun: data.name };
   if (type !== 'test:pass' && type !== 'test:fail') return undefined;
   const { name, skip, todo, details } = data;
   if (name === endOfFile) return type === 'test:pass' ? { isEnd: true, cpuSeconds: cpuSeconds() } : undefined;
@@ -47,6 +56,7 @@ function outcome({ type, data }) {
 /** The reporter: an async generator over the runner's events, which prints nothing. `--test-reporter` needs the default. */
 // oxlint-disable-next-line import/no-default-export, require-yield
 export default async function* lines(events) {
+  progress.subscribe(() => report({ isProgress: true }));
   for await (const event of events) {
     const found = event.type === 'test:diagnostic' ? note(event) : outcome(event);
     if (found !== undefined) report(found);

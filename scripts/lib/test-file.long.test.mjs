@@ -37,3 +37,16 @@ test('a hanging file is killed', async () => {
   assert.deepEqual(tests.at(-1), 'the file itself failed');
   assert.match(errors.at(-1).error, /did not end within [1-3] s/);
 });
+
+test('a test that reports progress may take longer than the limit, and one that hangs is named', async () => {
+  const { tests, errors } = await outcome(
+    `import { noteProgress } from ${JSON.stringify(import.meta.resolve('./line-reporter.mjs'))};
+    test('long', async () => {
+      for (let steps = 0; steps < 65; steps++) await new Promise((resolve) => setTimeout(resolve, 100)).then(noteProgress);
+    });
+    test('stuck', () => new Promise(() => setInterval(() => {}, 1_000)));`,
+    2_000,
+  );
+  assert.deepEqual(tests, ['long passed', 'the file itself failed']);
+  assert.match(errors.at(-1).error, /it hung in "stuck"$/);
+});

@@ -34,6 +34,8 @@ function isCrowded() {
 class Results {
   /** Number of finished files. Starts at -1, because a marker test ends before the first file. */
   ended = -1;
+  /** Names of the tests of this file that have begun, and not ended. */
+  running = new Set();
   #hasFailed = false;
   #paths;
   #onFile;
@@ -52,10 +54,15 @@ class Results {
     this.#file.output += text;
   }
 
-  take({ isEnd = false, cpuSeconds, note, ...test }) {
-    if (note !== undefined) this.#file.notes.push(note);
-    else if (!isEnd) this.#file.tests.push(test);
-    else {
+  take({ isEnd = false, isProgress = false, begun, cpuSeconds, note, ...test }) {
+    if (isProgress) return;
+    if (begun !== undefined) this.running.add(begun);
+    else if (note !== undefined) this.#file.notes.push(note);
+    else if (!isEnd) {
+      this.running.delete(test.name);
+      this.#file.tests.push(test);
+    } else {
+      this.running.clear();
       this.ended += 1;
       this.#cpuNow = cpuSeconds;
       // The last file is complete when its process has ended: it may have left something running.
@@ -118,7 +125,9 @@ function runProcess(paths, { timeoutMs, tmpdir, onFile }) {
     child.on('close', (code, signal) => {
       clearInterval(timer);
       process.off('exit', stop);
-      if (timedOut) resolve(results.close(`did not end within ${(times * timeoutMs) / 1000} s`));
+      const hung = [...results.running].at(-1);
+      const where = hung === undefined ? '' : `; it hung in "${hung}"`;
+      if (timedOut) resolve(results.close(`did not end within ${(times * timeoutMs) / 1000} s${where}`));
       else resolve(results.close(code === 0 ? undefined : `ended with ${signal ?? `exit code ${code}`}`));
     });
   });
@@ -129,7 +138,7 @@ function runProcess(paths, { timeoutMs, tmpdir, onFile }) {
  * @param {{ timeoutMs: number, tmpdir?: string, onFile: (result: { path: string, tests: { name: string, state: string,
  *   reason?: string, error?: string }[], notes: string[], output: string, seconds: number, cpuSeconds: number }) =>
  *   void }} options
- *   `timeoutMs` is the time limit per test, `tmpdir` the folder for temporary files. A file that fails without a failed
+ *   `timeoutMs` is the time limit per test or `noteProgress`, `tmpdir` the folder for temporary files. A file that fails without a failed
  *   test counts as one failed test.
  * @returns {Promise<void>} never rejects
  */

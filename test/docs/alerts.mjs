@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
+import { runStep } from './steps.mjs';
 
 const RULES = join(root, 'deploy/helm/kvorum/files/alerts.yaml');
 /** Longer than any rule waits. */
@@ -13,25 +14,27 @@ export function promtoolProblem() {
 }
 
 /** Scrapes `hosts` from `machine` until exactly the alerts with these names fire. */
-export async function untilAlerts(machine, hosts, names) {
-  const check = {
-    expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
-    eval_time: `${MINUTES}m`,
-    exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
-  };
-  for (;;) {
-    const [before, after] = [await scrape(machine, hosts), await scrape(machine, hosts)];
-    const input = [...after].map(([series, value]) => ({
-      series,
-      values: valuesOf(series, value, before.get(series)),
-    }));
-    const tests = [{ interval: '1m', input_series: input, promql_expr_test: [check] }];
-    machine.write('alerts.json', JSON.stringify({ rule_files: [RULES], tests }));
-    const { status } = spawnSync('promtool', ['test', 'rules', join(machine.data, 'alerts.json')], {
-      stdio: [0, 2, 2],
-    });
-    if (status === 0) return;
-  }
+export function untilAlerts(machine, hosts, names) {
+  return runStep(`the wait for exactly the alerts [${names.join(', ')}]`, async () => {
+    const check = {
+      expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
+      eval_time: `${MINUTES}m`,
+      exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+    };
+    for (;;) {
+      const [before, after] = [await scrape(machine, hosts), await scrape(machine, hosts)];
+      const input = [...after].map(([series, value]) => ({
+        series,
+        values: valuesOf(series, value, before.get(series)),
+      }));
+      const tests = [{ interval: '1m', input_series: input, promql_expr_test: [check] }];
+      machine.write('alerts.json', JSON.stringify({ rule_files: [RULES], tests }));
+      const { status } = spawnSync('promtool', ['test', 'rules', join(machine.data, 'alerts.json')], {
+        stdio: [0, 2, 2],
+      });
+      if (status === 0) return;
+    }
+  });
 }
 
 /** The values of the series that the rules name. */

@@ -1,6 +1,6 @@
 /**
  * For play.mjs, as process 1 of separate namespaces that have no way to another network: runs one scene, and
- * prints the name of each line that it takes from the docs.
+ * reports its steps and the name of each line that it takes from the docs.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -10,6 +10,7 @@ import { commandLines } from './command-lines.mjs';
 import { Machine } from './machine.mjs';
 import { largeScenes, productionScenes } from './production-scene.mjs';
 import { keyspaceScenes, readmeScenes, scenes } from './scenes.mjs';
+import { tell } from './steps.mjs';
 
 assert.equal(process.pid, 1, 'only play.mjs can start this');
 const [scene, folder] = process.argv.slice(2);
@@ -31,7 +32,7 @@ await { ...scenes, ...keyspaceScenes, ...readmeScenes, ...productionScenes, ...l
   shown: (beginning) => find(beginning).shown,
   line(beginning) {
     const { name, command } = find(beginning);
-    console.log(name);
+    tell({ line: name });
     return command;
   },
 });

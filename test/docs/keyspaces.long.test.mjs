@@ -1,4 +1,4 @@
-/** The command lines of the page that moves replicas. They take as long as all others, so they have their own limit. */
+/** The command lines of the page that moves replicas. */
 import { testPages } from './play.mjs';
 import { keyspaceScenes } from './scenes.mjs';
 

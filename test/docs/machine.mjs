@@ -9,6 +9,7 @@ import { chownSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { root } from '../../scripts/lib/root.mjs';
+import { runStep } from './steps.mjs';
 
 /** All that the PATH has, beside `kvorum`, `node` and `esbuild`. */
 export const PROGRAMS = 'bash cat cp curl fish grep hostname ln mkdir nohup openssl sh zsh'.split(' ');
@@ -70,35 +71,41 @@ export class Machine {
   }
 
   /** Runs a line that must end with `code`. Resolves with its output. */
-  async run(line, { code = 0, shell } = {}) {
-    for (;;) {
-      const started = this.start(line, shell);
-      if ((await started.ended) !== NO_ANSWER) return started.endsWith(code);
-    }
+  run(line, { code = 0, shell } = {}) {
+    return runStep(`${this.host}$ ${line}`, async () => {
+      for (;;) {
+        const started = this.start(line, shell);
+        if ((await started.ended) !== NO_ANSWER) return started.endsWith(code);
+      }
+    });
   }
 
   /** Starts a line that runs until Ctrl-C, and resolves with its process when it has printed `pattern`. */
-  async open(line, pattern) {
-    for (;;) {
-      const started = this.start(line);
-      try {
-        await started.prints(pattern);
-        return started;
-      } catch (error) {
-        if ((await started.ended) !== NO_ANSWER) throw error;
+  open(line, pattern) {
+    return runStep(`${this.host}$ ${line}, until it prints ${pattern}`, async () => {
+      for (;;) {
+        const started = this.start(line);
+        try {
+          await started.prints(pattern);
+          return started;
+        } catch (error) {
+          if ((await started.ended) !== NO_ANSWER) throw error;
+        }
       }
-    }
+    });
   }
 
   /** Repeats a line until it ends with `code` and prints `pattern`. Resolves with its output. */
-  async until(line, pattern = /^/, { code = 0 } = {}) {
-    for (;;) {
-      const started = this.start(line);
-      const ended = await started.ended;
-      assert.notEqual(ended, WRONG_USAGE, line);
-      if (ended === code && pattern.test(started.output)) return started.output;
-      await pause(POLL_MS);
-    }
+  until(line, pattern = /^/, { code = 0 } = {}) {
+    return runStep(`${this.host}$ ${line}, until it ends with ${code} and prints ${pattern}`, async () => {
+      for (;;) {
+        const started = this.start(line);
+        const ended = await started.ended;
+        assert.notEqual(ended, WRONG_USAGE, line);
+        if (ended === code && pattern.test(started.output)) return started.output;
+        await pause(POLL_MS);
+      }
+    });
   }
 }
 
@@ -132,14 +139,16 @@ class Process {
   }
 
   /** Rejects if it ends without having printed `pattern`. */
-  async prints(pattern) {
-    while (!pattern.test(this.output) && !this.#isOver) await once(this.#changes, 'change');
-    assert.match(this.output, pattern, `${this.#title}\nended without printing ${pattern}`);
+  prints(pattern) {
+    return runStep(`${this.#title}, until it prints ${pattern}`, async () => {
+      while (!pattern.test(this.output) && !this.#isOver) await once(this.#changes, 'change');
+      assert.match(this.output, pattern, `${this.#title}\nended without printing ${pattern}`);
+    });
   }
 
   /** Resolves with its output. */
   async endsWith(code) {
-    const ended = await this.ended;
+    const ended = await runStep(`${this.#title}, until it ends`, () => this.ended);
     assert.equal(ended, code, `${this.#title}\nended with ${ended} instead of ${code}`);
     return this.output.trimEnd();
   }

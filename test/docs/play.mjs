@@ -3,15 +3,18 @@
  * reason here. Needs root, for namespaces.
  */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { noteProgress } from '../../scripts/lib/line-reporter.mjs';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { containerProblem, NAMESPACES } from '../deploy/lib/run-check.mjs';
 import { commandLines, FOR_AGE, FOR_DOCKER, FOR_OFF_SITE, FOR_SYSTEMD } from './command-lines.mjs';
 import { PROGRAMS } from './machine.mjs';
+import { watchSteps } from './steps.mjs';
 
 /** Pages with a test that finds such lines by itself: http-api-doc.test.ts and test/kubernetes. */
 const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^repair: (kubectl|helm|npx) /;
@@ -30,20 +33,36 @@ const NOT_HERE = [
 ];
 
 const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
-/** For each scene. It ends before the limit of a test, so that a scene that hangs shows its output. */
+/** The time in which a step must end. It is below the limit of a test, so that a scene that hangs shows its output. */
 const LIMIT_MS = 170_000;
 const SHOWN_CHARACTERS = 12_000;
 
 /** Resolves with the names of the lines that the scene ran. */
 async function play(scene) {
   const folder = makeScratch();
-  const args = [...NAMESPACES, process.execPath, INSIDE, scene, folder];
+  const child = spawn('unshare', [...NAMESPACES, process.execPath, INSIDE, scene, folder]);
+  const ran = [];
+  let output = '';
+  let problem = 'it failed';
+  const steps = watchSteps(LIMIT_MS, (text) => {
+    problem = text;
+    child.kill('SIGKILL');
+  });
+  child.stderr.setEncoding('utf8').on('data', (text) => {
+    output = `${output}${text}`.slice(-SHOWN_CHARACTERS);
+  });
+  createInterface({ input: child.stdout }).on('line', (text) => {
+    const message = JSON.parse(text);
+    if (message.line !== undefined) ran.push(message.line);
+    steps.take(message);
+    noteProgress();
+  });
   try {
-    const { stdout } = await promisify(execFile)('unshare', args, { timeout: LIMIT_MS, killSignal: 'SIGKILL' });
-    return stdout.trim().split('\n');
-  } catch ({ stderr, killed }) {
-    throw new Error(`${killed ? 'it did not end' : 'it failed'}; its last output:\n${stderr.slice(-SHOWN_CHARACTERS)}`);
+    const [code] = await once(child, 'close');
+    if (code !== 0) throw new Error(`${problem}\nIts last output:\n${output}`);
+    return ran;
   } finally {
+    steps.stop();
     rmSync(folder, { recursive: true });
   }
 }

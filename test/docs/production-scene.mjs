@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
 import { untilAlerts } from './alerts.mjs';
 import { snippetsOf } from './snippets.mjs';
+import { runStep } from './steps.mjs';
 
 const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const DENIED = 9;
@@ -162,19 +163,21 @@ async function loseLaptop({ own, type }) {
 }
 
 /** Waits until `health` has exactly these codes. It must then have this one suggestion, and the right exit code. */
-async function hasHealth({ own }, codes, suggestion) {
-  for (;;) {
-    const exitCode = await own.start('kvorum health --json > health.json').ended;
-    const json = readFileSync(join(own.data, 'health.json'), 'utf8');
-    if (json === '') continue;
-    const { problems, suggestions, toleratedFailures } = JSON.parse(json);
-    console.error(problems, suggestions);
-    // A busy host can cause this one at any time.
-    const found = problems.map(({ code }) => code).filter((code) => code !== 'SLOW_DISK');
-    if (found.join() !== codes.join() || toleratedFailures !== (codes.length === 0 ? 1 : 0)) continue;
-    assert.deepEqual([exitCode, suggestions.length], [problems.length === 0 ? 0 : 1, 1]);
-    return assert.match(suggestions[0], suggestion);
-  }
+function hasHealth({ own }, codes, suggestion) {
+  return runStep(`kvorum health, until it has exactly the codes [${codes.join(', ')}]`, async () => {
+    for (;;) {
+      const exitCode = await own.start('kvorum health --json > health.json').ended;
+      const json = readFileSync(join(own.data, 'health.json'), 'utf8');
+      if (json === '') continue;
+      const { problems, suggestions, toleratedFailures } = JSON.parse(json);
+      console.error(problems, suggestions);
+      // A busy host can cause this one at any time.
+      const found = problems.map(({ code }) => code).filter((code) => code !== 'SLOW_DISK');
+      if (found.join() !== codes.join() || toleratedFailures !== (codes.length === 0 ? 1 : 0)) continue;
+      assert.deepEqual([exitCode, suggestions.length], [problems.length === 0 ? 0 : 1, 1]);
+      return assert.match(suggestions[0], suggestion);
+    }
+  });
 }
 
 /** The operator's own machine, and three for nodes. */

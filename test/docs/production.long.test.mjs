@@ -1,4 +1,4 @@
-/** The checklist for production. With it, commands.long.test.mjs would come too close to its time limit. */
+/** The checklist for production. */
 import { promtoolProblem } from './alerts.mjs';
 import { FOR_PRODUCTION } from './command-lines.mjs';
 import { testPages } from './play.mjs';
