@@ -8,9 +8,14 @@ permissions:
 concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+# A pull request gets a fixed seed, here and in `linux`, so that it does not draw an old bug. Nightly runs draw new ones.
+env:
+  FC_SEED: ${{ github.event_name == 'pull_request' && '240104400' || '' }}
 jobs:
   linux:
     uses: ./.github/workflows/linux.yml
+    with:
+      seed: ${{ github.event_name == 'pull_request' && '240104400' || '' }}
   short:
     strategy:
       fail-fast: false

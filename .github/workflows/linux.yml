@@ -6,6 +6,10 @@ on:
       parts:
         type: string
         default: ""
+      seed:
+        description: for all random tests; by default it is derived from the code
+        type: string
+        default: ""
 permissions:
   contents: read
 jobs:
@@ -52,6 +56,7 @@ jobs:
           cache: false
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --system safe.directory '*'
-      - run: echo "$JOB" | xargs bash .ci/run
+      - run: echo "$JOB" | xargs bash .ci/run ${SEED:+--seed "$SEED"}
         env:
           JOB: ${{ matrix.job }}
+          SEED: ${{ inputs.seed }}

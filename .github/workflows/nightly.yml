@@ -10,6 +10,20 @@ jobs:
     uses: ./.github/workflows/linux.yml
     with:
       parts: all
+      # A part takes up to 50 seeds in a row.
+      seed: ${{ github.run_number }}000
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      # With the development dependencies, because some of them are bundled into the package.
+      - run: npm audit
+      - run: npm audit --prefix scripts/reference
+        if: ${{ !cancelled() }}
   seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

@@ -52,7 +52,7 @@ refuseDefaultPorts();
 if (process.argv.some((path) => /packages.cli.dist/.test(path))) followLinks();
 
 // For properties without a seed of their own.
-if (process.env.FC_SEED !== undefined)
+if ((process.env.FC_SEED ?? '') !== '')
   (await import('fast-check')).configureGlobal({ seed: Number(process.env.FC_SEED) });
 
 // The first test makes node:test enable its hooks.

@@ -1,0 +1,29 @@
+# Each week, one pull request for all small updates, and one for each major one. If `npm run check` then finds a gap in
+# the lockfile, run `npm run lockfile`. The Go modules in test/oracles are left out: tests compare with those versions.
+version: 2
+updates:
+  - package-ecosystem: npm
+    directories: [/, /scripts/reference]
+    schedule:
+      interval: weekly
+    groups:
+      small:
+        update-types: [minor, patch]
+    ignore:
+      # Their next major versions need more than Node.js 20, or describe more.
+      - dependency-name: "@types/node"
+        update-types: ["version-update:semver-major"]
+      - dependency-name: commander
+        update-types: ["version-update:semver-major"]
+      - dependency-name: cross-spawn
+        update-types: ["version-update:semver-major"]
+      # Applications share their copy of it, so its range stays wide.
+      - dependency-name: "@opentelemetry/api"
+  - package-ecosystem: gomod
+    directory: /examples/go
+    schedule:
+      interval: weekly
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: weekly
