@@ -1,5 +1,5 @@
 // `npm run reference`: writes docs/reference from the compiled declarations, and fails if a public name has no comment.
-// `--check` needs a finished build, writes nothing, and also fails if a page differs. See docs/adr/typedoc.md.
+// `--check` needs a finished build, writes nothing, and also fails if a page differs. See docs/adr/dependencies.md.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureInstalled, prepare } from './lib/prepare.mjs';
