@@ -11,7 +11,8 @@ import { root } from './lib/root.mjs';
 const hasPrograms = process.platform === 'linux' && spawnSync('git', ['--version']).status === 0;
 const skip = !hasPrograms && 'needs Linux and git';
 
-const COPIED = 'ci.mjs ci/choose.mjs ci/passed.mjs ci/programs.mjs lib/node-versions.mjs lib/root.mjs lib/run.mjs';
+const COPIED =
+  'ci.mjs ci/choose.mjs ci/passed.mjs ci/programs.mjs lib/node-versions.mjs lib/root.mjs lib/run.mjs lib/skips.mjs';
 const STAND_INS = {
   'scripts/ci/parts.mjs': `
     export const OTHERS = 'others', MANUAL = ['docs/'], SIMULATOR = 'packages/sim/';
@@ -46,7 +47,8 @@ function makeRepository(t) {
     return runs.at(-1);
   };
   const due = async () => (await start('--list due').ended).output.match(/^\w+/gm)?.join(' ') ?? '';
-  return { folder, write, start, due };
+  const rows = () => JSON.parse(readFileSync(join(folder, '.ci/passed.json'), 'utf8'));
+  return { write, start, due, rows };
 }
 
 function startRun(words, options) {
@@ -71,7 +73,7 @@ function startRun(words, options) {
 }
 
 test('after a kill in its third part, `due` goes on there, even if that part still runs', { skip }, async (t) => {
-  const { folder, start, due } = makeRepository(t);
+  const { start, due } = makeRepository(t);
   const killed = start('due', `if [ $name = c ]; then ${HANG}; fi`);
   const [, pid] = await killed.printed(/hangs as (\d+)\./);
   killed.child.kill('SIGKILL');
@@ -82,8 +84,30 @@ test('after a kill in its third part, `due` goes on there, even if that part sti
     process.kill(Number(pid));
   }
   assert.match((await start('due').ended).output, /no part is due/);
-  const { a } = JSON.parse(readFileSync(join(folder, '.ci/passed.json'), 'utf8'));
-  assert.match(JSON.stringify(a), /^\{"inputs":"\w{64}","seed":7,"seconds":\d+,"cpuSeconds":\d+\}$/);
+});
+
+test('a row has the version of Node.js, and the tests that its part has skipped', { skip }, async (t) => {
+  const { write, start, rows } = makeRepository(t);
+  write('skip.mjs', "import { noteSkip } from './scripts/lib/skips.mjs'; noteSkip('a test', 'needs\\nroot');");
+  await start('a b', 'if [ $name = a ]; then node skip.mjs; fi').ended;
+  const { inputs, seconds, cpuSeconds, ...rest } = rows().a;
+  assert.match(`${inputs} ${seconds} ${cpuSeconds}`, /^\w{64} \d+ \d+$/);
+  const node = execFileSync('node', ['--print', 'process.versions.node'], { encoding: 'utf8' }).trim();
+  assert.deepEqual(rest, { hasPassed: true, node, seed: 7, skipped: ['a test: needs root'], failures: 0 });
+  assert.deepEqual(rows().b.skipped, []);
+});
+
+test('a row counts the failures with its inputs, also after a pass', { skip }, async (t) => {
+  const { write, start, due, rows } = makeRepository(t);
+  const after = async (code) => {
+    await start('a', `exit ${code}`).ended;
+    return [rows().a.failures, await due()];
+  };
+  assert.deepEqual(await after(1), [1, 'a b c d']);
+  assert.deepEqual(await after(1), [2, 'a b c d']);
+  assert.deepEqual(await after(0), [2, 'b c d']);
+  write('packages/core/a.ts', 'changed');
+  assert.deepEqual(await after(0), [0, 'b c d']);
 });
 
 test('a part is due again after a change of its inputs, a failure, or damage to the record', { skip }, async (t) => {

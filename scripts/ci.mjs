@@ -2,13 +2,17 @@
 // background, because real nodes must meet real timeouts. Exit code 1 if a part failed, 2 for wrong arguments.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { chooseParts, commandsOf, extra, jobsOf, seedOfCode, shardFilter, usual } from './ci/choose.mjs';
 import { parts } from './ci/parts.mjs';
 import { changedInputs, dueParts, hashFiles, hashOfInputs, writeRow } from './ci/passed.mjs';
 import { install, PATH } from './ci/programs.mjs';
+import { majorOfImage } from './lib/node-versions.mjs';
 import { preparePackage } from './lib/prepare.mjs';
+import { SKIPS_FILE } from './lib/skips.mjs';
 
 const USAGE = `usage: .ci/run [--list | --matrix] [--seed N] [--shard I/N] [all | extra | due | changed COMMIT | PART…]
 
@@ -56,9 +60,9 @@ function checkShard(shard, names) {
 let running;
 
 /** Resolves with whether it has passed. One that hangs is ended, so that the others still run. */
-async function runCommand(command, minutes, seed) {
+async function runCommand(command, minutes, variables) {
   console.log(`ci: ${command.join(' ')}`);
-  const env = { ...process.env, PATH, FC_SEED: String(seed) };
+  const env = { ...process.env, PATH, ...variables };
   running = spawn('timeout', ['--kill-after=30', `${minutes}m`, ...command], { env, stdio: 'inherit' });
   const [code] = await once(running, 'exit');
   if (code === TIMED_OUT) console.log(`ci: ended it after ${minutes} minutes`);
@@ -66,13 +70,16 @@ async function runCommand(command, minutes, seed) {
 }
 
 /** All commands run, so that one failure hides no other. */
-async function runPart(name, seed, shard) {
+async function runPart(name, seed, shard, skipsFile) {
   const { needs = [], minutesMax = MINUTES_MAX } = parts[name];
   const problems = await install(needs);
   for (const problem of problems) console.log(`ci: ${problem}`);
   let isGood = problems.length === 0;
-  for (const command of commandsOf(name, seed, shard)) isGood = (await runCommand(command, minutesMax, seed)) && isGood;
-  return isGood;
+  writeFileSync(skipsFile, '');
+  const variables = { FC_SEED: String(seed), [SKIPS_FILE]: skipsFile };
+  for (const command of commandsOf(name, seed, shard))
+    isGood = (await runCommand(command, minutesMax, variables)) && isGood;
+  return { isGood, skipped: readFileSync(skipsFile, 'utf8').split('\n').slice(0, -1).sort() };
 }
 
 /** Of all processes that this one has waited for, and that those have waited for. 0 if the system does not tell. */
@@ -83,13 +90,20 @@ function cpuSecondsOfChildren() {
 }
 
 /** `files` are from before the build: after a later change, it is unknown which version the part has tested. */
-function record({ name, isGood, seconds, cpuSeconds }, seed, files) {
+function record({ name, isGood, skipped, seconds, cpuSeconds }, seed, files) {
   try {
-    if (!isGood) return writeRow(name, undefined);
     const [changed] = changedInputs(name, files, hashFiles());
-    if (changed !== undefined) return console.log(`ci: ${name} is not recorded, because ${changed} has changed`);
-    const inputs = hashOfInputs(name, files);
-    writeRow(name, { inputs, seed, seconds: Math.round(seconds), cpuSeconds: Math.round(cpuSeconds) });
+    if (isGood && changed !== undefined)
+      return console.log(`ci: ${name} is not recorded, because ${changed} has changed`);
+    writeRow(name, {
+      inputs: hashOfInputs(name, files),
+      hasPassed: isGood,
+      node: parts[name].isOnImageNode ? String(majorOfImage()) : process.versions.node,
+      seed,
+      seconds: Math.round(seconds),
+      cpuSeconds: Math.round(cpuSeconds),
+      skipped,
+    });
   } catch (error) {
     console.log(`ci: cannot record ${name}: ${error.message}`);
   }
@@ -99,15 +113,18 @@ async function runParts({ names, seed, shard }) {
   console.log(`ci: node ${process.version}, seed ${seed}, parts: ${names.join(' ')}`);
   const files = hashFiles();
   await preparePackage();
+  const folder = mkdtempSync(join(tmpdir(), 'kvorum-ci-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const results = [{ name: 'install and build', isGood: true, seconds: process.uptime() }];
   for (const name of names) {
     const started = process.uptime();
     console.log(`\nci: part ${name}, after ${started.toFixed(0)} s`);
     const cpuBefore = cpuSecondsOfChildren();
-    const isGood = await runPart(name, seed, shard);
+    const { isGood, skipped } = await runPart(name, seed, shard, join(folder, 'skips'));
     const result = {
       name,
       isGood,
+      skipped,
       seconds: process.uptime() - started,
       cpuSeconds: cpuSecondsOfChildren() - cpuBefore,
     };

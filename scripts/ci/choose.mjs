@@ -65,14 +65,14 @@ export function shardFilter(text) {
 
 /** Each command is a program and its arguments. */
 export function commandsOf(name, seed, shard) {
-  const { tests, scenarios, scripts, isOnImageNode } = parts[name];
+  const { tests, scenarios, scripts, isInMemory, isOnImageNode } = parts[name];
   const files = shard === undefined ? `--part ${name}` : `--part ${name} --shard ${shard}`;
   const lines = [...(tests === undefined ? [] : [`test --no-skips ${files}`]), ...(scripts?.(seed) ?? [])];
   if (scenarios !== undefined) {
     const others = all.filter((other) => other !== name && !parts[other].isOnImageNode);
     const named = others.flatMap((other) => parts[other].scenarios ?? []);
     const chosen = scenarios === OTHERS ? named.map((scenario) => `--skip ${scenario}`) : scenarios;
-    const place = usual.includes(name) ? ['--in-memory'] : [];
+    const place = isInMemory ? ['--in-memory'] : [];
     // With less data, the writes during the moves would use up much of the limit for moved bytes.
     lines.push([`cluster-test --no-skips --seed ${seed} --megabytes 20`, ...place, ...chosen].join(' '));
   }

@@ -6,6 +6,7 @@
 //   Files named `*.slow.test.*` belong to `slow`, wherever they are.
 // - `shards`: into how many jobs the workflows divide it. Only for a part that has nothing but `tests`.
 // - `scenarios`: those of the cluster test; `OTHERS` for all that no other part names.
+// - `isInMemory`: the nodes of its scenarios keep their data in memory, so that a slow disk does not fail them.
 // - `scripts(seed)`: npm scripts with their arguments.
 // - `isOnImageNode`: it repeats what other parts run, on the image's version of Node.js.
 // - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
@@ -33,6 +34,7 @@ const PACKAGE = [
   ...within('scripts', 'package.mjs lib/entries.mjs lib/command-files.mjs'),
 ];
 const CLUSTER_RIGS = within('test', 'cluster/ crash/ failover/ lib/');
+const RUNNING_CLUSTER = inPackages('core/ protocol/ grpc/ server/ client/');
 const MEMBERSHIP = [
   ...inPackages(
     'core/src/raft/ core/src/swim/ client/src/servers/ client/src/calls/ cli/src/recovery/ cli/src/backup/',
@@ -89,19 +91,10 @@ export const parts = {
     about: 'ten rounds of the crash test',
     scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`],
   },
-  cluster: {
-    about: 'real nodes with partitions and splits',
-    needs: NETWORK,
-    scenarios: ['partition', 'splits'],
-  },
-  dull: {
-    about: 'bad DNS, a slow line, forgotten connections and little CPU',
-    needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'],
-    scenarios: ['dull'],
-  },
   upgrade: {
     about: 'an upgrade from the newest release',
     scenarios: ['upgrade-shards'],
+    isInMemory: true,
   },
   readme: {
     about: "npm start, the README's commands, the manual's programs, and one visit of the dashboard in Chromium",
@@ -157,6 +150,20 @@ export const parts = {
       'test/oracles/etcd-mutex/',
       ...inServer('storage/ api/etcd/'),
     ],
+  },
+  cluster: {
+    about: 'real nodes with partitions and splits',
+    needs: NETWORK,
+    scenarios: ['partition', 'splits'],
+    isInMemory: true,
+    after: [...CLUSTER_RIGS, ...RUNNING_CLUSTER],
+  },
+  dull: {
+    about: 'bad DNS, a slow line, forgotten connections and little CPU',
+    needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'],
+    scenarios: ['dull'],
+    isInMemory: true,
+    after: [...CLUSTER_RIGS, ...RUNNING_CLUSTER],
   },
   recovery: {
     about: 'the scenarios that recover a cluster without a majority',

@@ -1,4 +1,4 @@
-// `.ci/passed.json`: for each part that has passed, a hash of its inputs. A part is due if that hash is not today's.
+// `.ci/passed.json`: the last run of each part, with a hash of its inputs. A part is due unless it passed with today's.
 // The inputs are all files except those that the part cannot read, so a path that nobody thought of costs only time.
 import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ const HISTORY_CHECKER = 'packages/sim/src/linearizability/';
 /** Those of the parts that have not passed with these files. */
 export function dueParts(names, files) {
   const rows = readRows();
-  return names.filter((name) => rows[name]?.inputs !== hashOfInputs(name, files));
+  return names.filter((name) => rows[name]?.hasPassed !== true || rows[name].inputs !== hashOfInputs(name, files));
 }
 
 /** A hash of each file that is committed or could be, by its path. */
@@ -40,9 +40,11 @@ export function changedInputs(name, before, after) {
   return [...paths].filter((path) => before.get(path) !== after.get(path) && isInput(path, name));
 }
 
-/** Replaces the row of a part; `undefined` removes it. A kill leaves the old file or the new one. */
+/** Replaces the row of a part, and counts its failures with these inputs. A kill leaves the old file or the new one. */
 export function writeRow(name, row) {
-  const rows = { ...readRows(), [name]: row };
+  const rows = readRows();
+  const failuresBefore = rows[name]?.inputs === row.inputs ? (rows[name].failures ?? 0) : 0;
+  rows[name] = { ...row, failures: failuresBefore + (row.hasPassed ? 0 : 1) };
   const ordered = Object.fromEntries(Object.keys(parts).map((part) => [part, rows[part]]));
   const path = join(root, RECORD);
   writeFileSync(`${path}.new`, `${JSON.stringify(ordered, undefined, 2)}\n`);

@@ -1,4 +1,5 @@
 /** Runs scenarios one after the other and prints a line for each. */
+import { noteSkip } from '../../scripts/lib/skips.mjs';
 import { createChance } from '../lib/chance.mjs';
 import { Lab } from './lib/lab.mjs';
 import { isMissingProgram } from './lib/network.mjs';
@@ -19,7 +20,9 @@ export async function runScenarios({ scenarios, missing, allowsSkips, isOver, ..
     if (unmet.length > 0) {
       const mark = allowsSkips || unmet.some((need) => isLimitOfMachine(need, missing[need])) ? 'skipped' : 'FAILED';
       counts[COUNTED_AS[mark]] += 1;
-      console.log(line(mark, undefined, scenario, unmet.map((need) => missing[need]).join('; ')));
+      const reason = unmet.map((need) => missing[need]).join('; ');
+      console.log(line(mark, undefined, scenario, reason));
+      if (mark === 'skipped') noteSkip(`scenario ${scenario.name}`, reason);
       continue;
     }
     const startedMs = performance.now();

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { preparePackage } from '../../scripts/lib/prepare.mjs';
-import { isAllowedSkip } from '../../scripts/lib/skips.mjs';
+import { isAllowedSkip, noteSkip } from '../../scripts/lib/skips.mjs';
 import { MANAGED_COMMIT, prepareOldVersion } from '../cluster/lib/old-version.mjs';
 import { makeScratch, removeLeftovers } from '../cluster/lib/scratch.mjs';
 import { kubernetesProblem, PATH } from './lib/requirements.mjs';
@@ -34,6 +34,7 @@ const problem = await kubernetesProblem();
 if (problem !== undefined) {
   const isFailure = mustRun && !isAllowedSkip(problem);
   console.log(`kubernetes test: ${isFailure ? 'FAILED' : 'skipped'}, ${problem}`);
+  if (!isFailure) noteSkip('kubernetes test', problem);
   process.exit(isFailure ? 1 : 0);
 }
 await preparePackage();
