@@ -254,7 +254,7 @@ export const warningTable = {
     "A node's options lack the gossip key in use, or cannot be read.",
     '[Add the key](security.md#gossip-keys).',
   ],
-  UNKNOWN: ['A node of 0.2.0 or earlier reports a problem; these have no codes.', 'Read the text in `kvorum health`.'],
+  UNKNOWN: ['An old node reports a problem without a code.', 'Read the text in `kvorum health`.'],
 } as const satisfies Readonly<Record<string, Row>>;
 
 export type WarningCode = keyof typeof warningTable;

@@ -11,6 +11,11 @@ const FILE_SECONDS_MAX = 5;
 /** The package's folder; tests run from `dist/linearizability`. */
 const packageFolder = fileURLToPath(new URL('../../', import.meta.url));
 const ownFiles = join(packageFolder, 'testdata', 'histories');
+/**
+ * Its folder `linearizability` has histories of Porcupine: `etcd_000.log` to `etcd_059.log` of `test_data/jepsen` in
+ * `register/`, and the `c01` and `c10` files of `test_data/kv` in `kv/`. Its `verdicts.txt` has a line for each, such as
+ * `register/etcd_000.log not-linearizable` or `register/etcd_002.log linearizable`.
+ */
 const shared = process.env['KVORUM_SHARED'] ?? join(packageFolder, '..', '..', '..', 'shared');
 const sharedFiles = join(shared, 'linearizability');
 

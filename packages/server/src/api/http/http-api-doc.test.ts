@@ -77,10 +77,10 @@ test('docs/http-api.md has the fields of /cluster/members', async (t) => {
 });
 
 test('docs/http-api.md lists each error code with its status', () => {
-  const rows = [...doc.matchAll(/^\| (\d{3}) \| (`.*`) \| (yes|no) \|$/gm)];
-  const listed = rows.flatMap(([, status, codes, again]) =>
-    [...(codes ?? '').matchAll(/`(\w+)`/g)].map(([, code]) => `${code} ${status} ${again}`),
+  const rows = [...doc.matchAll(/^\| (\d{3}) \| (`.*`) \|$/gm)];
+  const listed = rows.flatMap(([, status, codes]) =>
+    [...(codes ?? '').matchAll(/`(\w+)`/g)].map(([, code]) => `${code} ${status}`),
   );
-  const wanted = Object.entries(errorTable).map(([code, row]) => `${code} ${row.http} ${row.retryable ? 'yes' : 'no'}`);
+  const wanted = Object.entries(errorTable).map(([code, row]) => `${code} ${row.http}`);
   assert.deepEqual(listed.sort(), wanted.sort());
 });

@@ -1,6 +1,9 @@
 /**
  * Who causes the load of this node, and on which keys. A request counts once, at the node that its client called:
  * forwarded ones do not pass `execute` again. `cluster-load.ts` adds the nodes up.
+ *
+ * Each step of a transaction counts, and so does a call that times out. An overloaded node refuses calls unread, so they
+ * count for the last prefix of their connection.
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
