@@ -41,7 +41,12 @@ function makeRepository(t) {
     cpSync(join(root, path), join(folder, path));
   for (const [path, text] of Object.entries(STAND_INS)) write(path, text);
   execFileSync('git', ['init'], { cwd: folder, stdio: 'pipe' });
-  const env = { ...process.env, PATH: `${folder}/bin:${process.env.PATH}`, KVORUM_CI_LOCK: `${folder}/.git/ci.lock` };
+  const env = {
+    ...process.env,
+    PATH: `${folder}/bin:${process.env.PATH}`,
+    KVORUM_CI_LOCK: `${folder}/.git/ci.lock`,
+    TMPDIR: `${folder}/.git`,
+  };
   const start = (words, PART = '') => {
     runs.push(startRun(words, { cwd: folder, env: { ...env, PART } }));
     return runs.at(-1);
