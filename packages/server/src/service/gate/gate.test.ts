@@ -183,15 +183,15 @@ test('a flooder that connects again is refused before it misses another deadline
   assert.ok(count(calls, 'ended') >= 150);
 });
 
-test('a client without deadlines is refused once it has given up on ten waiting calls', () => {
+test('a client without deadlines is refused once it keeps giving up on its oldest calls', () => {
   const rig = new Rig();
   const flood = () => rig.calls(3, 'flood');
   const first = rig.serve(3_000, flood);
   assert.equal(count(first, 'refused'), 0);
   const cancelOldest = () => rig.cancel(first.find(({ state }) => state === 'waiting') ?? assert.fail());
   for (const call of first.slice(-15)) rig.cancel(call);
-  for (let n = 0; n < 9; n += 1) cancelOldest();
-  assert.equal(count(rig.serve(100, flood), 'refused'), 0, 'quick cancels and single ones prove nothing');
+  for (let n = 0; n < 20; n += 1) cancelOldest();
+  assert.equal(count(rig.serve(500, flood), 'refused'), 0, 'quick cancels, and one wave of them, prove nothing');
   cancelOldest();
   assert.ok(count(rig.serve(100, flood), 'refused') > 0);
 });
@@ -200,7 +200,7 @@ test('cancels get no call refused whose caller still waits, whether they are beh
   for (const isBefore of [false, true]) {
     const rig = new Rig();
     rig.calls(8, 'a');
-    const early = isBefore ? rig.calls(40, 'a') : [];
+    const early = isBefore ? rig.calls(2_000, 'a') : [];
     const puts = rig.calls(400, 'a');
     const reads = isBefore ? early : rig.calls(200, 'a');
     rig.serve(600);
@@ -241,6 +241,16 @@ test('a crowd with time stays in its socket before the memory is used up; few, h
   assert.deepEqual([holdsBack('crowd', 60_000), holdsBack('crowd', 2_000)], [true, false]);
   rig.serve(1_000, () => rig.calls(5, 'hurried', { timeoutMs: 300 }));
   assert.equal(holdsBack('crowd', 60_000), false);
+});
+
+test('a crowd stays in its socket for only a second if keep-alives may wait there', () => {
+  const rig = new Rig({ requestQueueBytes: 400 * WAITING_CALL_BYTES });
+  const connection = {};
+  for (let n = 0; n < 200; n += 1) rig.gate.enter(connection, 1, 0, 60_000);
+  const holdsBack = () => [999, 1_000].map((unreadMs) => rig.gate.holdsBack(connection, 60_000, unreadMs));
+  assert.deepEqual(holdsBack(), [true, true]);
+  rig.withLeases.add(connection);
+  assert.deepEqual(holdsBack(), [true, false]);
 });
 
 test('deadlines that are missed in an outage, or right after it, refuse nothing', () => {

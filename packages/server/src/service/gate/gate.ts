@@ -55,6 +55,8 @@ const CROWDED_SHARE = 1 / 4;
 const CROWDING_CALLS = 64;
 /** The time of a call without a deadline, for that purpose. */
 const UNTIMED_MS = 45_000;
+/** A connection that has leases is read again after this time, because their keep-alives wait in the socket, too. */
+const WITH_LEASES_MS = 1_000;
 /** How often the gate looks at its calls while some wait. */
 const POLL_MS = 50;
 /** After so many operations, the gate asks for the end of the turn. Lone calls do not pay for that. */
@@ -69,7 +71,7 @@ export interface GateDeps extends Pick<Env, 'limitCompiler'> {
   /** How long the last sync of the log took. */
   readonly lastSyncMs: () => number;
   readonly outages: Outages;
-  readonly meter: Pick<LoadMeter, 'costOf' | 'countRefused' | 'busiestCallers'>;
+  readonly meter: Pick<LoadMeter, 'costOf' | 'hasLeases' | 'countRefused' | 'busiestCallers'>;
 }
 
 export interface GateOptions {
@@ -154,6 +156,7 @@ export class Gate implements PlaceOwner {
     const waiting = this.#waiting;
     if (waiting.bytes < CROWDED_SHARE * this.#options.requestQueueBytes || !this.#late.isEmpty) return false;
     if (waiting.callsOf(source) < CROWDING_CALLS) return false;
+    if (unreadMs >= WITH_LEASES_MS && typeof source === 'object' && this.#deps.meter.hasLeases(source)) return false;
     const waitedMs = unreadMs + this.clock.nowMs() - waiting.oldestMsOf(source);
     return waitedMs < WAITED_SHARE_MAX * (timeoutMs ?? UNTIMED_MS);
   }

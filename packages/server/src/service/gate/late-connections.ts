@@ -10,7 +10,11 @@
 import type { Place, Source } from './place.js';
 
 const LATE_MS = 1_000;
-/** Cancels of calls without a deadline may have any reason, below this number and this share of the calls that wait. */
+/**
+ * Cancels of calls without a deadline may have any reason. They show a time limit only if they go on for this long, and
+ * reach this number and this share of the calls that wait.
+ */
+const UNTIMED_MS_MIN = 500;
 const UNTIMED_MISSES_MIN = 10;
 const UNTIMED_SHARE_MIN = 0.1;
 /** Short, because an overload can cause an election. */
@@ -31,6 +35,7 @@ interface Lateness {
   /** The time that calls without a deadline seem to have. */
   untimedMs: number;
   untimedMisses: number;
+  firstUntimedMissMs: number;
   untilMs: number;
 }
 
@@ -78,7 +83,9 @@ export class LateConnections {
     this.#late.set(source, late);
     late.untilMs = nowMs + LATE_MS;
     if (timeoutMs === undefined) {
+      if (late.untimedMisses === 0) late.firstUntimedMissMs = nowMs;
       late.untimedMisses += 1;
+      if (nowMs - late.firstUntimedMissMs < UNTIMED_MS_MIN) return;
       if (late.untimedMisses < Math.max(UNTIMED_MISSES_MIN, UNTIMED_SHARE_MIN * waiting)) return;
       late.untimedMs = tookMs;
     }
@@ -106,5 +113,5 @@ export class LateConnections {
 }
 
 function newLateness(): Lateness {
-  return { missedMs: 0, untimedMs: Number.POSITIVE_INFINITY, untimedMisses: 0, untilMs: 0 };
+  return { missedMs: 0, untimedMs: Number.POSITIVE_INFINITY, untimedMisses: 0, firstUntimedMissMs: 0, untilMs: 0 };
 }

@@ -36,6 +36,10 @@ export const requestCosts: Readonly<Record<string, number | undefined>> = {
 
 const read = (sender: Sender, keyspace: string): void => sender.count('read', keyspace, undefined, 0, 0);
 const write = (sender: Sender, keyspace: string): void => sender.count('write', keyspace, undefined, 0, 0);
+const writeLease = (sender: Sender, keyspace: string): void => {
+  sender.hasLeases = true;
+  write(sender, keyspace);
+};
 
 const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof operations)[Name]> } = {
   get: (sender, keyspace, { key }) => sender.count('read', keyspace, key, 0, key.length),
@@ -73,8 +77,8 @@ const table: { readonly [Name in keyof typeof operations]: CountOf<(typeof opera
       }),
     }));
   },
-  grantLease: write,
-  keepLease: write,
+  grantLease: writeLease,
+  keepLease: writeLease,
   revokeLease(sender, keyspace, _request, running) {
     write(sender, keyspace);
     running.then(({ deleted }) => sender.count('more', keyspace, undefined, deleted, 0), ignore);

@@ -68,6 +68,16 @@ test('a request is likely to cost what the recent ones of its connection did, bu
   assert.deepEqual([costAfter(hugeList, 1), costAfter(hugeList) < 105], [6_400, true]);
 });
 
+test('a connection has leases once it has granted or renewed one', () => {
+  const { meter, connect } = setUp();
+  const hasLeasesAfter = (name: string): boolean => {
+    const { connection, sender } = connect('a');
+    void meter.count(sender, name, '', {}, Promise.resolve({}));
+    return meter.hasLeases(connection);
+  };
+  assert.deepEqual(['grantLease', 'keepLease', 'position'].map(hasLeasesAfter), [true, true, false]);
+});
+
 test('rates are near the true ones at any load, and exact for quiet callers and large calls', () => {
   for (const rate of [20, 300, 20_000]) {
     const { connect, forSeconds, row } = setUp();

@@ -87,6 +87,10 @@ export class LoadMeter implements SenderOwner {
     return this.#senders.get(connection)?.costOf(requests) ?? requests;
   }
 
+  hasLeases(connection: object): boolean {
+    return this.#senders.get(connection)?.hasLeases === true;
+  }
+
   /** The gate has refused a call. */
   countRefused(connection: object, operations: number): void {
     this.senderOn(connection, this.#senders.get(connection)?.caller ?? 'anonymous').countRefused(operations, 'gate');

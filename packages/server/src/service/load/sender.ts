@@ -39,6 +39,8 @@ export interface SenderOwner {
 export class Sender {
   readonly caller: Caller;
   readonly areRightsOn: boolean;
+  /** It has granted or renewed one. */
+  hasLeases = false;
   readonly #name: string;
   readonly #owner: SenderOwner;
   #period = 0;

@@ -25,6 +25,7 @@ export class Rig {
   readonly started: Call[] = [];
   readonly gate: Gate;
   readonly refusals: [connection: object, operations: number][] = [];
+  readonly withLeases = new Set<object>();
   syncMs = 0;
   /** Of each request of a connection that is an object. */
   cost = 1;
@@ -38,6 +39,7 @@ export class Rig {
     const log = { ...silentLog, warn: note, info: note };
     const meter = {
       costOf: (_connection: object, requests: number) => this.cost * requests,
+      hasLeases: (connection: object) => this.withLeases.has(connection),
       countRefused: (connection: object, operations: number) => void this.refusals.push([connection, operations]),
       busiestCallers: () => 'ann',
     };
