@@ -1,6 +1,7 @@
 /** Failures of one replica or of the way to it, after which another replica may help. Clients never see them. */
 import { withoutStack } from '@kvorum/client/internal/base/without-stack.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
+import { callerHasLeft } from '../service/answer-room.js';
 import type { Operation } from '../service/operation.js';
 import { withoutAdvice } from '../service/public-errors.js';
 import { reasonOf } from '../service/refused.js';
@@ -58,7 +59,7 @@ const kindsOfCodes: Partial<Record<ErrorCode, ReplicaFailure['kind']>> = {
 
 /** The error of an operation as a failure of its replica, or unchanged if it is the answer to the request. */
 export function failureOf(error: unknown): unknown {
-  if (!(error instanceof KvorumError)) return error;
+  if (!(error instanceof KvorumError) || error === callerHasLeft) return error;
   const kind = reasonOf(error) === 'split' ? 'split' : kindsOfCodes[error.code];
   // With a field, the error is about the request, such as its maximum staleness.
   if (kind === undefined || (error.details.field !== undefined && kind !== 'sealed')) return error;

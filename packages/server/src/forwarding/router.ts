@@ -18,7 +18,7 @@ import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { KeyspaceRow, Placement, ShardRow } from '../registry/placement.js';
-import { roomFor } from '../service/answer-room.js';
+import { callerHasLeft, forParts, roomFor } from '../service/answer-room.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/authorizer.js';
@@ -234,7 +234,10 @@ export class Router {
     const { operation, owner, sinceMs, untilMs } = routed;
     const { keyspace, rows } = await this.#find(routed, findShards);
     const timeoutMs = Math.max(1, Math.floor(untilMs - sinceMs));
-    const call = { keyspace: keyspace.name, historyId: String(keyspace.id), caller: 'local', timeoutMs } as const;
+    // A stream ends with its reader.
+    const receiver = routed.receiver && operation.streaming === undefined ? forParts(routed.receiver) : undefined;
+    const historyId = String(keyspace.id);
+    const call = { keyspace: keyspace.name, historyId, caller: 'local', timeoutMs, receiver } as const;
     const run = async (at: Slots | number, request: unknown) =>
       this.execute(
         operation,
@@ -392,6 +395,7 @@ export class Router {
     const { clock, metrics, replicas } = this.#deps;
     const { operation, encoded, owner, budget, nodeId, sinceMs, untilMs } = routed;
     if (nodeId === undefined) throw ReplicaFailure.of('unavailable', 'no node with a replica is connected', false);
+    if (routed.receiver?.isGone === true && !isWrite(operation)) throw callerHasLeft;
     const nowMs = clock.nowMs();
     const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(readAttemptMs(routed), nowMs - sinceMs);
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));

@@ -89,11 +89,34 @@ test('a node that does not answer hides no leader', async (t) => {
 });
 
 test('older nodes, which answer for one shard only, are asked for each', async (t) => {
-  const { describe, shards } = await setUp(t);
+  const { rig, describe, shards } = await setUp(t);
   const run = Reflect.get(LocalReplicas.prototype, 'run');
   t.mock.method(LocalReplicas.prototype, 'run', function (this: LocalReplicas, ...given: Parameters<typeof run>) {
     if (given[1].name === operations.findKeyspace.name) given[2] = {};
     return run.apply(this, given);
   });
   assert.deepEqual((await describe(NODES + SHARDS)).shards, shards);
+  for (const id of rig.ids.slice(1)) {
+    rig.network.cut(hostOf(id), hostOf(1));
+    const { leaderOf } = await describe(NODES + SHARDS);
+    for (const shard of shards.filter(({ voters, leader }) => !voters.includes(1) && leader !== id))
+      assert.equal(leaderOf(shard.id), shard.leader, `node ${id} is silent`);
+    rig.network.heal();
+    await rig.pass(1_000);
+  }
+});
+
+test('a count whose caller has left goes to no further replica or shard', async (t) => {
+  const { rig, calls } = await setUp(t);
+  for (const prefix of ['{a}', '{b}', '{c}', 'all slots']) {
+    for (const isGone of [false, true]) {
+      calls.mock.resetCalls();
+      const receiver = { transfers: undefined, room: undefined, isGone };
+      const call = { keyspace: 's', caller: 'local', timeoutMs: 5_000, receiver } as const;
+      const counted = rig.drive(executeOf(rig.node(1))(operations.count, { prefix: Buffer.from(prefix) }, call));
+      if (isGone) await assert.rejects(counted, { code: 'TIMEOUT', message: /its caller has left/ });
+      else assert.equal((await counted).count, 0);
+    }
+    assert.equal(calls.mock.callCount(), 0);
+  }
 });

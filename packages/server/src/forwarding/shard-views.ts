@@ -11,11 +11,14 @@ import { type KeyspaceView, operations } from '../service/operations/operations.
 import type { AllShards } from './find-shard.js';
 import type { Holders, HoldersDeps } from './holders.js';
 import type { ReplicaViews } from './local-replicas.js';
-import type { AnyOperation } from './replica-failure.js';
+import { type AnyOperation, ReplicaFailure } from './replica-failure.js';
 import { ValueWriter } from './value-codec.js';
 
 /** Longer than a caller waits, because later callers share the request. */
 const REQUEST_MS = 1_000;
+
+/** `old`: the node has a version that answers for one shard only. */
+type Answer = ReplicaViews | 'old';
 
 interface ShardViewsDeps extends Pick<HoldersDeps, 'clock' | 'replicas'> {
   readonly metrics: ForwardingMetrics;
@@ -27,7 +30,7 @@ export class ShardViews {
   readonly #holders: Holders;
   readonly #writer = new ValueWriter('omit');
   /** By keyspace id and node. */
-  readonly #requests = new Map<string, Promise<ReplicaViews>>();
+  readonly #requests = new Map<string, Promise<Answer>>();
 
   constructor(deps: ShardViewsDeps, holders: Holders) {
     this.#deps = deps;
@@ -36,7 +39,8 @@ export class ShardViews {
 
   /**
    * First asks a few nodes that together have all shards. Where that names no leader within half of the time, it asks
-   * the other voters, too. `views` is by shard, and `isLate` says that the time is over.
+   * the other voters, too. `views` is by shard, and `isLate` says that the time is over. It ends at the first answer of an
+   * older node, so that there is time to ask for each shard.
    */
   async collect(all: AllShards, untilMs: number): Promise<{ views: Map<number, KeyspaceView>; isLate: boolean }> {
     const { clock, replicas } = this.#deps;
@@ -44,8 +48,10 @@ export class ShardViews {
     const isLacking = ({ id }: ShardRow): boolean => views.get(id)?.leader === undefined;
     const votersOfLacking = () => all.rows.filter(isLacking).map((row) => this.#holders.otherVoters(row));
     const answers = new Map<number, Promise<void>>();
-    const take = (answer: ReplicaViews): void => {
-      const byShard = new Map(answer);
+    let hasOldNode = false;
+    const take = (answer: Answer): void => {
+      hasOldNode ||= answer === 'old';
+      const byShard = new Map(answer === 'old' ? [] : answer);
       for (const row of all.rows.filter(isLacking)) {
         const view = byShard.get(row.id);
         if (view === undefined) continue;
@@ -55,7 +61,7 @@ export class ShardViews {
     };
     const endsInTime = (nodeIds: readonly number[], waitMs: number) =>
       new Promise<boolean>((resolve) => {
-        if (nodeIds.length === 0) return resolve(true);
+        if (nodeIds.length === 0 || hasOldNode) return resolve(true);
         const timer = clock.setTimer(Math.max(0, waitMs), () => resolve(false));
         const open = new Set(nodeIds);
         for (const nodeId of open) {
@@ -63,7 +69,7 @@ export class ShardViews {
           answers.set(nodeId, answer);
           void answer.then(() => {
             open.delete(nodeId);
-            if (open.size > 0 && all.rows.some(isLacking)) return;
+            if (open.size > 0 && !hasOldNode && all.rows.some(isLacking)) return;
             timer.cancel();
             resolve(true);
           });
@@ -73,8 +79,8 @@ export class ShardViews {
     return { views, isLate: !(await endsInTime(votersOfLacking().flat(), untilMs - clock.nowMs())) };
   }
 
-  /** A failure counts as no views. So does the answer of an older version, which ignores `ofShards`. */
-  #ask(nodeId: number, { keyspace }: AllShards): Promise<ReplicaViews> {
+  /** A failure counts as no views. An older version ignores `ofShards`: it answers for the first shard, or lacks it. */
+  #ask(nodeId: number, { keyspace }: AllShards): Promise<Answer> {
     const key = `${keyspace.id} ${nodeId}`;
     const running = this.#requests.get(key);
     if (running !== undefined) return running;
@@ -91,11 +97,11 @@ export class ShardViews {
         untilMs: clock.nowMs() + REQUEST_MS,
         route: { leader: undefined },
       })
-      .catch(() => undefined)
-      .then((views): ReplicaViews => {
-        this.#requests.delete(key);
-        return Array.isArray(views) ? views : [];
-      });
+      .then(
+        (views): Answer => (Array.isArray(views) ? views : 'old'),
+        (error: unknown): Answer => (error instanceof ReplicaFailure && error.kind === 'wrongShard' ? 'old' : []),
+      )
+      .finally(() => this.#requests.delete(key));
     this.#requests.set(key, answer);
     return answer;
   }

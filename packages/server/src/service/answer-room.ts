@@ -38,6 +38,17 @@ export const callerHasLeft = new KvorumError('TIMEOUT', 'the read was stopped, b
   mayHaveHappened: false,
 });
 
+/** For the parts of a merged read. They end with its caller, but only their sum is sent. */
+export function forParts(receiver: Receiver): Receiver {
+  return {
+    transfers: undefined,
+    room: undefined,
+    get isGone(): boolean {
+      return receiver.isGone === true;
+    },
+  };
+}
+
 export interface WaitingRequest {
   /** Its keys and values. Undefined if its memory is counted elsewhere. */
   readonly bytes: number | undefined;

@@ -79,7 +79,7 @@ export class ReadTurns {
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#new.size + this.#begun.size === 0) return;
+    if (this.#isScheduled || (this.#new.size + this.#begun.size === 0 && this.#spentMs < TURN_MS)) return;
     this.#isScheduled = true;
     this.#clock.defer(() => {
       this.#isScheduled = false;
