@@ -18,6 +18,7 @@ import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { overQuota } from '../service/public-errors.js';
 import type { ReadTurns } from '../service/read-turns.js';
+import { LEADER_EXPECTED_TIMEOUTS } from '../service/node-position.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import type { WatchTotals } from '../service/watch/watch-memory.js';
 import { memberKind } from '../shard/configuration/membership.js';
@@ -31,7 +32,10 @@ import type { Router } from '../forwarding/router.js';
 
 export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
-  readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs' | 'storage'>;
+  readonly options: Pick<
+    NodeParts['options'],
+    'diskReserveBytes' | 'electionTimeoutMs' | 'requestTimeoutMs' | 'storage'
+  >;
   readonly storage: { readonly nodeLog: { readonly isNoSpace: boolean } };
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
@@ -115,7 +119,15 @@ export class ServedShard {
       releaseBelow: (revision) => this.service.held.releaseBelow(revision),
     });
     this.service = new ShardKvService(
-      { shard: requests, clock, random, watchTotals, readTurns: shared.readTurns, isPlaced: placed !== undefined },
+      {
+        shard: requests,
+        clock,
+        random,
+        watchTotals,
+        readTurns: shared.readTurns,
+        isPlaced: placed !== undefined,
+        electionMs: LEADER_EXPECTED_TIMEOUTS * options.electionTimeoutMs,
+      },
       {
         requestTimeoutMs: options.requestTimeoutMs,
         readRefusal: membership.readRefusal,

@@ -38,7 +38,7 @@ async function keyspacesOfNode(t: TestContext) {
     space: new FreeSpace(new MemoryDisk(), { diskReserveBytes: 0, walSegmentBytes: 0 }),
     faults: { unconnectedMs: () => 0 },
     env: { ...createRealEnv({ log: silentLog }), clock },
-    options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },
+    options: { storage: 'memory', diskReserveBytes: 1, electionTimeoutMs: 700, requestTimeoutMs: 5_000 },
     loop,
     metrics: createNodeMetrics(),
     storage: { nodeLog: { isNoSpace: false } },

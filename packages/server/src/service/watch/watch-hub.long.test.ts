@@ -231,6 +231,19 @@ test('a failed watch reports the failure, and never progress past missed events'
   assert.equal(reader.failure?.code, 'COMPACTED');
 });
 
+test('with a long election timeout, a watch waits for a whole election', async () => {
+  const rig = new WatchRig(undefined, 15_000);
+  const reader = rig.open();
+  reader.read();
+  rig.isInTouch = false;
+  rig.clock.advance(14_000);
+  await rig.turn();
+  assert.equal(reader.hasEnded, false);
+  rig.clock.advance(1_000);
+  await rig.turn();
+  assert.equal(reader.failure?.code, 'UNAVAILABLE');
+});
+
 test('a node that loses contact with its shard ends its watches after a while, and opens none', async () => {
   const rig = new WatchRig();
   const reader = rig.open();

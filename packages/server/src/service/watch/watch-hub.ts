@@ -57,6 +57,8 @@ export interface WatchHubDeps {
   readonly watchTotals?: WatchTotals | undefined;
   /** Its watches come through the router, which counts their streams. */
   readonly isPlaced?: boolean | undefined;
+  /** How long an election may take. A watch waits for a leader that long, and at least {@link WATCH_LEADERLESS_MS}. */
+  readonly electionMs?: number;
 }
 
 /** One per shard that is watched. */
@@ -425,7 +427,7 @@ export class WatchHub {
   #checkTouch(): void {
     const nowMs = this.#deps.clock.nowMs();
     if (this.#deps.shard.isInTouch()) this.#inTouchAtMs = nowMs;
-    if (nowMs - this.#inTouchAtMs < WATCH_LEADERLESS_MS) return;
+    if (nowMs - this.#inTouchAtMs < Math.max(WATCH_LEADERLESS_MS, this.#deps.electionMs ?? 0)) return;
     const lacksOnlyLeader = this.#deps.shard.isInTouch(false);
     const failure = outOfTouch();
     for (const watcher of this.#watchers)

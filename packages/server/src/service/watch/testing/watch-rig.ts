@@ -25,9 +25,10 @@ export class WatchRig {
   hasLeader = true;
   readonly #listeners = new Set<() => void>();
 
-  constructor(watchTotals?: WatchTotals) {
+  constructor(watchTotals?: WatchTotals, electionMs = 0) {
     this.hub = new WatchHub({
       watchTotals,
+      electionMs,
       clock: this.clock,
       shard: {
         machine: () => this.unreadable ?? this.machine,
