@@ -34,6 +34,8 @@ const { restoreBackup } = await load('server', 'index.js');
 const GAPS_LEVEL = 4;
 /** From this one on, it has a cache that evicts its oldest keys. */
 const CACHE_LEVEL = 6;
+/** From this one on, `default` has a quota: one in the stores, and another in the logs. */
+const DEFAULT_QUOTA_LEVEL = 7;
 /** The byte of a hello that tells a connection for Raft from one for a call. */
 const PURPOSE_AT = 17;
 const PEER_PURPOSE = 1;
@@ -189,6 +191,8 @@ const first = await startAll();
 const flushed = await write(first[0], 'flushed');
 await first[0].kv.compact(COMPACT_REVISION);
 const settings = await first[0].cluster.changeSettings?.({ history: '7d' });
+const hasQuota = shardOf(first[0]).featureLevel >= DEFAULT_QUOTA_LEVEL;
+if (hasQuota) await first[0].cluster.keyspaces.alter('default', { maxBytes: '1MiB' });
 const source = shardOf(first[0]).featureLevel >= GAPS_LEVEL ? await backupOf(first[0]) : undefined;
 const hasCache = shardOf(first[0]).featureLevel >= CACHE_LEVEL;
 await Promise.all(first.map((node) => node.close()));
@@ -209,6 +213,7 @@ if (hasCache) {
   await node.cluster.keyspaces.alter('pages', { maxBytes: '2KiB' });
   await writeCache(node, [4]);
 }
+if (hasQuota) await node.cluster.keyspaces.alter('default', { maxBytes: '2MiB' });
 const cacheBackup = hasCache ? (await backupOf(node, { keyspace: 'pages' })).toString('base64') : undefined;
 const logged = await write(node, 'logged');
 if (logged.recipes !== undefined) await node.kv.put(bytes('expires-soon'), bytes('x'), { ttlMs: 1_000 });
@@ -224,6 +229,7 @@ writeFixture(join('versions', name), {
   historyId: shards[0].historyId,
   writtenAtMs: Date.now(),
   history: settings?.history,
+  maxBytes: shards[0].maxBytes,
   ...{ revision, compactRevision: COMPACT_REVISION, count, parts: [flushed, logged] },
   hello,
   backup: backup.toString('base64'),

@@ -75,7 +75,7 @@ export function createdLines(
 export function alteredLines(keyspace: SeenKeyspace, isQuotaRemoved: boolean): readonly string[] {
   const { name, wantedReplicas } = keyspace;
   return [
-    `keyspace ${name} is set to ${counted(wantedReplicas, 'replica')}`,
+    `keyspace ${name} is ${name === 'default' ? 'on every node' : `set to ${counted(wantedReplicas, 'replica')}`}`,
     ...splitSize(keyspace),
     ...(isQuotaRemoved ? ['It has no quota.'] : quotaText(keyspace, showBytes)),
     ...shortage(keyspace),

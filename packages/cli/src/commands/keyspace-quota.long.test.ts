@@ -62,13 +62,47 @@ test('a keyspace gets a quota, becomes a cache, and loses its quota', async (t) 
     ['POST', '/keyspaces/q?whenFull=drop', 400],
     ['POST', '/keyspaces/q?maxBytes=none&whenFull=evict', 400],
     ['POST', '/keyspaces/q?maxBytes=none&whenFull=evict-oldest', 400],
-    ['POST', '/keyspaces/default?maxBytes=1GiB', 400],
+    ['POST', '/keyspaces/default', 400],
+    ['POST', '/keyspaces/default?maxBytes=1023', 400],
+    ['POST', '/keyspaces/default?maxBytes=1GiB&whenFull=evict', 400],
+    ['POST', '/keyspaces/default?maxBytes=1GiB&whenFull=evict-oldest', 400],
+    ['POST', '/keyspaces/default?maxBytes=1GiB&replicas=1', 400],
+    ['POST', '/keyspaces/default?maxBytes=1GiB&splitAt=off', 400],
+    ['POST', '/keyspaces/default?maxBytes=1GiB&whenFull=refuse', 200],
     ['POST', '/keyspaces/q?maxBytes=1024TiB', 200],
   ] as const) {
     const response = await fetch(`http://${address}${path}`, { method });
     assert.equal(response.status, status, await response.text());
   }
   assert.equal(await kvorum('keyspace alter q --max-bytes none'), 'keyspace q is set to 1 replica\nIt has no quota.');
+});
+
+test('the quota of default shows like any other, and the advice of health works', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  const maxBytes = async () =>
+    /^kvorum_shard_max_bytes{.*keyspace="default".*} (\d+)$/m.exec(
+      await (await fetch(`http://${address}/metrics`)).text(),
+    )?.[1];
+  assert.equal(await maxBytes(), '0');
+  assert.equal(
+    await kvorum('keyspace alter default --max-bytes 1KiB'),
+    'keyspace default is on every node\nIt uses 0 bytes of 1.0 KiB (0 %). When full, it refuses writes.',
+  );
+  assert.equal(await maxBytes(), '1024');
+  assert.match(await kvorum(`put a ${VALUE}`), /^ok/);
+  assert.match(await kvorum('keyspace list'), /^default +ok .* 656 bytes of 1.0 KiB$/m);
+  assert.match(await kvorum('keyspace describe default'), /^It uses 656 bytes of 1.0 KiB \(64 %\)/m);
+  assert.doesNotMatch(await kvorum('health'), /quota/);
+  assert.match(await kvorum(`put a ${'v'.repeat(900)}`), /^ok/);
+  assert.match(await kvorum(`put b ${VALUE}`), /^kvorum: the keyspace default has no room for this write/);
+  const [, advice] =
+    /90 % of the quota is used in keyspace default,.*: kvorum (.*) SIZE/.exec(await kvorum('health')) ?? [];
+  assert.match(await kvorum(`${advice} 2KiB`), /of 2.0 KiB/);
+  assert.match(await kvorum(`put b ${VALUE}`), /^ok/);
+  assert.doesNotMatch(await kvorum('health'), /quota/);
+  assert.match(await kvorum('keyspace alter default --when-full refuse'), /of 2.0 KiB/);
+  assert.match(await kvorum('keyspace alter default --max-bytes none'), /It has no quota\.$/);
+  assert.equal(await maxBytes(), '0');
 });
 
 test('a cache keeps its newest keys, also after a restore, and counts hits, misses and evictions', async (t) => {

@@ -106,7 +106,7 @@ s         4      4 shards     0 bytes  paused
     ['keyspace alter s --split-at 5', /from 1KiB/],
     ['keyspace alter plain --shards 2', /is plain, and cannot split.*export.*import/],
     ['keyspace alter plain --split-at 1GiB', /is plain, and cannot split/],
-    ['keyspace alter default --shards 2', /cannot be altered/],
+    ['keyspace alter default --shards 2', /default is on every node, and neither splits/],
     ['keyspace create other --split-at 1GiB', /a plain keyspace never splits/],
   ] as const) {
     const { code, err } = await kvorum(line);

@@ -119,7 +119,7 @@ function alterCommand(terminal: Terminal): Command {
   const command = new Command('alter')
     .summary('change the number of replicas or shards, or the quota')
     .description(
-      'Changes the settings that you name, while the keyspace serves. The cluster then adds or removes replicas, and splits shards. Shards never merge, and a plain keyspace never splits. Only a cache deletes keys to fit a lower quota.',
+      'Changes the settings that you name, while the keyspace serves. The cluster then adds or removes replicas, and splits shards. Shards never merge, and a plain keyspace never splits. Only a cache deletes keys to fit a lower quota. The keyspace default takes only --max-bytes.',
     )
     .argument('<name>', 'from kvorum keyspace list')
     .addOption(replicasOption(''))

@@ -11,6 +11,7 @@
  * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
  * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
  * | 6 | a larger reserve for the workers of queues at a quota; caches that evict their oldest keys |
+ * | 7 | a quota for the keyspace `default` |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -18,7 +19,7 @@ import { FeatureLevelError } from './errors.js';
 export const FEATURE_LEVEL_MIN = 1;
 
 /** The newest level that this version supports. */
-export const FEATURE_LEVEL_MAX = 6;
+export const FEATURE_LEVEL_MAX = 7;
 
 /** The first level with transactions, counters, leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;
@@ -70,6 +71,9 @@ export const WORKERS_RESERVE_LEVEL = 6;
 
 /** The first level at which a cache can evict its oldest keys. Keyspaces do so only when the system shard has it. */
 export const EVICT_OLDEST_LEVEL = 6;
+
+/** The level of the system shard from which every node that leads `default` applies its quota, and backs it up. */
+export const DEFAULT_QUOTA_LEVEL = 7;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -28,10 +28,11 @@
  */
 import type { Clock, Log } from '../env/env.js';
 import type { Replica } from '../shard/replica.js';
-import { isPlaced, SYSTEM_SHARD } from '../registry/placement.js';
+import { DEFAULT_SHARD, isPlaced, SYSTEM_SHARD } from '../registry/placement.js';
 import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
+import { defaultQuota } from '../registry/settings.js';
 import type { MemberState } from './member-views.js';
 import { Rebalancer } from './rebalancer.js';
 import type { FirstRegistry } from '../registry/first-registry.js';
@@ -46,6 +47,7 @@ import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js
 import { cleanupTask, type CleanupTask } from './registry-cleanup.js';
 import { stuckLeave } from './stuck-leaves.js';
 import { takeBackLeave } from '../registry/leave-on-stop.js';
+import { isSameQuota } from '../placement/quotas.js';
 import { raiseVoters } from '../placement/voter-count.js';
 import { handOverIfUnfit } from './unfit-leader.js';
 
@@ -94,6 +96,7 @@ export class Autopilot {
   readonly #betterLeader: BetterLeader;
   readonly #registryTask: CoalescedTask;
   readonly #ownRow: CoalescedTask;
+  readonly #quotaTask: CoalescedTask;
   readonly #rebalancer: Rebalancer;
   readonly #endings: (() => void)[] = [];
   #stuck: { readonly nodeId: number; readonly sinceMs: number } | undefined;
@@ -105,6 +108,7 @@ export class Autopilot {
     this.#betterLeader = new BetterLeader({ ...deps, recentIndex: this.#recentIndex });
     this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
     this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
+    this.#quotaTask = new CoalescedTask(deps, () => this.#applyDefaultQuota());
     const leads = (): boolean => this.#all.leadsSystem;
     const isConnected = (id: number): boolean => deps.links.own.hears(id);
     this.#rebalancer = new Rebalancer({ ...deps, leads, isConnected, stateOf: (id) => this.#stateOf(id) }, options);
@@ -134,6 +138,7 @@ export class Autopilot {
     const running = [
       this.#registryTask,
       this.#ownRow,
+      this.#quotaTask,
       this.#rebalancer,
       this.#deps.links,
       this.#deps.disks,
@@ -165,6 +170,7 @@ export class Autopilot {
     this.#lookAtPlaced();
     this.#registryTask.ask();
     this.#ownRow.ask();
+    this.#quotaTask.ask();
     this.#rebalancer.look();
   }
 
@@ -172,6 +178,7 @@ export class Autopilot {
     for (const keeper of this.#keepers.values()) keeper.wake();
     this.#lookAtPlaced();
     this.#registryTask.ask();
+    this.#quotaTask.ask();
     this.#rebalancer.look();
   }
 
@@ -279,6 +286,22 @@ export class Autopilot {
     }
     const { why } = await registry.retire(nodeId, task.why);
     log.info(`node ${nodeId} is no longer in the cluster, because ${reasons[why]}`, { nodeId, why });
+  }
+
+  /** The leader of `default` copies its quota from the registry into its log, as those of placed shards do. */
+  async #applyDefaultQuota(): Promise<void> {
+    const { loop, registry } = this.#deps;
+    const replica = loop.shard(DEFAULT_SHARD);
+    if (replica === undefined) return;
+    const { term } = replica.raw;
+    const isDue = ({ cluster }: Registry): boolean => {
+      const leads = replica.isLeader && replica.isServing && replica.raw.term === term;
+      return leads && cluster !== undefined && !isSameQuota(defaultQuota(cluster), replica.machine?.quota);
+    };
+    if (!isDue(registry.local())) return;
+    // The local copy may be older than the quota that an earlier leader has set.
+    const wanted = await registry.read(true);
+    if (isDue(wanted)) replica.setQuota(defaultQuota(wanted.cluster));
   }
 
   /** Keeps this node's registry row up to date: its addresses, version and requested role. */

@@ -37,6 +37,8 @@ interface Fixture {
   readonly writtenAtMs: number;
   /** The cluster's setting, if its version had one. */
   readonly history?: string;
+  /** From level 7 on, the quota of `default`. */
+  readonly maxBytes?: number;
   readonly revision: number;
   readonly compactRevision: number;
   readonly count: number;
@@ -119,6 +121,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       if (fixture.historyId !== undefined) assert.equal(defaultShardOf(node).historyId, fixture.historyId);
       await requireWork(t, node, fixture);
       await requireNewKeyspace(node, [1, 2, 3]);
+      await requireQuota(node, fixture);
       if (fixture.cacheBackup !== undefined) await requireCache(node);
     });
 
@@ -135,12 +138,18 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       assert.equal((await node.cluster.settings()).history, isNew ? fixture.history : 'everything');
       assert.ok(![0, fixture.historyId].includes(defaultShardOf(node).historyId), 'a new history');
       await requireNewKeyspace(node, [1]);
+      await requireQuota(node, fixture);
       if (fixture.cacheBackup === undefined) return;
       await node.restoreKeyspace('pages', Readable.from([Buffer.from(fixture.cacheBackup, 'base64')]));
       while ((await node.cluster.keyspaces.describe('pages')).state !== 'active') await setImmediate();
       await requireCache(node);
     });
   });
+}
+
+async function requireQuota(node: KvorumNode, { maxBytes }: Fixture): Promise<void> {
+  const { quota } = await node.cluster.keyspaces.describe('default');
+  assert.deepEqual([quota?.maxBytes, defaultShardOf(node).maxBytes], [maxBytes, maxBytes]);
 }
 
 async function requireCache(node: KvorumNode): Promise<void> {

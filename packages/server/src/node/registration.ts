@@ -2,7 +2,7 @@
 import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
-import { SYSTEM_SHARD } from '../registry/placement.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { type FirstRegistry, firstRegistry } from '../registry/first-registry.js';
 import type { NodeChange } from '../registry/changes.js';
 import { takeBackLeaveOnStop } from '../registry/leave-on-stop.js';
@@ -53,7 +53,9 @@ export function registryToMake(
     nodes: nodes.map(withStorage),
   });
   const hasAutoVoters = (data.directory.expectsOthers && options.voters === 'auto') || undefined;
-  return { ...registry, cluster: { ...registry.cluster, hasAutoVoters, ...firstSettings(data) } };
+  // After a recovery that could not keep the registry, only the shard still knows its quota.
+  const defaultMaxBytes = loop.shard(DEFAULT_SHARD)?.machine?.quota?.maxBytes;
+  return { ...registry, cluster: { ...registry.cluster, hasAutoVoters, defaultMaxBytes, ...firstSettings(data) } };
 }
 
 /** The settings that a cluster begins with. */

@@ -3,7 +3,7 @@ import { OWNERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { certificateName, hostOf } from '../api/client-connection.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
-import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
+import { requireKeyspaceLevel } from '../cluster/keyspaces/required-levels.js';
 import { waitUntil } from '../env/wait-until.js';
 import { isLoopback } from '../options/address.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';

@@ -13,11 +13,7 @@ import { fetchLinks } from '../cluster/health/fetch-stats.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { BackupSchedule } from '../backups/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
-import {
-  requireKeyspaceLevel,
-  requireQuotaLevel,
-  requireSplitLevel,
-} from '../cluster/keyspaces/node-keyspace-service.js';
+import { requireKeyspaceLevel, requireQuotaLevel, requireSplitLevel } from '../cluster/keyspaces/required-levels.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';

@@ -113,6 +113,16 @@ export function alterKeyspace(registry: PlanInput, name: string, change: Keyspac
   return { keyspaces: [{ ...row, replicas, quota, ...splits }] };
 }
 
+/** The quota is the only setting of `default`, and it never evicts. @throws KvorumError */
+export function checkDefaultChange({ replicas, shards, splitAt, maxBytes, whenFull }: KeyspaceChange): void {
+  const refused = { replicas, shards, splitAt, whenFull: whenFull === 'refuse' ? undefined : whenFull };
+  const [field] = Object.entries(refused).find(([, value]) => value !== undefined) ?? [];
+  const allowed = 'maxBytes (--max-bytes), or another keyspace';
+  if (field !== undefined)
+    throw invalid(field, 'the keyspace default is on every node, and neither splits nor evicts keys', allowed);
+  if ((maxBytes ?? whenFull) === undefined) throw invalid('maxBytes', 'no setting to change was given', 'maxBytes');
+}
+
 function changedSplits(row: KeyspaceRow, { shards, splitAt }: KeyspaceChange) {
   const { name } = row;
   const bytes = readSetting('splitAt', splitAt, splitAtKind) ?? row.splitAtBytes ?? 0;
@@ -142,15 +152,11 @@ export function dropKeyspace({ placement }: PlanInput, { name, id }: KeyspaceRow
   return { keyspaces: [{ ...row, state: 'dropping' }] };
 }
 
-/** The row of a keyspace that can be altered and dropped. */
+/** The row of a keyspace other than `default`. */
 export function existingKeyspace({ keyspaces }: Placement, name: string): KeyspaceRow {
   checkName(name);
   if (name === 'default')
-    throw invalid(
-      'name',
-      'the keyspace default is on every node, and cannot be altered or dropped',
-      'another keyspace',
-    );
+    throw invalid('name', 'the keyspace default is on every node, and cannot be dropped', 'another keyspace');
   const row = keyspaces.get(name);
   if (row === undefined) throw notFound(name);
   return row;

@@ -9,8 +9,10 @@
  * (storage/directory/member-files.ts).
  */
 import { assert } from '@kvorum/core/base/assert.js';
+import { DEFAULT_QUOTA_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
+import { defaultQuota } from '../registry/settings.js';
 import { readParts, settingsOf } from '../storage/snapshots/backup-format.js';
 import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/snapshots/restored-state.js';
 import { type BackupContent, verifyParts } from '../storage/snapshots/verify-backup.js';
@@ -155,7 +157,9 @@ async function fillStores(
     const target = await stores.open(DEFAULT_SHARD);
     const { store } = target;
     const { meta, content } = await source.load({ store, dataDir, hasRoom, failpoints });
-    await beginHistory(store, meta, bumpRevision);
+    // So the quota holds from the first write, before a leader has found it in the new registry.
+    const quota = defaultQuota(source.details?.settings);
+    await beginHistory(store, { ...meta, ...(quota && { quota, featureLevel: DEFAULT_QUOTA_LEVEL }) }, bumpRevision);
     if (source.clockReading !== undefined) await target.saveClockReading(source.clockReading);
     return content;
   } finally {

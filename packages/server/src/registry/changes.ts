@@ -39,7 +39,10 @@ export type WantedNodeChange = NodeChange | ((row: NodeRow) => NodeChange);
 
 /** What can change for the whole cluster. */
 export type ClusterChange = Partial<
-  Pick<ClusterRow, 'wantedVoters' | 'hasAutoVoters' | 'minimumVoters' | 'historyMs' | 'historyBytes'>
+  Pick<
+    ClusterRow,
+    'wantedVoters' | 'hasAutoVoters' | 'minimumVoters' | 'historyMs' | 'historyBytes' | 'defaultMaxBytes'
+  >
 >;
 
 /** A change, or a function that derives it from the present registry. */

@@ -89,6 +89,8 @@ export interface ClusterRow {
   readonly historyMs?: number | undefined;
   /** Size that history may always have, whatever its age. */
   readonly historyBytes?: number | undefined;
+  /** The quota of the keyspace `default`, which has no row of its own. Its leader copies it into its log. */
+  readonly defaultMaxBytes?: number | undefined;
 }
 
 /** The whole registry at one revision of the system shard. */

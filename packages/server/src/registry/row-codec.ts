@@ -53,6 +53,7 @@ const clusterRow: Field<ClusterRow> = object({
   minimumVoters: count(0),
   historyMs: optional(count(0)),
   historyBytes: optional(count(0)),
+  defaultMaxBytes: optional(count(1)),
 });
 
 const roomPart = optional(object({ limitBytes: count(1), otherBytes: number, keptBytes: optional(number) }));

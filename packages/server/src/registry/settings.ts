@@ -2,12 +2,13 @@
  * Cluster-wide settings: fields of the cluster's registry row, in human-readable form. New clusters get
  * {@link newClusterSettings}; a cluster without settings keeps all history, as earlier versions did. Pure.
  */
+import type { Quota } from '@kvorum/core/kv/meta.js';
 import { KvorumError } from '@kvorum/protocol';
 import { integer, type OptionKind } from '../options/option-kinds.js';
 import type { ClusterRow } from './registry.js';
 
 /** The fields of the cluster's row with settings. */
-export type SettingFields = Pick<ClusterRow, 'historyMs' | 'historyBytes'>;
+export type SettingFields = Pick<ClusterRow, 'historyMs' | 'historyBytes' | 'defaultMaxBytes'>;
 
 /** How much history is kept. */
 export interface HistoryLimits {
@@ -44,6 +45,12 @@ const historyBytesKind = integer(MIB, 2 ** 50, 'bytes');
 export function historyLimits(cluster: SettingFields | undefined): HistoryLimits | undefined {
   const { historyMs = 0, historyBytes = newClusterSettings.historyBytes } = cluster ?? {};
   return historyMs === 0 ? undefined : { keepMs: historyMs, keepBytes: historyBytes };
+}
+
+/** The quota of the keyspace `default`, which never evicts. */
+export function defaultQuota(cluster: SettingFields | undefined): Quota | undefined {
+  const maxBytes = cluster?.defaultMaxBytes;
+  return maxBytes === undefined ? undefined : { maxBytes, whenFull: 'refuse' };
 }
 
 export function showSettings({ historyMs = 0, historyBytes }: SettingFields): ClusterSettings {

@@ -56,16 +56,15 @@ export function diagnose(
   const lacksRights = areRightsOn && stoppedSystem !== undefined;
   const isDefaultStopped = votes.some((each) => each.shard === DEFAULT_SHARD && !hasMajority(each));
   const hasDefault = hasQuorum && hasLeader && !isDefaultStopped;
-  const others = placed.keyspaces.filter(({ name }) => name !== 'default');
   const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
   const problems = [
     ...nodeWarnings(situation),
     ...(hasDefault && stoppedSystem !== undefined ? systemWarning(stoppedSystem, areRightsOn) : []),
     ...memoryWarnings(nodes, placed.keyspaces),
-    ...keyspaceWarnings(others, holding, placed.isRebalancePaused, hasQuorum, room?.waiting),
+    ...keyspaceWarnings(placed.keyspaces, holding, placed.isRebalancePaused, hasQuorum, room?.waiting),
     ...(hasQuorum ? (room?.warnings ?? []) : []),
   ];
-  const active = others.filter(({ state }) => state === 'active');
+  const active = placed.keyspaces.filter(({ name, state }) => name !== 'default' && state === 'active');
   const health = {
     status: hasDefault && !lacksRights ? (problems.length === 0 ? 'ok' : 'degraded') : 'down',
     toleratedFailures: survivalOf(votes.filter(({ shard }) => !isPlaced(shard))).toleratedFailures,

@@ -1,6 +1,6 @@
 /**
- * Health warnings about the keyspaces other than `default`. Pure. Keyspaces with the same problem share a sentence, so
- * that one dead node gives one line, however many replicas it holds.
+ * Health warnings about keyspaces. Pure. Keyspaces with the same problem share a sentence, so that one dead node gives
+ * one line, however many replicas it holds. Of `default`, only the quota counts here: the warnings about nodes say the rest.
  */
 import { isCache } from '@kvorum/core/kv/meta.js';
 import { type Warning, type WarningCode, warn } from '../../env/warnings.js';
@@ -36,7 +36,8 @@ export function keyspaceWarnings(
 ): readonly Warning[] {
   // Without a quorum, recover --keyspace is refused, and the offline recovery covers all keyspaces.
   const advice = (some: readonly KeyspaceInfo[]) => (hasQuorum ? wayOut(some, nodes) : 'First restore the quorum');
-  const inState = (wanted: KeyspaceInfo['state']) => keyspaces.filter(({ state }) => state === wanted);
+  const inState = (wanted: KeyspaceInfo['state']) =>
+    keyspaces.filter(({ name, state }) => name !== 'default' && state === wanted);
   const down = inState('active').filter(isDown);
   const bySlots = down.filter(({ isSharded }) => isSharded).slice(0, SLOT_WARNINGS_MAX);
   const byName = down.filter((keyspace) => !bySlots.includes(keyspace));
@@ -58,7 +59,7 @@ export function keyspaceWarnings(
     ...nodes.flatMap((node) => missingOn(node, up, nodes, waiting).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...nodes.flatMap((node) => corruptOn(node, up).map((own) => ({ ...own, nodeId: node.nodeId }))),
     ...tooFewNodes(up.filter(({ shards }) => !shards.some(({ id }) => waiting.includes(id)))),
-    ...nearQuota(up, false),
+    ...nearQuota([...keyspaces.filter(({ name }) => name === 'default'), ...up], false),
     ...nearQuota(up, true),
     ...blockedSplits(up),
     ...tooLarge(up),

@@ -1,5 +1,5 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
-import { isCache } from '@kvorum/core/kv/meta.js';
+import { isCache, type Quota } from '@kvorum/core/kv/meta.js';
 import type { CacheCounts } from '@kvorum/core/kv/read-types.js';
 import { slotCount } from '@kvorum/protocol';
 import { finalVoters } from '../../autopilot/plan-step.js';
@@ -47,6 +47,7 @@ export interface DefaultKeyspace {
   readonly shard: number;
   readonly voters: readonly number[];
   readonly wantedVoters: number;
+  readonly quota?: Quota | undefined;
 }
 
 /** The shards of a cluster, without those of dropped keyspaces. */
@@ -119,14 +120,14 @@ export function describeAll(
 }
 
 export function describeDefault(
-  { shard: id, voters, wantedVoters }: DefaultKeyspace,
+  { shard: id, voters, wantedVoters, quota }: DefaultKeyspace,
   reports: Reports,
   needed: readonly ShardVotes[] = [],
 ): KeyspaceInfo {
   const seen = seeUnplaced(id, voters, reports);
   // Its voters are the cluster's: no plan moves them.
   const shard = { ...seen.shard, planned: seen.shard.replicas };
-  return summed({ name: 'default', state: 'active', replicas: wantedVoters }, [{ ...seen, shard }], needed);
+  return summed({ name: 'default', state: 'active', replicas: wantedVoters, quota }, [{ ...seen, shard }], needed);
 }
 
 export function describeKeyspace(

@@ -10,7 +10,7 @@ import { startNode } from '../../node/start.js';
 import { startCluster } from '../../testing/cluster.js';
 import { REGISTRY_WAIT_MS } from '../limits.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { requireKeyspaceLevel } from './node-keyspace-service.js';
+import { requireKeyspaceLevel } from './required-levels.js';
 
 async function startOne(t: TestContext): Promise<KvorumNode> {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });

@@ -1,6 +1,5 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
-import { KEYSPACES_LEVEL, QUOTAS_LEVEL, SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { levelOfQuota } from '@kvorum/core/kv/meta.js';
+import { DEFAULT_QUOTA_LEVEL, SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import type { Survey } from '../health/recent-health.js';
 import { randomId } from '../../env/random-ids.js';
@@ -17,6 +16,7 @@ import type {
 import { planExchange } from '../../placement/exchange.js';
 import {
   alterKeyspace,
+  checkDefaultChange,
   createKeyspace,
   dropKeyspace,
   existingKeyspace,
@@ -30,15 +30,15 @@ import {
   REPLICAS_DEFAULT,
   SPLIT_AT_BYTES_DEFAULT,
 } from '../../registry/placement.js';
-import { changedQuota, type QuotaOptions } from '../../placement/quotas.js';
+import { changedQuota } from '../../placement/quotas.js';
 import { replan } from '../../placement/replan.js';
 import type { Registry } from '../../registry/registry.js';
 import { RegistryError } from '../../registry/registry-error.js';
+import { defaultQuota } from '../../registry/settings.js';
 import { readTimeout } from '../../options/timeout.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { viewOf } from '../cluster-view.js';
 import type { ShardVotes } from '../health/survival.js';
-import { listed, nameOf } from '../health/words.js';
 import { KEYSPACE_CHANGES_MAX, MEMBER_CHANGE_MS_DEFAULT, REGISTRY_WAIT_MS } from '../limits.js';
 import { explainRegistryError, membersUnwritten } from '../member-errors.js';
 import {
@@ -55,6 +55,7 @@ import {
 import { waitingForRoom } from '../health/room-warnings.js';
 import { rebalanceOf } from './rebalance-view.js';
 import { ReplicaReports } from './replica-reports.js';
+import { requireKeyspaceLevel, requireQuotaLevel, requireSplitLevel } from './required-levels.js';
 import { withSplits } from './split-view.js';
 
 /** How often a change looks whether it is done, in milliseconds. */
@@ -118,10 +119,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 
   async describe(name: string): Promise<KeyspaceInfo> {
-    const registry = await this.#read(name);
-    if (name !== 'default') return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
-    const reports = await this.askAll(registry);
-    return describeDefault(this.#default(registry), reports, this.#needed(registry, reports));
+    return (await this.#describe(await this.#read(name), name)).info;
   }
 
   async locate(name: string, key: string | Uint8Array): Promise<KeyLocation> {
@@ -141,11 +139,14 @@ export class NodeKeyspaceService implements KeyspaceService {
   async alter(name: string, change: KeyspaceChange): Promise<KeyspaceInfo> {
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
     const isOfQuota = change.maxBytes !== undefined || change.whenFull !== undefined;
-    if (isOfQuota) await requireQuotaLevel(this.#parts, change, untilMs);
-    if ((change.shards ?? change.splitAt) !== undefined) await requireSplitLevel(this.#parts, untilMs);
-    const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, change));
-    const row = existingKeyspace(registry.placement, name);
-    if (!isOfQuota || row.state !== 'active') return (await this.#describe(registry, row)).info;
+    if (name === 'default') await this.#alterDefault(change, untilMs);
+    else {
+      if (isOfQuota) await requireQuotaLevel(this.#parts, change, untilMs);
+      if ((change.shards ?? change.splitAt) !== undefined) await requireSplitLevel(this.#parts, untilMs);
+      const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, change));
+      const { state } = existingKeyspace(registry.placement, name);
+      if (!isOfQuota || state !== 'active') return (await this.#describe(registry, name)).info;
+    }
     return this.#describeWhen(name, untilMs, 'was changed, but not all its shards have the quota yet', hasAppliedQuota);
   }
 
@@ -217,6 +218,16 @@ export class NodeKeyspaceService implements KeyspaceService {
     return this.#plan.placement;
   }
 
+  async #alterDefault(change: KeyspaceChange, untilMs: number): Promise<void> {
+    checkDefaultChange(change);
+    await requireKeyspaceLevel(this.#parts, untilMs, 'quotas for default', DEFAULT_QUOTA_LEVEL);
+    await this.#parts.registry
+      .setCluster(({ cluster }) => ({ defaultMaxBytes: changedQuota(defaultQuota(cluster), change)?.maxBytes }))
+      .catch((error: unknown) => {
+        throw explainRegistryError(error);
+      });
+  }
+
   async #setPaused(isPaused: boolean): Promise<Rebalance> {
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
     return this.#rebalance(
@@ -234,7 +245,12 @@ export class NodeKeyspaceService implements KeyspaceService {
     };
   }
 
-  async #describe(registry: Registry, row: KeyspaceRow): Promise<{ info: KeyspaceInfo; reports: Reports }> {
+  async #describe(registry: Registry, name: string): Promise<{ info: KeyspaceInfo; reports: Reports }> {
+    if (name === 'default') {
+      const reports = await this.askAll(registry);
+      return { info: describeDefault(this.#default(registry), reports, this.#needed(registry, reports)), reports };
+    }
+    const row = existingKeyspace(registry.placement, name);
     const placement = this.planOf(registry);
     const { nodes } = registry;
     const nodeIds = new Set(shardsOf(row, placement).flatMap(({ holders, planned }) => [...holders, ...planned]));
@@ -261,8 +277,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     const { clock } = this.#parts;
     for (let pauseMs = POLL_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       await this.#wait(Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), mayBeDone);
-      const registry = this.#parts.registry.local();
-      const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
+      const { info, reports } = await this.#describe(this.#parts.registry.local(), name);
       if (isDone(info, reports)) return info;
       if (clock.nowMs() >= untilMs) {
         const message = `the keyspace ${name} ${problem}; to see the reason: kvorum health`;
@@ -289,7 +304,8 @@ export class NodeKeyspaceService implements KeyspaceService {
   #default({ cluster }: Registry) {
     const { self, shards } = this.#parts;
     const { voters } = shards.membership(shards.defaultShard).confState;
-    return { shard: shards.defaultShard, voters, wantedVoters: cluster?.wantedVoters ?? self.wantedVoters };
+    const wantedVoters = cluster?.wantedVoters ?? self.wantedVoters;
+    return { shard: shards.defaultShard, voters, wantedVoters, quota: defaultQuota(cluster) };
   }
 
   /**
@@ -340,52 +356,4 @@ export class NodeKeyspaceService implements KeyspaceService {
       this.#changes -= 1;
     }
   }
-}
-
-export function requireQuotaLevel(parts: ClusterParts, quota: QuotaOptions, untilMs = 0): Promise<void> {
-  const level = levelOfQuota(quota);
-  return requireKeyspaceLevel(parts, untilMs, level > QUOTAS_LEVEL ? 'caches with evict-oldest' : 'quotas', level);
-}
-
-export function requireSplitLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
-  return requireKeyspaceLevel(parts, untilMs, 'splits', SPLITS_LEVEL);
-}
-
-/**
- * A new cluster serves keys before it has its registry and its feature level, which need an election in the system shard.
- * @param untilMs how long to wait for that if all nodes are there; the refusal for an old or absent node comes sooner
- */
-export async function requireKeyspaceLevel(
-  parts: ClusterParts,
-  untilMs = 0,
-  what = 'keyspaces',
-  needed = KEYSPACES_LEVEL,
-): Promise<void> {
-  const { clock, peers, registry, shards } = parts;
-  const isReady = (): boolean =>
-    registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= needed;
-  const nodesWith = (holds: (level: number | undefined) => boolean): readonly string[] =>
-    viewOf(parts, registry.local())
-      .members.filter(({ nodeId }) => holds(peers.featureLevelOf(nodeId)))
-      .map(nameOf);
-  const old = () => nodesWith((level = needed) => level < needed);
-  const away = () => nodesWith((level) => level === undefined);
-  const isOver = (): boolean => isReady() || old().length > 0 || shards.haveStopped();
-  await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isOver, POLL_MS);
-  await waitUntil(clock, untilMs, () => isOver() || away().length > 0, POLL_MS);
-  if (isReady()) {
-    // A node that is joining applies the registry before the change that adds it.
-    const isIn = (): boolean => shards.isMember(shards.systemShard) || shards.haveStopped();
-    const endMs = Math.min(untilMs || Number.POSITIVE_INFINITY, clock.nowMs() + REGISTRY_WAIT_MS);
-    if (isIn() || (await waitUntil(clock, endMs, isIn, POLL_MS))) return;
-    const message = 'this node is joining or leaving the cluster; try again in a moment, or ask another node';
-    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
-  }
-  const steps = [
-    ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
-    ...(away().length === 0 ? [] : [`start ${listed(away(), 'and')} with this version`]),
-  ];
-  if (steps.length === 0) throw membersUnwritten();
-  const message = `${what} need this version of kvorum on all nodes: ${steps.join(', and ')}`;
-  throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
 }

@@ -2,6 +2,7 @@
  * What a backup has beside the state of its shard: a JSON object in the header of format 2 (snapshot-format.ts). Unknown
  * fields are skipped, so later versions may add some.
  */
+import { QUOTA_BYTES_MAX } from '@kvorum/core/kv/meta.js';
 import { STORED_RIGHTS_BYTES_MAX } from './backup-rights.js';
 import { isCount, isObject } from '../checksummed-file.js';
 import { SnapshotError } from './snapshot-format.js';
@@ -10,6 +11,8 @@ import { SnapshotError } from './snapshot-format.js';
 export interface StoredSettings {
   readonly historyMs?: number | undefined;
   readonly historyBytes?: number | undefined;
+  /** The quota of `default`. Versions without one skip it, so they can still verify the backup. */
+  readonly defaultMaxBytes?: number | undefined;
 }
 
 export interface BackupDetails {
@@ -28,8 +31,9 @@ export interface ClusterContent {
 }
 
 export function encodeBackupDetails({ wallClockMs, settings, rightsBytes }: BackupDetails): Uint8Array {
-  const { historyMs, historyBytes } = settings;
-  return new TextEncoder().encode(JSON.stringify({ wallClockMs, settings: { historyMs, historyBytes }, rightsBytes }));
+  const { historyMs, historyBytes, defaultMaxBytes } = settings;
+  const details = { wallClockMs, settings: { historyMs, historyBytes, defaultMaxBytes }, rightsBytes };
+  return new TextEncoder().encode(JSON.stringify(details));
 }
 
 /** @throws SnapshotError */
@@ -57,5 +61,9 @@ export function storedSettingsOf(value: unknown): StoredSettings | undefined {
     if (isCount(setting, 0)) settings[name] = setting;
     else if (setting !== undefined) return undefined;
   }
-  return settings;
+  const { defaultMaxBytes } = value;
+  if (defaultMaxBytes === undefined) return settings;
+  return isCount(defaultMaxBytes, 1) && defaultMaxBytes <= QUOTA_BYTES_MAX
+    ? { ...settings, defaultMaxBytes }
+    : undefined;
 }

@@ -79,7 +79,7 @@ export async function* encodeSnapshot(
   }
 }
 
-/** It has no quota. That is in the manifest. */
+/** It has no quota. That is in the manifest, or for `default` in the settings. */
 function backupMeta(snapshot: StoreSnapshot, stored: Uint8Array, rights: Uint8Array | undefined): Uint8Array {
   const meta = decodeMeta(stored);
   const needed = rights === undefined ? 0 : levelOfRights(decodeStoredRights(rights));

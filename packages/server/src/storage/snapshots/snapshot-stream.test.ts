@@ -163,7 +163,10 @@ test('a newer format and another shard are refused by name', async () => {
 
 test('a backup has format 2 and its details; a snapshot keeps format 1, which older nodes read', async () => {
   const source = await storeOf(smallPuts);
-  const details = { wallClockMs: 1_700_000_000_000, settings: { historyMs: 0, historyBytes: 2 ** 40 } };
+  const details = {
+    wallClockMs: 1_700_000_000_000,
+    settings: { historyMs: 0, historyBytes: 2 ** 40, defaultMaxBytes: 2 ** 50 },
+  };
   for (const [options, format] of [
     [{ details }, 2],
     [{}, 1],
@@ -218,6 +221,8 @@ test('details of a backup that are cut or invalid are damage, and unknown fields
     '{"wallClockMs":5}',
     '{"wallClockMs":-5,"settings":{}}',
     '{"wallClockMs":5,"settings":{"historyMs":"1h"}}',
+    '{"wallClockMs":5,"settings":{"defaultMaxBytes":0}}',
+    `{"wallClockMs":5,"settings":{"defaultMaxBytes":${2 ** 50 + 1}}}`,
   ]) {
     await assert.rejects(verify(details), isRefused('SNAPSHOT_DAMAGED'), details);
   }
