@@ -29,7 +29,7 @@ export interface FillingDeps {
   readonly calls: NodeCalls;
   readonly signals: Signals;
   readonly random: Random;
-  /** For the policies of caches, so that they change nothing else that a seed chooses. */
+  /** For the policies of caches and the quota of `default`, so that they change nothing else that a seed chooses. */
   readonly policyRandom: Random;
   readonly counts: Tally;
   readonly faults: Tally;
@@ -60,20 +60,30 @@ export class Filling {
     this.#isOld = chance(deps.random, 0.25);
   }
 
-  /** Plain or sharded. Without options, it may also take `default`. */
+  /** Plain or sharded. Without options, or with a quota that refuses writes, it may also take `default`. */
   async create(options?: CreateKeyspaceOptions): Promise<void> {
-    const { random } = this.deps;
+    const { counts, policyRandom, random } = this.deps;
     if (options === undefined && chance(random, 0.3)) this.keyspace = 'default';
+    if (options?.whenFull === 'refuse' && chance(policyRandom, 0.3)) {
+      this.keyspace = 'default';
+      await this.setQuota(options.maxBytes);
+      counts.add('quotas of default');
+    }
     if (this.keyspace === 'default') return;
     this.#shards = pick(random, [0, 1, 1, 2]);
     const all = { ...options, ifMissing: true, ...(this.#shards > 0 && { shards: this.#shards }) };
     await this.atNode('create', ({ node }) => node.cluster.keyspaces.create(this.keyspace, all));
   }
 
-  /** Leaves the cluster without its keys and their history. */
+  setQuota(maxBytes: CreateKeyspaceOptions['maxBytes']): Promise<void> {
+    return this.atNode('set the quota of', ({ node }) => node.cluster.keyspaces.alter(this.keyspace, { maxBytes }));
+  }
+
+  /** Leaves the cluster without its keys, their history and its quota. */
   async end(): Promise<void> {
     const { keyspace } = this;
     if (keyspace === 'default') {
+      await this.setQuota('none');
       for (const prefix of ['{', 'queues/']) await this.deleteKeys(prefix);
       await this.compact();
     }

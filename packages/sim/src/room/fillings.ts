@@ -210,7 +210,11 @@ async function freeQuota(filling: Filling, maxBytes: number, prefix: string, isF
   const { keyspace } = filling;
   if (isFull) await filling.expectAdvice(['QUOTA_ALMOST_FULL'], `kvorum keyspace alter ${keyspace} --max-bytes`);
   if (chance(filling.deps.random, 0.5)) await filling.deleteKeys(prefix);
-  else await filling.atNode('raise', ({ node }) => node.cluster.keyspaces.alter(keyspace, { maxBytes: 32 * maxBytes }));
+  else if (keyspace !== 'default') await filling.setQuota(32 * maxBytes);
+  else {
+    await filling.setQuota('none');
+    await filling.repeat('writes resume', 'put', (kv) => kv.set(`${JUNK}large`, 'v'.repeat(maxBytes)));
+  }
 }
 
 /** Overwrites a key. The result ends the run if the old value can no longer be read. */
