@@ -3,6 +3,7 @@
  * node still runs it, and available soon afterwards.
  */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { FEATURE_LEVEL_MAX } from '../../../packages/core/dist/kv/feature-level.js';
 import { until } from '../../lib/until.mjs';
 import { kvorum } from './commands.mjs';
@@ -100,6 +101,31 @@ export async function requireKeyspace(lab, client) {
   await kvorum(['keyspace', 'create', KEYSPACE], { endpoint: lab.anyAddress() });
   await client.keyspace(KEYSPACE).set(KEY, 'placed');
   assert.equal((await client.keyspace(KEYSPACE).get(KEY))?.text(), 'placed');
+}
+
+const setDefaultQuota = (size, options) => kvorum(['keyspace', 'alter', 'default', '--max-bytes', size], options);
+
+/** No node gives `default` a quota, and an upgraded one names the node to upgrade. */
+export async function requireDefaultQuotaRefusal(lab, { upgraded, older }) {
+  const nodeId = (await lab.nodeIds()).get(older.id);
+  const output = await setDefaultQuota('1KiB', { endpoint: upgraded.address, code: 7 });
+  assert.ok(output.includes(`need this version of kvorum on all nodes: upgrade node ${nodeId} `), output);
+  await assert.rejects(setDefaultQuota('1KiB', { endpoint: older.address }), /cannot be altered|404|unknown/);
+  await (await lab.client()).set(KEY, 'v'.repeat(2_000));
+}
+
+/** The quota of `default` holds for a client of the `old` version, whose command can still make a backup. */
+export async function requireDefaultQuota(lab, old) {
+  const endpoint = lab.anyAddress();
+  const client = await lab.client(old);
+  const write = () => client.set(KEY, 'v'.repeat(4_000));
+  await setDefaultQuota('1KiB', { endpoint });
+  await assert.rejects(write(), { code: 'NO_SPACE' });
+  // Older commands refuse a backup with the settings of splits.
+  const keyspace = ['--keyspace', 'default'];
+  await kvorum(['backup', join(lab.root, 'default-quota.backup'), ...keyspace], { endpoint, script: old.script });
+  await setDefaultQuota('none', { endpoint });
+  await write();
 }
 
 /** Every replica reaches the feature level of this version. */

@@ -5,7 +5,13 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { SCRIPT } from '../../lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
-import { requireKeyspace, requireKeyspaceRefusal, requireNewestLevel } from '../lib/newer-operations.mjs';
+import {
+  requireDefaultQuota,
+  requireDefaultQuotaRefusal,
+  requireKeyspace,
+  requireKeyspaceRefusal,
+  requireNewestLevel,
+} from '../lib/newer-operations.mjs';
 import {
   CHAINS_COMMIT,
   forReleasesWithShards,
@@ -68,10 +74,13 @@ export const upgradeShards = forReleasesWithShards('upgrade-shards', (commit) =>
     for (const [node, script] of [[first], [second], [first, old.script], [first], [third]]) {
       await programs.more(ROUNDS);
       if (node === third) await requireTopOfBoth(commit, { upgraded: first, older: third });
+      if (node === third && RELEASES.indexOf(commit) <= RELEASES.indexOf(CHAINS_COMMIT))
+        await requireDefaultQuotaRefusal(lab, { upgraded: first, older: third });
       await lab.restart(node, () => node.change({ script }));
     }
     await requireNewestLevel(lab);
     await requireKeyspace(lab, await lab.client(old));
+    await requireDefaultQuota(lab, old);
     await programs.more(ROUNDS);
     const rounds = await programs.finish();
     await lab.requireEqualReplicas();
