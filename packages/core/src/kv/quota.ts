@@ -5,6 +5,9 @@
  * A *cache* accepts a write if it fits beside the keys without a time to live. At the end of the entry, it deletes the
  * keys with one that were written longest ago (`evict-oldest`), or that would expire first (`evict`), until the rest
  * fits.
+ *
+ * For example, a quota of 1 MiB is full, and half of its keys have a time to live. With `refuse`, a put of a new key
+ * fails, but one that replaces a value by a smaller one succeeds. A cache accepts both, and evicts keys of that half.
  */
 import { assert } from '../base/assert.js';
 import { cloneBytes } from '../base/bytes.js';

@@ -4,6 +4,9 @@
  * Log indexes, terms and revisions are raised far above all that the lost nodes can have used, and every earlier
  * revision is compacted. So a client that has seen lost writes never mistakes a new revision for a known one: its watch
  * ends with COMPACTED and it reads again. Clients that know the history id learn of the change at once.
+ *
+ * For example, the lost nodes had reached revision 520, and this one only 500. It continues at 1,000,000,500. A watch
+ * that resumes at 521 gets COMPACTED. Without the raise, it would wait for 521, and miss the next twenty writes.
  */
 import { encodeCompact, encodeDelete } from '@kvorum/core/kv/command.js';
 import type { DamagedValueError } from '@kvorum/core/kv/errors.js';

@@ -1,4 +1,9 @@
-/** How kvorum.v1.KV and api.KV report errors. */
+/**
+ * How kvorum.v1.KV and api.KV report errors: a `KvorumError` becomes a gRPC status, with the error in its details.
+ *
+ * For example, an invalid `ttlMs` is reported as `ttl_ms`, which is its name in the request. And UNAVAILABLE gets the
+ * address of the leader, so that the client asks that node next.
+ */
 import { GrpcError } from '@kvorum/grpc';
 import { grpcStatus, KvorumError } from '@kvorum/protocol';
 import type { ServedInfo } from './method-row.js';
