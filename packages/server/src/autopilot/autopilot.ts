@@ -3,6 +3,9 @@
  * steps, the leader of the system shard also cleans up the registry, and every node keeps its own row up to date. All
  * of this may be interrupted at any point, and repeated by this node or another.
  *
+ * A *look* is the regular check of the node's state, twice per election timeout: a timer here calls `look` of each part.
+ * Some parts count looks instead of time, so that a paused process does not take the other nodes for dead.
+ *
  * These rules hold for shards 0 and 1 and for placed shards; `testing/shard-rules.long.test.ts` runs each on both.
  *
  * - A copy gets a vote only after its state was compared with that of the voters (`autopilot/step-proposer.ts`).
@@ -90,7 +93,8 @@ export class Autopilot {
   readonly #deps: AutopilotDeps;
   readonly #options: AutopilotOptions;
   readonly #all: AllShards;
-  readonly #keepers = new Map<number, ShardAutopilot>();
+  /** Of shards 0 and 1. */
+  readonly #unplaced = new Map<number, ShardAutopilot>();
   readonly #placed = new Map<Replica, PlacedAutopilot>();
   readonly #recentIndex = new RecentIndex();
   readonly #betterLeader: BetterLeader;
@@ -120,11 +124,11 @@ export class Autopilot {
     // from.
     const pollMs = this.#options.electionTimeoutMs / 2;
     for (const shard of this.#all.replicas) {
-      const keeper = this.#keeperOf(shard, pollMs);
-      this.#keepers.set(shard.shard, keeper);
-      this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
+      const autopilot = this.#autopilotOf(shard, pollMs);
+      this.#unplaced.set(shard.shard, autopilot);
+      this.#endings.push(onMembershipChange(shard, () => autopilot.wake()));
     }
-    this.#keepPlaced();
+    this.#followPlaced();
     this.#endings.push(this.#all.onLeadingSystem(() => this.#registryTask.ask()));
     const timer = clock.setInterval(pollMs, () => this.#look(), pollMs / 4);
     this.#endings.push(
@@ -142,13 +146,13 @@ export class Autopilot {
       this.#rebalancer,
       this.#deps.links,
       this.#deps.disks,
-      ...this.#keepers.values(),
+      ...this.#unplaced.values(),
       ...this.#placed.values(),
     ];
     await Promise.all(running.map((one) => one.close()));
   }
 
-  #keeperOf(shard: Replica, pollMs: number): ShardAutopilot {
+  #autopilotOf(shard: Replica, pollMs: number): ShardAutopilot {
     const { loop, gossipStateOf } = this.#deps;
     const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
     const recentIndex = this.#recentIndex;
@@ -166,7 +170,7 @@ export class Autopilot {
       handOverIfUnfit(replica, nodes, this.#deps.disks, this.#recentIndex.of(replica.raw));
     }
     this.#betterLeader.look(this.#deps.loop.all, this.#deps.registry.local());
-    for (const keeper of this.#keepers.values()) keeper.look();
+    for (const autopilot of this.#unplaced.values()) autopilot.look();
     this.#lookAtPlaced();
     this.#registryTask.ask();
     this.#ownRow.ask();
@@ -175,7 +179,7 @@ export class Autopilot {
   }
 
   #wake(): void {
-    for (const keeper of this.#keepers.values()) keeper.wake();
+    for (const autopilot of this.#unplaced.values()) autopilot.wake();
     this.#lookAtPlaced();
     this.#registryTask.ask();
     this.#quotaTask.ask();
@@ -184,16 +188,16 @@ export class Autopilot {
 
   /** As the leader of the system shard sees the node. */
   #stateOf(nodeId: number, graceMs?: number): MemberState {
-    return this.#keepers.get(SYSTEM_SHARD)?.stateOf(nodeId, graceMs) ?? 'heard';
+    return this.#unplaced.get(SYSTEM_SHARD)?.stateOf(nodeId, graceMs) ?? 'heard';
   }
 
   #lookAtPlaced(): void {
     const { placement } = this.#deps.registry.local();
-    for (const keeper of this.#placed.values()) keeper.look(placement);
+    for (const autopilot of this.#placed.values()) autopilot.look(placement);
   }
 
-  /** Placed replicas come and go, and their keepers with them. */
-  #keepPlaced(): void {
+  /** Placed replicas come and go, and their autopilots with them. */
+  #followPlaced(): void {
     const { loop, fail } = this.#deps;
     const deps = { ...this.#deps, recentIndex: this.#recentIndex };
     const add = (replica: Replica): void => {

@@ -44,7 +44,7 @@ export interface HungDisksDeps {
 /** Times in milliseconds. */
 export interface HungDisksOptions {
   readonly self: Omit<DiskReport, 'isHung'>;
-  /** Between two looks. */
+  /** Between two looks (`autopilot.ts`). */
   readonly pollMs: number;
   /** Between two reports. */
   readonly periodMs: number;

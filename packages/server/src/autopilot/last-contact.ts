@@ -1,19 +1,19 @@
 /**
- * How long a leader has not heard from its members. Counts checks of Raft's Progress instead of time, so that a leader
+ * How long a leader has not heard from its members. Counts looks (`autopilot.ts`) instead of time, so that a leader
  * that was paused does not consider all other members dead. Pure.
  */
 import type { MemberProgress } from '../shard/configuration/membership.js';
 
 /**
- * Checks without contact that are ignored: the Raft core forgets whom it has heard from once per election timeout,
- * which is two checks.
+ * Looks without contact that are ignored: the Raft core forgets whom it has heard from once per election timeout,
+ * which is two looks.
  */
 const QUIET_LOOKS_ALLOWED = 1;
 
 interface Heard {
   /** In this term. */
   readonly wasHeard: boolean;
-  /** Checks since then, or since the term began. */
+  /** Looks since then, or since the term began. */
   readonly looks: number;
 }
 

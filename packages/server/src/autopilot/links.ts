@@ -59,7 +59,7 @@ export class Links {
   readonly #deps: LinksDeps;
   readonly #options: LinksOptions;
   readonly #task: CoalescedTask;
-  /** The system shard at the last look. */
+  /** The system shard at the last look (`autopilot.ts`). */
   #seen: SystemContact = { ledTerm: 0, voters: [] };
   /** Looks are counted instead of time, so that a process that was paused first tries to catch up. */
   #staleLooks = 0;
