@@ -30,6 +30,22 @@ const lonely = node(1, { codes: ['NO_CLUSTER'], isReady: false });
 const ended = node(1, { minutes: 10 });
 const warning = (code) => `alertname="KvorumHealthWarning",code="${code}"`;
 
+/** A series of a queue. Its node reports from the minute `from` on, and then stops. */
+function ofQueue(name, labels, values, { id = 1, from = 0 } = {}) {
+  const series = `kvorum_queue_${name}{job="shop",instance="${id}",keyspace="shop",${labels}}`;
+  return { series, values: `${'_ '.repeat(from)}${values} stale` };
+}
+
+const age = (...rest) => ofQueue('oldest_waiting_seconds', 'queue="a"', ...rest);
+const paused = (...rest) => ofQueue('paused', 'queue="a"', ...rest);
+const dead = (...rest) => ofQueue('jobs', 'queue="a",state="dead"', ...rest);
+const leftOut = (...rest) => ofQueue('left_out', 'reason="limit"', ...rest);
+/** One minute after the end of a series with `x60`. */
+const successor = { id: 2, from: 62 };
+const [backlog, letters, incomplete] = ['QueueBacklog', 'QueueDeadLetters', 'QueuesLeftOut'].map((name) => [
+  `alertname="Kvorum${name}"`,
+]);
+
 /** @type {[what: string, series: object[], minute: number, firing: string[]][]} */
 const cases = [
   ['a healthy cluster beside another job that is down', [...node(1), down('other')], 60, []],
@@ -47,6 +63,28 @@ const cases = [
     60,
     ['alertname="KvorumAllNodesDown"'],
   ],
+  ['a job that has waited for 10 minutes', [age('0+60x60'), paused('0x60')], 10, []],
+  ['a job that has waited for 11 minutes', [age('0+60x60'), paused('0x60')], 11, backlog],
+  ['a backlog in a paused queue', [age('0+60x60'), paused('1x60')], 30, []],
+  ['an old job that returns from its backoff', [age('0 900 0 900 900 0 900 0'), paused('0x60')], 6, []],
+  ['a backlog after a takeover', [age('900x60'), age('900x60', successor)], 63, backlog],
+  ['a backlog that has ended', [age('900x30 0x30')], 31, []],
+  ['old dead letters', [dead('5x60')], 60, []],
+  ['a further dead letter', [dead('5x30 6x30')], 31, letters],
+  ['a further dead letter 16 minutes ago', [dead('5x30 6x30')], 47, []],
+  ['the first dead letter', [dead('0x30 1x30')], 31, letters],
+  ['a new queue that has a dead letter', [dead('1x30', { from: 30 })], 30, letters],
+  ['an emptied queue that returns with a dead letter', [dead('5x20 0x4 stale _x30 1x30')], 60, letters],
+  ['a dead letter after others were deleted', [dead('100x30 0 1x30')], 33, letters],
+  ['some dead letters that were deleted', [dead('100x30 50x30')], 33, []],
+  ['new dead letters that were all retried', [dead('0x30 3 3 0x30')], 33, []],
+  ['old dead letters after a takeover', [dead('5x60'), dead('5x60', successor)], 63, []],
+  ['old dead letters after an outage', [dead('5x60'), dead('5x60', { id: 2, from: 180 })], 181, []],
+  ['a dead letter during a takeover', [dead('5x60'), dead('6x60', successor)], 63, letters],
+  ['a dead letter just before a takeover', [dead('5x58 6 6'), dead('6x60', successor)], 61, letters],
+  ['queues left out for 9 minutes', [leftOut('1x60')], 9, []],
+  ['queues left out for 10 minutes', [leftOut('1x60')], 10, incomplete],
+  ['no queues left out', [leftOut('0x60')], 30, []],
 ];
 
 for (const [what, series, minute, firing] of cases) {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { startNode } from '../../packages/server/dist/index.js';
+import { queueMetricRows } from '../../packages/server/dist/ops/queue-metric-rows.js';
 import { root } from '../../scripts/lib/root.mjs';
 
 const files = join(root, 'deploy/helm/kvorum/files');
@@ -26,7 +27,8 @@ async function scrape(t) {
   // So that counters by route and method have a value.
   await (await fetch(`${url}/version`)).text();
   const text = await (await fetch(`${url}/metrics`)).text();
-  const found = new Map();
+  // This node has no queues.
+  const found = new Map(queueMetricRows.map(({ name, labels }) => [name, new Set(labels)]));
   for (const [, name, labels = ''] of text.matchAll(/^(kvorum_\w+)(?:\{(.*)\})? /gm)) {
     const names = found.get(name) ?? new Set();
     for (const [, label] of labels.matchAll(/(\w+)="/g)) names.add(label);
@@ -81,11 +83,12 @@ test('a node has all metrics and labels of alerts and dashboard', async (t) => {
   ]);
 });
 
-test('the runbook of each alert is a heading in the documentation', () => {
+test('the runbook of each alert is a section of the documentation, and not a moved one', () => {
   const alerts = parse(readFileSync(join(files, 'alerts.yaml'), 'utf8')).groups.flatMap(({ rules }) => rules);
   for (const { alert, annotations } of alerts) {
     const [path, anchor] = annotations.runbook.split('#');
-    const titles = [...readFileSync(join(root, path), 'utf8').matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+    const [page] = readFileSync(join(root, path), 'utf8').split('## Moved sections');
+    const titles = [...page.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
       title
         .toLowerCase()
         .replaceAll(/[^\w\- ]/g, '')

@@ -123,6 +123,9 @@ networkPolicy:
   monitoring: []
 
 monitoring:
+  # Where the queues are that get metrics, each as KEYSPACE or KEYSPACE:PREFIX, such as [shop, "default:mail/"].
+  # Whoever can read the metrics then sees the names of these queues.
+  queues: []
   # Needs the Prometheus operator.
   serviceMonitor: { enabled: false, interval: 15s, labels: {} }
   alerts: { enabled: false, labels: {} }

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus' rule_files and for the chart's PrometheusRule. docs/operations.md says what to do about
-# each.
+# Alert rules for Prometheus' rule_files and for the chart's PrometheusRule. The runbook of each says what to
+# do.
 groups:
   - name: kvorum
     rules:
@@ -126,7 +126,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The certificate for the {{ $labels.port }} port of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          runbook: docs/operations.md#10-certificates-have-ended
+          runbook: docs/operations.md#10-certificates-have-expired
       - alert: KvorumBackupOverdue
         expr: kvorum_backup_overdue == 1
         for: 15m
@@ -134,3 +134,34 @@ groups:
         annotations:
           summary: The scheduled backup of {{ $labels.instance }} is overdue.
           runbook: docs/operations.md#11-a-backup-is-overdue
+      # Queues have metrics only with the option queueMetrics. They pause for half a minute when another node takes over,
+      # so these rules look back for the last value.
+      - alert: KvorumQueueBacklog
+        expr: >-
+          max by (namespace, job, keyspace, prefix, queue) (last_over_time(kvorum_queue_oldest_waiting_seconds[2m])) > 300
+          unless max by (namespace, job, keyspace, prefix, queue) (last_over_time(kvorum_queue_paused[2m])) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A job has waited for {{ $value | humanizeDuration }} in the queue {{ $labels.prefix }}{{ $labels.queue }} of {{ $labels.keyspace }}.
+          runbook: docs/queues.md#alerting
+      - alert: KvorumQueueDeadLetters
+        # The count has risen within 15 minutes: above the last one of any node, or above 0 for a new queue.
+        expr: >-
+          max_over_time((
+          max by (namespace, job, keyspace, prefix, queue) (kvorum_queue_jobs{state="dead"})
+          > (last_over_time((max by (namespace, job, keyspace, prefix, queue) (kvorum_queue_jobs{state="dead"}))[6h:30s] offset 30s)
+          or 0 * max by (namespace, job, keyspace, prefix, queue) (kvorum_queue_jobs{state="dead"}))
+          )[15m:30s])
+          unless last_over_time((max by (namespace, job, keyspace, prefix, queue) (kvorum_queue_jobs{state="dead"}))[15m:30s]) == 0
+        labels: { severity: warning }
+        annotations:
+          summary: The queue {{ $labels.prefix }}{{ $labels.queue }} of {{ $labels.keyspace }} has new dead letters.
+          runbook: docs/queues.md#alerting
+      - alert: KvorumQueuesLeftOut
+        expr: max by (namespace, job, keyspace, prefix, reason) (last_over_time(kvorum_queue_left_out[2m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Queues of {{ $labels.keyspace }} have no metrics: {{ $value }} ({{ $labels.reason }})."
+          runbook: docs/queues.md#alerting

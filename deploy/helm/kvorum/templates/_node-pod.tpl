@@ -135,6 +135,9 @@ spec:
         - { name: KVORUM_BACKUP_RECIPIENTS, value: {{ join "," . | quote }} }
         {{- end }}
         {{- end }}
+        {{- with .Values.monitoring.queues }}
+        - { name: KVORUM_QUEUE_METRICS, value: {{ join "," . | quote }} }
+        {{- end }}
         {{- if $actions }}
         - { name: KVORUM_STATEFULSET, value: {{ $name }} }
         {{- end }}

@@ -161,6 +161,28 @@ export interface NodeMetrics {
   backups?: BackupMetrics | undefined;
   readonly log: LogMetrics;
   memory: readonly MemoryPart[];
+  queues: QueueMetrics;
+}
+
+/** An item of the option `queueMetrics`. */
+export interface QueueSource {
+  readonly keyspace: string;
+  readonly prefix: string;
+}
+
+export type QueueMetrics = readonly SourceMetrics[];
+
+export interface SourceMetrics extends QueueSource {
+  readonly queues: readonly QueueFigures[];
+  readonly overLimit: number;
+  readonly unreadable: number;
+}
+
+export interface QueueFigures {
+  readonly name: string;
+  readonly jobs: Readonly<Record<'waiting' | 'delayed' | 'active' | 'dead', number>>;
+  readonly oldestWaitingMs: number;
+  readonly isPaused: boolean;
 }
 
 export interface MemoryPart {
@@ -191,6 +213,7 @@ export function createNodeMetrics(): NodeMetrics {
   return {
     http: createHttpMetrics(),
     memory: [],
+    queues: [],
     grpc: { methods: new Map(), openCalls: 0, openConnections: 0 },
     gate: { waitingCalls: 0, refusedCalls: 0, droppedCalls: 0 },
     wal: {

@@ -1,6 +1,7 @@
 /** Before a scrape, copies the numbers that parts keep themselves into the node's metrics. */
 import type { TransportMetrics } from '../env/node-metrics.js';
 import type { BackupSchedule } from '../backups/backup-schedule.js';
+import type { QueueReporter } from '../ops/queue-reporter.js';
 import type { Audit } from '../service/audit/audit.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import type { NodeMembership } from './membership.js';
@@ -11,6 +12,7 @@ export interface CollectDeps
   readonly membership: Pick<NodeMembership, 'directory'>;
   readonly backupSchedule: BackupSchedule | undefined;
   readonly audit: Audit;
+  readonly queueReporter: QueueReporter;
 }
 
 export function collectMetrics(deps: CollectDeps): void {
@@ -21,6 +23,7 @@ export function collectMetrics(deps: CollectDeps): void {
   Object.assign(metrics.gossip, sockets?.gossip?.metrics);
   metrics.certificates.expiriesMs = security.expiries();
   metrics.backups = backupSchedule?.metrics();
+  metrics.queues = deps.queueReporter.metrics();
   metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
   metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
   metrics.memory = budget.parts();

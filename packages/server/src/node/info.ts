@@ -60,7 +60,7 @@ import { version } from './version.js';
 import type { SpaceGuard } from './space/space-guard.js';
 import { memoryWarning } from './space/memory-room.js';
 
-export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit'> {
+export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit' | 'queueReporter'> {
   readonly rights: Pick<RightsStore, 'local' | 'warning' | 'suggestions'>;
   readonly membership: NodeMembership;
   readonly served: ServedShards;

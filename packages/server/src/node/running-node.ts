@@ -18,6 +18,7 @@ import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
+import { QueueReporter } from '../ops/queue-reporter.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Passwords } from '../rights/passwords.js';
 import type { RightsStore } from '../rights/rights-store.js';
@@ -85,6 +86,7 @@ type Opened = Omit<NodeParts, 'budget' | 'loop' | 'ports' | 'probe' | 'space'>;
 interface WholeNode extends RunningNode {
   readonly clusterParts: ClusterParts;
   readonly faults: LastingFaults;
+  readonly queueReporter: QueueReporter;
   readonly recentHealth: RecentHealth;
   readonly refusals: Refusals;
   readonly repairWait: RepairWait;
@@ -151,6 +153,7 @@ function tick(node: WholeNode, limiter: LogLimiter): void {
   node.served.tick();
   node.meter.tick();
   node.recentHealth.tick();
+  node.queueReporter.tick();
 }
 
 /** The loop that runs all replicas, and the budget that they share. */
@@ -213,12 +216,16 @@ function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | un
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
   const meter = new LoadMeter({ ...env, nodeId: node.data.nodeId, rights, addressOf });
   const load = new ClusterLoad({ meter, parts: node.clusterParts, rights, authorizer });
-  const unaudited = createExecute({ findService, route: router.execute, authorizer, limits, tracer, meter });
+  const path = { findService, route: router.execute, authorizer, limits };
+  const unaudited = createExecute({ ...path, tracer, meter });
   const audit = new Audit({ ...env, execute: unaudited, rights, authorizer, addressOf }, options);
   const passwords = new Passwords(env);
   const gate = createGate(node, meter);
   const { execute } = audit;
-  return { ...node, limits, authorizer, router, forwardHost, gate, meter, load, audit, execute, passwords, tracer };
+  const forQueues = { ...env, loop: node.loop, registry: membership.registry, execute: createExecute(path) };
+  const queueReporter = new QueueReporter(forQueues, options.queueMetrics);
+  const parts = { limits, authorizer, router, forwardHost, gate, meter, load, audit, execute, passwords, tracer };
+  return { ...node, ...parts, queueReporter };
 }
 
 function createGate({ deps, env, loop, metrics, options }: NodeParts, meter: LoadMeter): Gate {

@@ -16,6 +16,7 @@ import { etcdMetricRows } from './etcd-metric-rows.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
 import { keyspaceMetricRows } from './keyspace-metric-rows.js';
 import { memoryMetricRows } from './memory-metric-rows.js';
+import { queueMetricRows } from './queue-metric-rows.js';
 
 /** The input of a scrape, read once. */
 export interface MetricSource extends HealthSource {
@@ -59,6 +60,7 @@ export const metricList: readonly MetricRow[] = [
   ...shardCounterRows(),
   ...memoryMetricRows,
   ...keyspaceMetricRows,
+  ...queueMetricRows,
   ...httpRows(),
   ...grpcRows(),
   ...gateRows(),

@@ -1,4 +1,6 @@
 /** The kinds of option values that are lists. */
+import { isKeyspaceName } from '@kvorum/protocol';
+import type { QueueSource } from '../env/node-metrics.js';
 import { formatJoinTarget, type JoinTarget, parseJoinTarget } from './join-target.js';
 import type { OptionKind } from './option-kinds.js';
 
@@ -89,6 +91,27 @@ export function keyPrefixes(countMax: number): OptionKind<readonly string[]> {
     },
     show: (value) => value.join(','),
   };
+}
+
+/** Where queues are: a list, or text with commas. Repeated items count once. */
+export function queueSources(countMax: number): OptionKind<readonly string[]> {
+  return {
+    name: 'list',
+    allowed: `up to ${countMax} items in the form KEYSPACE or KEYSPACE:PREFIX`,
+    placeholder: 'keyspace[:prefix],…',
+    read(given) {
+      const sources = readList(given)?.map(parseQueueSource);
+      if (sources === undefined || sources.length > countMax) return undefined;
+      if (!sources.every(({ keyspace }) => isKeyspaceName(keyspace))) return undefined;
+      return { value: [...new Set(sources.map(({ keyspace, prefix }) => keyspace + (prefix && `:${prefix}`)))] };
+    },
+    show: (value) => value.join(','),
+  };
+}
+
+export function parseQueueSource(text: string): QueueSource {
+  const [keyspace = '', ...rest] = text.split(':');
+  return { keyspace, prefix: rest.join(':') };
 }
 
 // They can include names of clusters, which may have underscores.

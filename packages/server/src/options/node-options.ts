@@ -175,6 +175,11 @@ export interface NodeOptions {
   /** `/health` answers as in etcd: with 503 while the node is not ready, or has an alarm. Default false. */
   readonly strictHealth?: boolean | undefined;
   /**
+   * Where the queues are that get metrics, each as `KEYSPACE` or `KEYSPACE:PREFIX`; up to 100. The metrics show the names
+   * of the queues. Give all nodes the same list. Default: none.
+   */
+  readonly queueMetrics?: string | readonly string[] | undefined;
+  /**
    * Creates OpenTelemetry spans for calls; the program must register an SDK. Continues the trace in `traceparent`.
    * Default false.
    */

@@ -15,7 +15,7 @@ import {
   txnOperationsMax,
 } from '@kvorum/protocol';
 import { backupOptions, showUnset } from './backup-options.js';
-import { certificateNames, hostNames, joinTargets, keyPrefixes, secretKeys } from './list-kinds.js';
+import { certificateNames, hostNames, joinTargets, keyPrefixes, queueSources, secretKeys } from './list-kinds.js';
 import { fileOrNone } from './file-content.js';
 import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
 import {
@@ -57,6 +57,8 @@ const GOSSIP_KEYS_MAX = 8;
 const NAMES_MAX = 16;
 /** Limit of `auditPrefixes`. */
 const PREFIXES_MAX = 256;
+/** Limit of `queueMetrics`. */
+const QUEUE_SOURCES_MAX = 100;
 
 /** The value of each row of a table. */
 export type OptionValues<Table> = {
@@ -356,6 +358,13 @@ export const optionTable = {
     default: false,
     description:
       'create OpenTelemetry spans for requests; they are exported only if you load an OpenTelemetry SDK into the process, for example with NODE_OPTIONS',
+  }),
+  queueMetrics: option({
+    group: 'Network',
+    kind: queueSources(QUEUE_SOURCES_MAX),
+    default: [],
+    defaultWords: 'none',
+    description: 'where the queues are that get metrics, which show their names; set it on all nodes',
   }),
   heartbeatMs: option({
     group: 'Timing',

@@ -1,5 +1,5 @@
 /**
- * Lets the client's code for queues run in a node, for one HTTP request. Each read and write goes through the request's
+ * Lets the client's code for queues run in a node, for one HTTP request or for metrics. Each read and write goes through the request's
  * `execute`, so it has the caller's rights. That code decides by `ClientError` what to repeat and what is partly done,
  * so the node's errors are wrapped on their way in, and unwrapped for the answer.
  */
@@ -29,6 +29,8 @@ import type { RouteDeps } from './route.js';
 /** A `ClientError` has neither all details of the node's error, nor that error as its cause. */
 const originals = new WeakMap<ClientError, KvorumError>();
 const noSession = { session: 0, sequence: 0, firstUnacknowledged: 0 };
+/** Counting reads a key for each active job, and thousands at once would block the node. */
+const GETS_AT_ONCE = 256;
 
 export interface StepOptions {
   /** Of each step that has no limit of its own. */
@@ -39,11 +41,12 @@ export interface StepOptions {
   readonly isFinal?: (error: KvorumError) => boolean;
 }
 
-type Execute = Exchange['execute'];
+export type Requester = Pick<Exchange, 'clock' | 'execute' | 'historyId' | 'isGone' | 'keyspace'>;
+type Execute = Requester['execute'];
 
 /** The calls know only the options that queues pass. */
 export async function producerDeps(
-  exchange: Exchange,
+  exchange: Requester,
   node: Pick<RouteDeps, 'random' | 'isDraining'>,
   prefix: KeyPrefix,
   steps: StepOptions,
@@ -79,7 +82,12 @@ export async function producerDeps(
     kv: {
       txn,
       get,
-      getMany: (keys, options) => Promise.all(keys.map((key) => get(key, options))),
+      async getMany(keys, options) {
+        const rows: (KeyValue | undefined)[] = [];
+        for (let at = 0; at < keys.length; at += GETS_AT_ONCE)
+          rows.push(...(await Promise.all(keys.slice(at, at + GETS_AT_ONCE).map((key) => get(key, options)))));
+        return rows;
+      },
       list(options = {}) {
         const position = new Deferred<ListPosition>();
         return new KeyList(pagesOf(execute, steps, prefix, options, position), position);
@@ -118,7 +126,7 @@ export function nodeError(error: unknown): unknown {
 }
 
 function txnDeps(
-  exchange: Exchange,
+  exchange: Requester,
   execute: Execute,
   ofKeyspace: Pick<VerbDeps, 'keyspace' | 'spans' | 'prefix' | 'isSharded'>,
 ): VerbDeps {

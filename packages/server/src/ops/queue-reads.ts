@@ -1,0 +1,106 @@
+/** Finds and reads queues for their metrics, with the client's code. No read goes through all jobs of a queue. */
+import { Buffer } from 'node:buffer';
+import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
+import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
+import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
+import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
+import { hasTag, keyAfter, KvorumError, prefixEnd } from '@kvorum/protocol';
+import { queueNameIn, recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { nodeError, producerDeps, type Requester } from '../api/http/producer-deps.js';
+import { clientClock } from '../env/client-clock.js';
+import type { Clock, Random } from '../env/env.js';
+import type { QueueFigures, QueueSource } from '../env/node-metrics.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import type { Execute } from '../service/execute.js';
+import type { ListOptions } from '../service/kv-service.js';
+import { operations } from '../service/operations/operations.js';
+
+/** Of a search, and of reading one queue. */
+const TIME_LIMIT_MS = 10_000;
+const PAGE_KEYS = 32;
+/** In each shard. A large queue takes one page for each kind of its keys. */
+const PAGES_MAX = 2_000;
+
+export interface QueueReadDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Neither audited nor counted as load. */
+  readonly execute: Execute;
+  readonly registry: Pick<RegistryStore, 'local'>;
+}
+
+/** Never rejects: `errors` has one for each shard that could not be searched to its end. */
+export async function findQueues(
+  deps: QueueReadDeps,
+  { keyspace, prefix }: QueueSource,
+): Promise<{ readonly names: ReadonlySet<string>; readonly errors: unknown[] }> {
+  const { keyspaces, shards } = deps.registry.local().placement;
+  const row = keyspaces.get(keyspace);
+  const slots = row?.isSharded === true ? row.shards.map((id) => shards.get(id)?.slots[0]) : [undefined];
+  const folder = Buffer.from(prefix + recipeFolders.queue);
+  const hasAddedTags = row?.isSharded === true && !hasTag(folder);
+  const names = new Set<string>();
+  const add = (name: string) => names.add(hasAddedTags ? untaggedName(name) : name);
+  const ends = await Promise.allSettled(slots.map((slot) => search(requesterOf(deps, keyspace, slot), folder, add)));
+  return { names, errors: ends.flatMap((end): unknown[] => (end.status === 'rejected' ? [end.reason] : [])) };
+}
+
+/** A queue of a dropped keyspace is empty. */
+export async function readQueue(deps: QueueReadDeps, source: QueueSource, name: string): Promise<QueueFigures> {
+  const deadline = new Deadline({ clock: clientClock(deps.clock) }, { timeoutMs: TIME_LIMIT_MS });
+  const [requester, keys] = [requesterOf(deps, source.keyspace), KeyPrefix.none.nested(source.prefix)];
+  try {
+    const store = await producerDeps(requester, { ...deps, isDraining: false }, keys, { timeoutMs: TIME_LIMIT_MS });
+    const call = { deps: store, deadline, prefix: await queuePrefix(store, name) };
+    const jobs = await countJobs(call);
+    const isPaused = (await store.kv.get(pauseKey(call.prefix), deadline.step())) !== undefined;
+    return { name, jobs, isPaused, oldestWaitingMs: jobs.waiting === 0 ? 0 : await oldestWaitingMs(call) };
+  } catch (cause) {
+    const error = nodeError(cause);
+    if (!(error instanceof KvorumError) || error.code !== 'KEYSPACE_NOT_FOUND') throw error;
+    return { name, jobs: { waiting: 0, delayed: 0, active: 0, dead: 0 }, isPaused: false, oldestWaitingMs: 0 };
+  }
+}
+
+/** After a page that ends with a key of a queue, it skips the other keys of that kind. */
+async function search({ clock, execute }: Requester, folder: Buffer, add: (name: string) => void): Promise<void> {
+  const deadline = new Deadline({ clock: clientClock(clock) }, { timeoutMs: TIME_LIMIT_MS });
+  let from: Uint8Array | undefined = folder;
+  for (let page = 0; page < PAGES_MAX; page += 1) {
+    const request: ListOptions = { prefix: folder, from, limit: PAGE_KEYS, keysOnly: true };
+    if (deadline.leftMs === 0) throw deadline.error(false);
+    const { pages } = await execute(operations.list, request, deadline.leftMs || 1);
+    let count = 0;
+    for await (const rows of pages) {
+      for (const row of rows) {
+        const key = Buffer.from(row.key);
+        const name = queueNameIn(key.toString('utf8', folder.length));
+        if (name !== undefined) add(name);
+        from = name === undefined ? keyAfter(key) : prefixEnd(key.subarray(0, key.lastIndexOf('/') + 1));
+        count += 1;
+      }
+    }
+    if (count < PAGE_KEYS) return;
+  }
+  throw new Error(`there are too many keys below ${JSON.stringify(folder.toString())} to find all queues`);
+}
+
+/** @param slot sends all requests to its shard */
+function requesterOf({ clock, execute }: QueueReadDeps, keyspace: string, slot?: number): Requester {
+  const requester: Requester = {
+    clock,
+    keyspace,
+    historyId: undefined,
+    isGone: false,
+    async execute(operation, request, timeoutMs) {
+      const call = { keyspace, caller: 'local', timeoutMs, historyId: requester.historyId, slot } as const;
+      if (operation.name !== operations.list.name) return execute(operation, request, call);
+      // Compaction waits for minutes for a list that has stopped at its limit, unless that was given its revision.
+      const { prefix, revision: given } = request as ListOptions;
+      const revision = given ?? (await execute(operations.count, { prefix }, call)).revision;
+      return execute(operation, { ...request, revision }, call);
+    },
+  };
+  return requester;
+}
