@@ -39,7 +39,7 @@ function optionLists(): string {
     const lines = rows.map(({ name, flag, defaultWords, allowed, description }) => {
       const names = flag === undefined ? `\`${name}\`` : `\`${name}\`, \`${flag}\``;
       const values = GENERAL.reduce((text, part) => text.replace(part, ''), allowed)
-        .replace(/^or /, 'also ')
+        .replace(/^or "(\w+)"$/, (_, word: string) => (word === defaultWords ? 'host:port' : `host:port or "${word}"`))
         .replaceAll(/ or (?=\w+ or )/g, ', ');
       return `- ${names} (${values === '' ? defaultWords : `${defaultWords}; ${values}`}): ${description}.`;
     });
