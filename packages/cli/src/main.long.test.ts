@@ -54,6 +54,27 @@ test('a node continues without readers of its output, counts lost lines, and sto
   assert.deepEqual(await once(child, 'exit'), [0, null]);
 });
 
+for (const [major, flags, isTuned, isSaid] of [
+  [26, [], true, false],
+  [26, ['--tune-v8', 'false'], false, false],
+  [27, [], false, true],
+  [27, ['--tune-v8'], true, false],
+] as const) {
+  test(`on Node.js ${major}, serve ${flags.join(' ')} ${isTuned ? 'changes' : 'leaves'} V8's flags`, async (context) => {
+    const spy = `import v8 from 'node:v8';
+      import { syncBuiltinESMExports } from 'node:module';
+      Object.defineProperty(process.versions, 'node', { value: '${major}.0.0' });
+      v8.setFlagsFromString = () => console.error('a flag is set');
+      syncBuiltinESMExports();`;
+    const serve = [script, 'serve', '--json', '--storage', 'memory', '--peer-address', '127.0.0.1:0'];
+    const args = ['--import', `data:text/javascript,${encodeURIComponent(spy)}`, ...serve, ...flags];
+    const { child } = await startNode(context, process.execPath, [...args, '--client-address', '127.0.0.1:0']);
+    child.kill('SIGTERM');
+    const log = await text(child.stderr);
+    assert.deepEqual([log.includes('a flag is set'), log.includes('above Node.js 26')], [isTuned, isSaid], log);
+  });
+}
+
 test('a node works and stops even if nobody reads its log', async (context) => {
   // The pipe is full before the node starts.
   const fill = `head -c 65536 /dev/zero >&2; exec "$0" "$@"`;

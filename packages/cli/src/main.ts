@@ -7,10 +7,9 @@ import { processTerminal } from './terminal.js';
 const output = guardOutput();
 const code = await runProgram(process.argv.slice(2), {
   terminal: processTerminal(output),
-  loadStartNode: async () => {
+  loadStartNode: async ({ tuneV8 }) => {
     // First, because loading the server would already grow the young generation.
-    const { dedicateHeap } = await import('@kvorum/server/internal/env/dedicated-heap.js');
-    dedicateHeap();
+    if (tuneV8) (await import('@kvorum/server/internal/env/dedicated-heap.js')).dedicateHeap();
     const { startNode } = await import('@kvorum/server');
     return startNode;
   },

@@ -1,5 +1,6 @@
 /** `kvorum serve`, `kvorum join` and `kvorum dev`: run a node in this process. */
 import { Command, Option } from 'commander';
+import { TUNED_NODE_MAX } from '../config/process-options.js';
 import { requireConfig } from '../config/read-config.js';
 import { settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
@@ -94,9 +95,11 @@ async function serve(deps: CommandDeps, flags: ServeFlags, defaults: Record<stri
     const isJson = flags.json === true;
     const given = { ...flags, ...(isJson ? { logFormat: 'json' } : {}) };
     const { settings, warnings } = await requireConfig({ flags: given, env, path: flags.config, defaults });
-    const { logLevel, logFormat } = settings.process;
+    const { logLevel, logFormat, tuneV8 } = settings.process;
     const log = await createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
-    const startNode = await deps.loadStartNode();
+    if (!tuneV8 && settings.origins.get('tuneV8')?.source === 'default')
+      log.info(`V8's flags stay as they are above Node.js ${TUNED_NODE_MAX}; to save CPU, try the option tuneV8`);
+    const startNode = await deps.loadStartNode({ tuneV8 });
     const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
     const runner =
       typeof supervised === 'string' ? (await import('../demo/demo-runner.js')).demoRunner(supervised) : undefined;

@@ -1,7 +1,10 @@
-/** Options for logging. They apply to the process, not to the node, but are set in the same way. */
-import { oneOf } from '@kvorum/server/options/option-kinds.js';
+/** Options for logging and V8. They apply to the process, not to the node, but are set in the same way. */
+import { boolean, oneOf } from '@kvorum/server/options/option-kinds.js';
 import { option } from '@kvorum/server/options/option-row.js';
 import type { OptionValues } from '@kvorum/server/options/option-table.js';
+
+/** Node.js does not support changing V8's flags at run time, so that is done only where it was tested. */
+export const TUNED_NODE_MAX = 26;
 
 export const processTable = {
   logLevel: option({
@@ -16,6 +19,13 @@ export const processTable = {
     default: 'auto',
     defaultWords: 'auto: pretty on a terminal, else json',
     description: 'format of the log on stderr',
+  }),
+  tuneV8: option({
+    group: 'Process',
+    kind: boolean(),
+    default: Number.parseInt(process.versions.node, 10) <= TUNED_NODE_MAX,
+    defaultWords: `true up to Node.js ${TUNED_NODE_MAX}`,
+    description: "change V8's flags at run time, which saves CPU and memory, but is not supported by Node.js",
   }),
 };
 

@@ -78,7 +78,7 @@ export function locate(origins: Settings['origins'], { option, message, reason =
 
 /** The value as a person would write it. */
 export function showSetting(settings: Settings, name: SettingName): string {
-  return isOptionName(name) ? showOption(settings.node, name) : settings.process[name];
+  return isOptionName(name) ? showOption(settings.node, name) : String(settings.process[name]);
 }
 
 /** Describes where a value came from. */
