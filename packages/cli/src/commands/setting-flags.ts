@@ -2,6 +2,9 @@
 import { type Command, Option } from 'commander';
 import { describeSetting, settingRows, type SettingName } from '../config/setting-rows.js';
 
+/** Other commas stay, so that the option can refuse them, or take them as part of a prefix. */
+const BETWEEN_ITEMS = /(?<=[^,\s])\s*,\s*(?=[^,\s])/;
+
 /**
  * Adds a flag for each setting.
  * @param defaults the command's own defaults, if they differ from the node's
@@ -20,7 +23,8 @@ export function addSettingFlags(
     );
     const argument = kind === 'boolean' ? `[${placeholder}]` : `<${placeholder}>`;
     const option = new Option(`${flag} ${argument}`, text);
-    if (isRepeatable) option.argParser((part: string, before: string[] | undefined) => [...(before ?? []), part]);
+    if (isRepeatable)
+      option.argParser((given: string, before: string[] = []) => [...before, ...given.split(BETWEEN_ITEMS)]);
     command.addOption(option);
   }
 }

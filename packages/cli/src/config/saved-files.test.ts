@@ -65,6 +65,13 @@ async function settingsOf(args: readonly string[], env: Record<string, string> =
   return Object.entries(settings).map(([name, { value }]) => [name, value]);
 }
 
+test('a list means the same with commas in a flag, as a repeated flag, and as a variable', async () => {
+  const audit = ['--audit', 'all'];
+  const repeated = await settingsOf([...audit, '--audit-prefixes', 'a/', '--audit-prefixes', 'b/']);
+  assert.deepEqual(await settingsOf([...audit, '--audit-prefixes', 'a/, b/']), repeated);
+  assert.deepEqual(await settingsOf(audit, { KVORUM_AUDIT_PREFIXES: 'a/, b/' }), repeated);
+});
+
 test('a YAML file', () =>
   check({
     text: '# Zürich\nnodeId: 2\nzone: eu-1\nrequestTimeoutMs: 3s\nwalSegmentBytes: 32MiB\n',
