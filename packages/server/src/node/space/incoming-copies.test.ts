@@ -7,7 +7,7 @@ import type { IncomingSnapshot } from '../../transport/transport.js';
 import { FreeSpace } from '../../storage/free-space.js';
 import { IncomingCopies, type IncomingCopiesDeps } from './incoming-copies.js';
 
-function copiesAt(nowMs: () => number) {
+function copiesAt(nowMs: () => number, more = {}) {
   const placement = { shards: new Map([[2, { keyspace: 'a', wanted: [] }]]), keyspaces: new Map([['a', {}]]) };
   const deps = {
     data: {},
@@ -17,6 +17,7 @@ function copiesAt(nowMs: () => number) {
     options: { electionTimeoutMs: 1_000, storage: 'disk', diskReserveBytes: 1 },
     storage: { nodeLog: { isNoSpace: false } },
     registry: { local: () => ({ placement }) },
+    ...more,
   } as unknown as IncomingCopiesDeps;
   const space = new FreeSpace(deps.env.disk, deps.options, 'wal');
   return { copies: new IncomingCopies(deps, space), space };
@@ -93,3 +94,43 @@ test('a snapshot and a split do not count on the same free bytes', async () => {
   );
   assert.deepEqual([...duringSplit, await offer(60), space.promisedBytes], [false, 90, 60, 0]);
 });
+
+/** The node has 600 bytes for data. It holds the parent 2 of the children 3 and 4, and other shards. */
+const children = [
+  { name: 'small ones, once keys were deleted', parent: 500, others: 300, child: 100, isTaken: true },
+  { name: 'no child above a sixth of its memory', parent: 700, others: 0, child: 101, isTaken: false },
+  { name: 'no child if it would be full with both', parent: 300, others: 450, child: 100, isTaken: false },
+  { name: 'no child whose parent is gone', parent: 0, others: 700, child: 10, isTaken: false },
+];
+
+for (const { name, parent, others, child, isTaken } of children) {
+  test(`a full node that has missed a split takes ${name}`, async () => {
+    const held = new Map([
+      [2, parent],
+      [9, others],
+    ]);
+    let childBytes = 400;
+    const shards = new Map([3, 4].map((id) => [id, { id, parent: 2, keyspace: 'a', wanted: [] }]));
+    const { copies } = copiesAt(() => 0, {
+      budget: {
+        roomBelow: () => -1,
+        bytesOf: (machine = 0) => machine,
+        countOf: () => [...held.values()].reduce((sum, bytes) => sum + bytes),
+        plan: { data: 600 },
+      },
+      loop: { shard: (id: number) => (held.has(id) ? { machine: held.get(id) } : undefined) },
+      peers: { call: async () => ({ replicas: [3, 4].map((shard) => ({ shard, memoryBytes: childBytes })) }) },
+      registry: { local: () => ({ placement: { shards, keyspaces: new Map([['a', {}]]) } }) },
+    });
+    const offer = async (shard: number) => {
+      const incoming = { shard, message: { snapshot: { data: encodeSnapshotSize(1) } } } as IncomingSnapshot;
+      const admitted = copies.admit(incoming, async () => held.set(shard, childBytes).has(shard));
+      await setImmediate();
+      copies.tick(60_000);
+      return admitted;
+    };
+    assert.deepEqual([await offer(3), copies.tooLarge()], [false, ['a']]);
+    childBytes = child;
+    assert.deepEqual([await offer(3), await offer(4), copies.tooLarge()], [isTaken, isTaken, isTaken ? [] : ['a']]);
+  });
+}

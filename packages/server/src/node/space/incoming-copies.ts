@@ -8,6 +8,7 @@
 import { type Warning, warn } from '../../env/warnings.js';
 import { inMiB } from '../../cluster/health/words.js';
 import { isDiskFull } from '../../env/disk.js';
+import { SPLIT_AT_MEMORY } from '../../placement/splits.js';
 import { isPlaced, knownVoters, SYSTEM_SHARD } from '../../registry/placement.js';
 import type { RegistryStore } from '../../registry/registry-store.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
@@ -48,6 +49,8 @@ interface Copy {
   readonly bytes: number;
   /** What it adds to the node's memory. 0 if that is unknown, or surely fits. */
   readonly memoryBytes: number;
+  /** For the child of a split: the memory of its parent here, less that of a sibling that is yet to come. */
+  readonly freedBytes: number;
   readonly level: SpaceLevel;
   receivedBytes: number;
 }
@@ -102,8 +105,12 @@ export class IncomingCopies {
     const replica = loop.shard(shard);
     const memoryBytes = atSender === undefined ? 0 : atSender - budget.bytesOf(replica?.machine);
     const isNew = isPlaced(shard) && replica === undefined;
-    const copy: Copy = { keyspace, bytes, memoryBytes, level: isNew ? 'newReplica' : 'catchUp', receivedBytes: 0 };
+    const freedBytes = isNew ? this.#freedBy(shard, memoryBytes) : 0;
+    const level = isNew ? 'newReplica' : 'catchUp';
+    const copy: Copy = { keyspace, bytes, memoryBytes, freedBytes, level, receivedBytes: 0 };
     if (replica?.intake.limit === 'nothing' || !this.#fits(copy)) return this.#refuseLater();
+    // That wait is against moves which the planner would repeat.
+    if (freedBytes > 0 && this.#failed.get(keyspace)?.cause === 'tooLarge') this.#failed.delete(keyspace);
     if (isNew && this.#isWaiting(keyspace)) return false;
     this.#running.add(copy);
     try {
@@ -160,11 +167,24 @@ export class IncomingCopies {
     return false;
   }
 
-  #fitsMemory({ level, memoryBytes }: Copy): boolean {
+  /**
+   * A node that has missed a split keeps the parent until it has both children, and deletes reach it in no other way. So
+   * even a full node takes children of a usual size, if it has room once the parent has ended.
+   */
+  #freedBy(child: number, childBytes: number): number {
+    const { budget, loop, registry } = this.#deps;
+    const { shards } = registry.local().placement;
+    const parent = shards.get(child)?.parent;
+    if (parent === undefined || childBytes > SPLIT_AT_MEMORY * budget.plan.data) return 0;
+    const lacking = [...shards.values()].filter((row) => row.parent === parent && loop.shard(row.id) === undefined);
+    return Math.max(0, budget.bytesOf(loop.shard(parent)?.machine) - (lacking.length - 1) * childBytes);
+  }
+
+  #fitsMemory({ level, memoryBytes, freedBytes }: Copy): boolean {
     const { budget, loop } = this.#deps;
     const bytes = [...this.#running].reduce((sum, other) => sum + other.memoryBytes, memoryBytes);
     // Several copies can end between two ticks.
-    if (level === 'newReplica') return bytes + budget.countOf(loop.all) < budget.plan.data;
+    if (level === 'newReplica') return bytes + budget.countOf(loop.all) - freedBytes < budget.plan.data;
     return bytes <= Math.max(0, budget.roomBelow('last'));
   }
 
