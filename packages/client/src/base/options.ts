@@ -57,15 +57,24 @@ export interface ClientOptions {
   readonly keyspace?: string | undefined;
   /** Whether to use TLS, and the certificates for it. Default: as the target's scheme says, otherwise no TLS. */
   readonly tls?: TlsOption | undefined;
-  /** With `password`: the client signs in as this user, and again whenever its token has ended. */
+  /** With `password` or `getPassword`: the client signs in as this user, and again whenever its token has ended. */
   readonly user?: string | undefined;
   /** The password of `user`. */
   readonly password?: string | undefined;
   /** A token from `kvorum token create`, instead of `user` and `password`. */
   readonly token?: string | undefined;
+  /**
+   * Instead of `token`, for one that is replaced while the client runs. Called before the first request, and again when
+   * a node refuses the token; the request is repeated if it has changed. Locks, leases, watches and workers go on if the
+   * user is the same. If the function fails later, or takes over 10 s, requests are retried as in an outage. After 30 s
+   * of that, they fail with UNAUTHENTICATED.
+   */
+  readonly getToken?: (() => string | Promise<string>) | undefined;
+  /** Instead of `password`; it works like `getToken`. A line break at the end is removed. */
+  readonly getPassword?: (() => string | Promise<string>) | undefined;
 }
 
-type WithoutDefault = 'zone' | 'tls' | 'user' | 'password' | 'token';
+type WithoutDefault = 'zone' | 'tls' | 'user' | 'password' | 'token' | 'getToken' | 'getPassword';
 
 /** Options with defaults filled in. */
 export type ResolvedClientOptions = {
@@ -96,9 +105,10 @@ const defaults: ResolvedClientOptions = {
   user: undefined,
   password: undefined,
   token: undefined,
+  getToken: undefined,
+  getPassword: undefined,
 };
 
-const tokenPattern = /^[!-~]+$/;
 /** Allowed integers, both ends included. */
 const ranges = [
   ['timeoutMs', ...timeoutRange],
@@ -135,8 +145,13 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
   return { ...resolved, extendsAttempts: options.attemptTimeoutMs === undefined };
 }
 
+/** Whether the text has only characters that a token can have. */
+export function isToken(text: string): boolean {
+  return /^[!-~]+$/.test(text);
+}
+
 /** No message shows a value, because a secret may be in the wrong option. */
-function checkCredentials({ user, password, token }: ResolvedClientOptions): void {
+function checkCredentials({ user, password, token, getPassword, getToken }: ResolvedClientOptions): void {
   for (const [name, value] of Object.entries({ user, password, token })) {
     if (value === undefined || (typeof value === 'string' && value !== '')) continue;
     throw refused(
@@ -144,12 +159,25 @@ function checkCredentials({ user, password, token }: ResolvedClientOptions): voi
       `${name} is ${value === '' ? 'empty' : `of type ${typeof value}`}; allowed: a non-empty string`,
     );
   }
-  if (token !== undefined && (user ?? password) !== undefined)
-    throw refused('token', 'a token was given together with a user or password; pass only one of the two');
-  if (token !== undefined && !tokenPattern.test(token.trim()))
+  for (const [name, get, plainName, plain] of [
+    ['getToken', getToken, 'token', token],
+    ['getPassword', getPassword, 'password', password],
+  ] as const) {
+    if (get === undefined) continue;
+    if (typeof get !== 'function') throw refused(name, `${name} is of type ${typeof get}; allowed: a function`);
+    if (plain !== undefined)
+      throw refused(name, `${name} was given together with ${plainName}; pass only one of the two`);
+  }
+  const hasPassword = (password ?? getPassword) !== undefined;
+  if ((token ?? getToken) !== undefined && (user !== undefined || hasPassword))
+    throw refused(
+      token === undefined ? 'getToken' : 'token',
+      'a token was given together with a user or password; pass only one of the two',
+    );
+  if (token !== undefined && !isToken(token.trim()))
     throw refused('token', 'token has characters that no token has; pass it as kvorum token create printed it');
-  if (user !== undefined && password === undefined) throw refused('password', 'user needs the option password');
-  if (user === undefined && password !== undefined) throw refused('user', 'password needs the option user');
+  if (user !== undefined && !hasPassword) throw refused('password', 'user needs the option password or getPassword');
+  if (user === undefined && hasPassword) throw refused('user', 'a password needs the option user');
 }
 
 /** Drops undefined options, so that they get their defaults. */

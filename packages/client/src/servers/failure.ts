@@ -15,13 +15,21 @@ export interface Failure {
   readonly isNotDone: boolean;
 }
 
+/** `getToken` or `getPassword` gave no secret. It stands for a server's refusal of the call, which has done nothing. */
+export class SecretError extends KvorumError {
+  constructor(code: 'UNAVAILABLE' | 'UNAUTHENTICATED', message: string, cause?: unknown) {
+    super(code, message, { mayHaveHappened: false }, cause);
+  }
+}
+
 const GRPC_RESOURCE_EXHAUSTED = 8;
 
 /** Errors that another server may not have. All others are caused by the request. */
 const serverCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'CORRUPT', 'TOO_MANY_REQUESTS']);
 
-/** Converts the rejection of a call. Anything but a {@link ChannelError} is a bug: INTERNAL. */
+/** Converts the rejection of a call. Anything but a {@link ChannelError} or a {@link SecretError} is a bug: INTERNAL. */
 export function failureOf(cause: unknown): Failure {
+  if (cause instanceof SecretError) return answered(cause);
   if (!isChannelError(cause)) {
     const message = cause instanceof Error ? cause.message : String(cause);
     return { error: new KvorumError('INTERNAL', message, {}, cause), isAnswer: false, isNotDone: false };
