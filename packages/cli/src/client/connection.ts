@@ -2,6 +2,7 @@
 import { type Client, ClientError, type ClientOptions, connect } from '@kvorum/client';
 import type { Terminal } from '../terminal.js';
 import { explainFailure } from './client-failure.js';
+import { clientOptionsOf } from './credentials.js';
 import { type EndpointFlags, readEndpoints } from './endpoint.js';
 
 export interface ConnectionFlags extends EndpointFlags {
@@ -49,7 +50,7 @@ export async function openClient(terminal: Terminal, flags: ConnectionFlags, opt
   const open = (times: ClientOptions): Promise<Client> =>
     connect(
       endpoints.map(({ url }) => url),
-      { ...times, timeoutMs: timeout, keyspace, ...credentials, ...options, tls },
+      { ...times, timeoutMs: timeout, keyspace, ...(credentials && clientOptionsOf(credentials)), ...options, tls },
     );
   try {
     return await open({ connectTimeoutMs: firstMs }).catch((error: unknown) => {

@@ -1,11 +1,15 @@
 /** Who a command says that it is. Flags come before variables, and these before a stored login (`logins.ts`). */
+import { statSync } from 'node:fs';
+import type { ClientOptions } from '@kvorum/client';
 import { usageError } from '../command-error.js';
 import { readVariable } from '../config/variables.js';
 import { canPrompt, readPassword, readSecretFile } from '../secret-input.js';
 import type { Terminal } from '../terminal.js';
 
-/** As options of the client. */
-export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };
+export type Credentials = ({ readonly user: string; readonly password: string } | { readonly token: string }) & {
+  /** Set if the secret is from a file. Call it after a refusal: it puts the file's present secret into this object. */
+  readonly readAgain?: () => void;
+};
 
 export interface CredentialFlags {
   readonly user?: string;
@@ -28,14 +32,17 @@ export async function readCredentials(terminal: Terminal, flags: CredentialFlags
   if (flags.tokenFile !== undefined) {
     if ((flags.user ?? flags.passwordFile) !== undefined)
       throw usageError('--token-file cannot be combined with --user or --password-file');
-    return tokenOf('--token-file', readSecretFile('--token-file', flags.tokenFile));
+    return tokenIn('--token-file', flags.tokenFile);
   }
   if ((flags.user ?? flags.passwordFile) === undefined) {
-    const [token, file] = [readVariable(env, names.token), readVariable(env, names.tokenFile)];
+    const [token, path] = [readVariable(env, names.token), readVariable(env, names.tokenFile)];
     if (token !== undefined) return tokenOf(names.token, token);
-    if (file !== undefined) return tokenOf(names.tokenFile, readSecretFile(names.tokenFile, file));
+    if (path !== undefined) return tokenIn(names.tokenFile, path);
   }
   const user = flags.user ?? readVariable(env, names.user);
+  const file = flags.passwordFile ?? readVariable(env, names.passwordFile);
+  if (user !== undefined && file !== undefined)
+    return fromFile(file, () => ({ user, password: givenPassword(terminal, flags) ?? '' }));
   if (user !== undefined) return { user, password: await passwordOf(terminal, user, flags) };
   if (flags.passwordFile !== undefined) throw usageError(`--password-file needs --user or ${names.user}`);
   return undefined;
@@ -60,6 +67,17 @@ export function refuseColon(name: string, flags = '--password-file'): void {
   throw usageError(`the name of a user cannot contain ":", except with ${flags}`, hint);
 }
 
+/** As options of the client, which then reads a file again when a node refuses its secret. */
+export function clientOptionsOf(credentials: Credentials): ClientOptions {
+  const { readAgain } = credentials;
+  if (readAgain === undefined) return credentials;
+  const get = (): string => {
+    readAgain();
+    return 'token' in credentials ? credentials.token : credentials.password;
+  };
+  return 'token' in credentials ? { getToken: get } : { user: credentials.user, getPassword: get };
+}
+
 /** The header `Authorization`. */
 export function authorizationOf(credentials: Credentials): string {
   if ('token' in credentials) return `Bearer ${credentials.token}`;
@@ -75,6 +93,23 @@ async function passwordOf(terminal: Terminal, user: string, flags: CredentialFla
   if (canPrompt(terminal)) return readPassword(terminal, { user, flag: '--password-file', file: undefined });
   const hint = `Name a file that has it, with --password-file or ${credentialVariables.passwordFile}.`;
   throw usageError(`the password of ${user} is needed, and standard input is no terminal`, hint);
+}
+
+function fromFile(path: string, read: () => Credentials): Credentials {
+  const readAgain = (): void => {
+    try {
+      // A pipe has been read, and opening it again could wait for ever.
+      if (statSync(path).isFile()) Object.assign(credentials, read());
+    } catch {
+      // A file may be missing or empty while it is replaced. The old secret stays, and the command reports its refusal.
+    }
+  };
+  const credentials = { ...read(), readAgain };
+  return credentials;
+}
+
+function tokenIn(setting: string, path: string): Credentials {
+  return fromFile(path, () => tokenOf(setting, readSecretFile(setting, path)));
 }
 
 function tokenOf(setting: string, text: string): Credentials {

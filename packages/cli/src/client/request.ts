@@ -63,14 +63,32 @@ export interface AskOptions {
 
 /**
  * Sends a request for `target` (path and query, percent-encoded). Resolves with status and headers. Throws {@link
- * NoAnswerError}.
+ * NoAnswerError}. If the secret is refused and its file has a new one, the request is repeated, unless it has a stream.
  */
-export function ask(
+export async function ask(
   endpoint: Target,
   method: HttpMethod,
   target: string,
   timeoutMs: number,
-  { body, signal, answerMs }: AskOptions = {},
+  options: AskOptions = {},
+): Promise<HttpAnswer> {
+  const { credentials } = endpoint;
+  const sent = credentials && authorizationOf(credentials);
+  const answer = await askOnce(endpoint, method, target, timeoutMs, options);
+  if (answer.status !== 401 || credentials?.readAgain === undefined || typeof options.body === 'function')
+    return answer;
+  credentials.readAgain();
+  if (authorizationOf(credentials) === sent) return answer;
+  answer.body.destroy();
+  return askOnce(endpoint, method, target, timeoutMs, options);
+}
+
+function askOnce(
+  endpoint: Target,
+  method: HttpMethod,
+  target: string,
+  timeoutMs: number,
+  { body, signal, answerMs }: AskOptions,
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     let isConnected = false;
