@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
-import {
+import nodeTls, {
   createSecureContext,
   createServer,
   type SecureContextOptions,
@@ -121,7 +121,10 @@ export class TlsGate {
    * With client certificates there are no resumed sessions: they show no certificate, and could continue forever after
    * it has expired.
    */
-  #contextOf(tls: SecureContextOptions): SecureContextOptions {
+  #contextOf(given: SecureContextOptions): SecureContextOptions {
+    // `node --tls-min-v1.3` raises the minimum. The switches for older versions do not lower it: HTTP/2 needs 1.2.
+    const minVersion = given.minVersion ?? (nodeTls.DEFAULT_MIN_VERSION === 'TLSv1.3' ? 'TLSv1.3' : 'TLSv1.2');
+    const tls = { ...given, minVersion };
     if (!this.#isMutual) return tls;
     return { ...tls, secureOptions: (tls.secureOptions ?? 0) | constants.SSL_OP_NO_TICKET };
   }

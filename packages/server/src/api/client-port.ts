@@ -114,10 +114,10 @@ export class ClientPort {
   }
 }
 
-/** TLS 1.2 is for old clients, without the ciphers that HTTP/2 forbids (RFC 9113, 9.2.2). */
+/** The listener chooses the oldest version. TLS 1.2 is without the ciphers that HTTP/2 forbids (RFC 9113, 9.2.2). */
 function tlsOf({ cert, key, ca }: TlsMaterial): TlsOptions {
   const isAsked = ca !== undefined;
-  return { cert, key, ca, requestCert: isAsked, rejectUnauthorized: isAsked, minVersion: 'TLSv1.2', ciphers };
+  return { cert, key, ca, requestCert: isAsked, rejectUnauthorized: isAsked, ciphers };
 }
 
 /** The fastest first, on machines with AES instructions. */

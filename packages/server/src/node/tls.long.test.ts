@@ -3,11 +3,12 @@
  * changes under load.
  */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { ConnectionOptions } from 'node:tls';
+import nodeTls, { type ConnectionOptions } from 'node:tls';
 import { createRealClock, createRuntime, GrpcClient, socketConnector } from '@kvorum/grpc';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { decodeSetResponse, encodeSetRequest, type SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
@@ -301,4 +302,27 @@ test('invalid certificates end the start with an error that names the option', a
   await assert.rejects(start({ clusterName: 'other' }), { code: 'INVALID_OPTION', option: 'peerTlsCert' });
   const simulated = { ...createRealEnv({ log: recorder().log }), tls: undefined };
   await assert.rejects(start({}, simulated), { code: 'INVALID_OPTION', message: /TLS is not available$/ });
+});
+
+test("the client port obeys Node.js's minimum version of TLS, but never goes below 1.2", async (t) => {
+  const { DEFAULT_MIN_VERSION } = nodeTls;
+  t.after(() => Object.assign(nodeTls, { DEFAULT_MIN_VERSION }));
+  const authority = await TestAuthority.create('ours');
+  const options = await secured(await temporaryDirectory(), authority, await authority.issueForNode());
+  const own = { ...(await authority.issueForClient()), ca: authority.cert, ciphers: 'DEFAULT:@SECLEVEL=0' };
+  for (const [minimum, refused, accepted] of [
+    ['TLSv1.3', 'TLSv1.2', 'TLSv1.3'],
+    ['TLSv1', 'TLSv1.1', 'TLSv1.2'],
+  ] as const) {
+    nodeTls.DEFAULT_MIN_VERSION = minimum;
+    const node = await startNode({ ...options, storage: 'memory', clientAddress: '127.0.0.1:0' });
+    t.after(() => node.close());
+    const shake = async (version: ConnectionOptions['minVersion']): Promise<void> => {
+      const to = { host: '127.0.0.1', port: portOf(node.clientAddress) };
+      const socket = nodeTls.connect({ ...own, ...to, minVersion: version, maxVersion: version });
+      await once(socket, 'secureConnect').finally(() => socket.destroy());
+    };
+    await shake(accepted);
+    await assert.rejects(shake(refused), { code: 'ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION' });
+  }
 });
