@@ -26,6 +26,8 @@ test('the rows that never get a line are those that were reviewed', () => {
   const rows = [...ownRoutes.map(rowOfRoute), ...methods.map(rowOfMethod)];
   const never = rows.flatMap(({ level, operation }) => (level === 'never' ? operation : []));
   assert.deepEqual(never.sort(), NEVER.split(','));
+  const onlyFailures = rows.flatMap(({ isDiscovery, operation }) => (isDiscovery === true ? operation : []));
+  assert.deepEqual(onlyFailures.sort(), ['KV/GetServers', 'KV/GetServers', 'KV/GetShards']);
   for (const route of ownRoutes)
     if (!route.methods.includes('GET') && route.selector !== 'watch')
       assert.notEqual(rowOfRoute(route).level, 'all', route.path);
@@ -60,8 +62,10 @@ test('a forwarded request has its one line on the node where it arrives', async 
             `${method} ${route.path}`,
             askRoute(node, route, method, undefined, `/ks/${keyspace}`),
           );
-      for (const row of methods.filter(({ service }) => service === 'kvorum.v1.KV'))
-        await check(rowOfMethod(row).level, row.path, callMethod(client, row, undefined, keyspace));
+      for (const row of methods.filter(({ service }) => service === 'kvorum.v1.KV')) {
+        const { level, isDiscovery } = rowOfMethod(row);
+        await check(isDiscovery === true ? 'never' : level, row.path, callMethod(client, row, undefined, keyspace));
+      }
     }
     for (const [method, path] of [
       ['PUT', '/keyspaces/b?replicas=1'],

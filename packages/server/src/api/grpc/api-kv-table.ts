@@ -29,7 +29,7 @@ export const apiKvRows = serviceRows(kvMethods, kvStatus, {
     answer: ({ key }, call) => call.execute(operations.delete, '', { key: Buffer.from(key), options: {} }).then(ok),
   },
   list: { access: 'read', answer: (_request, call) => textRows(call) },
-  getServers: { access: 'user', answer: (_request, call) => getServers('', call) },
+  getServers: { access: 'user', isDiscovery: true, answer: (_request, call) => getServers('', call) },
 });
 
 function ok(): { ok: boolean } {

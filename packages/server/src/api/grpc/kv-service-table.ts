@@ -39,9 +39,9 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   list: { access: 'read', answer: listKeys },
   batch: { access: 'write', hasItems: true, answer: batch },
   watch: { access: 'read', isGated: false, answer: watchKeys },
-  getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
+  getServers: { access: 'user', isDiscovery: true, answer: ({ keyspace }, call) => getServers(keyspace, call) },
   streamBatch: { access: 'write', hasItems: true, answer: streamBatch },
-  getShards: { access: 'user', answer: getShards },
+  getShards: { access: 'user', isDiscovery: true, answer: getShards },
   openSession: {
     access: 'user',
     isGated: true,

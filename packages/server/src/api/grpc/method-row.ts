@@ -106,7 +106,7 @@ interface Answers<Request, Response> {
 }
 type Kind = keyof Answers<unknown, unknown>;
 
-interface Counted<Response> extends Pick<AuditRow, 'hasItems'>, Pick<GatedRow, 'isGated'> {
+interface Counted<Response> extends Pick<AuditRow, 'hasItems' | 'isDiscovery'>, Pick<GatedRow, 'isGated'> {
   /** True for an answer that metrics, spans and the audit log count as KEY_NOT_FOUND. */
   readonly isMiss?: (response: Response) => boolean;
   /** Default: `admin` if it needs an ability or root, `writes` if its access is `write`, else `all`. */
@@ -138,13 +138,21 @@ export type MethodRow = {
     };
 }[Kind];
 
-export function auditRowOf({ path, service, access, audit, hasItems = false }: MethodRow): AuditRow {
+export function auditRowOf({
+  path,
+  service,
+  access,
+  audit,
+  hasItems = false,
+  isDiscovery = false,
+}: MethodRow): AuditRow {
   const isAdmin = access === 'operate' || access === 'backup' || access === 'root';
   return {
     operation: path.slice(service.lastIndexOf('.') + 2),
     level: audit ?? (isAdmin ? 'admin' : access === 'write' ? 'writes' : 'all'),
     api: service.startsWith('kvorum.') || service.startsWith('api.') ? 'grpc' : 'etcd',
     hasItems,
+    isDiscovery,
     isAboutRights: service.endsWith('.Auth'),
     isSignIn: access === 'open',
   };

@@ -142,7 +142,8 @@ export function testEachRow(audit: 'off' | 'admin' | 'writes' | 'all', user: str
       );
     for (const route of withoutDisable(ownRoutes)) for (const method of route.methods) await onRoute(route, method);
     for (const row of withoutDisable(methods)) {
-      const { level } = rowOfMethod(row);
+      const { level: whenLogged, isDiscovery } = rowOfMethod(row);
+      const level = isDiscovery === true && user === 'ann' ? 'never' : whenLogged;
       await check(level, row.access === 'open', row.path, callMethod(client, row, user));
       for (const [path, method] of gatewayPaths) {
         if (method !== row.path) continue;

@@ -20,6 +20,8 @@ export interface AuditRow {
   readonly api: Origin['api'];
   /** It carries independent operations, like a batch. */
   readonly hasItems?: boolean;
+  /** It only finds servers or shards. Idle clients send it, too, so it gets a line only if it fails. */
+  readonly isDiscovery?: boolean;
   /** Somebody may type a password or a token in the place of a name. */
   readonly isAboutRights?: boolean;
   readonly isSignIn?: boolean;
@@ -77,7 +79,7 @@ export class AuditedRequest {
 
   /** @param failure undefined if it succeeded */
   end(failure: unknown): void {
-    if (this.isCovered) return;
+    if (this.isCovered || (this.row.isDiscovery === true && failure === undefined)) return;
     const { operation, level, api } = this.row;
     const sender = this.#audit.senderOf(this.#caller, { api, connection: this.#connection }, this.#rights);
     const line = newLine(sender, operation, this.keyspace && shownText(this.keyspace));
