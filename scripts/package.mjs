@@ -80,23 +80,31 @@ async function credentialsThread() {
     ...{ mainFields: ['module', 'main'], conditions: ['module'], metafile: true },
     ...{ minifyWhitespace: true, lineLimit: 200 },
   });
+  // A package that has its own version of another one gives a name such as `a/node_modules/b`.
   const names = Object.keys(metafile.inputs).flatMap(
-    (path) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [],
+    (path) => /node_modules\/((?:.*node_modules\/)?(?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [],
   );
   const packages = [...new Set(names)].sort();
   // Some have no file with the text of Apache's licence, so one copy stands for all.
-  const apache = packages.filter(
-    (each) =>
-      JSON.parse(readFileSync(join(root, 'node_modules', each, 'package.json'), 'utf8')).license === 'Apache-2.0',
-  );
+  const apache = packages.filter((each) => manifestOf(each).license === 'Apache-2.0');
   const texts = licensesOf(['@aws-sdk/credential-provider-env', ...packages.filter((each) => !apache.includes(each))]);
-  const licenses = `${apache.join('\n')}\nhave the licence of ${texts}`;
+  const licenses = `${apache.map(withVersion).join('\n')}\nhave the licence of ${texts}`;
   return { file: [join(lib, name), outputFiles[0].text], licenses };
+}
+
+function manifestOf(name) {
+  return JSON.parse(readFileSync(join(root, 'node_modules', name, 'package.json'), 'utf8'));
+}
+
+/** `npm sbom` does not see bundled packages, so users look here for their versions. */
+function withVersion(folder) {
+  const { name, version } = manifestOf(folder);
+  return `${name}@${version}`;
 }
 
 function licensesOf(names) {
   return names
-    .map((name) => `${name}\n\n${readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8')}`)
+    .map((name) => `${withVersion(name)}\n\n${readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8')}`)
     .join('\n');
 }
 

@@ -21,7 +21,7 @@ test('its code has only characters that V8 stores in one byte', () => {
 
 test('the cron library is bundled, with its licence', () => {
   assert.equal(code.includes('from "croner"'), false);
-  assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^croner\n\n.*MIT/);
+  assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^croner@[\d.]+\n\n.*MIT/);
 });
 
 test("Amazon's libraries are only in the file of their thread, and come with their licence", () => {
@@ -29,5 +29,14 @@ test("Amazon's libraries are only in the file of their thread, and come with the
   const withThem = files.filter((name) => /@aws-sdk|@smithy/.test(readFileSync(join(lib, name), 'utf8')));
   assert.deepEqual(withThem, ['s3-credentials-worker.js']);
   assert.deepEqual(code.match(/(from|import\()\s*"@(aws|smithy)/g), null);
-  assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^@smithy\/core$[^]*Apache License/m);
+  assert.match(readFileSync(join(lib, 'licenses.txt'), 'utf8'), /^@smithy\/core@[\d.]+$[^]*Apache License/m);
+});
+
+test('the lists of licences name each bundled package with its locked version', () => {
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
+  const text = ['licenses.txt', 'ui/licenses.txt'].map((name) => readFileSync(join(lib, name), 'utf8')).join('\n');
+  const listed = new Map([...text.matchAll(/^(\S+)@(\d\S+)$/gm)].map(([, name, version]) => [name, version]));
+  for (const name of ['croner', 'commander', 'preact', 'uplot', '@aws-sdk/core', '@smithy/core'])
+    assert.ok(listed.has(name), name);
+  for (const [name, version] of listed) assert.equal(version, packages[`node_modules/${name}`].version, name);
 });
