@@ -17,7 +17,7 @@ LABEL org.opencontainers.image.title="kvorum" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /build/node_modules /app/node_modules
 COPY --from=build /build/lib /app/lib
-COPY package.json LICENSE deploy/docker/healthcheck.mjs /app/
+COPY package.json LICENSE NOTICE deploy/docker/healthcheck.mjs /app/
 RUN ln -s /app/lib/bin.js /usr/local/bin/kvorum \
  && install -d -o node -g node -m 0700 /data
 ENV NODE_ENV=production \

@@ -21,7 +21,7 @@ export function checkContent(folder) {
     statSync(join(path, file)).isFile() && readFileSync(join(path, file)).includes('KVORUM_TEST_SWITCH');
   assert.deepEqual(files.filter(hasSwitch), [], 'only the crash test may know the variable that plants a bug');
   const docs = filesIn(join(root, 'docs')).map((name) => `docs/${name}`);
-  for (const file of ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', ...docs])
+  for (const file of ['README.md', 'LICENSE', 'NOTICE', 'CHANGELOG.md', 'CONTRIBUTING.md', ...docs])
     if (!files.includes(file)) throw new Error(`the package lacks ${file}`);
   const pages = files.filter((file) => file.endsWith('.md'));
   assert.deepEqual(deadLinks(path, pages), []);
