@@ -12,7 +12,7 @@ import { root } from '../../scripts/lib/root.mjs';
 import { runStep } from './steps.mjs';
 
 /** All that the PATH has, beside `kvorum`, `node` and `esbuild`. */
-export const PROGRAMS = 'bash cat cp curl fish grep hostname ln mkdir nohup openssl sh zsh'.split(' ');
+export const PROGRAMS = 'bash cat cp curl fish grep hostname ln mkdir mv nohup openssl sh zsh'.split(' ');
 
 const USER = 1000;
 /** Folders that the docs write to. They lead into /data. */

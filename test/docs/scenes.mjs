@@ -295,7 +295,7 @@ async function closeCluster(here, line) {
   await run('kvorum auth enable', 'secret');
   await run('kvorum login root', 'secret');
   for (const step of ['role add shop', 'role grant shop', 'user add shop']) await run(`kvorum ${step}`);
-  await run('(umask 077; kvorum token create');
+  await run('(umask 077; kvorum token create web --for');
   await run('kvorum put');
   const after = await here.open('TOKEN=$(cat shop.token) node shop.mjs', /running/);
   before.pressEnter();
@@ -308,8 +308,16 @@ async function closeCluster(here, line) {
   assert.deepEqual(statuses, ['401', '200', '200', '403']);
 
   assert.equal(after.output, 'running\n');
-  await run('kvorum token revoke');
+  await run('kvorum token revoke web');
   assert.match(await after.endsWith(1), /UNAUTHENTICATED/);
+  await here.run('kvorum token create web-jan --for shop > shop.token && kvorum put shop/month January');
+  const watch = await here.open('kvorum watch shop/month --from-revision 1 --token-file shop.token', /January/);
+  for (const step of ['(umask 077; kvorum token create web-feb', 'mv next', 'kvorum token revoke web-jan'])
+    await run(step);
+  await here.run('kvorum put shop/month February');
+  await watch.prints(/February/);
+  await watch.stop();
+  await here.run('kvorum token revoke web-feb');
   await run('kvorum role revoke shop');
   await run('kvorum user revoke');
   assert.equal(await statusOf(ada), '403');
