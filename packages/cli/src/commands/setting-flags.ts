@@ -24,7 +24,10 @@ export function addSettingFlags(
     const argument = kind === 'boolean' ? `[${placeholder}]` : `<${placeholder}>`;
     const option = new Option(`${flag} ${argument}`, text);
     if (isRepeatable)
-      option.argParser((given: string, before: string[] = []) => [...before, ...given.split(BETWEEN_ITEMS)]);
+      option.argParser((given: string, before: string[] | undefined) => [
+        ...(before ?? []),
+        ...given.split(BETWEEN_ITEMS),
+      ]);
     command.addOption(option);
   }
 }
