@@ -40,6 +40,7 @@ const age = (...rest) => ofQueue('oldest_waiting_seconds', 'queue="a"', ...rest)
 const paused = (...rest) => ofQueue('paused', 'queue="a"', ...rest);
 const dead = (...rest) => ofQueue('jobs', 'queue="a",state="dead"', ...rest);
 const leftOut = (...rest) => ofQueue('left_out', 'reason="limit"', ...rest);
+const sources = { series: 'kvorum_queue_sources{job="shop",instance="3"}', values: '1x60' };
 /** One minute after the end of a series with `x60`. */
 const successor = { id: 2, from: 62 };
 const [backlog, letters, incomplete] = ['QueueBacklog', 'QueueDeadLetters', 'QueuesLeftOut'].map((name) => [
@@ -84,7 +85,8 @@ const cases = [
   ['a dead letter just before a takeover', [dead('5x58 6 6'), dead('6x60', successor)], 61, letters],
   ['queues left out for 9 minutes', [leftOut('1x60')], 9, []],
   ['queues left out for 10 minutes', [leftOut('1x60')], 10, incomplete],
-  ['no queues left out', [leftOut('0x60')], 30, []],
+  ['no queues left out', [sources, leftOut('0x60')], 30, []],
+  ['a reporter without the option', [sources, leftOut('0x10')], 30, incomplete],
 ];
 
 for (const [what, series, minute, firing] of cases) {

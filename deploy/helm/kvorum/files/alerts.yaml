@@ -159,9 +159,12 @@ groups:
           summary: The queue {{ $labels.prefix }}{{ $labels.queue }} of {{ $labels.keyspace }} has new dead letters.
           runbook: docs/queues.md#alerting
       - alert: KvorumQueuesLeftOut
-        expr: max by (namespace, job, keyspace, prefix, reason) (last_over_time(kvorum_queue_left_out[2m])) > 0
+        # Also if no node reports, because the one whose turn it is lacks the option.
+        expr: >-
+          max by (namespace, job, keyspace, prefix, reason) (last_over_time(kvorum_queue_left_out[2m])) > 0
+          or (max by (namespace, job) (kvorum_queue_sources) unless on (namespace, job) last_over_time(kvorum_queue_left_out[2m]))
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Queues of {{ $labels.keyspace }} have no metrics: {{ $value }} ({{ $labels.reason }})."
+          summary: "{{ if $labels.reason }}Queues of {{ $labels.keyspace }} have no metrics: {{ $value }} ({{ $labels.reason }}).{{ else }}No node reports queues; set queueMetrics on all nodes.{{ end }}"
           runbook: docs/queues.md#alerting

@@ -98,7 +98,9 @@ async function serve(deps: CommandDeps, flags: ServeFlags, defaults: Record<stri
     const { logLevel, logFormat, tuneV8 } = settings.process;
     const log = await createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
     if (!tuneV8 && settings.origins.get('tuneV8')?.source === 'default')
-      log.info(`V8's flags stay as they are above Node.js ${TUNED_NODE_MAX}; to save CPU, try the option tuneV8`);
+      log.info(
+        `V8's flags stay as they are above Node.js ${TUNED_NODE_MAX}; to save CPU and memory, try the option tuneV8`,
+      );
     const startNode = await deps.loadStartNode({ tuneV8 });
     const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
     const runner =

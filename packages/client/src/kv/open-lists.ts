@@ -5,8 +5,8 @@
  *
  * A list leaves with its first row. From then on its reader sets the pace, and may itself wait for another list.
  *
- * A fixed bound would limit the rate of lists to distant servers. So it grows with the time of the quickest list,
- * which an overload does not change.
+ * A fixed bound would limit the rate of lists to distant servers. So it grows with the time of the quickest list.
+ * A client that starts during an overload takes that for distance, until one of its lists is quick.
  */
 import { hasTimeForAnother } from '../base/attempt-times.js';
 import { Deferred } from '../base/deferred.js';

@@ -162,6 +162,8 @@ export interface NodeMetrics {
   readonly log: LogMetrics;
   memory: readonly MemoryPart[];
   queues: QueueMetrics;
+  /** The items of the option `queueMetrics`, whether or not this node reports. */
+  queueSources: number;
 }
 
 /** An item of the option `queueMetrics`. */
@@ -214,6 +216,7 @@ export function createNodeMetrics(): NodeMetrics {
     http: createHttpMetrics(),
     memory: [],
     queues: [],
+    queueSources: 0,
     grpc: { methods: new Map(), openCalls: 0, openConnections: 0 },
     gate: { waitingCalls: 0, refusedCalls: 0, droppedCalls: 0 },
     wal: {

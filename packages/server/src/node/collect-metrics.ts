@@ -24,6 +24,7 @@ export function collectMetrics(deps: CollectDeps): void {
   metrics.certificates.expiriesMs = security.expiries();
   metrics.backups = backupSchedule?.metrics();
   metrics.queues = deps.queueReporter.metrics();
+  metrics.queueSources = deps.queueReporter.sourceCount;
   metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
   metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
   metrics.memory = budget.parts();

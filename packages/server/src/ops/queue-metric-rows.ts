@@ -1,4 +1,4 @@
-/** The metrics of queues. Only the node that reports them has values: see `queue-reporter.ts`. */
+/** The metrics of queues. Only the node that reports them has their figures: see `queue-reporter.ts`. */
 import type { QueueFigures } from '../env/node-metrics.js';
 import type { NumberMetric, Sample } from './metric-list.js';
 
@@ -20,6 +20,13 @@ export const queueMetricRows: readonly NumberMetric[] = [
         [{ keyspace, prefix, reason: 'limit' }, overLimit],
         [{ keyspace, prefix, reason: 'unreadable' }, unreadable],
       ]),
+  },
+  {
+    type: 'gauge',
+    name: 'kvorum_queue_sources',
+    help: 'Items of queueMetrics, on every node that has any.',
+    labels: [],
+    read: ({ counts }) => (counts.queueSources === 0 ? [] : [[{}, counts.queueSources]]),
   },
 ];
 

@@ -1,4 +1,4 @@
-/** Finds and reads queues for their metrics, with the client's code. No read goes through all jobs of a queue. */
+/** Finds and reads queues for their metrics, with the client's code. It reads each active job's mark, but no other jobs. */
 import { Buffer } from 'node:buffer';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
@@ -19,6 +19,10 @@ import { operations } from '../service/operations/operations.js';
 /** Of a search, and of reading one queue. */
 const TIME_LIMIT_MS = 10_000;
 const PAGE_KEYS = 32;
+/** In a folder that cannot be skipped. */
+const LARGE_PAGE_KEYS = 1_000;
+/** All queues are read together, and not through the gate. */
+const GETS_PER_QUEUE = 32;
 /** In each shard. A large queue takes one page for each kind of its keys. */
 const PAGES_MAX = 2_000;
 
@@ -63,25 +67,38 @@ export async function readQueue(deps: QueueReadDeps, source: QueueSource, name: 
   }
 }
 
-/** After a page that ends with a key of a queue, it skips the other keys of that kind. */
+/**
+ * After a page that ends with a key of a queue, it skips the other keys of that kind. It has to read them if another
+ * queue is among them, as `mail/dead` is among the dead letters of `mail`.
+ */
 async function search({ clock, execute }: Requester, folder: Buffer, add: (name: string) => void): Promise<void> {
   const deadline = new Deadline({ clock: clientClock(clock) }, { timeoutMs: TIME_LIMIT_MS });
+  const isFlat = async (prefix: Uint8Array): Promise<boolean> => {
+    const { count, revision } = await execute(operations.count, { prefix }, deadline.leftMs || 1);
+    return count === (await execute(operations.count, { prefix, revision, shallow: true }, deadline.leftMs || 1)).count;
+  };
   let from: Uint8Array | undefined = folder;
-  for (let page = 0; page < PAGES_MAX; page += 1) {
-    const request: ListOptions = { prefix: folder, from, limit: PAGE_KEYS, keysOnly: true };
+  for (let page = 0, limit = PAGE_KEYS; page < PAGES_MAX; page += 1) {
+    const request: ListOptions = { prefix: folder, from, limit, keysOnly: true };
     if (deadline.leftMs === 0) throw deadline.error(false);
     const { pages } = await execute(operations.list, request, deadline.leftMs || 1);
     let count = 0;
+    let kind: Buffer | undefined;
     for await (const rows of pages) {
       for (const row of rows) {
         const key = Buffer.from(row.key);
         const name = queueNameIn(key.toString('utf8', folder.length));
         if (name !== undefined) add(name);
-        from = name === undefined ? keyAfter(key) : prefixEnd(key.subarray(0, key.lastIndexOf('/') + 1));
+        kind = name === undefined ? undefined : key.subarray(0, key.lastIndexOf('/') + 1);
+        from = keyAfter(key);
         count += 1;
       }
     }
-    if (count < PAGE_KEYS) return;
+    if (count < limit) return;
+    limit = PAGE_KEYS;
+    if (kind === undefined) continue;
+    if (await isFlat(kind)) from = prefixEnd(kind);
+    else limit = LARGE_PAGE_KEYS;
   }
   throw new Error(`there are too many keys below ${JSON.stringify(folder.toString())} to find all queues`);
 }
@@ -93,6 +110,7 @@ function requesterOf({ clock, execute }: QueueReadDeps, keyspace: string, slot?:
     keyspace,
     historyId: undefined,
     isGone: false,
+    getsAtOnce: GETS_PER_QUEUE,
     async execute(operation, request, timeoutMs) {
       const call = { keyspace, caller: 'local', timeoutMs, historyId: requester.historyId, slot } as const;
       if (operation.name !== operations.list.name) return execute(operation, request, call);

@@ -120,6 +120,30 @@ test('a reported queue keeps its place, until it has been empty for a while', as
   assert.deepEqual([await rig.values(/"limit"/), await rig.values(/"(q0|first)".*waiting"/)], [[0, 0], [1]]);
 });
 
+test('a queue is found whose keys are among the jobs or dead letters of another', async (t) => {
+  const rig = await Rig.open(t, 1, { queueMetrics: 'default' });
+  const folders = { 'mail/dead': 1_500, 'mail/dead/jobs': 1, 'mail/jobs': 40, 'mail/jobs/x/jobs': 2, 'next/jobs': 3 };
+  for (const [folder, count] of Object.entries(folders)) await rig.put('default', rig.keys(`queues/${folder}/`, count));
+  await rig.round();
+  assert.deepEqual(
+    (await rig.scrape(/waiting"|^sources/)).map((line) => line.replace(/.*queue=|,state.*}/g, '')).sort(),
+    ['"mail" 40', '"mail/dead" 1', '"mail/jobs/x" 2', '"next" 3', 'sources 1'],
+  );
+});
+
+test('a queue that is gone and cannot be read gives up its place', async (t) => {
+  const rig = await Rig.open(t, 1, { queueMetrics: 'shop' });
+  await rig.create('shop', 1);
+  await rig.put('shop', rig.keys('queues/a/jobs/', 1));
+  await rig.round();
+  await rig.drive(rig.node(1).cluster.keyspaces.drop('shop'));
+  await rig.create('shop', 1, { maxBytes: 2 ** 20, whenFull: 'evict' });
+  await rig.round();
+  assert.deepEqual(await rig.values(/unreadable/), [1]);
+  await rig.pass(EMPTY_MS + ROUND_MS);
+  assert.deepEqual(await rig.values(/unreadable/), [0]);
+});
+
 test('a name above the limit is left out', async (t) => {
   const rig = await Rig.open(t, 1, { queueMetrics: 'default' });
   for (const length of [NAME_LENGTH_MAX, NAME_LENGTH_MAX + 1])

@@ -70,6 +70,10 @@ export class QueueReporter {
     if (!this.#isReading && nowMs >= this.#leadership.nextRoundMs) void this.#round(this.#leadership);
   }
 
+  get sourceCount(): number {
+    return this.#sources.length;
+  }
+
   /** Empty unless this node reports. */
   metrics(): QueueMetrics {
     const last = this.#lasting()?.last;
@@ -125,6 +129,7 @@ export class QueueReporter {
 
   /** Also reads the queues that the search has not found, because it may have failed or ended early. */
   async #readAll(source: Source, errors: unknown[], nowMs: number): Promise<QueueFigures[]> {
+    const isSearched = errors.length === 0;
     const read = async ([name, seenMs]: readonly [string, number]): Promise<QueueFigures[]> => {
       try {
         const figures = await readQueue(this.#deps, source, name);
@@ -134,6 +139,7 @@ export class QueueReporter {
         return [figures];
       } catch (error) {
         errors.push(error);
+        if (isSearched && nowMs - seenMs >= EMPTY_MS) source.seenMs.delete(name);
         return [];
       }
     };

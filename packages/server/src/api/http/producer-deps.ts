@@ -41,7 +41,9 @@ export interface StepOptions {
   readonly isFinal?: (error: KvorumError) => boolean;
 }
 
-export type Requester = Pick<Exchange, 'clock' | 'execute' | 'historyId' | 'isGone' | 'keyspace'>;
+export type Requester = Pick<Exchange, 'clock' | 'execute' | 'historyId' | 'isGone' | 'keyspace'> & {
+  readonly getsAtOnce?: number;
+};
 type Execute = Requester['execute'];
 
 /** The calls know only the options that queues pass. */
@@ -84,8 +86,9 @@ export async function producerDeps(
       get,
       async getMany(keys, options) {
         const rows: (KeyValue | undefined)[] = [];
-        for (let at = 0; at < keys.length; at += GETS_AT_ONCE)
-          rows.push(...(await Promise.all(keys.slice(at, at + GETS_AT_ONCE).map((key) => get(key, options)))));
+        const { getsAtOnce = GETS_AT_ONCE } = exchange;
+        for (let at = 0; at < keys.length; at += getsAtOnce)
+          rows.push(...(await Promise.all(keys.slice(at, at + getsAtOnce).map((key) => get(key, options)))));
         return rows;
       },
       list(options = {}) {
