@@ -11,6 +11,9 @@ const CALL_BYTES = 64;
 /** Below this number, calls go into one message, even if several servers could take them. */
 const SHARE_MIN = 32;
 
+/** While batches wait, single writes may take this many sequence numbers more than those. */
+const SINGLES_AHEAD_MAX = 64;
+
 function bytesOf(operation: Operation): number {
   if (operation.kind === 'write') return operation.request.key.length + (operation.request.value?.length ?? 0);
   return operation.kind === 'single' ? 0 : operation.key.length;
@@ -33,19 +36,37 @@ export type LaneQueues = Readonly<Record<LaneIndex, CallQueue>>;
 
 export function laneQueues(operationsMax: number, sessions: SessionSource | undefined): LaneQueues {
   const queue = (): CallQueue => new CallQueue(operationsMax, sessions);
-  return [queue(), queue(), queue(), queue(), new CallQueue(1, sessions), new CallQueue(1, undefined)];
+  // Single writes are sent first. Under overload, they would take every number that the session's window frees.
+  let singlesAhead = 0;
+  const writes: CallQueue = new CallQueue(operationsMax, sessions, {
+    mayNumber: () => true,
+    onNumbered: () => (singlesAhead = Math.max(0, singlesAhead - 1)),
+  });
+  const singles = new CallQueue(1, sessions, {
+    mayNumber: () => singlesAhead < SINGLES_AHEAD_MAX || writes.length === 0,
+    onNumbered: () => (singlesAhead = writes.length === 0 ? 0 : singlesAhead + 1),
+  });
+  return [writes, queue(), queue(), queue(), singles, new CallQueue(1, undefined)];
+}
+
+/** How a queue shares the sequence numbers of a session with another. */
+interface Sharing {
+  mayNumber(): boolean;
+  onNumbered(): void;
 }
 
 export class CallQueue {
   readonly #operationsMax: number;
   readonly #sessions: SessionSource | undefined;
+  readonly #sharing: Sharing | undefined;
   readonly #fresh = new Fifo<Operation>();
   readonly #again = new Fifo<Operation>();
   /** The average response size of recent calls. */
   #answerBytes = 0;
 
   /** @param sessions source of sequence numbers; without it writes have none */
-  constructor(operationsMax: number, sessions: SessionSource | undefined) {
+  constructor(operationsMax: number, sessions: SessionSource | undefined, sharing?: Sharing) {
+    this.#sharing = sharing;
     this.#operationsMax = operationsMax;
     this.#sessions = sessions;
   }
@@ -117,11 +138,13 @@ export class CallQueue {
   #stamp(operation: Operation): boolean {
     if (this.#sessions === undefined) return true;
     if (operation.session !== undefined) return true;
+    if (this.#sharing?.mayNumber() === false) return false;
     const session = this.#sessions.current();
     const sequence = session?.window.take();
     if (sequence === undefined) return false;
     operation.session = session;
     operation.sequence = sequence;
+    this.#sharing?.onNumbered();
     return true;
   }
 }

@@ -237,6 +237,29 @@ test('writes wait while the window of their session is full', async () => {
   await clock.until(client.close());
 });
 
+for (const [many, few] of [
+  ['transactions', 'sets'],
+  ['sets', 'transactions'],
+] as const) {
+  test(`a backlog of ${many} does not starve later ${few}`, async () => {
+    const cluster = new FakeCluster(addresses);
+    cluster.store.window = 100;
+    cluster.store.txn = () => kvMethods.txn.response.encode({ succeeded: true, revision: 1, results: [{ set: {} }] });
+    const client = createClient(addresses, {}, cluster.deps);
+    const { clock } = cluster;
+    const calls: Record<'sets' | 'transactions', () => Promise<unknown>> = {
+      sets: () => client.set('k', 'v'),
+      transactions: () => client.txn().set('k', 'v').commit(),
+    };
+    let ended = 0;
+    const backlog = Promise.all(Array.from({ length: 1_000 }, () => calls[many]().then(() => (ended += 1))));
+    await clock.until(Promise.all(Array.from({ length: 50 }, calls[few])));
+    assert.ok(ended <= 300, `${ended} of the backlog came first`);
+    await clock.until(backlog);
+    await clock.until(client.close());
+  });
+}
+
 test('without a session, writes fail with the reason: at once, or at their deadline', async () => {
   const { cluster, client } = await start({ timeoutMs: 500 });
   const { clock } = cluster;

@@ -229,6 +229,8 @@ export class Dispatcher {
     this.#pump(Lane.singleWrite);
     this.#pump(Lane.lease);
     this.#pump(Lane.write);
+    // Those that have let the batches go first.
+    this.#pump(Lane.singleWrite);
     this.#pump(Lane.read);
     this.#pump(Lane.localRead);
     this.#pump(Lane.leaderRead);
