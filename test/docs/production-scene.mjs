@@ -82,7 +82,7 @@ async function signIn({ own, line, type }) {
 }
 
 async function addApplication({ own, type }) {
-  for (const step of ['keyspace create shop', 'role add', 'role grant', 'user add'])
+  for (const step of ['keyspace alter default', 'keyspace create shop', 'role add', 'role grant', 'user add'])
     await type(`production: kvorum ${step}`);
   await type('production: (umask 077; kvorum token');
   own.write('app.mjs', snippetsOf('production')[0].code);
