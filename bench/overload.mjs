@@ -44,7 +44,8 @@ async function compare(kinds) {
   figure('goodput at three times the capacity', results[0].points[LOADS.indexOf(3)][1], '%', { least: 30 });
   if (options.chart === undefined) return;
   const x = { title: 'load, as a multiple of the capacity', max: LOADS.at(-1), step: 1 };
-  const y = { title: 'goodput, % of the capacity', max: 120, step: 20 };
+  const highest = Math.max(...lines.flatMap(({ points }) => points.map(([, goodput]) => goodput)));
+  const y = { title: 'goodput, % of the capacity', max: 20 * Math.ceil(highest / 20), step: 20 };
   writeFileSync(options.chart, lineChart({ x, y, lines }));
 }
 
