@@ -8,7 +8,7 @@ import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 
 export interface CollectDeps
-  extends Pick<NodeParts, 'budget' | 'env' | 'loop' | 'metrics' | 'ports' | 'security' | 'sockets'> {
+  extends Pick<NodeParts, 'budget' | 'env' | 'loop' | 'metrics' | 'options' | 'ports' | 'security' | 'sockets'> {
   readonly membership: Pick<NodeMembership, 'directory'>;
   readonly backupSchedule: BackupSchedule | undefined;
   readonly audit: Audit;
@@ -24,7 +24,7 @@ export function collectMetrics(deps: CollectDeps): void {
   metrics.certificates.expiriesMs = security.expiries();
   metrics.backups = backupSchedule?.metrics();
   metrics.queues = deps.queueReporter.metrics();
-  metrics.queueSources = deps.queueReporter.sourceCount;
+  metrics.queueSources = deps.options.queueMetrics.length;
   metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
   metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
   metrics.memory = budget.parts();

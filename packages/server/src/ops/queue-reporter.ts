@@ -70,10 +70,6 @@ export class QueueReporter {
     if (!this.#isReading && nowMs >= this.#leadership.nextRoundMs) void this.#round(this.#leadership);
   }
 
-  get sourceCount(): number {
-    return this.#sources.length;
-  }
-
   /** Empty unless this node reports. */
   metrics(): QueueMetrics {
     const last = this.#lasting()?.last;

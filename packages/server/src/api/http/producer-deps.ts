@@ -1,7 +1,7 @@
 /**
- * Lets the client's code for queues run in a node, for one HTTP request or for metrics. Each read and write goes through the request's
- * `execute`, so it has the caller's rights. That code decides by `ClientError` what to repeat and what is partly done,
- * so the node's errors are wrapped on their way in, and unwrapped for the answer.
+ * Lets the client's code for queues run in a node, for one HTTP request or for metrics. Each read and write goes through
+ * the requester's `execute`, so it has the caller's rights. That code decides by `ClientError` what to repeat and what
+ * is partly done, so the node's errors are wrapped on their way in, and unwrapped for the answer.
  */
 import { AbortListeners } from '@kvorum/client/internal/base/abort-listeners.js';
 import type { Bytes } from '@kvorum/client/internal/base/bytes.js';
