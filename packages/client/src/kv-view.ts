@@ -123,6 +123,16 @@ export class KvView extends KeyCalls implements Kv {
     if (#recipes in kv) refuseCache(kv.#recipes, recipes);
   }
 
+  /** For the command: whether no key has a further slash after this prefix. False if that is unknown. */
+  static async isFlat(kv: Kv, prefix: Uint8Array): Promise<boolean> {
+    if (!(#recipes in kv)) return false;
+    const [first] = await kv.list({ prefix, limit: 1, keysOnly: true }).toArray();
+    // A list of several slots has no revision.
+    const range = { prefix, revision: first?.revision || undefined };
+    const [all, shallow] = await Promise.all([kv.count(range), countKeys(kv.#listDeps(), range, true)]);
+    return all === shallow;
+  }
+
   prefix(prefix: Bytes): Kv {
     return viewOf(this.#parts, this.#verbs.prefix.nested(prefix), new Closer(prefixClosed, this.#verbs.closer));
   }

@@ -90,6 +90,27 @@ test('--max-age fails for an old job', async (t) => {
   assert.deepEqual([code, err.split('\n')[0]], [1, 'kvorum: jobs have waited longer than 2h in: q']);
 });
 
+for (const shards of [undefined, 2]) {
+  test(`list finds a queue among the jobs or dead letters of another; shards: ${shards ?? 'none'}`, async (t) => {
+    const { node, ok } = await start(t);
+    await node.cluster.keyspaces.create('s', { shards });
+    const jobs = {
+      '{mail}': 1_500,
+      '{mail}/jobs/x': 2,
+      '{mail}/jobs/x/jobs/y': 300,
+      '{mail}/order/z': 1,
+      '{next}/a': 3,
+    };
+    for (const [name, count] of Object.entries(jobs))
+      await node.keyspace('s').queue(name).addMany(Array(count).fill(0));
+    const { queues } = JSON.parse(await ok('queue list --keyspace s --json')) as {
+      queues: { name: string; waiting: number }[];
+    };
+    const found = queues.map(({ name, waiting }) => [name === 'mail' ? '{mail}' : name, waiting]);
+    assert.deepEqual(Object.fromEntries(found), jobs);
+  });
+}
+
 test('in a sharded keyspace below a prefix, a grant on one queue is enough', async (t) => {
   const { node, env, kvorum, ok } = await start(t);
   await node.cluster.keyspaces.create('s', { shards: 2 });

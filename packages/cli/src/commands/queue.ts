@@ -1,13 +1,15 @@
 /** `kvorum queue`: shows and manages job queues. */
 import { type AddOneOptions, type JobState, type Kv, type Queue } from '@kvorum/client';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
+import { KvView } from '@kvorum/client/internal/kv-view.js';
 import { type ClearState, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { JsonText } from '@kvorum/client/internal/recipes/queue/job-json.js';
 import { PRIORITY_MAX } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { jobStates, PAGE_JOBS_MAX } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { searchQueues } from '@kvorum/client/internal/recipes/queue/queue-search.js';
 import { jsonOrText } from '@kvorum/client/internal/recipes/queue/stored-values.js';
-import { keyAfter, prefixEnd, requestBytesMax } from '@kvorum/protocol';
-import { queueNameIn, recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { requestBytesMax } from '@kvorum/protocol';
+import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
 import { showJson } from '../bytes-text.js';
@@ -297,20 +299,19 @@ function print({ stdout }: Terminal, { json }: QueueFlags, result: object | stri
   printLines(stdout, json === true ? [typeof result === 'string' ? result : showJson(result)] : lines);
 }
 
-/** Skips the rest of each large folder, so the number of jobs does not matter. */
 async function findQueues(kv: Kv): Promise<string[]> {
-  const prefix = recipeFolders.queue;
-  const names = new Set<string>();
-  let start: Uint8Array | undefined;
-  do {
-    const rows = await kv.list({ prefix, start, limit: KEYS_PER_REQUEST, keysOnly: true }).toArray();
-    const found = rows.map((row) => queueNameIn(row.keyText().slice(prefix.length)));
+  const folder = Buffer.from(recipeFolders.queue);
+  let hasAddedTags = false;
+  const list = async (start: Uint8Array, limit: number): Promise<Uint8Array[]> => {
+    const rows = await kv.list({ prefix: folder, start, limit, keysOnly: true }).toArray();
     // Only a list of several slots has no revision. There, the client puts braces around each name.
-    for (const name of found) if (name !== undefined) names.add(rows[0]?.revision === 0 ? untaggedName(name) : name);
-    const last = rows[KEYS_PER_REQUEST - 1]?.key;
-    start =
-      last && (found.at(-1) ? prefixEnd(last.subarray(0, Buffer.from(last).lastIndexOf('/') + 1)) : keyAfter(last));
-  } while (start !== undefined);
+    hasAddedTags ||= rows[0]?.revision === 0;
+    return rows.map(({ key }) => key);
+  };
+  const isFlat = (prefix: Uint8Array): Promise<boolean> => KvView.isFlat(kv, prefix);
+  const names = new Set<string>();
+  for await (const page of searchQueues({ folder, pageKeys: KEYS_PER_REQUEST, list, isFlat }))
+    for (const name of page) names.add(hasAddedTags ? untaggedName(name) : name);
   return [...names].sort();
 }
 

@@ -5,8 +5,9 @@ import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
 import { pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
 import { countJobs, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
-import { hasTag, keyAfter, KvorumError, prefixEnd } from '@kvorum/protocol';
-import { queueNameIn, recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
+import { searchQueues } from '@kvorum/client/internal/recipes/queue/queue-search.js';
+import { hasTag, KvorumError } from '@kvorum/protocol';
+import { recipeFolders, untaggedName } from '@kvorum/protocol/internal/recipe-keys.js';
 import { nodeError, producerDeps, type Requester } from '../api/http/producer-deps.js';
 import { clientClock } from '../env/client-clock.js';
 import type { Clock, Random } from '../env/env.js';
@@ -19,8 +20,6 @@ import { operations } from '../service/operations/operations.js';
 /** Of a search, and of reading one queue. */
 const TIME_LIMIT_MS = 10_000;
 const PAGE_KEYS = 32;
-/** In a folder that cannot be skipped. */
-const LARGE_PAGE_KEYS = 1_000;
 /** All queues are read together, and not through the gate. */
 const GETS_PER_QUEUE = 32;
 /** In each shard. A large queue takes one page for each kind of its keys. */
@@ -67,40 +66,25 @@ export async function readQueue(deps: QueueReadDeps, source: QueueSource, name: 
   }
 }
 
-/**
- * After a page that ends with a key of a queue, it skips the other keys of that kind. It has to read them if another
- * queue is among them, as `mail/dead` is among the dead letters of `mail`.
- */
 async function search({ clock, execute }: Requester, folder: Buffer, add: (name: string) => void): Promise<void> {
   const deadline = new Deadline({ clock: clientClock(clock) }, { timeoutMs: TIME_LIMIT_MS });
+  let pagesLeft = PAGES_MAX;
+  const list = async (from: Uint8Array, limit: number): Promise<Uint8Array[]> => {
+    if (pagesLeft === 0)
+      throw new Error(`there are too many keys below ${JSON.stringify(folder.toString())} to find all queues`);
+    if (deadline.leftMs === 0) throw deadline.error(false);
+    pagesLeft -= 1;
+    const request: ListOptions = { prefix: folder, from, limit, keysOnly: true };
+    const { pages } = await execute(operations.list, request, deadline.leftMs || 1);
+    const keys: Uint8Array[] = [];
+    for await (const rows of pages) for (const { key } of rows) keys.push(Buffer.from(key));
+    return keys;
+  };
   const isFlat = async (prefix: Uint8Array): Promise<boolean> => {
     const { count, revision } = await execute(operations.count, { prefix }, deadline.leftMs || 1);
     return count === (await execute(operations.count, { prefix, revision, shallow: true }, deadline.leftMs || 1)).count;
   };
-  let from: Uint8Array | undefined = folder;
-  for (let page = 0, limit = PAGE_KEYS; page < PAGES_MAX; page += 1) {
-    const request: ListOptions = { prefix: folder, from, limit, keysOnly: true };
-    if (deadline.leftMs === 0) throw deadline.error(false);
-    const { pages } = await execute(operations.list, request, deadline.leftMs || 1);
-    let count = 0;
-    let kind: Buffer | undefined;
-    for await (const rows of pages) {
-      for (const row of rows) {
-        const key = Buffer.from(row.key);
-        const name = queueNameIn(key.toString('utf8', folder.length));
-        if (name !== undefined) add(name);
-        kind = name === undefined ? undefined : key.subarray(0, key.lastIndexOf('/') + 1);
-        from = keyAfter(key);
-        count += 1;
-      }
-    }
-    if (count < limit) return;
-    limit = PAGE_KEYS;
-    if (kind === undefined) continue;
-    if (await isFlat(kind)) from = prefixEnd(kind);
-    else limit = LARGE_PAGE_KEYS;
-  }
-  throw new Error(`there are too many keys below ${JSON.stringify(folder.toString())} to find all queues`);
+  for await (const names of searchQueues({ folder, pageKeys: PAGE_KEYS, list, isFlat })) names.forEach(add);
 }
 
 /** @param slot sends all requests to its shard */

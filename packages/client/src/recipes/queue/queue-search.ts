@@ -1,0 +1,41 @@
+/**
+ * Finds queues by their keys, for the command and for a node's metrics. After a page that ends with a key of a queue, it
+ * skips the other keys of that kind, so the number of jobs does not matter. It has to read them if another queue is among
+ * them, as `mail/dead` is among the dead letters of `mail`.
+ */
+import { keyAfter, prefixEnd } from '@kvorum/protocol';
+import { queueNameIn } from '@kvorum/protocol/internal/recipe-keys.js';
+
+export interface QueueSearch {
+  /** The prefix of all queues. */
+  readonly folder: Uint8Array;
+  readonly pageKeys: number;
+  /** The first keys in the folder from `start` on. */
+  readonly list: (start: Uint8Array, limit: number) => Promise<readonly Uint8Array[]>;
+  /** Whether no key has a further slash after this prefix. */
+  readonly isFlat: (prefix: Uint8Array) => Promise<boolean>;
+}
+
+/** In a folder that cannot be skipped. */
+const LARGE_PAGE_KEYS = 1_000;
+const SLASH = 0x2f;
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** Yields the stored names on each page, with repeats. */
+export async function* searchQueues({ folder, pageKeys, list, isFlat }: QueueSearch): AsyncGenerator<string[]> {
+  let start: Uint8Array | undefined = folder;
+  let limit = pageKeys;
+  while (start !== undefined) {
+    const keys: readonly Uint8Array[] = await list(start, limit);
+    const names = keys.map((key) => queueNameIn(decoder.decode(key.subarray(folder.length))));
+    yield names.filter((name) => name !== undefined);
+    const last = keys[limit - 1];
+    if (last === undefined) return;
+    start = keyAfter(last);
+    limit = pageKeys;
+    if (names.at(-1) === undefined) continue;
+    const kind = last.subarray(0, last.lastIndexOf(SLASH) + 1);
+    if (await isFlat(kind)) start = prefixEnd(kind);
+    else limit = LARGE_PAGE_KEYS;
+  }
+}
