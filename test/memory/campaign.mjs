@@ -11,7 +11,7 @@ const MEBIBYTES = 512;
 const REPORT_MS = 15_000;
 
 /** Resolves with whether all went well. */
-export async function runCampaign({ seconds, areKeysLast }, onStarted) {
+export async function runCampaign({ seconds, areKeysLast, flags }, onStarted) {
   const cluster = new LimitedNodes();
   let leaking = [];
   const endLeaks = () => Promise.all(leaking.map((worker) => worker.terminate()));
@@ -19,7 +19,7 @@ export async function runCampaign({ seconds, areKeysLast }, onStarted) {
   onStarted(close);
   const problems = [];
   try {
-    await cluster.create(3, MEBIBYTES);
+    await cluster.create(3, MEBIBYTES, flags);
     const token = await addUser(cluster, 'shop');
     const blog = new Reader(cluster, await addUser(cluster, 'blog'), problems);
     await blog.untilWritten();

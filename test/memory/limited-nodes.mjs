@@ -31,7 +31,7 @@ export class LimitedNodes {
     return this.nodes.map(({ address }) => address);
   }
 
-  async create(count, mebibytes) {
+  async create(count, mebibytes, flags = []) {
     writeFileSync(join(this.#folder, 'password'), ROOT.password, { mode: 0o600 });
     const ports = await freePorts(2 * count);
     const peers = ports.slice(count).map((port, at) => `${at + 1}=127.0.0.1:${port}`);
@@ -42,6 +42,7 @@ export class LimitedNodes {
         ...['--client-address', `127.0.0.1:${ports[at]}`, '--root-password-file', join(this.#folder, 'password')],
         // The nodes share their cores with the load.
         ...['--memory-bytes', `${mebibytes}MiB`, '--election-timeout-ms', '3000'],
+        ...flags,
       ];
       // In a container, Node.js takes half of the limit for its heap.
       const env = { ...nodeEnvironment(), NODE_OPTIONS: `--max-old-space-size=${mebibytes >> 1}` };

@@ -121,9 +121,10 @@ export class NodeProcess {
   }
 }
 
-/** The demo's nodes ignore the user's KVORUM_ variables. */
+/** The demo's nodes ignore the user's KVORUM_ variables, except the one that can be needed for this Node.js. */
 function withoutSettings(env: NodeProcessOptions['env']): Record<string, string | undefined> {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('KVORUM_')));
+  const isKept = (name: string): boolean => !name.startsWith('KVORUM_') || name === 'KVORUM_TUNE_V8';
+  return Object.fromEntries(Object.entries(env).filter(([name]) => isKept(name)));
 }
 
 const fromNode: z.ZodType<FromNode> = z.discriminatedUnion('type', [

@@ -88,7 +88,7 @@ export function limitCompiler(): void {
  * values are not in it). Keeps the young generation as small as the load allows, and shrinks the heap after a load.
  * In an overload with little CPU, it also limits V8's compiler.
  * This affects the whole process, so it is optional for applications that embed a node; `kvorum serve`, `dev` and
- * `demo` use it.
+ * `demo` use it, unless `tuneV8` is off.
  */
 export function dedicateHeap(): void {
   if (isDedicated) return;
