@@ -1,5 +1,6 @@
 # Each week, one pull request for all small updates, and one for each major one. If `npm run check` then finds a gap in
 # the lockfile, run `npm run lockfile`. The Go modules in test/oracles are left out: tests compare with those versions.
+# So is the Dockerfile: its tag follows the fixes of one major version of Node.js, which the tests also name.
 version: 2
 updates:
   - package-ecosystem: npm

@@ -1,7 +1,7 @@
 /**
  * The public interface of the core: a replica as a state machine. Call its methods, then take the outputs with
  * `ready()`. It does no I/O, and time passes only with `tick()`. Use it from one loop: no method may be called during
- * another call.
+ * another call. Its design and names follow etcd-io/raft; see NOTICE.
  *
  * Longer than 400 lines because it documents every call that a host can make.
  */

@@ -47,12 +47,12 @@ export class DeadLetter<T = unknown> {
     this.#letter = letter;
   }
 
-  /** When the last attempt failed, in milliseconds since 1970. Workers of earlier versions don't store it. */
+  /** When the last attempt failed, in milliseconds since 1970. Can be missing. */
   get failedAtMs(): number | undefined {
     return this.#letter.failedAtMs;
   }
 
-  /** The stack of that error, if it had one and there was room. Workers of earlier versions don't store it. */
+  /** The stack of that error, if it had one and there was room. */
   get stack(): string | undefined {
     return this.#letter.stack;
   }

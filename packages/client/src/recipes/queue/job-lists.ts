@@ -48,7 +48,7 @@ export interface JobInfo<T = unknown> {
   readonly backoff?: number;
   /** Of a dead letter, or of a job in a backoff if there was room: why the last attempt failed. */
   readonly error?: string;
-  /** When that was. Workers of earlier versions don't store it. */
+  /** When that was. Can be missing. */
   readonly failedAtMs?: number;
   /** Of a dead letter: the stack of that error, if it had one and there was room. */
   readonly stack?: string;
