@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { root } from '../../../scripts/lib/root.mjs';
+import { until } from '../../lib/until.mjs';
 import { withCpuLimit } from '../dull/cpu-limit.mjs';
 import { Burst, lateRate, secondsToRecover } from '../lib/burst.mjs';
 import { kvorum } from '../lib/commands.mjs';
@@ -15,6 +16,8 @@ const SECONDS = { warmUp: 10, burst: 20 };
 /** Multiples of the capacity. */
 const CALM_LOAD = 0.3;
 const TOP_MS_MAX = 5_000;
+/** A node logs the end of an overload 10 s after its last refusal. The calm load can be over by then. */
+const END_LOGGED_MS_MAX = 10_000;
 /** The bystander's writes: the pause between them, their limit, and the share that must meet it. */
 const WRITES = { everyMs: 200, timeoutMs: 2_000, inTimeMin: 0.7 };
 
@@ -91,7 +94,9 @@ async function runBurst({ load, goodputMin, recoverySecondsMax, isApplication },
   require(!held.some(({ signal }) => signal.aborted), 'the bystander has lost its lock or its lease');
   require(isApplication || String(await termsOf(lab)) === String(termsBefore), 'there was an election');
   require(warnings.includes('OVERLOADED'), `no node warned of the overload: ${warnings.join()}`);
-  const log = lab.cluster.ids.flatMap((id) => lab.logLines(id)).join('\n');
+  const readLog = () => lab.cluster.ids.flatMap((id) => lab.logLines(id)).join('\n');
+  await until(END_LOGGED_MS_MAX, () => readLog().includes('the overload has ended') || undefined);
+  const log = readLog();
   require(log.includes('this node is overloaded'), 'no node logged the start of the overload');
   require(log.includes('the overload has ended'), 'no node logged its end');
   require(/busiestCallers.{1,4}shop \(token test\) at 127/.test(log), 'no node logged the busiest caller');
