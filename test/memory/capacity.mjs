@@ -7,10 +7,10 @@ const MEBIBYTES = 512;
 const VALUE = 'v'.repeat(100);
 
 /** Resolves with whether the node stayed within its memory. */
-export async function measureCapacity({ keyBytes }, onStarted) {
+export async function measureCapacity({ keyBytes, flags }, onStarted) {
   const cluster = new LimitedNodes();
   onStarted(() => cluster.close());
-  await cluster.create(1, MEBIBYTES);
+  await cluster.create(1, MEBIBYTES, flags);
   const kv = await connect(cluster.addresses, { ...ROOT, timeoutMs: 30_000 });
   // In random order, which fills the pages of the index least.
   const keyOf = (number) => createHash('sha1').update(String(number)).digest('hex').padEnd(keyBytes).slice(0, keyBytes);

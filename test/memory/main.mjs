@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 import { readInteger, runCommand } from '../lib/command.mjs';
 
-const usage = `usage: npm run memory-test -- [--seconds N] [--keys-last] [--plain-v8] | --key-bytes N
+const usage = `usage: npm run memory-test -- [--seconds N] [--keys-last] [--plain-v8] | --key-bytes N [--plain-v8]
 
   --seconds N    how long one user adds keys, leases, watches, connections and slow uploads to three nodes (default 600)
   --keys-last    the keys and leases begin after a third of that time, when the others have borrowed their memory
