@@ -56,8 +56,8 @@ async function runLargeDelete({ seed, onStarted }) {
 async function runMutant(options) {
   console.log(`\nnodes with the bug ${MUTANT}: must be caught within ${MUTANT_ROUNDS} rounds`);
   const result = await run({ ...options, rounds: MUTANT_ROUNDS, testSwitch: MUTANT, keepsData: false });
-  // Nodes that do not start prove nothing.
-  const isCaught = [...result.ledger.problems.keys()].some((kind) => kind !== 'ended' && kind !== 'stuck');
+  // Nodes that do not start, or only answer with errors, prove nothing.
+  const isCaught = [...result.ledger.problems.keys()].some((kind) => !['ended', 'stuck', 'answer'].includes(kind));
   console.log(
     isCaught ? `${MUTANT}: caught (${caughtWords(result)})` : `${MUTANT}: NOT CAUGHT in ${MUTANT_ROUNDS} rounds`,
   );
