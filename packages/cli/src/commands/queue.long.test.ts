@@ -91,7 +91,7 @@ test('--max-age fails for an old job', async (t) => {
 });
 
 for (const shards of [undefined, 2]) {
-  test(`list finds a queue among the jobs or dead letters of another; shards: ${shards ?? 'none'}`, async (t) => {
+  test(`list finds a queue among the jobs of another; shards: ${shards ?? 'none'}`, async (t) => {
     const { node, ok } = await start(t);
     await node.cluster.keyspaces.create('s', { shards });
     const jobs = {
@@ -106,8 +106,10 @@ for (const shards of [undefined, 2]) {
     const { queues } = JSON.parse(await ok('queue list --keyspace s --json')) as {
       queues: { name: string; waiting: number }[];
     };
-    const found = queues.map(({ name, waiting }) => [name === 'mail' ? '{mail}' : name, waiting]);
-    assert.deepEqual(Object.fromEntries(found), jobs);
+    const { '{mail}': mail, ...others } = jobs;
+    // In a sharded keyspace, `mail` and `{mail}` are the same queue.
+    const expected = shards === undefined ? jobs : { mail, ...others };
+    assert.deepEqual(Object.fromEntries(queues.map(({ name, waiting }) => [name, waiting])), expected);
   });
 }
 

@@ -25,6 +25,8 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 export async function* searchQueues({ folder, pageKeys, list, isFlat }: QueueSearch): AsyncGenerator<string[]> {
   let start: Uint8Array | undefined = folder;
   let limit = pageKeys;
+  // To ask again after each page would read all of their keys each time.
+  const nested = new Set<string>();
   while (start !== undefined) {
     const keys: readonly Uint8Array[] = await list(start, limit);
     const names = keys.map((key) => queueNameIn(decoder.decode(key.subarray(folder.length))));
@@ -35,7 +37,9 @@ export async function* searchQueues({ folder, pageKeys, list, isFlat }: QueueSea
     limit = pageKeys;
     if (names.at(-1) === undefined) continue;
     const kind = last.subarray(0, last.lastIndexOf(SLASH) + 1);
-    if (await isFlat(kind)) start = prefixEnd(kind);
-    else limit = LARGE_PAGE_KEYS;
+    if (nested.has(kind.join()) || !(await isFlat(kind))) {
+      nested.add(kind.join());
+      limit = LARGE_PAGE_KEYS;
+    } else start = prefixEnd(kind);
   }
 }
