@@ -8,6 +8,7 @@ import { HELD_MS_MAX } from '@kvorum/server/internal/compaction/limits.js';
 import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import { shardsOn } from '../keyspaces/unplaced.js';
 import type { Knobs } from '../knobs.js';
+import type { Machine } from '../machine/machine.js';
 import type { AtNode } from '../rights/node-calls.js';
 import { chance, integerIn, pick, shuffled, spread } from '../world/chance.js';
 import { Backlog, QUEUES } from './backlog.js';
@@ -63,19 +64,28 @@ async function fillMemory(filling: Filling, smallNodes: number): Promise<Keys> {
   await limitMemory(filling, smallNodes);
   const keys = longKeys(filling);
   const expectHistory = await writeHistory(filling);
+  const fill = async (): Promise<void> => {
+    if (!(await filling.untilRefused(3 * STEPS, keys.step))) script.end('limits hold', 'no key is refused');
+  };
   filling.disturb(5_000);
   if (largeNodes >= 2) {
     // A full leader refuses writes until it has handed over.
     const step = async () => ((await filling.untilRefused(1, keys.step)) ? 'most voters have room' : undefined);
     for (let left = STEPS * spread(random, 1.5, 3); left > 0; left -= 1) await signals.reach('shards serve', step);
     counts.add('fillings beyond the memory of a minority');
-  } else if (!(await filling.untilRefused(3 * STEPS, keys.step))) script.end('limits hold', 'no key is refused');
+  } else await fill();
   await expectHistory('no key was deleted, so that freed no memory');
+  // The copy of a split can fill the memory between two ticks. The split is then cancelled, and there is room again.
+  if (largeNodes < 2 && !cluster.machines.some(warnsOfMemory)) await fill();
   await expectMemoryKept(filling);
   // A node that has given its replicas away has nothing to warn of.
   if (largeNodes < 3 || filling.keyspace === 'default') await freeMemory(filling);
   else await filling.setMemory([]);
   return keys;
+}
+
+function warnsOfMemory({ node }: Machine): boolean {
+  return MEMORY_CODES.some((code) => hasWarning(node?.status(), code));
 }
 
 /** Other keys take the memory up to the warning. The workers alone must end the refusal. */
