@@ -18,7 +18,6 @@ async function typesThenLint() {
   await step('types', [tool('typescript', 'bin', 'tsc'), '-b']);
   await step('bugs', ['packages/sim/dist/mutations/check-bugs.js']);
   await step('reference', ['scripts/reference.mjs', '--check']);
-  await step('releases', ['scripts/check-releases.mjs']);
   await step('lint', [tool('oxlint', 'bin', 'oxlint'), '--type-aware', '--deny-warnings', '--format=unix']);
 }
 

@@ -11,14 +11,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  CHAINS_COMMIT,
-  ENCRYPTION_COMMIT,
-  KEYSPACES_COMMIT,
-  prepareOldVersion,
-  RESULTS_COMMIT,
-  releasesFrom,
-} from '../test/cluster/lib/old-version.mjs';
+import { prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 import { run } from './lib/run.mjs';
 
@@ -34,20 +27,12 @@ const { KvorumRateLimitStore } = await load('client', 'adapters/express-rate-lim
 const { KeyvKvorum } = await load('client', 'adapters/keyv.js');
 const { default: kvorumDriver } = await load('client', 'adapters/unstorage.js');
 
-/** Whether the release has splits, caches, repeating jobs, tokens that expire and exports as CSV. */
-const hasLevel5 = commit !== KEYSPACES_COMMIT;
-/** Whether it has encrypted backups, the file TIMES, and queues with rates, stacks and `overlap`. */
-const hasLevel6 = releasesFrom(ENCRYPTION_COMMIT).includes(commit);
-/** Whether its jobs have results and progress. */
-const hasResults = releasesFrom(RESULTS_COMMIT).includes(commit);
-/** Whether a job that is replaced while it runs keeps its id. */
-const hasChains = releasesFrom(CHAINS_COMMIT).includes(commit);
 /** A key pair that was made for tests. */
 const IDENTITY = 'AGE-SECRET-KEY-1E9W2JSF40796N57CZ8YFVK84Y2ZCN8S00GYCCM60VNEKAJ4QLG3QGUZ6K6';
 const RECIPIENT = 'age1ryuynpxf7nna3aeqmndknjqzujwxvqlrktq6llk9k869me9kagls8nhmjl';
 const KEYSPACES = ['default', 'plain', 'sharded'];
 /** With the one of the cluster itself. */
-const SHARDS = hasLevel5 ? 8 : 5;
+const SHARDS = 8;
 const PASSWORD = 'the password of a fixture';
 /** Fifty years, because an import compares with the real calendar. */
 const LASTING_MS = 50 * 365 * 86_400_000;
@@ -197,10 +182,9 @@ async function exportAll(node, ...flags) {
 async function write(node, part) {
   const client = await connect(node.clientAddress, { user: 'root', password: PASSWORD });
   for (const name of KEYSPACES) await writeAll(client.keyspace(name).prefix(`${part}/`));
-  if (hasLevel5) await writeLevel5(client, part);
-  if (hasLevel6) for (const name of KEYSPACES) await writeLimitedJobs(client.keyspace(name).prefix(`${part}/`));
-  if (hasResults) for (const name of KEYSPACES) await writeResults(client.keyspace(name).prefix(`${part}/`));
-  if (hasChains) for (const name of KEYSPACES) await writeReplacedJobs(client.keyspace(name).prefix(`${part}/`));
+  await writeLevel5(client, part);
+  for (const writeJobs of [writeLimitedJobs, writeResults, writeReplacedJobs])
+    for (const name of KEYSPACES) await writeJobs(client.keyspace(name).prefix(`${part}/`));
   await client.close();
 }
 
@@ -209,17 +193,16 @@ const first = await startNode(options, { savePace: { lookMs: 50, keysMin: 1, par
 await first.ready();
 await kvorum(first, 'keyspace create plain --replicas 1');
 await kvorum(first, 'keyspace create sharded --replicas 1 --shards 2');
-if (hasLevel5) {
-  await kvorum(first, 'keyspace alter plain --max-bytes 1MiB');
-  await kvorum(first, 'keyspace create cache --replicas 1 --max-bytes 1MiB --when-full evict');
-}
+await kvorum(first, 'keyspace alter plain --max-bytes 1MiB');
+await kvorum(first, 'keyspace create cache --replicas 1 --max-bytes 1MiB --when-full evict');
+await kvorum(first, 'keyspace alter default --max-bytes 3MiB');
 await kvorum(first, 'role add shop');
 for (const name of KEYSPACES) await kvorum(first, `role grant shop readwrite --from f --to m --keyspace ${name}`);
 await kvorum(first, 'user add shop --role shop --no-password');
 const { token } = JSON.parse(await kvorum(first, 'token create web --for shop --json'));
-if (hasLevel5) await kvorum(first, 'token create ending --for shop --ttl 90d');
+await kvorum(first, 'token create ending --for shop --ttl 90d');
 await write(first, 'flushed');
-if (hasLevel5) await split(first);
+await split(first);
 while (readdirSync(dataDir, { recursive: true }).filter((path) => path.endsWith('INDEX')).length < SHARDS)
   await sleep(50);
 await first.close();
@@ -233,15 +216,15 @@ await node.ready();
 await write(node, 'logged');
 const files = readDataFiles(dataDir);
 const exports = await exportAll(node);
-const level5 = hasLevel5
-  ? {
-      csvExports: await exportAll(node, '--format', 'csv'),
-      tokens: JSON.parse(await kvorum(node, 'token list --json')),
-    }
-  : undefined;
-const level6 = hasLevel6
-  ? { identity: IDENTITY, encryptedBackup: await backUp(node, '--recipient', RECIPIENT), times: await readTimes(files) }
-  : undefined;
+const level5 = {
+  csvExports: await exportAll(node, '--format', 'csv'),
+  tokens: JSON.parse(await kvorum(node, 'token list --json')),
+};
+const level6 = {
+  identity: IDENTITY,
+  encryptedBackup: await backUp(node, '--recipient', RECIPIENT),
+  times: await readTimes(files),
+};
 writeFixture(join('applications', commit), {
   password: PASSWORD,
   token,
@@ -249,8 +232,9 @@ writeFixture(join('applications', commit), {
   exports,
   level5,
   level6,
-  hasResults,
-  hasChains,
+  level7: { defaultMaxBytes: 3 * 2 ** 20 },
+  hasResults: true,
+  hasChains: true,
   backup: await backUp(node),
   files,
 });

@@ -174,15 +174,7 @@ export const parts = {
   room: {
     about: 'small nodes beside a dead node, a hung disk or a lost zone, and nearly full ones',
     needs: [...NETWORK, 'gcc', 'libc6-dev'],
-    scenarios: [
-      'dead-node',
-      'hung-disk',
-      'nearly-full-memory',
-      'nearly-full-disk',
-      'lost-zone',
-      'lost-zone-mixed',
-      'many-sessions',
-    ],
+    scenarios: ['dead-node', 'hung-disk', 'nearly-full-memory', 'nearly-full-disk', 'lost-zone', 'many-sessions'],
     after: [
       ...CLUSTER_RIGS,
       ...inServer(
@@ -204,33 +196,6 @@ export const parts = {
       ...inServer('env/s3- env/real-bucket. env/real-age. env/age-worker. options/age-keys. options/b'),
     ],
     reads: MANUAL,
-  },
-  releases: {
-    about: 'the other scenarios with released clients and nodes',
-    scenarios: [
-      'upgrade',
-      'upgrade-managed',
-      'upgrade-clients',
-      'old-clients',
-      'shared-locks',
-      'shared-queue',
-      'last-stream-id',
-      'upgrade-shards-1d553504',
-      'splits-1d553504',
-      'upgrade-shards-4c2c45f5',
-      'splits-4c2c45f5',
-      'upgrade-shards-2e417b46',
-      'splits-2e417b46',
-      'upgrade-shards-95f8627c',
-      'splits-95f8627c',
-    ],
-    after: [
-      ...CLUSTER_RIGS,
-      ...inPackages('core/ protocol/ grpc/ client/'),
-      ...inServer(
-        'api/ backups/ forwarding/ membership/ recovery/ registry/ rights/ service/ shard/ storage/ transport/',
-      ),
-    ],
   },
   'image-node': {
     about: "the crash test and the short scenarios, on the image's version of Node.js",

@@ -14,7 +14,7 @@ import { preparePackage } from '../../scripts/lib/prepare.mjs';
 import { buildGo } from '../oracles/lib/build-go.mjs';
 import { cpuLimitProblem } from './dull/cpu-limit.mjs';
 import { Network, networkProblem, OWN_NETWORK } from './lib/network.mjs';
-import { OLD_COMMITS, prepareOldVersion } from './lib/old-version.mjs';
+import { LAST_RELEASE, prepareOldVersion } from './lib/old-version.mjs';
 import { removeLeftovers } from './lib/scratch.mjs';
 import { seconds } from './lib/words.mjs';
 
@@ -43,9 +43,9 @@ async function outside(args) {
   missing['slow line'] = await slowLineProblem();
   for (const server of SERVERS) missing[server] = storageProblem(server);
   const versions = {};
-  for (const commit of OLD_COMMITS.filter((each) => scenarios.some(({ needs }) => needs.includes(each)))) {
-    versions[commit] = await prepareOldVersion(commit);
-    missing[commit] = versions[commit].problem;
+  if (scenarios.some(({ needs }) => needs.includes(LAST_RELEASE))) {
+    versions[LAST_RELEASE] = await prepareOldVersion(LAST_RELEASE);
+    missing[LAST_RELEASE] = versions[LAST_RELEASE].problem;
   }
   if (scenarios.some(({ needs }) => needs.includes(MUTEX_PROGRAM))) {
     const folder = mkdtempSync(join(tmpdir(), 'kvorum-go-'));

@@ -2,13 +2,11 @@
 import { parseArgs } from 'node:util';
 import { readInteger, readSeed } from '../lib/command.mjs';
 import { phases } from './dull/phases.mjs';
-import { RELEASES } from './lib/old-version.mjs';
 import { scenarios } from './scenarios/all.mjs';
 
 /** Every other scenario runs unless it is left out, so that a new one cannot be forgotten. */
 const ONLY_BY_NAME = ['overwrite', 'soak'];
 const PHASES = Object.keys(phases);
-const WITH_RELEASE = scenarios.flatMap(({ name, takesRelease }) => (takesRelease ? name : []));
 const AWAY_SECONDS = 360;
 const KILLS = 20;
 const MEGABYTES = 200;
@@ -21,20 +19,17 @@ export const USAGE = `usage: npm run cluster-test -- [OPTION…] [NAME…]
   NAME            only these scenarios; without a name all but ${ONLY_BY_NAME.join(' and ')}:
 ${scenarios.map(({ name, about }) => `                    ${name.padEnd(16)} ${about}`).join('\n')}
   --skip NAME     leave this scenario out; can be repeated
-  --no-skips      a scenario fails if a program or an old build is missing
+  --no-skips      a scenario fails if a program or the build of the last release is missing
   --in-memory     keep the data of the nodes in memory; their logs stay on disk
   --seed N        victims and pauses (default: random, and printed)
   --megabytes N   the data of the scenarios with keyspaces (default: ${MEGABYTES})
   --minutes N     the length of the soak after its upgrade (default: ${MINUTES})
-  --jobs N        shared-queue also does this many jobs while leaders and workers are killed (default: 0);
-                  queue-results has this many callers
+  --jobs N        the jobs of queue-kills, and the callers of queue-results
   --away-seconds N  how long the node of dead-node and hung-disk stays away (default: ${AWAY_SECONDS})
   --kills N       how often failover kills the leader (default: ${KILLS})
   --increments N  failover makes at least this many increments, at full speed (default: 0, a light load)
   --phase NAME    dull runs only this phase; can be repeated:
                     ${PHASES.join(', ')}
-  --release COMMIT  these scenarios run the nodes, client and command of this release:
-                    ${WITH_RELEASE.join(', ')}
   --keep DIR      failover writes its histories there, one file per key, for \`npm run check-history\``;
 
 const FLAGS = {
@@ -49,7 +44,6 @@ const FLAGS = {
   kills: { type: 'string', default: String(KILLS) },
   increments: { type: 'string', default: '0' },
   phase: { type: 'string', multiple: true, default: PHASES },
-  release: { type: 'string' },
   keep: { type: 'string' },
   help: { type: 'boolean', default: false },
 };
@@ -62,13 +56,11 @@ export function readOptions(args) {
   try {
     const { values, positionals } = parseArgs({ args, options: FLAGS, allowPositionals: true });
     const integer = (name, min, max) => readInteger(`--${name}`, values[name], min, max);
-    const { phase, release } = values;
+    const { phase } = values;
     for (const name of phase) requireOneOf('--phase', name, PHASES);
-    const chosen = choose(positionals, values.skip);
     return {
-      scenarios: release === undefined ? chosen : chosen.map((scenario) => onRelease(scenario, release)),
+      scenarios: choose(positionals, values.skip),
       phases: PHASES.filter((name) => phase.includes(name)),
-      release,
       allowsSkips: !values['no-skips'],
       isInMemory: values['in-memory'],
       seed: readSeed(values.seed),
@@ -88,12 +80,6 @@ export function readOptions(args) {
 
 function requireOneOf(flag, value, known) {
   if (!known.includes(value)) throw new Error(`${flag} must be one of ${known.join(', ')}`);
-}
-
-function onRelease(scenario, release) {
-  requireOneOf('--release', release, RELEASES);
-  if (!scenario.takesRelease) throw new Error(`--release works only with the scenarios ${WITH_RELEASE.join(', ')}`);
-  return { ...scenario, needs: [...scenario.needs, release] };
 }
 
 function choose(named, skipped) {

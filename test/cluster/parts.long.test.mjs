@@ -10,6 +10,7 @@ import { Problems } from '../failover/problems.mjs';
 import { requireSoon } from '../lib/until.mjs';
 import { idleVerdict } from './lib/idle-verdict.mjs';
 import { networkProblem } from './lib/network.mjs';
+import { prepareOldVersion } from './lib/old-version.mjs';
 import { makeScratch, removeLeftovers } from './lib/scratch.mjs';
 import { follow } from './lib/witness.mjs';
 import { OptionsError, readOptions } from './options.mjs';
@@ -38,12 +39,9 @@ test('names select scenarios, in their usual order; an unknown one is refused', 
     assert.throws(() => readOptions(wrong), OptionsError);
 });
 
-test('dull runs the named phases in their usual order, and needs the release that it is given', () => {
+test('dull runs the named phases in their usual order', () => {
   assert.deepEqual(readOptions(['--phase', 'short-cpu', '--phase', 'no-dns']).phases, ['no-dns', 'short-cpu']);
-  assert.ok(readOptions(['dull', '--release', '2e417b46']).scenarios[0].needs.includes('2e417b46'));
   assert.throws(() => readOptions(['--phase', 'nothing']), /--phase must be one of lossy-dns, /);
-  assert.throws(() => readOptions(['dull', '--release', 'main']), /--release must be one of /);
-  assert.throws(() => readOptions(['join', '--release', '2e417b46']), /only with the scenarios dull, overload, /);
 });
 
 test('--skip leaves scenarios out, but neither unknown ones nor all', () => {
@@ -55,14 +53,15 @@ test('--skip leaves scenarios out, but neither unknown ones nor all', () => {
   assert.throws(() => names(['join', '--skip', 'join']), /leaves no scenario/);
 });
 
-test('with --no-skips, a missing program or build fails, and missing rights still skip', async () => {
+test('with --no-skips, a missing program or build fails, and missing rights or commits still skip', async () => {
   const outcome = async (args, missing) => {
     const scenario = { name: 'needy', about: 'cannot run', needs: Object.keys(missing) };
     const counts = await runScenarios({ ...readOptions(args), scenarios: [scenario], missing });
     return Object.keys(counts).find((name) => counts[name] > 0);
   };
   for (const [missing, expected] of [
-    [{ d51e668: 'cannot be built' }, 'failed'],
+    [{ release: 'cannot be built' }, 'failed'],
+    [{ release: (await prepareOldVersion('00000000')).problem }, 'skipped'],
     [{ network: 'needs nft (Debian: nftables)' }, 'failed'],
     [{ network: 'needs root' }, 'skipped'],
     [{ network: 'unshare --net fails here' }, 'skipped'],

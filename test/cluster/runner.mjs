@@ -3,6 +3,7 @@ import { noteSkip } from '../../scripts/lib/skips.mjs';
 import { createChance } from '../lib/chance.mjs';
 import { Lab } from './lib/lab.mjs';
 import { isMissingProgram } from './lib/network.mjs';
+import { isMissingCommit } from './lib/old-version.mjs';
 import { seconds } from './lib/words.mjs';
 
 const COUNTED_AS = { ok: 'passed', short: 'short', FAILED: 'failed', skipped: 'skipped' };
@@ -59,9 +60,10 @@ async function runOne({ scenario, seed, sizes, network, versions, memory, onLab 
   return printed.short === undefined ? { mark: 'ok', lines: [printed] } : { mark: 'short', lines: [printed.short] };
 }
 
-/** Another system than Linux, or no right to make namespaces or cgroups. */
+/** Another system than Linux, no right to make namespaces or cgroups, or a clone without the last release. */
 function isLimitOfMachine(need, reason) {
-  return need === 'linux' || need === 'cgroups' || (need === 'network' && !isMissingProgram(reason));
+  if (need === 'network') return !isMissingProgram(reason);
+  return need === 'linux' || need === 'cgroups' || isMissingCommit(reason);
 }
 
 function overdue(signal, limitMs) {

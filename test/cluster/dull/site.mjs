@@ -37,35 +37,30 @@ export class Site {
   application;
   /** The application's client, in the sharded keyspace. */
   kv;
-  #version;
   #clientOptions;
   #commandFlags;
 
-  /** `version`: a release, for nodes, clients and commands; undefined for this one. */
-  constructor(lab, version) {
+  constructor(lab) {
     this.lab = lab;
-    this.#version = version;
   }
 
   async start() {
     const { lab } = this;
-    const script = this.#version?.script;
     await this.names.start(NETWORK_HOST);
     this.places = await lab.places(IDS.length, { inNetwork: true });
     this.names.publish(new Map(IDS.map((id) => [`node-${id}`, this.places[id - 1].host])));
     await this.line.open(lab.root, this.places);
     const hosts = [HOST, ...IDS.map(nameOf), ...this.places.map(({ host }) => host)];
-    const { ca, caFile, flags } = await useTls(lab, script, hosts);
+    const { ca, caFile, flags } = await useTls(lab, undefined, hosts);
     for (const id of IDS) {
       const place = this.places[id - 1];
-      lab.addNode({ id, place, script, flags: [...nameFlags(id, place), ...SHORT_LOG, ...flags] });
+      lab.addNode({ id, place, flags: [...nameFlags(id, place), ...SHORT_LOG, ...flags] });
     }
     assert.ok(await lab.cluster.startMissing(), 'the nodes start');
     await lab.members(IDS, { voters: IDS.length });
     const { token, asRoot } = await closeCluster(lab, {
       keyspace: `${KEYSPACE} --shards 4`,
       grants: [`readwrite --keyspace ${KEYSPACE} --all`],
-      script,
       flags: ['--ca', caFile],
     });
     const rootToken = tokenIn(await asRoot('token create operator --for root'));
@@ -91,13 +86,13 @@ export class Site {
 
   /** A new client, by name. */
   connect() {
-    return this.lab.client(this.#version, this.#clientOptions, `${HOST}:${this.places[0].ports.client}`);
+    return this.lab.client(undefined, this.#clientOptions, `${HOST}:${this.places[0].ports.client}`);
   }
 
   /** Types a command as root. */
   type(line, ...more) {
     const words = [...line.split(' '), ...more, ...this.#commandFlags];
-    return kvorum(words, { script: this.#version?.script, endpoint: this.lab.anyAddress() });
+    return kvorum(words, { endpoint: this.lab.anyAddress() });
   }
 
   /** A GET as root. Like `curl`, it opens a new connection. */

@@ -29,6 +29,9 @@ const VOTERS = 3;
 const CHANGE_MS = 40_000;
 /** In their own namespaces, nodes have the usual ports. */
 const USUAL_PORTS = { client: 2379, peer: 2380, gossip: 7946 };
+const LOOPBACK = '127.0.0.1';
+/** A variable and no flag, because 0.6.0 refuses the flag. */
+export const TRUSTED_NETWORK = { KVORUM_TRUST_NETWORK: 'true' };
 
 export class Lab {
   problems = new Problems();
@@ -67,7 +70,7 @@ export class Lab {
     const ports = await freePorts(count * 3);
     return Array.from({ length: count }, (_, i) => {
       const [client, peer, gossip] = ports.slice(i * 3);
-      return { host: '127.0.0.1', prefix: [], ports: { client, peer, gossip } };
+      return { host: LOOPBACK, prefix: [], ports: { client, peer, gossip } };
     });
   }
 
@@ -80,7 +83,8 @@ export class Lab {
       id,
       ...this.#command(id),
       script,
-      env: nodeEnvironment(),
+      // In a namespace, others can reach the node's ports. Even `dull` turns rights on only after the start.
+      env: { ...nodeEnvironment(), ...(place.host === LOOPBACK ? {} : TRUSTED_NETWORK) },
       logPath: join(this.root, `node-${id}.log`),
       onEnded: (text) => this.problems.report('ended', text),
     });
@@ -163,11 +167,11 @@ export class Lab {
   }
 
   /** Starts nodes that know each other from the start, and waits for their leader. Resolves with their places. */
-  async startStatic({ size = 3, inNetwork = false, flags = [], script } = {}) {
-    const places = await this.places(size, { inNetwork });
+  async startStatic({ size = 3, flags = [] } = {}) {
+    const places = await this.places(size);
     const peers = places.map(({ host, ports }, at) => `${at + 1}=${host}:${ports.peer}`).join(',');
     for (const [at, place] of places.entries()) {
-      this.addNode({ id: at + 1, place, script, flags: ['--node-id', String(at + 1), '--peers', peers, ...flags] });
+      this.addNode({ id: at + 1, place, flags: ['--node-id', String(at + 1), '--peers', peers, ...flags] });
     }
     await this.cluster.startMissing();
     await this.leader();
@@ -259,7 +263,7 @@ export class Lab {
     return load;
   }
 
-  /** A client of any node or of `target`, closed at the end. `version`: an earlier one, see old-version.mjs. */
+  /** A client of any node or of `target`, closed at the end. `version`: the last release, see old-version.mjs. */
   async client(version, options = {}, target = this.anyAddress()) {
     const library = version === undefined ? { connect } : await import(pathToFileURL(version.client).href);
     const client = await library.connect(target, options);

@@ -5,9 +5,7 @@ export function joinFlags({ host, ports }) {
   return ['--join', `${host}:${ports.gossip}`];
 }
 
-/**
- * Uses this place. Nodes that know each other from the start have no gossip, and earlier versions have no flag for it.
- */
+/** Uses this place. Nodes that know each other from the start have no gossip. */
 export function addressFlags({ host, ports }, { gossips }) {
   const flags = ['--client-address', `${host}:${ports.client}`, '--peer-address', `${host}:${ports.peer}`];
   return gossips ? [...flags, '--gossip-address', `${host}:${ports.gossip}`] : flags;

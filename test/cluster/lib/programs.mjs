@@ -13,7 +13,7 @@ const WAIT_MS = 60_000;
  * Each sets itself up, and resolves with the function for one round. Rounds are numbered from 1. `shared` is the same
  * object for all programs.
  */
-const BASIC = {
+const ACTIVITIES = {
   async writes({ client, name }) {
     const key = `${name}/writes`;
     let ifModRevision;
@@ -48,10 +48,6 @@ const BASIC = {
       );
     };
   },
-};
-
-/** Only for clients that have transactions. */
-const RECIPES = {
   async transactions({ client, name }) {
     const key = `${name}/transactions`;
     return async (round) => {
@@ -61,8 +57,7 @@ const RECIPES = {
     };
   },
   async leases({ client, name, ttl }) {
-    // Clients with keyspaces can name a key, which a lease needs in a sharded one.
-    const leaseFor = (key) => client.lease({ ttl, ...(client.keyspace && { key }) });
+    const leaseFor = (key) => client.lease({ ttl, key });
     const lasting = await leaseFor(`${name}/registered`);
     await client.set(`${name}/registered`, 'x', { lease: lasting });
     const key = `${name}/leases`;
@@ -122,8 +117,7 @@ export class Programs {
     const programs = new Programs(problems, pauseMs);
     const shared = {};
     for (const [name, client] of Object.entries(clients)) {
-      const activities = client.txn === undefined ? BASIC : { ...BASIC, ...RECIPES };
-      for (const [activity, setUp] of Object.entries(activities))
+      for (const [activity, setUp] of Object.entries(ACTIVITIES))
         programs.#loops.push(programs.#repeat(`${activity} of ${name}`, await setUp({ client, name, shared, ttl })));
     }
     return programs;

@@ -1,6 +1,6 @@
 /**
- * Eight worker processes empty a queue in a sharded keyspace with rights, while processes are killed. Two are old ones
- * without claims, one is of the last release, and two new ones have a rate.
+ * Eight worker processes empty a queue in a sharded keyspace with rights, while processes are killed. Two are of the
+ * last release, and two new ones have a rate.
  */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
@@ -22,14 +22,13 @@ const TICK_MS = 1_000;
 export const PREFIX = 'queues/{jobs}/';
 
 /** Resolves with a summary. */
-export async function requireQueueUnderKills(lab, { old, last }, jobs) {
+export async function requireQueueUnderKills(lab, old, jobs) {
   const { addresses, token, kv } = await startQueueCluster(lab);
   const queue = kv.queue('jobs');
   const all = [];
   const startWorker = (at) => {
     const isOld = at < OLD_WORKERS;
-    const release = isOld ? old : at === OLD_WORKERS && last;
-    const library = release ? pathToFileURL(release.client).href : '@kvorum/client';
+    const library = isOld ? pathToFileURL(old.client).href : '@kvorum/client';
     const path = join(lab.root, `worker-${all.length}.jsonl`);
     writeFileSync(path, '');
     const child = fork(new URL('./queue-worker.mjs', import.meta.url), [

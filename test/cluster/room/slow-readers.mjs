@@ -12,10 +12,10 @@ import { SCRIPT } from '../../lib/node-process.mjs';
 const PAGE_KEYS = 100;
 
 /** A command that prints about `bytes`. `finish` resolves with the chunks of its output. */
-export async function slowCommand(lab, words, { script = SCRIPT, endpoint, bytes }) {
+export async function slowCommand(lab, words, { endpoint, bytes }) {
   const env = { ...nodeEnvironment(), KVORUM_ENDPOINTS: endpoint };
   // If the scenario fails, the command ends with its nodes or its pipe.
-  const child = spawn(process.execPath, [script, ...words], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [SCRIPT, ...words], { env, stdio: ['ignore', 'pipe', 'pipe'] });
   lab.signal.addEventListener('abort', () => child.kill('SIGKILL'));
   const ended = Promise.all([once(child, 'exit'), text(child.stderr)]);
   const output = child.stdout[Symbol.asyncIterator]();

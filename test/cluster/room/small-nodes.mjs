@@ -21,8 +21,7 @@ export class SmallNodes {
     this.#lab = lab;
   }
 
-  /** `version`: an earlier one, see old-version.mjs. */
-  async start({ diskBytes, flags = [], version }) {
+  async start({ diskBytes, flags = [] }) {
     const lab = this.#lab;
     const library = join(lab.root, 'hung-disk.so');
     await mustRun('gcc', ['-shared', '-fPIC', '-o', library, HUNG_DISK]);
@@ -33,12 +32,7 @@ export class SmallNodes {
       node.change({ env: { ...nodeEnvironment(), ...heap, LD_PRELOAD: library, HUNG_WHILE: this.#markOf(node.id) } });
     };
     const memory = ['--memory-bytes', `${MEMORY_MIB}MiB`];
-    await lab.startManaged({
-      size: this.ids.length,
-      flags: [...memory, ...flags],
-      script: version?.script,
-      beforeStart,
-    });
+    await lab.startManaged({ size: this.ids.length, flags: [...memory, ...flags], beforeStart });
   }
 
   hangDisk(id) {

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
-import { SCRIPT } from '../../lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireBalance } from '../lib/placement.mjs';
 import { joinFlags } from '../lib/places.mjs';
@@ -24,54 +23,39 @@ const TIMEOUTS = ['--heartbeat-ms', '250', '--election-timeout-ms', '1500', '--r
 const STEP_MS = 250;
 
 export class ThreeZones {
-  /** The numbers of the first three processes, which vote, and of the other three. Each half has all zones. */
-  voters;
-  learners;
   /** Of the writes since the cluster was filled. */
   writes = { accepted: 0, refused: 0 };
   #lab;
   #kv;
-  #version;
-  #lastId;
+  #lastId = 0;
   #keys = 0;
   #stored = 0;
   #shardIds;
   #copiesBefore;
 
-  /** `version`: an earlier one, see old-version.mjs. Clusters that follow each other in a lab need their own `firstId`. */
-  constructor(lab, { version, firstId = 1 } = {}) {
+  constructor(lab) {
     this.#lab = lab;
-    this.#version = version;
-    this.#lastId = firstId - 1;
   }
 
   async start() {
     const lab = this.#lab;
-    this.voters = await this.#add(ZONES, MEMORY);
-    await lab.members(this.voters, { voters: 3 });
-    this.learners = await this.#add(ZONES, MEMORY);
+    const voters = await this.#add(ZONES, MEMORY);
+    await lab.members(voters, { voters: 3 });
+    await this.#add(ZONES, MEMORY);
     await lab.members(lab.cluster.ids, { voters: 3 });
     await this.command(['keyspace', 'create', NAME, '--shards', String(SHARDS)]);
     this.#shardIds = (await requireBalance(lab)).map(({ id }) => id);
-    this.#kv = (await lab.client(this.#version, { timeoutMs: 60_000 })).keyspace(NAME);
+    this.#kv = (await lab.client(undefined, { timeoutMs: 60_000 })).keyspace(NAME);
   }
 
-  /** Restarts these nodes with this version. */
-  async upgrade(ids) {
-    for (const id of ids) await this.#lab.restart(this.#lab.node(id), (node) => node.change({ script: SCRIPT }));
-    await requireBalance(this.#lab);
-  }
-
-  /** Resolves with the number of keys. With `keys`, it writes just as many, to compare two clusters. */
-  async fill(keys) {
+  async fill() {
     const meanShare = async () => (await this.shares()).reduce((sum, share) => sum + share) / (2 * ZONES.length);
-    while (keys === undefined ? (await meanShare()) < FILLED_SHARE : this.#stored < keys) {
+    while ((await meanShare()) < FILLED_SHARE) {
       await this.#kv.setMany(Array.from({ length: BATCH_KEYS }, () => [this.#newKey(), '']));
       this.#stored += BATCH_KEYS;
     }
     const share = await meanShare();
     assert.ok(Math.abs(share - FILLED_SHARE) < 0.03, `the nodes begin at ${percents([share])}`);
-    return this.#stored;
   }
 
   /** Kills the zone's nodes for good. */
@@ -125,11 +109,7 @@ export class ThreeZones {
   }
 
   command(words, options) {
-    return kvorum(words, { script: this.#version?.script, endpoint: this.#lab.anyAddress(), ...options });
-  }
-
-  async end() {
-    await Promise.all(this.#lab.cluster.ids.map((id) => this.#lab.destroy(id)));
+    return kvorum(words, { endpoint: this.#lab.anyAddress(), ...options });
   }
 
   async #add(zones, memory) {
@@ -140,7 +120,7 @@ export class ThreeZones {
       const way = first === undefined ? ['--bootstrap'] : joinFlags(lab.place(first));
       const own = ['--zone', zones[at], '--memory-bytes', memory, '--dead-node-grace-ms', String(GRACE_MS)];
       this.#lastId += 1;
-      lab.addNode({ id: this.#lastId, place, script: this.#version?.script, flags: [...way, ...own, ...TIMEOUTS] });
+      lab.addNode({ id: this.#lastId, place, flags: [...way, ...own, ...TIMEOUTS] });
       ids.push(this.#lastId);
     }
     assert.ok(await lab.cluster.startMissing(ids), 'the nodes start');

@@ -6,8 +6,8 @@ import { etcdMutex } from './etcd-mutex.mjs';
 import { failedNodes } from './failed-node.mjs';
 import { floods } from './flood.mjs';
 import { keyspaces } from './keyspaces.mjs';
-import { queueClear, queueResults } from './large-queue.mjs';
-import { lostZones } from './lost-zone.mjs';
+import { queueClear, queueKills, queueResults } from './large-queue.mjs';
+import { lostZone } from './lost-zone.mjs';
 import { manySessions } from './many-sessions.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { nearlyFull } from './nearly-full.mjs';
@@ -16,21 +16,18 @@ import { overload, overloadOfApplication } from './overload.mjs';
 import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
 import { recover } from './recover.mjs';
-import { rollingRestart, stopAll, upgrade, upgradeManaged } from './restarts.mjs';
+import { rollingRestart, stopAll } from './restarts.mjs';
 import { shards, shardsOffline } from './shards.mjs';
-import { sharedLocks } from './shared-locks.mjs';
-import { sharedQueue } from './shared-queue.mjs';
 import { soak } from './soak.mjs';
 import { failover, idle } from './speed.mjs';
 import { splits } from './splits.mjs';
 import { lastStreamId } from './stream-ids.mjs';
-import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
+import { upgradeShards } from './upgrades.mjs';
 
 /**
- * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, or commits and programs; `limitMs`,
+ * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, `cgroups`, `LAST_RELEASE` or programs; `limitMs`,
  * a number or a function of the sizes; and `run(lab, versions, sizes)`, which fails or
- * resolves with its measurements as text. The sizes are what `readOptions` returns. With `takesRelease`, it obeys
- * `--release`.
+ * resolves with its measurements as text. The sizes are what `readOptions` returns.
  */
 export const scenarios = [
   join,
@@ -46,17 +43,12 @@ export const scenarios = [
   keyspaces,
   shards,
   shardsOffline,
-  ...splits,
+  splits,
   ...offSite,
   rollingRestart,
-  upgrade,
-  upgradeManaged,
-  upgradeClients,
-  ...upgradeShards,
-  oldClients,
+  upgradeShards,
   lastStreamId,
-  sharedLocks,
-  sharedQueue,
+  queueKills,
   queueResults,
   queueClear,
   partition,
@@ -69,7 +61,7 @@ export const scenarios = [
   overloadOfApplication,
   ...failedNodes,
   ...nearlyFull,
-  ...lostZones,
+  lostZone,
   manySessions,
   idle,
   catchUp,

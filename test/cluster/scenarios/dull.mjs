@@ -7,10 +7,9 @@ export const dull = {
   name: 'dull',
   about: 'bad DNS, a slow line, forgotten connections and little CPU',
   needs: ['network', 'slow line', 'cgroups'],
-  takesRelease: true,
   limitMs: 900_000,
-  async run(lab, versions, { phases: chosen, release }) {
-    const site = new Site(lab, versions[release]);
+  async run(lab, _, { phases: chosen }) {
+    const site = new Site(lab);
     try {
       await site.start();
       for (const name of chosen) await runPhase(site, name);

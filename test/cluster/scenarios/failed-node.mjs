@@ -48,12 +48,11 @@ function scenarioOf({ name, about, victimOf, fail, repair }) {
     name,
     about,
     needs: ['network'],
-    takesRelease: true,
     limitMs: ({ awaySeconds }) => 300_000 + 1000 * awaySeconds,
-    async run(lab, versions, { release, awaySeconds }) {
+    async run(lab, _, { awaySeconds }) {
       const nodes = new SmallNodes(lab);
-      await nodes.start({ diskBytes: DISK_BYTES, version: versions[release] });
-      const jobs = new Jobs(lab, nodes, await lab.client(versions[release]));
+      await nodes.start({ diskBytes: DISK_BYTES });
+      const jobs = new Jobs(lab, nodes, await lab.client());
       await jobs.addFor(WARM_UP_MS, { on: nodes.ids, phase: 'before the failure' });
 
       const node = lab.node(victimOf(lab, await lab.leader()));

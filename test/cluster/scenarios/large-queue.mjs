@@ -1,12 +1,14 @@
-/** Results and `clear` at a large size, in a sharded keyspace with rights. Callers have the default timeouts. */
+/** Workers, results and `clear` at a large size, in a sharded keyspace with rights. Callers have the default timeouts. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { killLeader, PREFIX, startQueueCluster } from '../lib/queue-kills.mjs';
+import { LAST_RELEASE } from '../lib/old-version.mjs';
+import { killLeader, PREFIX, requireQueueUnderKills, startQueueCluster } from '../lib/queue-kills.mjs';
 
 const CALLER = fileURLToPath(new URL('../lib/queue-caller.mjs', import.meta.url));
+const JOBS = 10_000;
 const WAITERS = 5_000;
 const MIB = 1024 * 1024;
 /** For compiled code, and for samples that miss the peak. It is 12 bytes for each further job. */
@@ -17,6 +19,14 @@ const LATE_MS_MAX = 30_000;
 const numbers = (length) => Array.from({ length }, (_, at) => at);
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 const mebibytes = (bytes) => `${(bytes / MIB).toFixed(1)} MiB`;
+
+export const queueKills = {
+  name: 'queue-kills',
+  about: `workers of ${LAST_RELEASE} and this version share a queue, while they and the leaders are killed`,
+  needs: [LAST_RELEASE],
+  limitMs: ({ jobs }) => 240_000 + 5 * jobs,
+  run: (lab, versions, { jobs }) => requireQueueUnderKills(lab, versions[LAST_RELEASE], jobs || JOBS),
+};
 
 export const queueResults = {
   name: 'queue-results',

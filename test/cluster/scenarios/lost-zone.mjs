@@ -3,7 +3,6 @@
  * the repair must stop while they still have room for writes.
  */
 import assert from 'node:assert/strict';
-import { CHAINS_COMMIT } from '../lib/old-version.mjs';
 import { placedShards } from '../lib/placement.mjs';
 import { ThreeZones } from '../room/three-zones.mjs';
 
@@ -13,22 +12,14 @@ const OUTAGE_STEPS = 160;
 const KEYS_PER_STEP = 2;
 const WAIT_MS = 180_000;
 const ADVICE = /add (a|\d+) nodes?(?:, each)? with about ([\d,]+) MiB of memory/;
-/**
- * How much two runs of 0.5.0 differ. Each of the four nodes may take a copy more than fits, and is then full for a part
- * of the writes.
- */
-const CHANCE = { copies: 4, refused: 48 };
-/** The half of the nodes that runs this version. The first voter leads the registry. */
-const UPGRADED = { 'an old leader': ({ learners }) => learners, 'a new leader': ({ voters }) => voters };
 
-const lostZone = {
+export const lostZone = {
   name: 'lost-zone',
   about: 'six nodes at 70 % lose a zone under writes, and get the nodes that health asks for',
   needs: [],
-  takesRelease: true,
   limitMs: 600_000,
-  async run(lab, versions, { release }) {
-    const zones = new ThreeZones(lab, { version: versions[release] });
+  async run(lab) {
+    const zones = new ThreeZones(lab);
     await zones.start();
     await zones.fill();
     await writeThroughOutage(zones);
@@ -48,32 +39,6 @@ const lostZone = {
     return `${waiting}; after "${advice}": ${repaired}`;
   },
 };
-
-const lostZoneMixed = {
-  name: 'lost-zone-mixed',
-  about: 'the same loss with half of the nodes on 0.5.0, compared with 0.5.0 alone',
-  needs: [CHAINS_COMMIT],
-  limitMs: 1_500_000,
-  async run(lab, versions) {
-    const version = versions[CHAINS_COMMIT];
-    const alone = await outageWith(lab, { version, firstId: 1, upgraded: () => [] });
-    const isWorse = ({ refused, copies }) =>
-      refused > alone.refused + CHANCE.refused || copies > alone.copies + CHANCE.copies;
-    const lines = [`0.5.0 alone: ${alone.text}`];
-    for (const [name, upgraded] of Object.entries(UPGRADED)) {
-      const measure = async () => {
-        const result = await outageWith(lab, { version, keys: alone.keys, firstId: 10 * lines.length + 1, upgraded });
-        lines.push(`with ${name}: ${result.text}`);
-        return result;
-      };
-      // Several old nodes can have bad luck at once, but hardly twice.
-      if (isWorse(await measure())) assert.ok(!isWorse(await measure()), `worse twice: ${lines.join('; ')}`);
-    }
-    return lines.join('; ');
-  },
-};
-
-export const lostZones = [lostZone, lostZoneMixed];
 
 async function writeThroughOutage(zones) {
   await zones.loseZone();
@@ -101,17 +66,4 @@ async function isRepaired(lab) {
     ({ replicas, learners, movesLeft }) =>
       movesLeft + learners.length === 0 && replicas.length === 3 && replicas.every((id) => running.includes(id)),
   );
-}
-
-/** The first node leads the registry, and so plans the repair. */
-async function outageWith(lab, { version, keys, firstId, upgraded }) {
-  const zones = new ThreeZones(lab, { version, firstId });
-  await zones.start();
-  await zones.upgrade(upgraded(zones));
-  const stored = await zones.fill(keys);
-  await lab.change(`/cluster/transfer-leader?node=${(await lab.nodeIds()).get(firstId)}`, { patienceMs: WAIT_MS });
-  await writeThroughOutage(zones);
-  const result = { keys: stored, refused: zones.writes.refused, copies: zones.copies, text: await zones.describe() };
-  await zones.end();
-  return result;
 }

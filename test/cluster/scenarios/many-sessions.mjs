@@ -22,15 +22,12 @@ export const manySessions = {
   name: 'many-sessions',
   about: 'a keyspace with one shard takes small sessions until four nodes are at 75 %',
   needs: ['network'],
-  takesRelease: true,
   limitMs: 1_200_000,
-  async run(lab, versions, { release }) {
-    const version = versions[release];
+  async run(lab) {
     const nodes = new SmallNodes(lab, NODES);
-    await nodes.start({ diskBytes: DISK_BYTES, version });
-    const where = { script: version?.script, endpoint: lab.anyAddress() };
-    await kvorum(['keyspace', 'create', NAME, '--shards', '1'], where);
-    const kv = (await lab.client(version, { timeoutMs: 60_000 })).keyspace(NAME);
+    await nodes.start({ diskBytes: DISK_BYTES });
+    await kvorum(['keyspace', 'create', NAME, '--shards', '1'], { endpoint: lab.anyAddress() });
+    const kv = (await lab.client(undefined, { timeoutMs: 60_000 })).keyspace(NAME);
 
     let stored = 0;
     let shares;

@@ -59,13 +59,11 @@ function scenarioOf({ name, about, resource, sizes, deletedKeys = 0, keysPerStep
     name,
     about,
     needs: ['network'],
-    takesRelease: true,
     limitMs: 600_000,
-    async run(lab, versions, { release }) {
-      const version = versions[release];
+    async run(lab) {
       const nodes = new SmallNodes(lab);
-      await nodes.start({ diskBytes: DISK_BYTES, flags, version });
-      const client = await lab.client(version);
+      await nodes.start({ diskBytes: DISK_BYTES, flags });
+      const client = await lab.client();
       const pairOf = (number) => [
         `${PREFIX}${String(number).padStart(6, '0')}`.padEnd(sizes.keyBytes, 'k'),
         `${number}-`.padEnd(sizes.valueBytes, 'v'),
@@ -95,16 +93,16 @@ function scenarioOf({ name, about, resource, sizes, deletedKeys = 0, keysPerStep
         for (let left = deletedKeys; left > 0; left -= BATCH_KEYS)
           await Promise.all(keys.splice(-BATCH_KEYS).map((key) => client.delete(key)));
       };
-      const took = await readBesideWrites({ lab, nodes, script: version?.script, stored, replaceKeys, deleteKeys });
+      const took = await readBesideWrites({ lab, nodes, stored, replaceKeys, deleteKeys });
       return `${stored.length} keys; ${took}; no write refused; ${nodes.describePeak()}`;
     },
   };
 }
 
-async function readBesideWrites({ lab, nodes, script, stored, replaceKeys, deleteKeys }) {
+async function readBesideWrites({ lab, nodes, stored, replaceKeys, deleteKeys }) {
   const leader = await lab.leader();
   const { revision, shard } = await defaultShardOf(lab, leader);
-  const source = { script, endpoint: lab.node(leader).address, keys: stored.length };
+  const source = { endpoint: lab.node(leader).address, keys: stored.length };
   source.bytes = stored.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
   const backup = await slowCommand(lab, ['backup', '-'], source);
   const pages = await slowPages(lab, PREFIX, source);
@@ -115,7 +113,7 @@ async function readBesideWrites({ lab, nodes, script, stored, replaceKeys, delet
   const copiesBefore = logged(nodes.ids, logEvents.sendingSnapshot).length;
   const copies = () => logged(nodes.ids, logEvents.sendingSnapshot).slice(copiesBefore);
   const [place] = await lab.places(1);
-  assert.ok(await lab.addNode({ id: NEW_NODE, place, script, flags: joinFlags(lab.place(leader)) }).start());
+  assert.ok(await lab.addNode({ id: NEW_NODE, place, flags: joinFlags(lab.place(leader)) }).start());
   await requireSoon(() => copies().length > 0, 'the copy to begin', WAIT);
 
   const beganMs = performance.now();
@@ -134,7 +132,7 @@ async function readBesideWrites({ lab, nodes, script, stored, replaceKeys, delet
 
   requireSamePairs(listed, stored, 'the paged list');
   requireSamePairs(pairsOfExport(lines), stored, 'the export');
-  requireSamePairs(await pairsOfBackup(lab, saved, script), stored, 'the restored backup');
+  requireSamePairs(await pairsOfBackup(lab, saved), stored, 'the restored backup');
   return `backup, export and list are whole after ${seconds(readMs)}, and one copy after ${seconds(copyMs)}`;
 }
 
@@ -157,13 +155,13 @@ function pairsOfExport(chunks) {
 }
 
 /** Ends all nodes, and restores the backup into a new one. */
-async function pairsOfBackup(lab, chunks, script) {
+async function pairsOfBackup(lab, chunks) {
   await lab.cluster.kill(lab.cluster.ids);
   const path = join(lab.root, 'slow.backup');
   await writeFile(path, chunks);
   const [place] = await lab.places(1);
-  const node = lab.addNode({ id: NEW_NODE + 1, place, script, flags: ['--bootstrap'] });
-  await kvorum(['restore', path, '--data-dir', lab.dataDir(node.id)], { script });
+  const node = lab.addNode({ id: NEW_NODE + 1, place, flags: ['--bootstrap'] });
+  await kvorum(['restore', path, '--data-dir', lab.dataDir(node.id)]);
   assert.ok(await node.start(), 'the restored node starts');
   await lab.leader();
   const rows = await (await lab.client()).list().toArray();

@@ -38,18 +38,15 @@ function scenario(kind) {
     name,
     about,
     needs: ['cgroups'],
-    takesRelease: true,
     limitMs: 240_000,
-    run: (...given) => run(kind, ...given),
+    run: (lab) => run(kind, lab),
   };
 }
 
-async function run(kind, lab, versions, { release }) {
-  const version = versions[release];
-  const script = version?.script;
-  const { flags, ca, caFile } = await useTls(lab, script);
-  await lab.startStatic({ flags, script });
-  const rights = { keyspace: 'other', grants: ['readwrite --all'], script, flags: ['--ca', caFile] };
+async function run(kind, lab) {
+  const { flags, ca, caFile } = await useTls(lab);
+  await lab.startStatic({ flags });
+  const rights = { keyspace: 'other', grants: ['readwrite --all'], flags: ['--ca', caFile] };
   const { token, asRoot } = await closeCluster(lab, rights);
   const operator = tokenIn(await asRoot('token create operator --for root'));
   const tokenFile = join(lab.root, 'token');
@@ -57,11 +54,11 @@ async function run(kind, lab, versions, { release }) {
   const asOperator = (...words) =>
     kvorum([...words, '--ca', caFile, '--token-file', tokenFile], { endpoint: lab.anyAddress() });
   lab.http.headers = { Authorization: `Bearer ${operator}` };
-  const client = kind.isApplication ? pathToFileURL(version?.client ?? join(root, 'lib', 'client.js')).href : undefined;
+  const client = kind.isApplication ? pathToFileURL(join(root, 'lib', 'client.js')).href : undefined;
   const burst = new Burst({ addresses: lab.cluster.nodes.map(({ address }) => address), ca, token, client });
   try {
     await burst.waiting(512, SECONDS.warmUp);
-    const bystander = await lab.client(version, { tls: { ca }, token });
+    const bystander = await lab.client(undefined, { tls: { ca }, token });
     let printed;
     const pids = lab.cluster.nodes.map(({ pid }) => pid);
     await withCpuLimit(pids, CORES, async () => {

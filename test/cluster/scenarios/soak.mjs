@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { Problems } from '../../failover/problems.mjs';
-import { requireNewestLevel } from '../lib/newer-operations.mjs';
-import { KEYSPACES_COMMIT, LAST_RELEASE } from '../lib/old-version.mjs';
+import { requireNewestLevel } from '../lib/feature-level.mjs';
+import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 import { hasSeenAll, startWitness } from '../lib/witness.mjs';
 import { seconds } from '../lib/words.mjs';
@@ -33,14 +33,14 @@ const PRINTED_MAX = 10;
 export const soak = {
   name: 'soak',
   about: `5 nodes of ${LAST_RELEASE} with TLS and rights are upgraded; then splits, kills, new disks and backups`,
-  needs: ['linux', KEYSPACES_COMMIT, LAST_RELEASE],
+  needs: ['linux', LAST_RELEASE],
   limitMs: ({ minutes }) => (minutes + 45) * MINUTE_MS,
   async run(lab, versions, { minutes }) {
     lab.problems = new PrintedProblems();
     say(`data and logs are in ${lab.root}`);
     const parts = await setUp(lab, versions[LAST_RELEASE], say);
     const reader = await parts.newClient();
-    const { ledgers, finish } = await startClients(parts, reader, versions[KEYSPACES_COMMIT]);
+    const { ledgers, finish } = await startClients(parts, reader);
     const roundMs = Math.min(MINUTE_MS, (minutes * MINUTE_MS) / ROUNDS_MIN);
     const backupMs = Math.min(BACKUP_MS_MAX, (minutes * MINUTE_MS) / 3);
     for (const id of lab.chance.shuffled(lab.cluster.ids)) {
@@ -80,13 +80,11 @@ export const soak = {
 };
 
 /** Resolves with the `ledgers`, and `finish`, which checks and closes all clients, and says what they have done. */
-async function startClients(parts, reader, older) {
+async function startClients(parts, reader) {
   const { lab, old, newClient } = parts;
   const clients = [await newClient(old), await newClient()];
   const kvs = { old: clients[0].keyspace(SHARDED), new: clients[1].keyspace(SHARDED) };
-  const olderClient = await newClient(older);
-  const watched = { ...kvs, older: olderClient.keyspace(SHARDED) };
-  const witnesses = await Promise.all(Object.entries(watched).map(([name, kv]) => startWitness(lab, name, kv)));
+  const witnesses = await Promise.all(Object.entries(kvs).map(([name, kv]) => startWitness(lab, name, kv)));
   for (const witness of witnesses) await witness.lock(LASTING_TTL_MS);
   const etcdWatches = [LASTING, VICTIMS, VICTIMS.toReversed()].map((ids) => new EtcdWatch(parts, ids));
   const ledgers = ['default', SHARDED].map((keyspace) => new Ledger(keyspace, clients));
@@ -109,7 +107,7 @@ async function startClients(parts, reader, older) {
       retry(async () => assert.ok(await hasSeenAll({ kv, seen }), 'a watch has seen all changes')),
     );
     await attemptEach('close', [...witnesses, ...etcdWatches], (watch) => watch.close());
-    await attemptEach('close', [...clients, olderClient], (client) => client.close());
+    await attemptEach('close', clients, (client) => client.close());
     const sum = (field) => etcdWatches.reduce((total, watch) => total + watch[field], 0);
     return [...done, `${sum('events')} etcd events in ${sum('streams')} streams`];
   };

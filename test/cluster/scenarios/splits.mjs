@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { kvorum } from '../lib/commands.mjs';
-import { forReleasesWithShards } from '../lib/old-version.mjs';
+import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { placedShards, splitEvents } from '../lib/placement.mjs';
 import { Programs } from '../lib/programs.mjs';
 import { closeCluster } from '../lib/rights.mjs';
@@ -21,8 +21,10 @@ const STEP_KEYS = 16;
 /** How far the writer may be ahead of the watches, in keys. */
 const AHEAD_KEYS = 2_000;
 
-export const splits = forReleasesWithShards('splits', (commit) => ({
-  about: `one shard grows by splits on 3, then 5 nodes, with a kill and backups, under clients of ${commit} and this version`,
+export const splits = {
+  name: 'splits',
+  about: `one shard grows by splits on 3, then 5 nodes, with a kill and backups, under clients of ${LAST_RELEASE} and this version`,
+  needs: [LAST_RELEASE],
   limitMs: ({ megabytes }) => 300_000 + 1_500 * megabytes,
   async run(lab, versions, { megabytes }) {
     const keys = (megabytes * 2 ** 20) / VALUE_BYTES;
@@ -33,7 +35,7 @@ export const splits = forReleasesWithShards('splits', (commit) => ({
       grants: [`readwrite --keyspace ${NAME} --all`, 'backup'],
     });
     const connect = async (version) => (await lab.client(version, { token, timeoutMs: 30_000 })).keyspace(NAME);
-    const clients = { old: await connect(versions[commit]), new: await connect() };
+    const clients = { old: await connect(versions[LAST_RELEASE]), new: await connect() };
     const witnesses = await Promise.all(Object.entries(clients).map(([name, kv]) => startWitness(lab, name, kv)));
     for (const witness of witnesses) await witness.lock('30s');
     const programs = await Programs.start(clients, lab.problems);
@@ -81,7 +83,7 @@ export const splits = forReleasesWithShards('splits', (commit) => ({
     assert.deepEqual(restored.at(-1), { hash: whole, shards: shards.length }, 'the last backup');
     return `${megabytes} MB in ${shards.length} shards; killed ${killed}; longest write ${seconds(writer.longestMs)}; backups of ${restored.map((one) => one.shards).join(', ')} shards were whole`;
   },
-}));
+};
 
 /** Resolves with the first truthy result. Ends with the scenario's time, or at its first problem. */
 async function untilOrProblem(lab, pauseMs, look) {

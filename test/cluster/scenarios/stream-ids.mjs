@@ -4,12 +4,9 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from '../../../scripts/lib/root.mjs';
-import { ENCRYPTION_COMMIT } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 
-/** The last release whose client stops after its last id, and whose server does nothing about it. */
-const COMMIT = ENCRYPTION_COMMIT;
-/** A server of this version sends GOAWAY when this many ids are left. */
+/** A server sends GOAWAY when this many ids are left. */
 const IDS_AT_GOAWAY = 65_536;
 /** Calls until a connection must be replaced. */
 const CALLS = 100;
@@ -18,23 +15,19 @@ const OLD_CONNECTIONS = 3;
 
 export const lastStreamId = {
   name: 'last-stream-id',
-  about: `clients of ${COMMIT} and of this version use up the stream ids of their connections`,
-  needs: [COMMIT],
+  about: 'clients use up the stream ids of their connections',
+  needs: [],
   limitMs: 240_000,
-  async run(lab, versions) {
-    const { folder, script } = versions[COMMIT];
-    await lab.startStatic({ size: 1, script });
-    await passLastId(lab, 'on-old-server', root, CALLS);
-    await lab.restart(lab.node(1), (node) => node.change({ script: undefined }));
-    await passLastId(lab, 'current', root, IDS_AT_GOAWAY + CALLS);
-    await passLastId(lab, 'old', folder, IDS_AT_GOAWAY + CALLS);
-    await passLastId(lab, 'old-at-last-id', folder, 1);
-    return `4 clients replaced ${OLD_CONNECTIONS} connections each; no call failed, and no lock, lease or watch ended`;
+  async run(lab) {
+    await lab.startStatic({ size: 1 });
+    await passLastId(lab, 'before-goaway', IDS_AT_GOAWAY + CALLS);
+    await passLastId(lab, 'at-last-id', 1);
+    return `2 clients replaced ${OLD_CONNECTIONS} connections each; no call failed, and no lock, lease or watch ended`;
   },
 };
 
-async function passLastId(lab, name, folder, idsLeft) {
-  const copy = await agedCopy(folder, join(lab.root, name), idsLeft);
+async function passLastId(lab, name, idsLeft) {
+  const copy = await agedCopy(join(lab.root, name), idsLeft);
   const client = await lab.client(copy);
   const lock = await client.lock(name);
   const programs = await Programs.start({ [name]: client }, lab.problems);
@@ -49,14 +42,14 @@ async function passLastId(lab, name, folder, idsLeft) {
   await client.close();
 }
 
-/** A copy of the client that is built in `from`. Only the first stream id of its first connections is changed. */
-async function agedCopy(from, to, idsLeft) {
+/** A copy of the built client. Only the first stream id of its first connections is changed. */
+async function agedCopy(to, idsLeft) {
   const packages = join(to, 'copy', 'node_modules', '@kvorum');
   for (const name of ['client', 'grpc', 'protocol']) {
     for (const part of ['package.json', 'dist'])
-      cpSync(join(from, 'packages', name, part), join(packages, name, part), { recursive: true });
+      cpSync(join(root, 'packages', name, part), join(packages, name, part), { recursive: true });
   }
-  symlinkSync(join(from, 'node_modules'), join(to, 'node_modules'), 'junction');
+  symlinkSync(join(root, 'node_modules'), join(to, 'node_modules'), 'junction');
   const file = join(packages, 'grpc', 'dist', 'http2', 'http2-connection.js');
   const parts = readFileSync(file, 'utf8').split('#nextStreamId = 1;');
   assert.equal(parts.length, 2, `${file} has one counter of stream ids`);
