@@ -1,9 +1,10 @@
 /** Actions on nodes: their buttons, and the dialog that explains the consequences and asks for confirmation. */
 import { isSpare } from '@kvorum/server/internal/cluster/health/spares.js';
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { RequestError, messageOf, send } from './request.js';
 import type { KeyspaceInfo, Node } from './cluster.js';
+import { useDialog } from './dialog.js';
 import { counted } from './format.js';
 import { StopAdvice, useStopAnswer } from './stop-answer.js';
 
@@ -145,7 +146,7 @@ interface ConfirmProps {
 
 /** The dialog outlives its button and its node, because an action can still fail after the node has stopped. */
 export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailure }: ConfirmProps): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
+  const dialog = useDialog();
   const [typed, setTyped] = useState('');
   const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
   const { name, node } = action;
@@ -158,7 +159,6 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
   const isAdvised = isPossible && (stops || (removes && !state.isBusy));
   const nodeName = `node ${node?.nodeId}`;
   const isConfirmed = !stops || answer?.canStop === true || typed.trim().toLowerCase() === nodeName;
-  useEffect(() => dialog.current?.showModal(), []);
   // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
   const run = async (): Promise<void> => {

@@ -2,6 +2,7 @@
 import { CUT_EXPORT } from '@kvorum/protocol/internal/export-marks.js';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { useDialog } from './dialog.js';
 import { Field, Form, type Values } from './form.js';
 import { count, counted } from './format.js';
 import { baseOf, keyPath, showKey } from './key.js';
@@ -22,15 +23,15 @@ export function KeyActions(props: Props): JSX.Element {
   const { place } = props;
   const { keyspace, prefix, isLocal } = place;
   const me = useMe();
-  const [open, setOpen] = useState<'new' | 'import' | 'delete'>();
+  // A dialog acts on the place where it was opened, whatever the page shows by then.
+  const [open, setOpen] = useState<{ readonly Shown: typeof NewKey; readonly place: KeyPlace }>();
   const isFolder = prefix.endsWith('/') && place.within === undefined;
   const mayAll = (access: 'read' | 'write'): boolean => may(me, access, keyspace, boundsOf(place));
   const writing = { disabled: isLocal, title: isLocal ? 'The copy of a node is read-only' : undefined };
-  const close = (): void => setOpen(undefined);
   return (
     <>
       {(me.isRoot || grantsFor(me, 'write', keyspace).length > 0) && (
-        <button type="button" {...writing} onClick={() => setOpen('new')}>
+        <button type="button" {...writing} onClick={() => setOpen({ Shown: NewKey, place })}>
           New key
         </button>
       )}
@@ -45,18 +46,16 @@ export function KeyActions(props: Props): JSX.Element {
         </a>
       )}
       {mayAll('write') && (
-        <button type="button" {...writing} onClick={() => setOpen('import')}>
+        <button type="button" {...writing} onClick={() => setOpen({ Shown: Import, place })}>
           Import
         </button>
       )}
       {isFolder && mayAll('read') && mayAll('write') && (
-        <button type="button" class="destructive" {...writing} onClick={() => setOpen('delete')}>
+        <button type="button" class="destructive" {...writing} onClick={() => setOpen({ Shown: DeleteFolder, place })}>
           Delete folder
         </button>
       )}
-      {open === 'new' && <NewKey {...props} onClose={close} />}
-      {open === 'import' && <Import {...props} onClose={close} />}
-      {open === 'delete' && <DeleteFolder key={`${keyspace} ${prefix}`} {...props} onClose={close} />}
+      {open && <open.Shown {...props} place={open.place} onClose={() => setOpen(undefined)} />}
     </>
   );
 }
@@ -66,8 +65,7 @@ interface Closable {
 }
 
 function Dialog(props: Closable & { readonly title: string; readonly children: ComponentChildren }): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
+  const dialog = useDialog();
   return (
     <dialog ref={dialog} class="key-dialog" onClose={props.onClose} aria-labelledby="dialog-title">
       <h2 id="dialog-title">{props.title}</h2>
