@@ -12,6 +12,7 @@
  * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
  * | 6 | a larger reserve for the workers of queues at a quota; caches that evict their oldest keys |
  * | 7 | a quota for the keyspace `default` |
+ * | 8 | quotas that count the memory of keys; sign-ins that can be ended |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -19,7 +20,7 @@ import { FeatureLevelError } from './errors.js';
 export const FEATURE_LEVEL_MIN = 1;
 
 /** The newest level that this version supports. */
-export const FEATURE_LEVEL_MAX = 7;
+export const FEATURE_LEVEL_MAX = 8;
 
 /** The first level with transactions, counters, leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;

@@ -1,7 +1,7 @@
 /** The quota of `default` in clusters of three nodes, in virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { DEFAULT_QUOTA_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { DEFAULT_QUOTA_LEVEL, FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { encodePut } from '@kvorum/core/kv/command.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import { applyRecovery } from '../recovery/recover.js';
@@ -144,7 +144,7 @@ test('the quota is refused while a node has level 6', async (t) => {
   await cluster.machine(3).stop();
   cluster.machine(3).protocolMax = undefined;
   await cluster.restart(3);
-  await cluster.until(() => cluster.replica(1, SYSTEM_SHARD)?.machine?.featureLevel === DEFAULT_QUOTA_LEVEL, 'level 7');
+  await cluster.until(() => cluster.replica(1, SYSTEM_SHARD)?.machine?.featureLevel === FEATURE_LEVEL_MAX, 'the level');
   await alter(cluster, MAX_BYTES);
   await requireKept(cluster, 3);
 });

@@ -24,9 +24,9 @@ export const PROTOCOL_MIN = 1;
  * 2: replicas report how old their state may be (freshness-codec.ts). 3: the refusal `removed`, calls
  * (calls/call-codec.ts), and feature level 2 (feature-protocols.ts). 4: feature level 3, and data directories of one
  * format ({@link ONE_FORMAT_PROTOCOL}). 5: feature level 4, and connections for forwarded requests. 6: feature level 5.
- * 7: feature level 6, and the ends of logs (log-end-codec.ts). 8: feature level 7.
+ * 7: feature level 6, and the ends of logs (log-end-codec.ts). 8: feature level 7. 9: feature level 8.
  */
-export const PROTOCOL_MAX = 8;
+export const PROTOCOL_MAX = 9;
 
 /**
  * From this version on, nodes identify each other by the registry alone, so no directory needs format 1 any more

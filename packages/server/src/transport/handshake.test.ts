@@ -65,9 +65,9 @@ test('an acceptor first checks the dialer, then sends its hello, and its welcome
 
 const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: string; readonly says: RegExp })[] = [
   {
-    hello: helloOf(identityOf(1), { protocolMin: 9, protocolMax: 10 }),
+    hello: helloOf(identityOf(1), { protocolMin: 10, protocolMax: 11 }),
     reason: 'protocolVersion',
-    says: /node 1 supports peer protocol versions 9 to 10, but node 2 supports versions 1 to 8: upgrade/,
+    says: /node 1 supports peer protocol versions 10 to 11, but node 2 supports versions 1 to 9: upgrade/,
   },
   {
     own: { ...identityOf(2), protocolMin: 3 },
