@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Network } from '../cluster/lib/network.mjs';
+import { closedScenes } from './closed-scene.mjs';
 import { commandLines } from './command-lines.mjs';
 import { Machine } from './machine.mjs';
 import { largeScenes, productionScenes } from './production-scene.mjs';
@@ -27,7 +28,7 @@ function find(beginning) {
 process.umask(0o022);
 execFileSync('mount', ['-t', 'tmpfs', 'machines', folder]);
 const network = await Network.open();
-await { ...scenes, ...keyspaceScenes, ...readmeScenes, ...productionScenes, ...largeScenes }[scene]({
+await { ...scenes, ...closedScenes, ...keyspaceScenes, ...readmeScenes, ...productionScenes, ...largeScenes }[scene]({
   machine: async (host = '10.0.0.1') => Machine.start(await network.addPlace({ host }), join(folder, host)),
   shown: (beginning) => find(beginning).shown,
   line(beginning) {

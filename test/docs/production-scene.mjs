@@ -50,7 +50,8 @@ export const largeScenes = {
 };
 
 async function startOpen({ own, nodes }) {
-  for (const node of nodes) node.configure(CONFIG.replace(/^(tls|peerTls|gossipKeys|rootPassword|backup).*\n/gm, ''));
+  const open = `${CONFIG.replace(/^(tls|peerTls|gossipKeys|rootPassword|backup).*\n/gm, '')}trustNetwork: true\n`;
+  for (const node of nodes) node.configure(open);
   await Promise.all(nodes.map((node) => node.start()));
   own.env.KVORUM_ENDPOINTS = HOSTS.join();
   await own.until('curl -fsS -X PUT 10.0.0.1:2379/kv/early -d data');

@@ -46,6 +46,8 @@ export const scenes = {
     for (const last of [1, 2, 3, 4, 5, 6]) all.push(await docs.machine(`10.0.0.${last}`));
     const [first, , , fourth, fifth, sixth] = all;
     for (const { env } of all) env.KVORUM_GOSSIP_KEYS = Buffer.alloc(32, 1).toString('base64');
+    // The lines of docs/membership.md leave out a node's usual options.
+    for (const { env } of all.slice(3)) env.KVORUM_TRUST_NETWORK = 'true';
     const nodes = await Promise.all(all.slice(0, 3).map((machine) => startOneOfThree(machine, docs)));
     const [one, two, three] = nodes.sort((a, b) => a.id - b.id);
     await first.until('curl -fsS -X PUT 10.0.0.1:2379/kv/hello -d world');

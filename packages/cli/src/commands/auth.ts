@@ -38,18 +38,19 @@ Examples:
   kvorum login root`;
 
 const OFF = 'rights are off: everybody may do everything';
+const SHUT_OUT = 'nodes without trustNetwork or client certificates now serve only their own machine';
 
 export function authCommands(terminal: Terminal): readonly Command[] {
   const auth = new Command('auth')
     .summary('turn rights on or off')
     .description(
-      'While rights are off, everybody may do everything. Users, roles and tokens can be created and handed out before they are turned on.',
+      'While rights are off, everybody may do everything, and other machines need trustNetwork or a client certificate. Users, roles and tokens can be created and handed out before they are turned on.',
     )
     .addHelpText('after', EXAMPLES)
     .addCommand(enableCommand(terminal))
     .addCommand(
       rightsCommand('disable', 'turn rights off; users and roles stay', 'auth disable').action((flags: ClientFlags) =>
-        changeRights(terminal, flags, { method: 'POST', path: ['disable'] }, OFF),
+        changeRights(terminal, flags, { method: 'POST', path: ['disable'] }, `${OFF}, but ${SHUT_OUT}`),
       ),
     )
     .addCommand(

@@ -95,6 +95,12 @@ export class ConnectionLimit implements Borrower {
     if (connection !== undefined) this.#close(connection);
   }
 
+  /** Closes the others, once they have had time for their last answer. */
+  keepOnly(isKept: (connection: { readonly peer: string }) => boolean): void {
+    for (const [peer, connection] of this.#byPeer)
+      if (!this.#refused.has(connection) && !isKept({ peer })) this.#refuse(connection);
+  }
+
   /** The most that the machine allows, so the reserves must fit into it. Open connections stay. */
   limitSockets(socketsMax: number): void {
     this.#socketsMax = socketsMax;

@@ -224,9 +224,13 @@ export const warningTable = {
     'Old backups cannot be deleted.',
     'Check the permissions of `backupDir`. If the node should not delete, set `backupKeep: all`.',
   ],
+  RIGHTS_OFF: [
+    'A node refuses other machines, because rights are off.',
+    '[Turn them on, or set `trustNetwork`](security.md#who-can-connect).',
+  ],
   NO_TLS: [
     'Rights are on, but a port has no TLS.',
-    '[Set up certificates](security.md#set-up-certificates), or [trust the network](security.md#close-a-running-cluster).',
+    '[Set up certificates](security.md#set-up-certificates), or trust the network: `kvorum auth enable --trust-network`.',
   ],
   CERTIFICATE_EXPIRES: [
     'A certificate or authority expires within 14 days, or has expired.',

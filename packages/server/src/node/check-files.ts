@@ -1,4 +1,4 @@
-/** Checks the files that options name, as a start would, but starts nothing. For `kvorum config check`. */
+/** Checks the files that options name, and the peer port, as a start would, but starts nothing. For `kvorum config check`. */
 import { keysProblem, readConfiguredKeys } from '../membership/gossip-keys/configured-keys.js';
 import { BucketError } from '../env/bucket.js';
 import type { Disk } from '../env/disk.js';
@@ -8,6 +8,7 @@ import { parseCredentials, readOptionFile } from '../env/s3-credentials.js';
 import { silentLog } from '../env/silent-log.js';
 import { NodeSecurity } from './security.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { openPeerPort } from '../options/open-ports.js';
 import { OptionError, type OptionProblem } from '../options/option-error.js';
 import { readRootPassword } from '../rights/first-rights.js';
 import { requireAccess } from '../storage/directory/directory-access.js';
@@ -36,6 +37,9 @@ export async function checkFiles(options: ResolvedNodeOptions): Promise<FilesChe
   if (options.rootPasswordFile !== undefined) await readRootPassword(env, options.rootPasswordFile).catch(note);
   if (options.storage === 'disk') warnings.push(...(await accessWarnings(env.disk, options.dataDir)));
   warnings.push(...(await bucketWarnings(options)));
+  const openPort = openPeerPort(options);
+  if (openPort !== undefined && (options.gossipAddress !== undefined || options.peers.size > 1))
+    problems.push(openPort);
   if (options.gossipAddress === undefined) return { problems, warnings };
   try {
     await readConfiguredKeys(env.disk, options);

@@ -61,7 +61,7 @@ import type { SpaceGuard } from './space/space-guard.js';
 import { memoryWarning } from './space/memory-room.js';
 
 export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit' | 'queueReporter'> {
-  readonly rights: Pick<RightsStore, 'local' | 'warning' | 'suggestions'>;
+  readonly rights: Pick<RightsStore, 'local' | 'warnings' | 'suggestions'>;
   readonly membership: NodeMembership;
   readonly served: ServedShards;
   readonly router: Pick<Router, 'watchTotals'>;
@@ -371,7 +371,7 @@ export class RunningNodeInfo implements NodeInfo {
         advice[storage.nodeLog.isNoSpace || !this.#deps.budget.isMemoryFull ? 'disk space' : 'memory'],
       ),
       ...(isHealth ? membership.gossipKeys.warnings().flatMap((text) => warn('GOSSIP_KEY_MISSING', text)) : []),
-      ...warn('NO_TLS', isHealth ? this.#deps.rights.warning() : undefined),
+      ...(isHealth ? this.#deps.rights.warnings() : []),
       ...(isHealth && defaultShard.replica.isLeader ? expiryWarning(rights, this.#deps.env.clock.wallMs()) : []),
       ...security.warnings(),
       ...(this.#deps.backupSchedule?.warnings() ?? []),

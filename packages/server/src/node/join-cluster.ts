@@ -23,6 +23,8 @@ import { closeSockets, type NodeSockets, openSockets } from './sockets.js';
 import { formatAddress } from '../options/address.js';
 import { gossipBeside } from '../options/membership-rules.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { openPeerPort } from '../options/open-ports.js';
+import { OptionError } from '../options/option-error.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { randomHexId } from '../storage/directory/data-directory.js';
 import { type MemberData, renewCandidate } from '../storage/directory/member-directory.js';
@@ -96,6 +98,7 @@ async function openAdmitted(joining: Joining): Promise<Omit<JoinedNode, 'isNew'>
   let sockets: NodeSockets | undefined;
   try {
     if (directory.expectsOthers || options.gossipAddress !== undefined) {
+      refuseOpenPeerPort(options);
       await directory.openToOthers();
       sockets = await openSocketsOf(env, directory, options);
       if (directory.identity === undefined) {
@@ -107,6 +110,8 @@ async function openAdmitted(joining: Joining): Promise<Omit<JoinedNode, 'isNew'>
     }
     const peerAddress = sockets?.self.peerAddress ?? listedAddress(options) ?? formatAddress(options.peerAddress);
     const data = await readNodeData(directory, options, peerAddress);
+    if (options.peers.size > 1 || data.known.nodes.some(({ nodeId }) => nodeId !== data.nodeId))
+      refuseOpenPeerPort(options);
     await saveAddresses(env.log, directory, options);
     if (directory.restored !== undefined && data.known.nodes.every(({ nodeId }) => nodeId === data.nodeId)) {
       // Before it serves, so that two restored nodes never both accept a write (membership/join/restored-rivals.ts).
@@ -118,6 +123,11 @@ async function openAdmitted(joining: Joining): Promise<Omit<JoinedNode, 'isNew'>
     await directory.close();
     throw error;
   }
+}
+
+function refuseOpenPeerPort(options: ResolvedNodeOptions): void {
+  const problem = openPeerPort(options);
+  if (problem !== undefined) throw new OptionError(problem);
 }
 
 function openSocketsOf(env: Env, directory: MemberData, options: ResolvedNodeOptions): Promise<NodeSockets> {

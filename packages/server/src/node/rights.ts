@@ -2,16 +2,20 @@
 import { OWNERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { certificateName, hostOf } from '../api/client-connection.js';
+import { refusingOthers } from '../api/own-machine.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/required-levels.js';
 import { waitUntil } from '../env/wait-until.js';
 import { isLoopback } from '../options/address.js';
+import { needsRights, openClientPort } from '../options/open-ports.js';
+import { OptionError } from '../options/option-error.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Authenticator } from '../rights/authenticator.js';
 import type { ExposedPorts } from '../rights/exposure.js';
 import type { Passwords } from '../rights/passwords.js';
 import { lacksFirstRights } from '../rights/first-rights.js';
 import { RightsStore } from '../rights/rights-store.js';
+import { rootsOf } from '../rights/rights.js';
 import type { Authorizer } from '../service/authorizer.js';
 import type { LoadMeter } from '../service/load/load-meter.js';
 import { RightsAdmin } from '../service/rights-admin.js';
@@ -73,6 +77,14 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
   });
 }
 
+/** At the start, because a rolling upgrade would go on past a node that is ready, but refuses its callers. */
+export function refuseOpenStart(options: NodeParts['options'], store: RightsStore): void {
+  const rights = store.local();
+  if (rights.isEnabled || !needsRights(options)) return;
+  const hasRoot = rootsOf(rights).length > 0;
+  if (hasRoot || options.rootPasswordFile === undefined) throw new OptionError(openClientPort(hasRoot));
+}
+
 interface SignInDeps extends Pick<NodeParts, 'env' | 'options' | 'ports'> {
   readonly rights: RightsStore;
   readonly authorizer: Authorizer;
@@ -92,17 +104,18 @@ export function signInParts({ env, options, ports, rights: store, authorizer, pa
   });
   return {
     auth,
-    identify: auth.identify,
+    identify: needsRights(options) ? refusingOthers(auth.identify, store, options.requestTimeoutMs) : auth.identify,
     admin: new RightsAdmin({ store, authorizer, passwords, random: env.random }),
   };
 }
 
 function exposedPorts({ options, sockets }: NodeRightsDeps): ExposedPorts {
-  const { clientAddress, peerAddress, peerTlsCert, tlsCert, tlsClientCa } = options;
+  const { clientAddress, peerAddress, peerTlsCert, tlsCert, tlsClientCa, trustNetwork } = options;
   const isReachable = clientAddress !== undefined && !isLoopback(clientAddress.host);
   const plainPorts = [
     ...(sockets !== undefined && peerTlsCert === undefined && !isLoopback(peerAddress.host) ? ['peer'] : []),
     ...(isReachable && tlsCert === undefined ? ['client'] : []),
   ];
-  return { plainPorts, clients: !isReachable ? 'nobody' : tlsClientCa === undefined ? 'anybody' : 'withCertificate' };
+  const clients = !isReachable ? 'nobody' : tlsClientCa === undefined ? 'anybody' : 'withCertificate';
+  return { plainPorts, clients, trustNetwork };
 }

@@ -8,6 +8,7 @@ import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { ClientPort } from '../api/client-port.js';
 import { portOptionsOf } from '../api/http/options.js';
 import { OpsPort } from '../api/ops-port.js';
+import { isOwnMachine } from '../api/own-machine.js';
 import { Transfers } from '../api/transfers.js';
 import type { Log } from '../env/env.js';
 import { ownKubernetes } from '../env/kubernetes-api.js';
@@ -25,7 +26,7 @@ import { type KvorumNode, LocalNode } from './kvorum-node.js';
 import { Lifecycle } from './lifecycle.js';
 import { rejoinAfter } from './rejoin.js';
 import type { NodeParts } from './node-parts.js';
-import { signInParts } from './rights.js';
+import { refuseOpenStart, signInParts } from './rights.js';
 import { createNode, type RunningNode } from './running-node.js';
 import { NodeSecurity } from './security.js';
 import { openShards } from './shards.js';
@@ -38,6 +39,7 @@ import { version } from './version.js';
 import { openWaitingPorts, type WaitingPorts } from './waiting-ports.js';
 import { formatAddress } from '../options/address.js';
 import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.js';
+import { needsRights } from '../options/open-ports.js';
 import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
@@ -130,6 +132,7 @@ async function startOnce(
     // The registry in the system shard has the peers, which the transport needs.
     membership.start();
     node.rights.start();
+    refuseOpenStart(node.options, node.rights);
     served.start();
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
@@ -241,6 +244,10 @@ async function openClientPort(node: RunningNode): Promise<void> {
     { ...clientAddress, ...portOptionsOf(node.options), demoRoutes, connectionsMax: maxConnections },
   );
   ports.clientPort.connections.limitSockets(connectionsBeside(0, node.env, node.options));
+  // An open stream does not ask again who its caller is.
+  node.rights.onChange(({ isEnabled }) => {
+    if (!isEnabled && needsRights(node.options)) ports.clientPort?.connections.keepOnly(isOwnMachine);
+  });
   ports.clientAddress = formatAddress(await ports.clientPort.start());
 }
 

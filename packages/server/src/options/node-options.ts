@@ -139,6 +139,11 @@ export interface NodeOptions {
   readonly gossipKeysFile?: string | undefined;
   /** File with a password. If the cluster has no root yet, the user `root` is created with it, and rights are turned on. */
   readonly rootPasswordFile?: string | undefined;
+  /**
+   * Only trusted machines can connect. Without it, a node does not start if others could reach its peer port without
+   * TLS, or its client port without rights or client certificates. Default false.
+   */
+  readonly trustNetwork?: boolean | undefined;
   /** Sets the password of the user `root` from `rootPasswordFile` at this start. Default: false. */
   readonly resetRoot?: boolean | undefined;
   /**

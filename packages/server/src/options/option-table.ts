@@ -295,6 +295,13 @@ export const optionTable = {
     description:
       'file with a password: if the cluster has no root yet, create the user root with it and turn rights on. Give it to all first nodes, and a new cluster is never open',
   }),
+  trustNetwork: option({
+    group: 'Security',
+    kind: boolean(),
+    default: false,
+    description:
+      'only trusted machines can connect: allow a peer port without TLS, and a client port without rights or client certificates',
+  }),
   resetRoot: option({
     group: 'Security',
     kind: boolean(),

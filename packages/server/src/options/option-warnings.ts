@@ -8,10 +8,6 @@ import { formatJoinTarget } from './join-target.js';
 import type { OptionName, ResolvedNodeOptions } from './node-options.js';
 import { optionTable } from './option-table.js';
 
-/** A restart of one node after the other would split the cluster. */
-export const CLOSE_PEER_PORT =
-  'To close the peer port, stop all nodes, and start them with peerTlsCert, peerTlsKey and peerTlsCa from kvorum certs create; with Helm, see docs/kubernetes.md#close-the-peer-port';
-
 /** Each as a sentence with what to do. */
 export function optionWarnings(options: ResolvedNodeOptions): readonly string[] {
   const warnings: string[] = [];
@@ -26,15 +22,7 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
       'gossip keys have no effect while gossip is off; to turn gossip on, set the option join, bootstrap, bootstrapExpect or gossipAddress',
     );
   }
-  warnings.push(...backupWarnings(options), ...unreachable(options));
-  for (const { name, address, lack } of openListeners(options)) {
-    if (address === undefined || isLoopback(address.host)) continue;
-    const steps = name === 'peerAddress' ? `. ${CLOSE_PEER_PORT}` : '';
-    warnings.push(
-      `${name} ${formatAddress(address)} is open to other machines ${lack}: secure it with certificates or keys, or restrict it to trusted networks with a firewall${steps}`,
-    );
-  }
-  return warnings;
+  return [...warnings, ...backupWarnings(options), ...unreachable(options), ...unencrypted(options)];
 }
 
 function backupWarnings(options: ResolvedNodeOptions): readonly string[] {
@@ -80,27 +68,17 @@ function unreachable(options: ResolvedNodeOptions): readonly string[] {
   ];
 }
 
-/** Ports without access control, and what they lack. */
-function openListeners(options: ResolvedNodeOptions): readonly OpenListener[] {
-  const { clientAddress, peerAddress, gossipAddress, tlsCert, tlsClientCa, peerTlsCert } = options;
-  const lack = 'without encryption or authentication';
-  const listeners: OpenListener[] = [];
-  // The options don't say whether somebody has turned rights on.
-  const isGuarded = tlsClientCa !== undefined || options.rootPasswordFile !== undefined;
-  const lacks = [
-    ...(tlsCert === undefined ? ['without encryption'] : []),
-    ...(isGuarded ? [] : ['without authentication unless rights are on (kvorum auth status)']),
-  ];
-  if (lacks.length > 0) listeners.push({ name: 'clientAddress', address: clientAddress, lack: lacks.join(', and ') });
-  if (peerTlsCert === undefined) listeners.push({ name: 'peerAddress', address: peerAddress, lack });
-  if (!hasGossipKeys(options)) listeners.push({ name: 'gossipAddress', address: gossipAddress, lack });
-  return listeners;
-}
-
-interface OpenListener {
-  readonly name: OptionName;
-  readonly address: Address | undefined;
-  readonly lack: string;
+/** Ports that let nobody in, but whose traffic other machines can read or disturb. */
+function unencrypted(options: ResolvedNodeOptions): readonly string[] {
+  const ports = [
+    ['clientAddress', options.tlsCert !== undefined, 'tlsCert and tlsKey'],
+    ['gossipAddress', hasGossipKeys(options), 'gossipKeysFile'],
+  ] as const;
+  return ports.flatMap(([name, isEncrypted, advice]) => {
+    const address = options[name];
+    if (options.trustNetwork || isEncrypted || address === undefined || isLoopback(address.host)) return [];
+    return `${name} ${formatAddress(address)} is open to other machines without encryption: set ${advice}`;
+  });
 }
 
 function hasGossipKeys({ gossipKeys, gossipKeysFile }: ResolvedNodeOptions): boolean {

@@ -244,7 +244,11 @@ test('warnings: an even number of voters, and listeners that are open to other m
     resolveOptions({ peers: { 1: '127.0.0.1:1', 2: '127.0.0.1:2' }, clientAddress: '0.0.0.0:2379' }),
   );
   assert.equal(warnings.length, 2);
-  assert.match(warnings[1] ?? '', /clientAddress 0\.0\.0\.0:2379 is open to other machines .* unless rights are on/);
+  assert.match(
+    warnings[1] ?? '',
+    /clientAddress 0\.0\.0\.0:2379 is open to other machines without encryption: set tlsCert/,
+  );
+  assert.deepEqual(optionWarnings(resolveOptions({ clientAddress: '0.0.0.0:2379', trustNetwork: true })), []);
   const [unused] = optionWarnings(resolveOptions({ gossipKeysFile: 'keys' }));
   assert.match(unused ?? '', /gossip keys have no effect while gossip is off/);
 });

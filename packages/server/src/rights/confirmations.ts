@@ -25,6 +25,8 @@ export interface ConfirmationDeps {
   readonly save: () => Promise<boolean>;
   /** This node's ports that other machines can reach without TLS. */
   readonly plainPorts: readonly string[];
+  /** The node's option. With it, those ports are no obstacle. */
+  readonly trustNetwork: boolean;
 }
 
 interface Question {
@@ -92,7 +94,8 @@ export class Confirmations {
   }
 
   async #confirm({ revision: wanted, mustSave }: Question): Promise<Confirmation> {
-    const { plainPorts, save } = this.#deps;
+    const { save, trustNetwork } = this.#deps;
+    const plainPorts = trustNetwork ? [] : this.#deps.plainPorts;
     const isApplied = await this.#local.until(() => this.#local.applied.revision >= wanted, ANSWER_MS);
     const { revision } = this.#local.applied;
     if (isApplied && (!mustSave || (await save()))) return { revision, plainPorts };

@@ -1,9 +1,10 @@
 /**
- * What `health` says about who can get into a node. An open cluster may be meant, so it gets suggestions, which change
- * no exit code and fire no alert. Only rights without TLS are a warning, until root says that the network is trusted. Pure.
+ * What `health` says about who can get into a node. What the operator has chosen gets suggestions, which change no exit
+ * code and fire no alert. Pure.
  */
 import { counted } from '../cluster/health/words.js';
-import { CLOSE_PEER_PORT } from '../options/option-warnings.js';
+import { type Warning, warn } from '../env/warnings.js';
+import { OR_TRUST } from '../options/open-ports.js';
 import type { Rights } from './rights.js';
 
 export interface ExposedPorts {
@@ -11,30 +12,35 @@ export interface ExposedPorts {
   readonly plainPorts: readonly string[];
   /** Who on other machines can connect to the client port. */
   readonly clients: 'nobody' | 'withCertificate' | 'anybody';
+  /** The node's option. */
+  readonly trustNetwork: boolean;
 }
 
 type Switches = Pick<Rights, 'isEnabled' | 'isNetworkTrusted'>;
 
-/** The text of `NO_TLS`. */
-export function plainPortsWarning(rights: Switches, { plainPorts }: ExposedPorts): string | undefined {
-  if (plainPorts.length === 0 || !rights.isEnabled || rights.isNetworkTrusted) return undefined;
-  const steps = plainPorts.includes('peer') ? `. ${CLOSE_PEER_PORT}` : '';
-  return `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect, and run kvorum auth enable --trust-network${steps}`;
+export const ONLY_OWN_MACHINE = `rights are off, so this node serves only its own machine. Run kvorum auth enable there, ${OR_TRUST}`;
+
+export function exposureWarnings(
+  rights: Switches,
+  { plainPorts, clients, trustNetwork }: ExposedPorts,
+): readonly Warning[] {
+  if (trustNetwork) return [];
+  if (!rights.isEnabled) return clients === 'anybody' ? warn('RIGHTS_OFF', ONLY_OWN_MACHINE) : [];
+  if (plainPorts.length === 0 || rights.isNetworkTrusted) return [];
+  const text = `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect, and run kvorum auth enable --trust-network`;
+  return warn('NO_TLS', text);
 }
 
 /** @param openKeyspaces those in which `anonymous` can write every key */
 export function suggestClosing(
   { isEnabled, isNetworkTrusted }: Switches,
-  { plainPorts, clients }: ExposedPorts,
+  { plainPorts, clients, trustNetwork }: ExposedPorts,
   openKeyspaces: readonly string[],
 ): readonly string[] {
-  if (!isEnabled) {
-    if (clients === 'anybody') return [RIGHTS_OFF];
-    return plainPorts.includes('peer') ? [`${plainPortsText(['peer'])}. ${CLOSE_PEER_PORT}`] : [];
-  }
+  if (!isEnabled && clients === 'anybody') return trustNetwork ? [RIGHTS_OFF] : [];
   const trusted = `the network is trusted (--trust-network): ${plainPortsText(plainPorts)}. Let only trusted machines connect`;
   return [
-    ...(isNetworkTrusted && plainPorts.length > 0 ? [trusted] : []),
+    ...((trustNetwork || isNetworkTrusted) && plainPorts.length > 0 ? [trusted] : []),
     ...(clients === 'nobody' ? [] : suggestRevoking(openKeyspaces)),
   ];
 }

@@ -4,6 +4,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
 import { randomId } from '../env/random-ids.js';
+import type { Warning } from '../env/warnings.js';
 import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import { firstIdOf } from '../registry/placement.js';
 import type { RegistryStore } from '../registry/registry-store.js';
@@ -11,7 +12,7 @@ import { logEvents } from '../shard/log-events.js';
 import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { type OwnChange, type RightsChange, writesOf } from './changes.js';
 import { type ConfirmationDeps, Confirmations } from './confirmations.js';
-import { type ExposedPorts, plainPortsText, plainPortsWarning, suggestClosing } from './exposure.js';
+import { type ExposedPorts, exposureWarnings, plainPortsText, suggestClosing } from './exposure.js';
 import { type FirstRights, type FirstRightsDeps, writeFirstRights } from './first-rights.js';
 import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
 import { isName, isPlainName } from './names.js';
@@ -214,8 +215,8 @@ export class RightsStore {
   }
 
   /** For the health report. */
-  warning(): string | undefined {
-    return plainPortsWarning(this.#local.applied, this.#deps);
+  warnings(): readonly Warning[] {
+    return this.local().isKnown ? exposureWarnings(this.local(), this.#deps) : [];
   }
 
   /** For the health report. */
@@ -364,7 +365,7 @@ const logMessages: Readonly<Record<Kind, string>> = {
   addToken: 'a token was created',
   deleteToken: 'a token was revoked',
   enable: 'rights were turned on',
-  disable: 'rights were turned off: every caller may do everything',
+  disable: 'rights were turned off: every caller that a node serves may do everything',
   trustNetwork: 'the network is now trusted, so ports without TLS cause no warning',
   distrustNetwork: 'the network is no longer trusted',
   firstRoot: 'the user root was created from rootPasswordFile, and rights were turned on',

@@ -11,8 +11,6 @@ import type { RightsChange } from '../rights/changes.js';
 import { ACKNOWLEDGE_MS } from '../rights/local-rights.js';
 import type { Rights } from '../rights/rights.js';
 import { LOGGED_CHANGES_MAX, type RightsStore } from '../rights/rights-store.js';
-import { restoredRows, TRUST_KEY } from '../rights/rows.js';
-import { decodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { asFormat1 } from '../storage/snapshots/format-1-backup.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 import { fastTimings, startCluster } from './cluster.js';
@@ -127,8 +125,8 @@ test('rights are turned on only with all nodes, which then stay closed after a p
     const [first] = await world.cluster(3, options);
     assert.ok(first !== undefined);
     const one = storeOf(world, 1);
-    const enable = (given: object = TRUSTED) => world.drive(one.enable(given));
-    await assert.rejects(enable({ passwordHash: 'h' }), { reason: 'plainNetwork', message: /peer port without TLS/ });
+    // The nodes have the option trustNetwork, so root need not say it again.
+    const enable = () => world.drive(one.enable({ passwordHash: 'secret-hash' }));
 
     await world.machine(3).stop();
     await assert.rejects(enable(), {
@@ -151,35 +149,8 @@ test('rights are turned on only with all nodes, which then stay closed after a p
       await world.start(number, options);
       const store = storeOf(world, number);
       assert.deepEqual([store.local().isEnabled, store.local().isKnown, store.isFresh()], [true, true, false]);
-      assert.equal(store.warning(), undefined);
+      assert.deepEqual(store.warnings(), []);
       assert.match(store.suggestions().join(), /^the network is trusted .* whoever reaches a peer port/);
-    }
-  }));
-
-test('the choice to trust the network is stored on a running cluster, and only if root makes it', () =>
-  inWorld(async (world) => {
-    const [node = assert.fail()] = await world.cluster(3);
-    const store = storeOf(world, 2);
-    const enable = (trustNetwork?: boolean | 'once') => () => store.enable({ ...TRUSTED, trustNetwork });
-    const warned = /^degraded NO_TLS,NO_TLS,NO_TLS $/;
-    const trusted = /^ok {2}all nodes: the network is trusted [^\n]+$/;
-    const steps: readonly (readonly [() => Promise<unknown>, RegExp])[] = [
-      [enable(true), trusted],
-      [() => store.change({ kind: 'disable' }), /^ok {2}all nodes: whoever reaches a peer port [^\n]+$/],
-      [enable('once'), warned],
-      [enable(), warned],
-      [enable(true), trusted],
-      [enable(), trusted],
-      [enable('once'), trusted],
-      [() => store.change({ kind: 'addRole', role: 'other' }), trusted],
-      [enable(false), warned],
-    ];
-    for (const [step, expected] of steps) {
-      await world.drive(step());
-      const { status, problems, suggestions } = await world.drive(node.cluster.health());
-      assert.match(`${status} ${problems.map(({ code }) => code).join()} ${suggestions.join('\n')}`, expected);
-      const rows = restoredRows(decodeStoredRights(store.forBackup() ?? assert.fail()));
-      assert.equal(new Map(rows).has(TRUST_KEY), expected === trusted);
     }
   }));
 

@@ -351,7 +351,7 @@ export class Machine {
     const { name, id, starts } = this;
     const ip = this.#deps.addresses.ipOf(name);
     const now = { id, name, ip, starts, isFormed: this.#wasFormed, isReplacement: this.#directories > 1 };
-    const options = { ...nodeOptionsOf(now, this.#deps.knobs), ...this.moreOptions };
+    const options = { trustNetwork: true, ...nodeOptionsOf(now, this.#deps.knobs), ...this.moreOptions };
     this.hasBootstrap = options.bootstrap === true;
     return options;
   }

@@ -71,7 +71,7 @@ export class Machine {
       life.rights = rights;
     };
     const started = startNode(
-      { ...node(host), ...more },
+      { trustNetwork: true, ...node(host), ...more },
       { ...deps, env, protocolMax, storeKind: this.#stores, probe: noProbe, inspect },
     );
     const life = new ProcessLife(env, started, () => shards);
