@@ -36,6 +36,8 @@ interface Fixture {
     /** The marks in the file TIMES, by shard. */
     readonly times: Readonly<Record<string, unknown>>;
   };
+  /** From this one on, the keyspace `default` has a quota. */
+  readonly level7?: { readonly defaultMaxBytes: number };
   /** Whether it also has what {@link requireResults} checks, and a held job with progress. */
   readonly hasResults?: boolean;
   /** Whether it also has what {@link requireReplacedJobs} checks. */
@@ -147,6 +149,14 @@ async function requireRightsAndWork(t: TestContext, address: string, fixture: Fi
     }
   }
   if (fixture.level5 !== undefined) await requireLevel5(t, address, fixture);
+  if (fixture.level7 !== undefined)
+    await requireDefaultQuota(address, fixture.password, fixture.level7.defaultMaxBytes);
+}
+
+async function requireDefaultQuota(address: string, password: string, maxBytes: number): Promise<void> {
+  const env = { KVORUM_USER: 'root', KVORUM_PASSWORD: password };
+  const { quota } = JSON.parse(await kvorum(['keyspace', 'describe', 'default', '--json', '-e', address], { env }));
+  assert.deepEqual(quota, { maxBytes, whenFull: 'refuse' });
 }
 
 async function requireLevel5(t: TestContext, address: string, { password, level5, lastingMs }: Fixture): Promise<void> {
