@@ -53,20 +53,6 @@ startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' }).then(async (node)
   await node.close();
 });
 `;
-/** Programs for version 0.1 use other package names. */
-const OLD_NAMES = `
-import { ClientError, connect } from '@kvorum/client';
-import { KvorumError, startNode } from '@kvorum/server';
-
-const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-const error = await node.get('').catch((cause) => cause);
-if (!(error instanceof KvorumError)) throw new Error('the call should have been refused', { cause: error });
-const client = await connect(node.clientAddress);
-const refused = await client.get('').catch((cause) => cause);
-if (!(refused instanceof ClientError)) throw new Error('the call should have been refused', { cause: refused });
-await client.close();
-await node.close();
-`;
 const BUNDLED = `
 import { connect } from 'kvorum/client';
 if (require('kvorum/client').connect !== connect) throw new Error('the bundle has two clients');
@@ -224,13 +210,6 @@ async function bundleClient(folder) {
   await mustRun(process.execPath, ['program.mjs'], { cwd: alone });
 }
 
-/** Installs the old names next to kvorum, as docs/upgrading.md describes. */
-async function useOldNames(folder) {
-  const packages = ['client', 'server'].map((name) => join(root, 'deploy', 'npm', name));
-  await npm(['install', '--prefer-offline', '--ignore-scripts', '--install-links', ...packages], folder);
-  await runProgram(folder, 'old-names.mjs', OLD_NAMES);
-}
-
 /** The client for S3 is loaded on demand, from CommonJS and by the command. */
 async function backUpToBucket(folder) {
   const { MockS3 } = await import('../packages/server/dist/env/testing/mock-s3.js');
@@ -301,7 +280,6 @@ const steps = [
   ['the command encrypts and decrypts a backup', () => encryptBackup(application)],
   ['a node backs up to a bucket', () => backUpToBucket(application)],
   ['esbuild bundles the client', () => bundleClient(application)],
-  ['programs that import @kvorum/client and @kvorum/server', () => useOldNames(application)],
   [
     'installs from a git URL, with the same files, and runs the application of the README',
     async () => {

@@ -11,7 +11,6 @@ const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
  */
 export const entriesOf = (checkout) => ({
   kvorum: 'server/dist/embedded/index.js',
-  server: 'server/dist/index.js',
   testing: 'server/dist/embedded/test-node.js',
   client: 'client/dist/index.js',
   keyv: 'client/dist/adapters/keyv.js',
@@ -19,7 +18,6 @@ export const entriesOf = (checkout) => ({
   'express-rate-limit': 'client/dist/adapters/express-rate-limit.js',
   unstorage: 'client/dist/adapters/unstorage.js',
   grpc: 'grpc/dist/index.js',
-  protocol: 'protocol/dist/index.js',
   main: 'cli/dist/main.js',
   'age-worker': 'server/dist/env/age-worker.js',
   'bcrypt-worker': 'server/dist/env/bcrypt-worker.js',

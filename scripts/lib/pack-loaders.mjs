@@ -4,8 +4,8 @@
 const USUAL = ['', '/client', '/testing', '/keyv', '/express-session', '/express-rate-limit', '/unstorage'].map(
   (path) => `kvorum${path}`,
 );
-/** Compiling the types of the others takes long, so they are left to arethetypeswrong. */
-const ENTRIES = [...USUAL, 'kvorum/server', 'kvorum/grpc', 'kvorum/protocol'];
+/** Compiling the types of the other one takes long, so it is left to arethetypeswrong. */
+const ENTRIES = [...USUAL, 'kvorum/grpc'];
 
 /** CommonJS. `require` and `import` give the same objects if Node can require ES modules, and copies otherwise. */
 export const BOTH_WAYS = `

@@ -12,7 +12,7 @@ export const imageName = `kvorum:${version}`;
 /** The files with copies, and the text before each copy. The changelog and upgrading.md also name old versions. */
 const COPIES = [
   {
-    paths: /^((packages|deploy\/npm)\/[^/]+\/)?package(-lock)?\.json$/,
+    paths: /^(packages\/[^/]+\/)?package(-lock)?\.json$/,
     before: /"(kvorum|@kvorum\/\w+)"(,\s+"version")?: "/,
   },
   { paths: /^packages\/server\/src\/node\/version\.ts$/, before: /version = '/ },

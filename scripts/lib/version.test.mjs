@@ -7,7 +7,7 @@ import { version, withVersion } from './version.mjs';
 const FILES = {
   'package.json': '"name": "kvorum",\n  "version": "#",\n"kvorum": "lib/bin.js", "other": "0.0.1"',
   'package-lock.json': '"name": "@kvorum/cli",\n "version": "#", "@kvorum/grpc": "#", "a": {\n "version": "0.0.1"',
-  'deploy/npm/client/package.json': '"kvorum": "#"',
+  'packages/cli/package.json': '"@kvorum/client": "#"',
   'packages/server/src/node/version.ts': "export const version = '#';",
   'deploy/helm/kvorum/Chart.yaml': 'version: #\nappVersion: "#"\nkubeVersion: "1.27.0"',
   'deploy/kubernetes/repair.yaml': 'image: kvorum:#\njoin: kvorum-0.kvorum:7946',
