@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { partOfTest, shardFilter } from './ci/choose.mjs';
 import { folderInMemory } from './lib/folder-in-memory.mjs';
 import { preparePackage } from './lib/prepare.mjs';
-import { isAllowedSkip, noteSkip, SKIPS_FILE } from './lib/skips.mjs';
+import { isAllowedSkip } from './lib/skips.mjs';
 import { runTestFiles } from './lib/test-file.mjs';
 import { label, testFiles } from './lib/test-files.mjs';
 
@@ -72,10 +72,7 @@ function summarize(results, ending) {
     tests.map((test) => ({ ...test, where: `${label(path)}: ${test.name}` })),
   );
   const of = (state) => all.filter((test) => test.state === state);
-  for (const { where, reason } of of('skipped')) {
-    console.log(`skipped ${where}: ${reason}`);
-    noteSkip(where, reason);
-  }
+  for (const { where, reason } of of('skipped')) console.log(`skipped ${where}: ${reason}`);
   for (const { where, error } of of('failed')) console.log(`\nFAILED ${where}\n${error}`);
   const [passed, failed, skipped] = ['passed', 'failed', 'skipped'].map((state) => of(state).length);
   console.log(`${passed} passed, ${failed} failed, ${skipped} skipped${ending}`);
@@ -130,8 +127,6 @@ function inShard(paths, shard = '1/1') {
   }
 }
 
-// Tests of the runners skip on purpose, which does not belong in the record.
-delete process.env[SKIPS_FILE];
 await preparePackage();
 // Test files run in their own process groups, so that a hanging one can be killed completely. When this process ends,
 // it ends them, too (see test-file.mjs).

@@ -5,14 +5,13 @@ import { root } from '../lib/root.mjs';
 import { OTHERS, parts } from './parts.mjs';
 
 const all = Object.keys(parts);
-export const extra = all.filter((name) => parts[name].after !== undefined);
+export const extra = all.filter((name) => parts[name].isExtra);
 export const usual = all.filter((name) => !extra.includes(name));
 
 /** The names of the parts that these arguments ask for. Throws an error for users. */
-export function chooseParts(words, folder = root) {
+export function chooseParts(words) {
   if (words.length === 0) return usual;
-  if (words[0] === 'changed' && words.length !== 2) throw new Error('"changed" takes one commit');
-  const names = words[0] === 'changed' ? partsAfter(changedPaths(words[1], folder)) : words.flatMap(partsNamed);
+  const names = words.flatMap(partsNamed);
   // The whole Kubernetes test includes the short one.
   return [...new Set(names)].filter((name) => name !== 'kubernetes-short' || !names.includes('kubernetes'));
 }
@@ -22,17 +21,6 @@ function partsNamed(word) {
   if (word === 'extra') return extra;
   if (!all.includes(word)) throw new Error(`there is no part "${word}"`);
   return [word];
-}
-
-/** The extra parts that a change of these files calls for. A test file calls only for the part that runs it. */
-export function partsAfter(paths) {
-  const callsFor = (path, name) =>
-    isTestFile(path) ? partOfTest(path) === name : parts[name].after.some((start) => path.startsWith(start));
-  return extra.filter((name) => paths.some((path) => callsFor(path, name)));
-}
-
-export function isTestFile(path) {
-  return /\.test\.\w+$/.test(path);
 }
 
 /** The part that runs a test file, by the path of its source. */
@@ -84,18 +72,8 @@ export function commandsOf(name, seed, shard) {
 
 /** Each change of the code draws another seed, and a change of the docs does not. */
 export function seedOfCode(folder = root) {
-  return Number.parseInt(git(folder, 'rev-parse', 'HEAD:packages').slice(0, 7), 16);
-}
-
-/** With changes that are not committed, new files, and both names of a renamed file. */
-function changedPaths(commit, folder) {
-  const changed = git(folder, 'diff', '--name-only', '--no-renames', '-z', '--end-of-options', commit, '--');
-  const added = git(folder, 'ls-files', '--others', '--exclude-standard', '-z');
-  return `${changed}${added}`.split('\0').slice(0, -1);
-}
-
-export function git(cwd, ...args) {
-  const { status, stdout, stderr, error } = spawnSync('git', args, { cwd, encoding: 'utf8' });
-  if (status !== 0) throw new Error(`git ${args[0]} failed: ${error?.message ?? stderr.trim()}`);
-  return stdout;
+  const options = { cwd: folder, encoding: 'utf8' };
+  const { status, stdout, stderr, error } = spawnSync('git', ['rev-parse', 'HEAD:packages'], options);
+  if (status !== 0) throw new Error(`git rev-parse failed: ${error?.message ?? stderr.trim()}`);
+  return Number.parseInt(stdout.slice(0, 7), 16);
 }

@@ -10,7 +10,7 @@ import { root } from '../lib/root.mjs';
 import { run } from '../lib/run.mjs';
 import { listFiles } from '../lib/source.mjs';
 import { label, testFiles } from '../lib/test-files.mjs';
-import { chooseParts, commandsOf, jobsOf, partOfTest, partsAfter, seedOfCode, shardFilter } from './choose.mjs';
+import { chooseParts, commandsOf, jobsOf, partOfTest, seedOfCode, shardFilter } from './choose.mjs';
 import { parts } from './parts.mjs';
 import { programNames } from './programs.mjs';
 
@@ -62,11 +62,6 @@ test('a part whose scenarios make a network installs the programs for that itsel
   }
 });
 
-test('the usual parts build one old release', () => {
-  const needs = new Set(scenariosOf([]).flatMap((scenario) => scenario.needs));
-  assert.equal([...needs].filter((need) => !['network', 'linux', 'cgroups', 'slow line'].includes(need)).length, 1);
-});
-
 test('each npm script for tests has a part', () => {
   const called = callsOf(['all']).map(({ script }) => script);
   const scripts = Object.keys(JSON.parse(read('package.json')).scripts);
@@ -96,44 +91,21 @@ test('the usual parts read the data of all releases', () => {
 
 test('each part names only paths and programs that exist, and says what it runs', () => {
   const files = listFiles(root);
-  for (const [name, { about, tests = [], after = [], needs = [], readsTests = [] }] of Object.entries(parts)) {
-    const paths = [...tests, ...after, ...readsTests].filter((start) => !files.some((path) => path.startsWith(start)));
+  for (const [name, { about, tests = [], needs = [] }] of Object.entries(parts)) {
+    const paths = tests.filter((start) => !files.some((path) => path.startsWith(start)));
     assert.deepEqual([...paths, ...needs.filter((need) => !programNames.includes(need))], [], name);
     assert.match(about, /^.{10,100}$/, name);
   }
 });
 
-test('a change calls for the extra parts that can notice it', () => {
-  for (const [path, expected] of [
-    ['LICENSE', ''],
-    ['docs/queues.md', 'docs'],
-    ['packages/dashboard/src/main.tsx', 'dashboard'],
-    ['packages/sim/src/cli.ts', 'seeds bugs'],
-    ['packages/client/src/recipes/lock.ts', 'slow seeds cluster dull releases docs'],
-    [
-      'packages/client/src/recipes/queue/queue.ts',
-      'slow seeds scenarios cluster dull releases languages dashboard docs',
-    ],
-    ['packages/cli/src/commands/restore.ts', 'slow scenarios recovery off-site docs'],
-    [
-      'packages/core/src/kv/deadlines.ts',
-      'slow seeds scenarios cluster dull recovery off-site releases memory leaks oracles',
-    ],
-    ['packages/server/src/placement/planner.ts', 'slow seeds scenarios cluster dull recovery room leaks'],
-    ['packages/server/src/placement/planner.test.ts', ''],
-    ['test/deploy/systemd.long.test.mjs', 'systemd'],
-    ['deploy/helm/kvorum/values.yaml', 'kubernetes chart docker systemd'],
-  ])
-    assert.equal(partsAfter([path]).join(' '), expected, path);
+test('a word names a part, the extra ones or all; the whole Kubernetes test replaces the short one', () => {
+  assert.deepEqual(chooseParts([]), ['check', 'test', 'long', 'sim', 'crash', 'upgrade', 'readme', 'pack']);
+  assert.deepEqual(chooseParts(['all']), [...chooseParts([]), ...chooseParts(['extra'])]);
+  assert.deepEqual(chooseParts(['kubernetes-short', 'sim', 'kubernetes', 'sim']), ['sim', 'kubernetes']);
+  assert.throws(() => chooseParts(['toString']), /there is no part "toString"/);
 });
 
-test('each file of the product calls for an extra part', () => {
-  const product = listFiles(root).filter((path) => /^(packages|deploy)\//.test(path) && !path.includes('.test.'));
-  const unnoticed = product.filter((path) => partsAfter([path]).length === 0);
-  assert.deepEqual(unnoticed, []);
-});
-
-test('changes include new, moved and uncommitted files; only committed code changes the seed', async (t) => {
+test('only committed code changes the seed', async (t) => {
   if ((await run('git', ['--version'])).code !== 0) return t.skip('needs git');
   const folder = mkdtempSync(join(tmpdir(), 'kvorum-ci-'));
   t.after(() => rmSync(folder, { recursive: true }));
@@ -151,14 +123,8 @@ test('changes include new, moved and uncommitted files; only committed code chan
   git('init');
   write('packages/dashboard/a.ts');
   const seed = commit();
-  assert.deepEqual(chooseParts(['changed', 'HEAD'], folder), []);
   write('docs/größe.md');
-  assert.deepEqual(chooseParts(['changed', 'HEAD'], folder), ['docs']);
   assert.equal(commit(), seed);
   git('mv', 'packages/dashboard', 'packages/sim');
-  assert.deepEqual(chooseParts(['changed', 'HEAD~'], folder), ['seeds', 'bugs', 'dashboard', 'docs']);
   assert.notEqual(commit(), seed);
-  assert.throws(() => chooseParts(['changed', 'nothing'], folder), /git diff failed: .*nothing/);
-  assert.throws(() => chooseParts(['changed'], folder), /takes one commit/);
-  assert.throws(() => chooseParts(['toString']), /there is no part "toString"/);
 });

@@ -9,82 +9,36 @@
 // - `isInMemory`: the nodes of its scenarios keep their data in memory, so that a slow disk does not fail them.
 // - `scripts(seed)`: npm scripts with their arguments.
 // - `isOnImageNode`: it repeats what other parts run, on the image's version of Node.js.
-// - `after`: beginnings of the paths whose change calls for it, beside its tests. Only extra parts have this.
-// - `reads`: `MANUAL` or `SIMULATOR`, if it reads, builds or packs them. Otherwise their changes do not make it due.
-// - `readsTests`: the same for test files of other parts, as beginnings of their paths.
+// - `isExtra`: it runs only by name, or with `extra` or `all`.
 // - `minutesMax`: the time limit of each command, if the usual one is too short.
 
 export const OTHERS = 'others';
-export const MANUAL = ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'];
-export const SIMULATOR = 'packages/sim/';
-
-const within = (folder, names) => names.split(' ').map((name) => `${folder}/${name}`);
-const inPackages = (names) => within('packages', names);
-const inServer = (names) => within('packages/server/src', names);
 
 const NETWORK = ['iproute2', 'nftables'];
 /** What the machines of test/docs have. */
 const SHELLS = [...NETWORK, 'curl', 'openssl', 'fish', 'zsh'];
 const KUBERNETES = 'iproute2 curl containerd runc iptables conntrack containernetworking-plugins kubernetes'.split(' ');
 
-/** What builds and starts the published package. */
-const PACKAGE = [
-  'package.json',
-  'package-lock.json',
-  ...within('scripts', 'package.mjs lib/entries.mjs lib/command-files.mjs'),
-];
-const CLUSTER_RIGS = within('test', 'cluster/ crash/ failover/ lib/');
-const RUNNING_CLUSTER = inPackages('core/ protocol/ grpc/ server/ client/');
-const MEMBERSHIP = [
-  ...inPackages(
-    'core/src/raft/ core/src/swim/ client/src/servers/ client/src/calls/ cli/src/recovery/ cli/src/backup/',
-  ),
-  ...inServer('autopilot/ cluster/ forwarding/ membership/ node/ placement/ registry/ shard/ transport/'),
-  ...inServer('backups/ recovery/'),
-];
-const QUEUE = [
-  ...inPackages('client/src/recipes/queue/ cli/src/queue-worker. cli/src/commands/queue'),
-  ...inServer('api/http/queue-routes.'),
-];
-/** What decides the contents of a restored cluster. */
-const RESTORE = inPackages('core/src/kv/ cli/src/commands/restore.');
-const DEPLOY = [
-  'deploy/',
-  'Dockerfile',
-  '.dockerignore',
-  'compose.yaml',
-  ...within('docs', 'production.md kubernetes.md operations.md'),
-  ...within('test', 'deploy/lib/ kubernetes/lib/ cluster/lib/'),
-  ...inServer('options/'),
-];
-const START = [...PACKAGE, ...inPackages('cli/src/node/ cli/src/config/'), ...inServer('ops/ membership/ node/')];
-
 export const parts = {
   check: {
     about: 'format, types, lint, rules and links',
     scripts: () => ['check'],
-    reads: [...MANUAL, SIMULATOR],
-    readsTests: [''],
   },
   test: {
     about: 'the short tests',
     needs: ['curl', 'strace', 'prometheus'],
     scripts: () => ['test --no-skips'],
-    reads: [...MANUAL, SIMULATOR],
-    readsTests: [''],
   },
   long: {
     about: 'the long tests of packages, benchmarks and the runner, with the data of every release',
     needs: ['curl', 'strace', 'procps', 'fish', 'zsh'],
     tests: ['packages/', 'scripts/ci.', 'scripts/lib/test-file.', 'bench/'],
     shards: 4,
-    reads: MANUAL,
   },
   // Ten seeds have each kind of run twice.
   sim: {
     about: 'ten new seeds of the simulator',
     scripts: (seed) => [`sim --seeds 10 --base-seed ${seed} --twice --jobs 2`],
-    reads: [SIMULATOR],
   },
   // Ten rounds have every kind of incident.
   crash: {
@@ -106,96 +60,69 @@ export const parts = {
       'test/docs/snippets.',
       'test/dashboard/two-people.',
     ],
-    reads: [...MANUAL, SIMULATOR],
   },
   pack: {
     about: "the packed file: install, publint, and the README's program",
     scripts: () => ['pack-test publint npx'],
-    reads: [...MANUAL, SIMULATOR],
-    readsTests: ['examples/'],
   },
 
   slow: {
     about: 'the files named *.slow.test.*: further seeds and sizes, and costly cases',
     needs: ['curl', 'procps', 'zsh'],
     tests: [],
-    after: inPackages('core/ protocol/ server/ client/ cli/'),
-    reads: [SIMULATOR],
-    readsTests: ['packages/client/src/adapters/'],
+    isExtra: true,
   },
   seeds: {
     about: "50 new seeds, those that found bugs, and the simulator's long tests",
     tests: ['packages/sim/'],
     scripts: (seed) => [`sim --seeds-file packages/sim/seeds.txt --seeds 50 --base-seed ${seed} --twice --jobs 2`],
-    after: inPackages('core/ protocol/ server/ client/ sim/'),
-    reads: [SIMULATOR],
+    isExtra: true,
   },
   bugs: {
     about: 'the search for each planted bug',
     scripts: () => ['sim --mutations --jobs 2'],
-    after: ['packages/sim/'],
+    isExtra: true,
     minutesMax: 180,
-    reads: [SIMULATOR],
   },
   scenarios: {
     about: 'each scenario without another part, except soak and overwrite; the tests of their checks',
     needs: [...NETWORK, 'etcd-mutex'],
-    tests: CLUSTER_RIGS,
+    tests: ['test/cluster/', 'test/crash/', 'test/failover/', 'test/lib/'],
     scenarios: OTHERS,
-    after: [
-      ...MEMBERSHIP,
-      ...QUEUE,
-      ...RESTORE,
-      ...CLUSTER_RIGS,
-      'test/oracles/etcd-mutex/',
-      ...inServer('storage/ api/etcd/'),
-    ],
+    isExtra: true,
   },
   cluster: {
     about: 'real nodes with partitions and splits',
     needs: NETWORK,
     scenarios: ['partition', 'splits'],
     isInMemory: true,
-    after: [...CLUSTER_RIGS, ...RUNNING_CLUSTER],
+    isExtra: true,
   },
   dull: {
     about: 'bad DNS, a slow line, forgotten connections and little CPU',
     needs: [...NETWORK, 'vde-switch', 'vde-wirefilter'],
     scenarios: ['dull'],
     isInMemory: true,
-    after: [...CLUSTER_RIGS, ...RUNNING_CLUSTER],
+    isExtra: true,
   },
   recovery: {
     about: 'the scenarios that recover a cluster without a majority',
     needs: NETWORK,
     scenarios: ['recover', 'shards-offline'],
-    after: [...MEMBERSHIP, ...RESTORE, ...CLUSTER_RIGS],
+    isExtra: true,
   },
   room: {
     about: 'small nodes beside a dead node, a hung disk or a lost zone, and nearly full ones',
     needs: [...NETWORK, 'gcc', 'libc6-dev'],
     scenarios: ['dead-node', 'hung-disk', 'nearly-full-memory', 'nearly-full-disk', 'lost-zone', 'many-sessions'],
-    after: [
-      ...CLUSTER_RIGS,
-      ...inServer(
-        'autopilot/ backups/ cluster/ compaction/ node/ placement/ registry/ service/ shard/ storage/ transport/',
-      ),
-    ],
+    isExtra: true,
   },
   'off-site': {
     about: 'backups to MinIO and rclone, and a restore after the loss of all disks',
     needs: ['iproute2', 's3-servers'],
     tests: ['test/off-site/'],
     scenarios: ['off-site', 'off-site-rclone'],
-    after: [
-      ...RESTORE,
-      ...within('docs', 'backups.md'),
-      ...within('test', 'off-site/ cluster/'),
-      ...inPackages('cli/src/backup/ cli/src/commands/backup'),
-      ...inServer('backups/ recovery/'),
-      ...inServer('env/s3- env/real-bucket. env/real-age. env/age-worker. options/age-keys. options/b'),
-    ],
-    reads: MANUAL,
+    isExtra: true,
   },
   'image-node': {
     about: "the crash test and the short scenarios, on the image's version of Node.js",
@@ -203,22 +130,18 @@ export const parts = {
     needs: NETWORK,
     scripts: (seed) => [`crash-test --rounds 10 --seed ${seed}`],
     scenarios: 'join crash wipe removed stop-all recover rolling-restart partition flood-tls'.split(' '),
-    after: [...PACKAGE, ...CLUSTER_RIGS, 'Dockerfile', 'packages/grpc/', ...inServer('env/ storage/ transport/')],
+    isExtra: true,
   },
   memory: {
     about: 'npm run memory-test, also with --keys-last',
     scripts: () => ['memory-test', 'memory-test --keys-last'],
-    after: [
-      ...within('test', 'memory/ lib/'),
-      ...inPackages('core/src/kv/ grpc/'),
-      ...inServer('api/ compaction/ env/ node/ options/ service/ shard/'),
-    ],
+    isExtra: true,
   },
   leaks: {
     about: 'the leak test, with its planted leak',
     needs: ['gcc', 'libc6-dev'],
     scripts: () => ['leak-test'],
-    after: [...within('test', 'leaks/ cluster/lib/ lib/'), ...inPackages('core/ grpc/ server/')],
+    isExtra: true,
     minutesMax: 90,
   },
   oracles: {
@@ -229,23 +152,19 @@ export const parts = {
       ...'etcd etcd-raft memberlist-peer h2spec'.split(' '),
     ],
     tests: ['test/oracles/', 'packages/grpc/src/interop/'],
-    after: [
-      'test/oracles/',
-      ...inPackages('core/ grpc/ protocol/ cli/src/transfer/'),
-      ...inServer('api/etcd/ service/ membership/gossip transport/gossip/'),
-    ],
+    isExtra: true,
   },
   languages: {
     about: 'the examples in Python and Go; Go code from all .proto files',
     needs: ['curl', 'python3', 'python3-pip', 'protobuf-compiler', 'go-example'],
     tests: ['examples/languages.'],
-    after: [...QUEUE, ...within('examples', 'python/ django/ go/'), 'packages/protocol/proto/'],
+    isExtra: true,
   },
   dashboard: {
     about: 'the other tests in Chromium',
     needs: ['chromium', 'curl'],
     tests: ['test/dashboard/'],
-    after: [...QUEUE, 'test/dashboard/', ...inPackages('dashboard/ cli/src/demo/'), ...inServer('api/http/ cluster/')],
+    isExtra: true,
   },
   docs: {
     about: "the manual's commands, the examples, pack-test --versions, and each long test without another part",
@@ -253,57 +172,44 @@ export const parts = {
     // Also the files of a new folder.
     tests: [''],
     scripts: () => ['pack-test --versions'],
-    after: [
-      ...PACKAGE,
-      ...'README.md docs/ examples/ scripts/ test/docs/ test/deploy/lib/ test/cluster/lib/ deploy/npm/ .github/'.split(
-        ' ',
-      ),
-      ...inPackages('cli/ client/ server/src/embedded/'),
-    ],
-    reads: [...MANUAL, SIMULATOR],
-    readsTests: [''],
+    isExtra: true,
   },
   'kubernetes-short': {
     about: 'on a real Kubernetes: the manifests, a put and a get on two nodes, a deleted pod',
     needs: KUBERNETES,
     scripts: () => ['kubernetes-test --no-skips --short'],
-    after: START,
-    reads: MANUAL,
+    isExtra: true,
   },
   kubernetes: {
     about: 'the whole Kubernetes test; it replaces the short one',
     needs: KUBERNETES,
     scripts: () => ['kubernetes-test --no-skips'],
-    after: [...DEPLOY, 'test/kubernetes/', ...inServer('ops/ membership/ api/etcd/')],
+    isExtra: true,
     minutesMax: 60,
-    reads: MANUAL,
   },
   chart: {
     about: 'the files of deploy in containers, and in the parsers of Helm, Prometheus, Grafana and Docker',
     needs: [...NETWORK, 'prometheus', 'deploy-parsers'],
     tests: ['test/oracles/kubernetes.', 'test/deploy/'],
-    after: [...DEPLOY, ...START, 'test/deploy/', 'test/oracles/kubernetes/'],
+    isExtra: true,
   },
   docker: {
     about: 'the image, with a real Docker',
     needs: [...NETWORK, 'curl', 'docker.io'],
     tests: ['test/deploy/docker.'],
-    after: [...DEPLOY, ...START],
-    reads: [...MANUAL, SIMULATOR],
+    isExtra: true,
   },
   systemd: {
     about: 'the unit, with a real systemd',
     needs: [...NETWORK, 'curl', 'systemd', 'runc'],
     tests: ['test/deploy/systemd.'],
-    after: [...DEPLOY, ...START],
-    reads: MANUAL,
+    isExtra: true,
   },
   platforms: {
     about: 'npm run platform-test: arm64, musl and Windows',
     needs: ['qemu-user', 'python3-pip', 'wine', 'wine64'],
     // A platform that is named is never skipped.
     scripts: () => ['platform-test arm64 musl windows'],
-    after: [...START, 'test/platforms/', 'packages/cli/src/lock/', ...inServer('env/ storage/')],
-    reads: [...MANUAL, SIMULATOR],
+    isExtra: true,
   },
 };

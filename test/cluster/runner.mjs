@@ -1,5 +1,4 @@
 /** Runs scenarios one after the other and prints a line for each. */
-import { noteSkip } from '../../scripts/lib/skips.mjs';
 import { createChance } from '../lib/chance.mjs';
 import { Lab } from './lib/lab.mjs';
 import { isMissingProgram } from './lib/network.mjs';
@@ -23,7 +22,6 @@ export async function runScenarios({ scenarios, missing, allowsSkips, isOver, ..
       counts[COUNTED_AS[mark]] += 1;
       const reason = unmet.map((need) => missing[need]).join('; ');
       console.log(line(mark, undefined, scenario, reason));
-      if (mark === 'skipped') noteSkip(`scenario ${scenario.name}`, reason);
       continue;
     }
     const startedMs = performance.now();
