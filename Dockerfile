@@ -1,5 +1,5 @@
 # A node of kvorum, and the command beside it: `docker build -t kvorum:0.6.0 .`. Settings are KVORUM_… variables (docs/configuration.md); those that are set
-# below win over a configuration file.
+# below win over a configuration file. Other machines can reach the client port, so a node starts only with rights, client certificates or trustNetwork.
 
 FROM node:24-slim AS build
 WORKDIR /build

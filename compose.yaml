@@ -23,6 +23,8 @@ x-settings: &settings
   KVORUM_GOSSIP_ADDRESS: 0.0.0.0:7946
   # For Prometheus, which needs no password there.
   KVORUM_OPS_ADDRESS: 0.0.0.0:2381
+  # Only for a trial: programs on this machine and containers of this network can read and change everything.
+  KVORUM_TRUST_NETWORK: "true"
   KVORUM_DEMO_ROUTES: "true"
 
 services:

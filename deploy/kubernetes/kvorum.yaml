@@ -112,6 +112,8 @@ spec:
             - { name: KVORUM_ADVERTISE_CLIENT_ADDRESS, value: $(POD_NAME).kvorum-peers.$(POD_NAMESPACE).svc:2379 }
             - { name: KVORUM_ADVERTISE_PEER_ADDRESS, value: $(POD_NAME).kvorum-peers.$(POD_NAMESPACE).svc:2380 }
             - { name: KVORUM_ADVERTISE_GOSSIP_ADDRESS, value: $(POD_IP):7946 }
+            # Only for a trial: whoever reaches these ports can read and change everything. The chart closes them.
+            - { name: KVORUM_TRUST_NETWORK, value: "true" }
             - { name: KVORUM_DEMO_ROUTES, value: "true" }
           ports:
             - { name: client, containerPort: 2379 }

@@ -22,6 +22,8 @@ spec:
       command: [sleep, infinity]
       env:
         - { name: KVORUM_CLUSTER_NAME, value: kvorum }
+        # The node that makes the backup serves only this pod, so it needs neither rights nor TLS.
+        - { name: KVORUM_CLIENT_ADDRESS, value: 127.0.0.1:2379 }
         # Only read with KVORUM_USER.
         - { name: KVORUM_PASSWORD_FILE, value: /auth/password }
       volumeMounts:
@@ -30,6 +32,11 @@ spec:
   volumes:
     - name: data
       persistentVolumeClaim: { claimName: data-kvorum-0 }
-    # The chart's auth.secretName, if rights are on.
+    # Root's password, if rights are on: the Secret that the chart has generated, or your auth.secretName. If both
+    # exist, the second one counts.
     - name: auth
-      secret: { secretName: kvorum-root, optional: true, defaultMode: 0440 }
+      projected:
+        defaultMode: 0440
+        sources:
+          - secret: { name: kvorum-root-password, optional: true }
+          - secret: { name: kvorum-root, optional: true }

@@ -18,6 +18,7 @@ const image = readImage(join(root, 'Dockerfile'));
 const [uid, gid] = image.user.split(':').map(Number);
 const clientPort = 2379;
 const ATTEMPTS = 10;
+const PASSWORD = '/auth/password';
 const alone = { KVORUM_BOOTSTRAP_EXPECT: '1' };
 
 /** Like a new Docker volume, which has the owner and mode of the image's folder. */
@@ -43,16 +44,28 @@ function podOfManifest(path) {
 }
 
 const cases = {
-  docker: () => ({ makeVolume: dockerVolume, env: {}, args: image.command, probes: { ready } }),
+  'docker without settings': () => ({ ...inDocker({}), isRefused: true }),
+  docker: () => inDocker({ KVORUM_ROOT_PASSWORD_FILE: PASSWORD, KVORUM_USER: 'root', KVORUM_PASSWORD_FILE: PASSWORD }),
+  'repair without rights': () => inDocker(variablesOfRepair()),
   kubernetes: () => ({ ...podOfManifest(join(root, 'deploy/kubernetes/kvorum.yaml')), isKept: true }),
   compose: () => nodeOfCompose('compose.yaml'),
   'compose with rights': () => nodeOfCompose('compose.yaml', 'deploy/docker/rights.yaml'),
 };
 
+function inDocker(env) {
+  return { makeVolume: dockerVolume, env, args: image.command, probes: { ready } };
+}
+
+function variablesOfRepair() {
+  const [{ spec }] = readObjects(readFileSync(join(root, 'deploy/kubernetes/repair.yaml'), 'utf8'));
+  const variables = spec.containers[0].env.filter(({ name }) => name !== 'KVORUM_PASSWORD_FILE');
+  return Object.fromEntries(variables.map(({ name, value }) => [name, value]));
+}
+
 function nodeOfCompose(...paths) {
   const nodes = paths.map((path) => readObjects(readFileSync(join(root, path), 'utf8'))[0].services.node1);
   const env = Object.assign({}, ...nodes.map(({ environment }) => environment), alone);
-  return { makeVolume: dockerVolume, env, args: image.command, probes: { ready }, names: ['nodes', 'node1'] };
+  return { ...inDocker(env), names: ['nodes', 'node1'] };
 }
 
 function mountPassword(path) {
@@ -72,9 +85,9 @@ async function mountSecrets(folder, files, { env, mounts, names }) {
   }
 }
 
-/** `isKept`: the container is replaced, and must find its data. */
+/** `isKept`: the container is replaced, and must find its data. `isRefused`: the node must not start. */
 async function check(folder, pod) {
-  const { makeVolume, env, args, probes, names, isKept } = pod;
+  const { makeVolume, env, args, probes, names, isKept, isRefused } = pod;
   const [volume, files] = [join(folder, 'volume'), join(folder, 'files')];
   await mountSecrets(join(folder, 'secrets'), files, pod);
   const isClosed = env.KVORUM_ROOT_PASSWORD_FILE !== undefined;
@@ -82,6 +95,11 @@ async function check(folder, pod) {
   makeVolume(volume);
   const { user, entrypoint, healthcheck } = image;
   const spec = { user, env: { ...image.env, ...env }, command: [...entrypoint, ...args], volume, files, names };
+  if (isRefused) {
+    const container = new Container(folder, spec);
+    await assert.rejects(container.probed(ready), /the container ended with 2:/).finally(() => container.stop());
+    return;
+  }
   await within(new Container(folder, spec), async (container) => {
     for (const probe of Object.values(probes)) await container.probed(probe);
     const status = readFileSync(`/proc/${container.pid}/status`, 'utf8');

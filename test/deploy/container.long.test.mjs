@@ -9,6 +9,7 @@ const skip = (await containerProblem()) ?? false;
 test('the image starts as in Docker, Kubernetes and compose.yaml, serves, answers probes, and stops normally', {
   skip,
 }, async () => {
-  const cases = ['docker', 'kubernetes', 'compose', 'compose with rights'].map((name) => ({ name }));
+  const alone = ['docker without settings', 'docker', 'repair without rights'];
+  const cases = [...alone, 'kubernetes', 'compose', 'compose with rights'].map((name) => ({ name }));
   assert.deepEqual(await checkContainers(), cases);
 });

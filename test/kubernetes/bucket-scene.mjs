@@ -49,5 +49,5 @@ async function backUp(story, s3) {
   await story.shell(`npx kvorum backup fetch s3://backups/${name} fetched.backup ${access}`);
   await story.shell('npx kvorum backup verify fetched.backup');
   await story.shell('helm uninstall kvorum --wait && kubectl delete secret kvorum-s3');
-  await story.shell('kubectl delete pvc -l app.kubernetes.io/name=kvorum');
+  await story.shell('kubectl delete pvc,secret -l app.kubernetes.io/name=kvorum');
 }

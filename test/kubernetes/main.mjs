@@ -10,8 +10,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { preparePackage } from '../../scripts/lib/prepare.mjs';
+import { mustRun } from '../../scripts/lib/run.mjs';
 import { isAllowedSkip, noteSkip } from '../../scripts/lib/skips.mjs';
-import { MANAGED_COMMIT, prepareOldVersion } from '../cluster/lib/old-version.mjs';
+import { LAST_RELEASE, prepareOldVersion } from '../cluster/lib/old-version.mjs';
 import { makeScratch, removeLeftovers } from '../cluster/lib/scratch.mjs';
 import { kubernetesProblem, PATH } from './lib/requirements.mjs';
 
@@ -28,19 +29,21 @@ const { values } = parseArgs({
     'no-skips': { type: 'boolean' },
   },
 });
-const { 'no-skips': mustRun, ...only } = values;
+const { 'no-skips': isRequired, ...only } = values;
 if (only.move && Object.keys(only).length > 1) throw new Error('--move begins on etcd, so it runs alone');
 const problem = await kubernetesProblem();
 if (problem !== undefined) {
-  const isFailure = mustRun && !isAllowedSkip(problem);
+  const isFailure = isRequired && !isAllowedSkip(problem);
   console.log(`kubernetes test: ${isFailure ? 'FAILED' : 'skipped'}, ${problem}`);
   if (!isFailure) noteSkip('kubernetes test', problem);
   process.exit(isFailure ? 1 : 0);
 }
 await preparePackage();
 // Of the scenes that can be chosen, only those of --closed need an older image.
-const old = Object.keys(only).length > 0 && !only.closed ? {} : await prepareOldVersion(MANAGED_COMMIT);
+const old = Object.keys(only).length > 0 && !only.closed ? {} : await prepareOldVersion(LAST_RELEASE);
 if (old.problem !== undefined) throw new Error(old.problem);
+// The image has the packaged command.
+if (old.folder !== undefined) await mustRun(process.execPath, [join(old.folder, 'scripts/package.mjs')]);
 removeLeftovers();
 const scratch = makeScratch();
 const cgroup = `kvorum-test-${process.pid}`;

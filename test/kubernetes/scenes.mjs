@@ -7,7 +7,7 @@ import { hasOnlySlowDisks } from '../../packages/cli/dist/testing/slow-disks.js'
 import { imageName } from '../../scripts/lib/version.mjs';
 import { commandLines } from '../docs/command-lines.mjs';
 import { bucketScene } from './bucket-scene.mjs';
-import { closedScenes, createPeerSecrets } from './closed-scenes.mjs';
+import { closedScenes, createPassword, createPeerSecrets } from './closed-scenes.mjs';
 import { toolScenes } from './tool-scenes.mjs';
 
 const UPGRADE = 'helm upgrade kvorum deploy/helm/kvorum --reuse-values';
@@ -17,7 +17,7 @@ const GET = 'curl http://localhost:30082/Get/hello';
 const MEMBERS = 'kubectl exec kvorum-0 -- kvorum members';
 const SECURED =
   'helm install kvorum deploy/helm/kvorum --set tls.client.secretName=kvorum-tls --set tls.peer.secretName=kvorum-tls --set gossip.secretName=kvorum-gossip';
-const CLOSED = 'helm install kvorum deploy/helm/kvorum --set auth.secretName=kvorum-root';
+const AUTH = '--set auth.secretName=kvorum-root';
 const NODE = 'https://kvorum-0.kvorum-peers.default.svc:2379';
 const CERTIFICATE = '--cacert certs/ca.crt --cert certs/admin.crt --key certs/admin.key';
 const PASSWORD = 'first-password';
@@ -99,13 +99,12 @@ export const scenes = [
     },
   },
   {
-    name: 'chart: Kubernetes accepts it under every release name, and its test succeeds, also with a password',
+    name: 'chart: Kubernetes accepts it under every release name, and its test succeeds, open and with an own password',
     async run(story) {
       for (const name of RELEASES) await story.shell(`helm install ${name} deploy/helm/kvorum --dry-run=server`);
-      await story.type('helm install kvorum deploy/helm/kvorum');
-      await story.shell(`echo ${PASSWORD} > root.password`);
-      await story.type('kubectl create secret generic kvorum-root --from-file=password=root.password');
-      await story.type(CLOSED, { words: { 'install kvorum': 'install closed' } });
+      await story.shell('helm install kvorum deploy/helm/kvorum --set trustNetwork=true');
+      await createPassword(story, PASSWORD);
+      await story.shell(`helm install closed deploy/helm/kvorum ${AUTH}`);
       await story.shell(`${ROLLOUT} && kubectl rollout status statefulset/closed-kvorum`);
       for (const output of await Promise.all([story.type('helm test kvorum'), story.shell('helm test closed')]))
         assert.match(output, /Phase: +Succeeded/);
@@ -113,6 +112,7 @@ export const scenes = [
       assert.match(await story.shell(`curl -sS ${pod}:2379/kv/hello`), /UNAUTHENTICATED/);
       assert.match(await story.shell(`curl -sS ${pod}:2381/metrics`), /^kvorum_/m);
       await story.shell('helm uninstall kvorum closed --wait');
+      await story.shell('kubectl delete secret kvorum-root closed-kvorum-peer-secrets');
       await story.shell('kubectl delete pvc -l app.kubernetes.io/name=kvorum');
     },
   },
@@ -120,17 +120,18 @@ export const scenes = [
   ...closedScenes,
   ...toolScenes,
   {
-    name: 'certificates and gossip keys from secrets; during an upgrade from an old version that turns rights on, no call fails',
+    name: 'certificates and gossip keys from secrets; during an upgrade from 0.6.0 that turns rights on, no call fails',
     async run(story) {
       await createPeerSecrets(story);
-      await story.type(SECURED, { isOld: true });
+      await createPassword(story, PASSWORD);
+      await story.shell(SECURED, { isOld: true });
       await story.settled(3);
       const load = await story.load(clientOptions(story, PASSWORD));
       // The chart also works with the values of the older one.
-      await story.shell(`${UPGRADE} --dry-run=server`);
+      await story.shell(`${UPGRADE} ${AUTH} --dry-run=server`);
       const upgrade = story.typed.take('helm upgrade kvorum deploy/helm/kvorum --reset-then-reuse-values');
       // Rights stay on in all later scenes.
-      await story.shell(`${upgrade} --set auth.secretName=kvorum-root`);
+      await story.shell(`${upgrade} ${AUTH}`);
       await story.settled(3);
       await story.until(`curl -sS ${CERTIFICATE} ${NODE}/kv/hello`, (output) => output.includes('UNAUTHENTICATED'));
       const { increments } = await load.finish();
@@ -142,7 +143,8 @@ export const scenes = [
       await story.shell(`echo ${NEW_PASSWORD} > root.password`);
       await story.type('kubectl exec -i kvorum-0 -- kvorum user passwd root < root.password');
       await story.type(
-        'kubectl create secret generic kvorum-root --from-file=password=root.password --dry-run=client -o yaml | kubectl replace -f -',
+        'kubectl create secret generic kvorum-root-password --from-file=password=root.password --dry-run=client -o yaml | kubectl replace -f -',
+        { words: { 'kvorum-root-password': 'kvorum-root' } },
       );
       // A change of the pod makes the kubelet update its files now, and not within a minute.
       await story.type(

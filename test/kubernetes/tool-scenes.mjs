@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { root } from '../../scripts/lib/root.mjs';
 import { imageName } from '../../scripts/lib/version.mjs';
-import { QUOTAS_COMMIT } from '../cluster/lib/old-version.mjs';
+import { LAST_RELEASE } from '../cluster/lib/old-version.mjs';
 import { readObjects } from '../deploy/lib/pod.mjs';
 import { createGrowingDisks, growDisks } from './lib/growing-disks.mjs';
 
@@ -15,7 +15,8 @@ const CHANGE = `${UPGRADE} --set settings.logLevel=debug`;
 const REFUSED = /would stop kvorum-2 while kvorum-0 is not ready.*skipUpgradeCheck=true/;
 /** This user can change the objects of the chart, but cannot read pods. */
 const AS_DEPLOYER = '--kube-as-user deployer';
-const OLDER_HELPERS = 'released/deploy/helm/kvorum/templates/_helpers.tpl';
+/** How the chart of 0.6.0 can say that the network is trusted. */
+const TRUST = "--set-string 'extraEnv[0].name=KVORUM_TRUST_NETWORK,extraEnv[0].value=true'";
 const ALL_GONE = 'kubectl wait --for=delete pod -l app.kubernetes.io/component=node --timeout 2m';
 
 export const toolScenes = [
@@ -24,11 +25,9 @@ export const toolScenes = [
     async run(story) {
       await createGrowingDisks(story, 'growing');
       await allow(story, 'chart', "'*'", 'secrets,configmaps,services,statefulsets,poddisruptionbudgets');
-      await story.shell(`git -C '${root}' archive --prefix released/ ${QUOTAS_COMMIT} deploy/helm | tar -x`);
-      // With today's probes, its pods are those of this chart, so the change of the chart alone stops none.
-      await story.shell(`sed -i 's/{{ else }}client{{ end }}/{{ else }}ops{{ end }}/' ${OLDER_HELPERS}`);
+      await story.shell(`git -C '${root}' archive --prefix released/ ${LAST_RELEASE} deploy/helm | tar -x`);
       const storage = '--set storage.className=growing,storage.whenDeleted=Delete';
-      await story.shell(`helm install kvorum released/deploy/helm/kvorum ${IMAGE} ${storage}`);
+      await story.shell(`helm install kvorum released/deploy/helm/kvorum ${IMAGE} ${TRUST} ${storage}`);
       await story.settled(3);
       await story.until('kubectl exec kvorum-1 -- kvorum put hello world');
       await story.shell(`${CHANGE} ${AS_DEPLOYER} --dry-run=server`);
@@ -126,7 +125,7 @@ export const toolScenes = [
 
 /** Resolves with the log of the job that runs first. */
 async function sync(story, pods) {
-  const values = `--set scaleJobs=always,replicas=${pods}`;
+  const values = `--set trustNetwork=true,scaleJobs=always,replicas=${pods}`;
   const objects = readObjects(await story.shell(`helm template kvorum kvorum-1.0.0+*.tgz --skip-tests ${values}`));
   const hooks = (phase) =>
     objects.filter(({ metadata }) => metadata.annotations?.['argocd.argoproj.io/hook'] === phase);

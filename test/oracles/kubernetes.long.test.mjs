@@ -11,6 +11,7 @@ import { root } from '../../scripts/lib/root.mjs';
 import { podsIn, problemsOf } from '../deploy/lib/object-rules.mjs';
 import { podOf, readObjects } from '../deploy/lib/pod.mjs';
 import { checkContainers, containerProblem } from '../deploy/lib/run-check.mjs';
+import { situations } from './kubernetes/secrets.mjs';
 import { releaseOf, upgrades } from './kubernetes/upgrades.mjs';
 import { buildGo } from './lib/build-go.mjs';
 
@@ -30,6 +31,7 @@ const refused = [
     says: /dashboard\.actions needs .*requireCertificates=true/,
   },
   { name: 'ignored', values: { settings: { clusterName: 'a' } }, says: /settings\.clusterName cannot be used/ },
+  { name: 'hidden-trust', values: { settings: { trustNetwork: true } }, says: /settings\.trustNetwork cannot be used/ },
   { name: 'no-url', values: { backup: { enabled: true, s3: { secretName: 'a' } } }, says: /needs backup.s3.url/ },
   {
     name: 'no-ca',
@@ -49,42 +51,12 @@ const refused = [
   { name: 'secret-key', values: { backup: { recipients: ['AGE-SECRET-KEY-1'] } }, says: /recipients/ },
 ];
 
-const OWN = 'NAME-peer-secrets';
-const auth = { secretName: 'root' };
-const tls = { peer: { secretName: 'mine' } };
-const [secret, disk] = [{ Secret: OWN }, { PersistentVolumeClaim: 'data-NAME-2' }];
-const closed = {
-  podsBefore: 3,
-  volumesBefore: ['peer-tls', 'gossip'].map((name) => ({ name, secret: { secretName: OWN } })),
-};
-/** For each situation: whether a Secret is generated, and those that pods get for peer TLS and gossip. */
-const situations = [
-  situation('new', {}, [true, OWN, OWN]),
-  situation('no-rights', { values: {} }, [false]),
-  situation('own-tls', { values: { auth, tls } }, [true, 'mine', OWN]),
-  situation('own-both', { values: { auth, tls, gossip: { secretName: 'keys' } } }, [false, 'mine', 'keys']),
-  situation('other-disk', { existing: { PersistentVolumeClaim: 'data-NAME-2-0' } }, [true, OWN, OWN]),
-  situation('open-disk', { existing: disk }, [false]),
-  situation('closed-disk', { existing: { ...disk, ...secret } }, [false, OWN, OWN]),
-  situation('open', { podsBefore: 3 }, [false]),
-  situation('open-beside-secret', { podsBefore: 3, existing: secret }, [false]),
-  situation('closed', { ...closed, existing: secret }, [false, OWN, OWN]),
-  situation('closed-values-lost', { ...closed, existing: secret, values: {} }, [false, OWN, OWN]),
-];
-
-function situation(name, release, wanted) {
-  const text = JSON.stringify({ name: 'NAME', values: { auth }, ...release, wanted });
-  return JSON.parse(text.replaceAll('NAME', `kvorum-${name}`));
-}
-
 const folder = mkdtempSync(join(tmpdir(), 'kvorum-kubernetes-'));
 const { program, reason } = await buildGo('kubernetes', folder, { timeoutMs: 150_000 });
 const skip = program === undefined ? reason : false;
 // Checked before the first test, because the folder is deleted after the last known one.
 const noContainer = skip || ((await containerProblem()) ?? false);
-const { Problems: problems, Rendered: rendered } = skip
-  ? {}
-  : ask([...releases, ...refused, ...situations, ...upgrades]);
+const { Problems: problems, Rendered: rendered } = skip ? {} : ask([...releases, ...refused, ...upgrades]);
 test.after(() => rmSync(folder, { recursive: true }));
 
 function setIn(text) {
@@ -128,13 +100,30 @@ for (const { name } of releases) {
   });
 }
 
-test('only a new cluster with rights gets peer secrets, and no cluster loses them', { skip }, () => {
-  for (const { name, wanted } of situations) {
-    const objects = readObjects(rendered[name]);
-    const { volumes = [] } = objects.find(({ kind }) => kind === 'StatefulSet').spec.template.spec;
-    const used = volumes.filter((volume) => volume.name !== 'auth').map((volume) => volume.secret.secretName);
-    assert.deepEqual([objects.some(({ kind }) => kind === 'Secret'), ...used], wanted, name);
+test('only a new cluster gets Secrets, none loses them, and open pods need trustNetwork', { skip }, () => {
+  const { Problems, Rendered } = ask(situations);
+  for (const { name, says = /^$/, generates = [], mounts, isTrusted = false } of situations) {
+    assert.match(Problems[name].join(), says, `${name}: ${Problems[name]}`);
+    if (mounts === undefined) continue;
+    const secrets = readObjects(Rendered[name]).filter(({ kind }) => kind === 'Secret');
+    const { volumes = [], containers } = setIn(Rendered[name]).spec.template.spec;
+    const found = {
+      generates: secrets.map(({ metadata }) => metadata.name),
+      mounts: volumes.map(({ secret }) => secret.secretName),
+      trust: containers[0].env.flatMap((entry) => (entry.name === 'KVORUM_TRUST_NETWORK' ? [entry.value] : [])),
+    };
+    assert.deepEqual(found, { generates, mounts, trust: isTrusted ? ['true'] : [] }, name);
   }
+});
+
+test('each new cluster has a password of its own, and repair.yaml finds it', { skip }, () => {
+  const [first, second] = ['kvorum', 'saved'].map((name) =>
+    readObjects(rendered[name]).find(({ kind, data }) => kind === 'Secret' && data.password !== undefined),
+  );
+  assert.match(atob(first.data.password), /^\w{32}$/);
+  assert.notEqual(first.data.password, second.data.password);
+  const [{ spec }] = readObjects(readFileSync(join(root, 'deploy/kubernetes/repair.yaml'), 'utf8'));
+  assert.equal(spec.volumes.at(-1).projected.sources[0].secret.name, first.metadata.name);
 });
 
 test('jobs scale the cluster if the number of pods changes, and only then', { skip }, () => {
@@ -175,14 +164,15 @@ test('a large cluster grows only by fewer pods than could create another one', {
     [disks(60).slice(25), 30, 16, /25 pods get new disks/],
   ];
   for (const [objects, replicas, bootstrapExpect, says] of cases) {
-    const { Problems } = ask([{ name: 'kvorum', values: { replicas, bootstrapExpect }, objects }]);
+    const { Problems } = ask([{ name: 'kvorum', values: { replicas, bootstrapExpect, trustNetwork: true }, objects }]);
     assert.match(Problems.kvorum.join(), says, JSON.stringify([replicas, bootstrapExpect, Problems.kvorum]));
   }
 });
 
 test('a StatefulSet keeps the size of its disks, however that is written', { skip }, () => {
   const sizeAfter = (size) => {
-    const { Rendered } = ask([{ name: 'kvorum', values: { storage: { size } }, objects: [setIn(rendered.kvorum)] }]);
+    const objects = readObjects(rendered.kvorum).filter(({ kind }) => kind === 'StatefulSet' || kind === 'Secret');
+    const { Rendered } = ask([{ name: 'kvorum', values: { storage: { size } }, objects }]);
     return setIn(Rendered.kvorum).spec.volumeClaimTemplates[0].spec.resources.requests.storage;
   };
   assert.deepEqual(['20Gi', '10G', '10240Mi'].map(sizeAfter), ['10Gi', '10Gi', '10240Mi']);
@@ -214,7 +204,8 @@ test('backups go to the given claim or bucket, or beside the data', { skip }, ()
   const backups = (name) => {
     const { spec } = readObjects(rendered[name]).find(({ kind }) => kind === 'StatefulSet').spec.template;
     const variables = spec.containers[0].env.filter((variable) => variable.name.startsWith('KVORUM_BACKUP_'));
-    const { persistentVolumeClaim, secret: keys } = spec.volumes?.[0] ?? {};
+    const { persistentVolumeClaim, secret: keys } =
+      spec.volumes.find((volume) => /^(backups|s3)$/.test(volume.name)) ?? {};
     return [...variables.map(({ value }) => value), persistentVolumeClaim?.claimName ?? keys?.secretName];
   };
   assert.deepEqual(backups('kvorum'), [undefined]);
@@ -303,7 +294,7 @@ test('with a password, all pods sign in by the Secret, and Prometheus uses the o
   for (const { port } of ports) assert.equal(port, 'ops');
   const peers = objects.find(({ kind, spec }) => kind === 'Service' && spec.clusterIP === 'None');
   assert.ok(peers.spec.ports.some(({ name }) => name === 'ops'));
-  assert.doesNotMatch(rendered.kvorum, /PASSWORD|KVORUM_USER/);
+  assert.doesNotMatch(rendered['open-watched'], /PASSWORD|KVORUM_USER/);
 });
 
 test('probes use the ops port, unless extraEnv has an ops address', { skip }, () => {

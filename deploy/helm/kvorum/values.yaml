@@ -67,7 +67,8 @@ serviceAccount:
   # Without create: an account of yours. Default: the name of the StatefulSet if it is created, otherwise `default`.
   name: ""
   annotations: {}
-# More variables for the nodes, as in `env` of a container. For options, use settings.
+# More variables for the nodes, as in `env` of a container. For options, use settings. With KVORUM_OPS_ADDRESS here,
+# probes use the same port as Prometheus.
 extraEnv: []
 
 resources:
@@ -81,9 +82,14 @@ service:
 # A port on every machine for each pod, in order, such as [30080, 30081, 30082].
 nodePorts: []
 
+# Says that only trusted pods can connect. Without it, the chart refuses nodes that lack peer certificates, or lack both a
+# password and client certificates. With it, a new cluster gets no generated Secrets, and is open unless you supply them.
+trustNetwork: false
 auth:
   # Secret whose entry "password" has the password of root. A cluster without a root gets that user, and turns rights on.
   # The jobs, the test and commands in the pods sign in with it: when you change the password, change the Secret, too.
+  # Empty: generated for a new cluster, unless the tool only renders the chart. Helm needs the right to list
+  # PersistentVolumeClaims for that.
   secretName: ""
 tls:
   client:
@@ -93,15 +99,14 @@ tls:
     requireCertificates: false
   peer:
     # Secret with tls.crt, tls.key and ca.crt. Turns mutual TLS on between nodes.
-    # Empty: generated for a new cluster with auth.secretName, unless the tool only renders the chart. Those last 100
-    # years. Helm needs the right to list PersistentVolumeClaims for that.
+    # Empty: generated as for auth. Those certificates last 100 years.
     secretName: ""
 dashboard:
   # Lets people stop, add and remove pods in the dashboard. Needs tls.client.requireCertificates. Creates a Role for that.
   # An Ingress must pass TLS through. The next upgrade restores replicas.
   actions: false
 gossip:
-  # Secret whose entry "keys" has gossip keys, one per line; the first one encrypts. Empty: as for tls.peer.
+  # Secret whose entry "keys" has gossip keys, one per line; the first one encrypts. Empty: generated as for auth.
   secretName: ""
 
 # When the number of pods is reduced, jobs first replace the voters that will be deleted, and later remove the deleted
@@ -116,7 +121,7 @@ podDisruptionBudget:
 networkPolicy:
   enabled: false
   # Who can connect to the client port, as in `from` of a NetworkPolicy. Empty: everyone. Without TLS for clients and
-  # auth.secretName, Prometheus also uses this port.
+  # a password, Prometheus also uses this port.
   clients: []
   # With either of them: who can connect to the port for Prometheus, in the same format. Probes are always allowed,
   # because they come from the pod's own machine.

@@ -21,10 +21,21 @@ tar -C "$folder/base" -c . | docker import - node:24-slim
 DOCKER_BUILDKIT=0 sh -c "$line"
 
 trap 'docker logs node; docker rm --force node' EXIT
-docker run --detach --name node --health-interval 200ms --health-start-period 30s "$image"
+# Without a password, the node refuses to start, and names both ways out.
+code=0
+docker run --rm "$image" >"$folder/refusal" 2>&1 || code=$?
+test $code = 2
+grep -i 'root.\?password' "$folder/refusal"
+grep -i 'trust.\?network' "$folder/refusal"
+
+echo secret | install -m 644 /dev/stdin "$folder/root.password"
+docker run --detach --name node --health-interval 200ms --health-start-period 30s \
+  -v "$folder/root.password:/root.password:ro" -e KVORUM_ROOT_PASSWORD_FILE=/root.password "$image"
 until docker inspect --format '{{.State.Health.Status}}' node | grep -v starting; do :; done
 test "$(docker inspect --format '{{.State.Health.Status}}' node)" = healthy
-docker exec node kvorum put hello world
-test "$(docker exec node kvorum get hello)" = world
+as_root() { docker exec -e KVORUM_USER=root -e KVORUM_PASSWORD_FILE=/root.password node kvorum "$@"; }
+as_root put hello world
+test "$(as_root get hello)" = world
+if docker exec node kvorum get hello; then exit 1; fi
 docker stop node
 test "$(docker wait node)" = 0

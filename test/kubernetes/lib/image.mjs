@@ -56,17 +56,14 @@ export async function writeBase(root, names = PROGRAMS) {
   }
 }
 
-/**
- * The result of `npm ci --omit=dev` in a checkout, and the code in the folder of `program`: `lib`, or `packages` of old
- * versions.
- */
+/** The result of `npm ci --omit=dev` in a checkout, and the code in `lib`. */
 async function writeApp(root, checkout, program) {
   const app = join(root, 'app');
   mkdirSync(app, { recursive: true });
   const { packages } = JSON.parse(readFileSync(join(checkout, 'node_modules/.package-lock.json'), 'utf8'));
   const kept = Object.keys(packages).filter((path) => path.startsWith('node_modules/') && packages[path].dev !== true);
   const list = join(root, '..', 'files');
-  writeFileSync(list, [...kept, program.split('/')[2], 'package.json'].join('\n'));
+  writeFileSync(list, [...kept, 'lib', 'package.json'].join('\n'));
   const copy = `tar -C "$1" --exclude=src --exclude='*.test.*' --exclude='*.map' --exclude='*.d.ts' -cf - -T "$2" | tar -C "$3" -xf -`;
   await mustRun('sh', ['-c', copy, 'sh', checkout, list, app]);
   await mustRun('cp', [join(checkout, 'deploy/docker/healthcheck.mjs'), app]);

@@ -40,7 +40,7 @@ export class Story {
     this.#oldClone = makeClone(join(folder, 'old'), old);
     // The old version's chart names its own image.
     const chart = join(this.#oldClone, 'deploy/helm/kvorum/Chart.yaml');
-    writeFileSync(chart, readFileSync(chart, 'utf8').replace('appVersion: "0.1.0"', 'appVersion: "0.0.9"'));
+    writeFileSync(chart, readFileSync(chart, 'utf8').replace(/^appVersion: .*/m, 'appVersion: "0.0.9"'));
   }
 
   /** Runs a line of the docs; resolves with its output. `words`: replacements for words in capitals. */

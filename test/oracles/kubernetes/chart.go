@@ -27,7 +27,9 @@ type Release struct {
 	// The volumes of those pods.
 	VolumesBefore []any
 	// Names of other objects in the namespace, by kind.
-	Existing map[string]string
+	Existing map[string][]string
+	// Whether the chart is only rendered, so that its lookups find nothing.
+	IsOffline bool
 	// Whole objects in the namespace. With them, the release is upgraded.
 	Objects []*unstructured.Unstructured
 	// Whether the user may read pods.
@@ -65,7 +67,12 @@ func render(path string, release Release) (string, []string) {
 	if err != nil {
 		return "", []string{err.Error()}
 	}
-	files, err := engine.RenderWithClientProvider(chart, values, cluster{release})
+	var files map[string]string
+	if release.IsOffline {
+		files, err = engine.Render(chart, values)
+	} else {
+		files, err = engine.RenderWithClientProvider(chart, values, cluster{release})
+	}
 	if err != nil {
 		return "", []string{err.Error()}
 	}
@@ -106,7 +113,7 @@ func (c cluster) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableRes
 		pod := map[string]any{"spec": map[string]any{"volumes": c.release.VolumesBefore}}
 		add(c.release.Name, map[string]any{"replicas": *c.release.PodsBefore, "template": pod})
 	}
-	if name, exists := c.release.Existing[kind]; exists {
+	for _, name := range c.release.Existing[kind] {
 		add(name, map[string]any{})
 	}
 	for _, object := range c.release.Objects {

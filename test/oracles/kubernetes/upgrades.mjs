@@ -53,7 +53,7 @@ export const upgrades = Object.entries({
 }).map(([name, upgrade]) => ({
   ...upgrade,
   name: `kvorum-${name}`,
-  values: { replicas: upgrade.pods.length, ...upgrade.before },
+  values: { replicas: upgrade.pods.length, trustNetwork: true, ...upgrade.before },
 }));
 
 /** The release to render for an upgrade. `installed` is the StatefulSet that its `values` have made. */

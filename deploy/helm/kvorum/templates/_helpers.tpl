@@ -85,53 +85,6 @@ Up to 17 pods, this is 0 too: earlier charts allowed any such step, and needed n
 {{- mul (regexFind "^[0-9]+" .) (get $units (regexFind "[A-Za-z]+$" .) | default 1) }}
 {{- end }}
 
-{{/* The name of the Secret with root's password, or nothing. With --reuse-values, the values of an older chart have no auth. */}}
-{{- define "kvorum.authSecret" -}}
-{{ (.Values.auth).secretName | default "" }}
-{{- end }}
-
-{{/*
-The Secrets for traffic between nodes, as YAML: `tls` and `gossip` are their names, or empty. `own` is the name of the
-chart's Secret, and `generate` says that it must be created now. Nodes with and without it cannot talk to each other, so
-a StatefulSet keeps what it has, and only a cluster that is certainly new gets a new one.
-*/}}
-{{- define "kvorum.peerSecrets" -}}
-{{- $name := include "kvorum.name" . }}
-{{- $namespace := .Release.Namespace }}
-{{- $own := printf "%s-peer-secrets" $name }}
-{{- $names := dict "peer-tls" .Values.tls.peer.secretName "gossip" .Values.gossip.secretName }}
-{{- $generate := false }}
-{{- $set := lookup "apps/v1" "StatefulSet" $namespace $name }}
-{{- if $set }}
-  {{- range dig "spec" "template" "spec" "volumes" list $set }}
-    {{- if and (eq (dig "secret" "secretName" "" .) $own) (not (get $names .name)) }}
-      {{- if not (lookup "v1" "Secret" $namespace $own) }}
-        {{- fail (printf "the pods use the Secret %s, which is missing; restore it, or set tls.peer.secretName and gossip.secretName together with replicas=0: docs/kubernetes.md#close-the-peer-port" $own) }}
-      {{- end }}
-      {{- $_ := set $names .name $own }}
-    {{- end }}
-  {{- end }}
-{{- else if not (and .Values.tls.peer.secretName .Values.gossip.secretName) }}
-  {{- $kept := lookup "v1" "Secret" $namespace $own }}
-  {{- if and (not $kept) (include "kvorum.authSecret" .) }}
-    {{- /* Even an empty list has `items`, unless the tool only renders the chart. */}}
-    {{- $claims := lookup "v1" "PersistentVolumeClaim" $namespace "" }}
-    {{- $generate = hasKey $claims "items" }}
-    {{- range $claims.items }}
-      {{- if regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name }}{{ $generate = false }}{{ end }}
-    {{- end }}
-  {{- end }}
-  {{- if or $kept $generate }}
-    {{- range $volume, $given := $names }}{{ $_ := set $names $volume ($given | default $own) }}{{ end }}
-  {{- end }}
-{{- end }}
-{{- dict "tls" (get $names "peer-tls") "gossip" $names.gossip "own" $own "generate" $generate "certificateName" "peer.kvorum" | toYaml }}
-{{- end }}
-
-{{- define "kvorum.openPeerPort" -}}
-WARNING: the peer port is open: any pod can join the cluster, read all data and change it. Set tls.peer.secretName and gossip.secretName, as in docs/kubernetes.md#close-the-peer-port
-{{- end }}
-
 {{/* The variables with which commands sign in. */}}
 {{- define "kvorum.signIn" -}}
 - { name: KVORUM_USER, value: root }

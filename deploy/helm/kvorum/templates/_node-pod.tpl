@@ -3,8 +3,8 @@
 {{- $name := include "kvorum.name" . }}
 {{- $peers := include "kvorum.peers" . }}
 {{- $tls := .Values.tls }}
-{{- $auth := include "kvorum.authSecret" . }}
-{{- $secrets := include "kvorum.peerSecrets" . | fromYaml }}
+{{- $secrets := include "kvorum.secrets" . | fromYaml }}
+{{- $auth := $secrets.auth }}
 {{- $probePort := include "kvorum.probePort" . }}
 {{- $hasOpsPort := eq $probePort "ops" }}
 {{- /* With --reuse-values, the values of an older chart have no dashboard and no backup. */}}
@@ -144,6 +144,9 @@ spec:
         {{- if .Values.settings }}
         - { name: KVORUM_CONFIG, value: /settings/kvorum.yaml }
         {{- end }}
+        {{- if eq (include "kvorum.trustsNetwork" .) "value" }}
+        - { name: KVORUM_TRUST_NETWORK, value: "true" }
+        {{- end }}
         {{- if $auth }}
         - { name: KVORUM_ROOT_PASSWORD_FILE, value: /auth/password }
         # For commands that are run in the pod. Whoever can do that has the disk anyway.
@@ -168,7 +171,7 @@ spec:
         - { name: KVORUM_PEER_TLS_CERT, value: /tls/peer/tls.crt }
         - { name: KVORUM_PEER_TLS_KEY, value: /tls/peer/tls.key }
         - { name: KVORUM_PEER_TLS_CA, value: /tls/peer/ca.crt }
-        {{- if eq $secrets.tls $secrets.own }}
+        {{- if eq $secrets.tls $secrets.ownPeer }}
         # The first name stays valid if the Secret is used again with another clusterName.
         - { name: KVORUM_PEER_TLS_NAMES, value: "{{ $secrets.certificateName }},node.{{ .Values.clusterName }}.kvorum" }
         {{- end }}

@@ -1,6 +1,4 @@
 {{- $name := include "kvorum.name" . }}
-{{- $auth := include "kvorum.authSecret" . }}
-{{- $secrets := include "kvorum.peerSecrets" . | fromYaml }}
 {{- $pod := include "kvorum.nodePod" . | trim }}
 {{- $added := include "kvorum.addedPods" . | int }}
 {{- if gt $added 128 }}
@@ -15,6 +13,7 @@
 {{- if and .Release.IsInstall (gt (int .Values.replicas) 0) (gt (int .Values.bootstrapExpect) (int .Values.replicas)) }}
 {{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: at most the number of replicas, otherwise the nodes wait forever" .Values.bootstrapExpect .Values.replicas) }}
 {{- end }}
+{{- include "kvorum.checkSecrets" . }}
 {{- $hash := fromYaml $pod | toJson | sha256sum }}
 {{- include "kvorum.checkUpgrade" (dict "root" . "pod" (fromYaml $pod) "hash" $hash) }}
 apiVersion: apps/v1
@@ -26,10 +25,6 @@ metadata:
   annotations:
     kvorum/voters: {{ include "kvorum.voters" . | quote }}
     kvorum/pod-template: {{ quote $hash }}
-    {{- if and $auth (not $secrets.tls) }}
-    # Tools that only render the chart do not show its notes.
-    kvorum/warning: {{ include "kvorum.openPeerPort" . | quote }}
-    {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers

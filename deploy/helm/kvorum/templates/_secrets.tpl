@@ -1,0 +1,97 @@
+{{/* Which Secrets keep other pods out of a release, and the check that it has enough of them. */}}
+
+{{/*
+The Secrets of the nodes, as YAML. `auth`, `tls` and `gossip` name those with root's password, the peer certificates and
+the gossip keys, or are empty. `ownAuth` and `ownPeer` name the chart's two, and `generate` lists those to create now.
+
+A value comes first. Otherwise a StatefulSet keeps what it has, and a release without one takes what an uninstall has
+left. Only a cluster that is certainly new gets new Secrets: nodes with and without peer certificates cannot talk to each
+other, and a new password would lock out the clients of an open cluster, or not fit a closed one.
+*/}}
+{{- define "kvorum.secrets" -}}
+{{- $name := include "kvorum.name" . }}
+{{- $namespace := .Release.Namespace }}
+{{- $ownAuth := printf "%s-root-password" $name }}
+{{- $ownPeer := printf "%s-peer-secrets" $name }}
+{{- /* Both are by the name of the volume. */}}
+{{- $own := dict "auth" $ownAuth "peer-tls" $ownPeer "gossip" $ownPeer }}
+{{- $names := dict "auth" ((.Values.auth).secretName | default "") "peer-tls" .Values.tls.peer.secretName "gossip" .Values.gossip.secretName }}
+{{- $generate := list }}
+{{- $set := lookup "apps/v1" "StatefulSet" $namespace $name }}
+{{- $mounted := dict }}
+{{- range dig "spec" "template" "spec" "volumes" list $set }}
+  {{- $_ := set $mounted .name (dig "secret" "secretName" "" .) }}
+{{- end }}
+{{- range $volume, $secret := $own }}
+  {{- if get $names $volume }}
+  {{- else if $set }}
+    {{- if eq (get $mounted $volume) $secret }}{{ $_ := set $names $volume $secret }}{{ end }}
+  {{- else if or (has $secret $generate) (lookup "v1" "Secret" $namespace $secret) }}
+    {{- $_ := set $names $volume $secret }}
+  {{- else if and (not (include "kvorum.trustsNetwork" $)) (include "kvorum.hasNoDisks" $) }}
+    {{- $_ := set $names $volume $secret }}
+    {{- $generate = append $generate $secret }}
+  {{- end }}
+{{- end }}
+{{- dict "auth" $names.auth "tls" (get $names "peer-tls") "gossip" $names.gossip "ownAuth" $ownAuth "ownPeer" $ownPeer "generate" $generate "certificateName" "peer.kvorum" | toYaml }}
+{{- end }}
+
+{{/* The name of the Secret with root's password, or nothing. */}}
+{{- define "kvorum.authSecret" -}}
+{{ or (.Values.auth).secretName (include "kvorum.secrets" . | fromYaml).auth }}
+{{- end }}
+
+{{/* Not empty if the release certainly has no disks. Even an empty list has `items`, unless the tool only renders the chart. */}}
+{{- define "kvorum.hasNoDisks" -}}
+{{- $claims := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $hasNone := hasKey $claims "items" }}
+{{- $pattern := printf "^data-%s-[0-9]+$" (include "kvorum.name" .) }}
+{{- range $claims.items }}
+  {{- if regexMatch $pattern .metadata.name }}{{ $hasNone = false }}{{ end }}
+{{- end }}
+{{- if $hasNone }}yes{{ end }}
+{{- end }}
+
+{{/* "value" or "extraEnv" if that gives the nodes trustNetwork, otherwise empty. The chart of 0.6.0 has only extraEnv for it. */}}
+{{- define "kvorum.trustsNetwork" -}}
+{{- $source := ternary "" "value" (empty .Values.trustNetwork) }}
+{{- range .Values.extraEnv }}
+  {{- if eq .name "KVORUM_TRUST_NETWORK" }}
+    {{- if ne (toString .value) "true" }}
+      {{- fail "extraEnv has KVORUM_TRUST_NETWORK with another value than true. Remove it, and use the value trustNetwork" }}
+    {{- end }}
+    {{- $source = "extraEnv" }}
+  {{- end }}
+{{- end }}
+{{- $source }}
+{{- end }}
+
+{{/* Refuses pods that would not start, before a running one stops. No pods always pass: turning TLS on begins with that. */}}
+{{- define "kvorum.checkSecrets" -}}
+{{- if gt (int .Values.replicas) 0 }}
+  {{- $secrets := include "kvorum.secrets" . | fromYaml }}
+  {{- $namespace := .Release.Namespace }}
+  {{- $isOwnAuth := and (not (.Values.auth).secretName) $secrets.auth }}
+  {{- $isOwnPeer := or (and (not .Values.tls.peer.secretName) $secrets.tls) (and (not .Values.gossip.secretName) $secrets.gossip) }}
+  {{- if and $isOwnAuth (not (has $secrets.ownAuth $secrets.generate)) (not (lookup "v1" "Secret" $namespace $secrets.ownAuth)) }}
+    {{- fail (printf "the pods use the Secret %s, which is missing; create it again with root's password: docs/kubernetes.md#users-and-rights" $secrets.ownAuth) }}
+  {{- end }}
+  {{- if and $isOwnPeer (not (has $secrets.ownPeer $secrets.generate)) (not (lookup "v1" "Secret" $namespace $secrets.ownPeer)) }}
+    {{- fail (printf "the pods use the Secret %s, which is missing; restore it, or stop the cluster and give it new ones: docs/kubernetes.md#close-the-peer-port" $secrets.ownPeer) }}
+  {{- end }}
+
+  {{- $dangers := list }}
+  {{- $values := list }}
+  {{- if not $secrets.tls }}
+    {{- $dangers = append $dangers "join the cluster" }}
+    {{- $values = append $values "tls.peer.secretName" }}
+  {{- end }}
+  {{- if not (or $secrets.auth (and .Values.tls.client.secretName .Values.tls.client.requireCertificates)) }}
+    {{- $dangers = append $dangers "read and change all data" }}
+    {{- $values = append $values "auth.secretName" }}
+  {{- end }}
+  {{- if and $dangers (not (include "kvorum.trustsNetwork" .)) }}
+    {{- fail (printf "any pod could %s. Set trustNetwork=true if only trusted pods can connect, or close it with %s: docs/kubernetes.md#close-the-peer-port. Secrets are generated only for a new cluster, and not if the chart is only rendered" (join ", and " $dangers) (join " and " $values)) }}
+  {{- end }}
+{{- end }}
+{{- end }}
