@@ -162,7 +162,7 @@ async function voters(story) {
  */
 async function requireClosed(story, gossipSecret) {
   const read = ['get', 'hello', '-e', 'kvorum.default.svc:2379'];
-  assert.match(await logOfOtherPod(story, read, [], /\S/), /sign in|UNAUTHENTICATED/);
+  assert.match(await logOfOtherPod(story, read, [], /\n/), /the request has no credentials/);
 
   const join = [
     ...['serve', '--join', 'dns://kvorum-peers.default.svc', '--storage', 'memory'],
