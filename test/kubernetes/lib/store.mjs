@@ -80,6 +80,7 @@ export class Store {
     const flags = [
       ...['--client-address', `${hostOf(id)}:2379`, '--election-timeout-ms', String(ELECTION_MS)],
       ...['--tls-cert', cert, '--tls-key', key, '--tls-client-ca', ca, '--disk-reserve-bytes', '0'],
+      ...['--peer-tls-cert', cert, '--peer-tls-key', key, '--peer-tls-ca', ca],
     ];
     const log = openSync(join(this.#logs, `${namespaceOf(id)}.log`), 'a');
     const command = [
