@@ -8,10 +8,6 @@ import { npmCommand, run, tool } from '../../../scripts/lib/run.mjs';
 /** The commit of 0.6.0. Scenarios that use it name it in their `needs`. */
 export const LAST_RELEASE = '17fac9a3';
 
-/** Only test/kubernetes uses these two. */
-export const MANAGED_COMMIT = 'd51e668';
-export const QUOTAS_COMMIT = '4c2c45f5';
-
 const NOT_IN_CLONE = 'this clone does not have the commit';
 
 /**
