@@ -72,7 +72,7 @@ export interface JobPage<T = unknown> {
   readonly cursor: string | undefined;
 }
 
-/** Makes the `value` of a {@link JobInfo}. */
+/** Makes the `value` or the `progress` of a {@link JobInfo}. */
 type ToValue<T> = (json: string, keys: JobKeys) => T;
 
 export const jobStates = ['waiting', 'delayed', 'active', 'dead'] as const satisfies readonly JobState[];
@@ -108,12 +108,13 @@ export async function getJob<T>(
   call: QueueCall<QueueStore>,
   id: string,
   toValue: ToValue<T> = parsed,
+  toProgress?: ToValue<unknown>,
 ): Promise<JobInfo<T> | undefined> {
   const revision = await revisionOf(call);
   const { keys } = await findCurrentJob(call, id, revision);
   if (keys === undefined) return undefined;
   const [mark] = await readerAt(call, revision).list({ start: keys.mark, end: `${keys.mark}\0` }, 1);
-  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue);
+  return infoOf<T>(call, revision, { name: keys.name, expiresAtMs: mark?.expiresAtMs }, toValue, toProgress);
 }
 
 export function checkListArguments(state: JobState, options: JobListOptions): void {
@@ -186,6 +187,7 @@ async function infoOf<T>(
   revision: number,
   { name, expiresAtMs }: Found,
   toValue: ToValue<T>,
+  toProgress: ToValue<unknown> = parsed,
 ): Promise<JobInfo<T> | undefined> {
   const { deps, prefix, deadline } = call;
   const keys = keysOf(prefix, name);
@@ -206,7 +208,7 @@ async function infoOf<T>(
     error: failure?.error,
     failedAtMs: failure?.failedAtMs,
     stack: failure?.stack,
-    progress: progress && jsonOrText(progress.text()),
+    progress: progress && toProgress(progress.text(), keys),
   };
   const known = Object.fromEntries(Object.entries(details).filter(([, detail]) => detail !== undefined));
   const info: JobInfo<T> = {

@@ -9,7 +9,7 @@ import { errorBody, type KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../../service/kv-service.js';
 import { invalidValue } from './invalid.js';
 import { revisionMax, WATCH_RETRY_MS } from './limits.js';
-import { byteField, revisionFields } from './ndjson.js';
+import { byteField, revisionFields, valueField, withValues } from './ndjson.js';
 
 /** Headers of the stream. Proxies must not buffer it; nginx needs its own header for that. */
 export const eventStreamHeaders: readonly string[] = [
@@ -71,7 +71,7 @@ export function isFinal({ code }: KvorumError): boolean {
 export function* mergedTexts(batch: WatchBatch, idOf: (cursor: string) => string): Generator<string> {
   const { events, cursor = '', cursorAfter = () => cursor } = batch;
   if (events.length === 0) yield progressText(0, idOf(cursor));
-  for (const [at, event] of events.entries()) yield eventText(event.type, idOf(cursorAfter(at + 1)), dataOf(event));
+  for (const [at, event] of events.entries()) yield* piecesOf(event, idOf(cursorAfter(at + 1)));
 }
 
 /** Assigns ids to the events of one watch. */
@@ -105,7 +105,7 @@ export class EventTexts {
       const next = events[at + 1];
       const isLast = next === undefined ? modRevision <= revision : next.kv.modRevision !== modRevision;
       const id = isLast ? String(modRevision) : `${modRevision}.${this.#delivered}`;
-      yield eventText(event.type, id, dataOf(event));
+      yield* piecesOf(event, id);
     }
   }
 
@@ -116,15 +116,17 @@ export class EventTexts {
   }
 }
 
-function dataOf({ type, kv, prevKv, isExpired }: WatchEvent): string {
+/** Only the last piece ends with a line break. */
+function piecesOf({ type, kv, prevKv, isExpired }: WatchEvent, id: string): Iterable<string> {
   const fields =
     type === 'put' ? valueFields(kv) : `"modRevision":${kv.modRevision}${isExpired === true ? ',"expired":true' : ''}`;
   const previous = prevKv === undefined ? '' : `,"prev":{${valueFields(prevKv)}}`;
-  return `{${byteField('key', kv.key)},${fields}${previous}}`;
+  const text = eventText(type, id, `{${byteField('key', kv.key)},${fields}${previous}}`);
+  return withValues(text, type === 'put' ? kv.value : undefined, prevKv?.value);
 }
 
 function valueFields(kv: WatchEvent['kv']): string {
-  return `${byteField('value', kv.value)},${revisionFields(kv)}`;
+  return `${valueField(kv.value)},${revisionFields(kv)}`;
 }
 
 /** JSON has no line breaks, so data is one line. */

@@ -11,7 +11,7 @@ import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
-import { PacedWriter } from './paced-writer.js';
+import { sendJsonPieces } from './paced-writer.js';
 import {
   integerIn,
   parseBytes,
@@ -38,7 +38,7 @@ export const leaseRoutes: readonly Route[] = [
     { ...all, isGated: true, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } },
     async (exchange, { limit }, { authorizer }) => {
       const pages = await exchange.execute(operations.listLeases, { limit });
-      await send(
+      await sendJsonPieces(
         exchange,
         withList('{"leases":', pages, ({ leases }) => leases.map((lease) => leaseFields(lease, authorizer))),
       );
@@ -59,7 +59,7 @@ export const leaseRoutes: readonly Route[] = [
       const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));
       const keyFields = (keys: readonly Uint8Array[]) => keys.map((key) => byteField('key', key));
       if (query.keys === true)
-        await send(exchange, withList(`{${leaseFields(lease, authorizer)},"keys":`, pages, keyFields));
+        await sendJsonPieces(exchange, withList(`{${leaseFields(lease, authorizer)},"keys":`, pages, keyFields));
       else sendLease(exchange, lease, authorizer);
     },
   ),
@@ -116,21 +116,6 @@ function leaseOf({ pathPart }: Exchange): { readonly id: bigint } {
 
 function sendLease(exchange: Exchange, lease: LeaseInfo, authorizer?: Checks): void {
   exchange.sendJsonText(200, `{${leaseFields(lease, authorizer)}}`, ['Cache-Control', 'no-store']);
-}
-
-/** A short answer is sent whole, a long one as fast as the client reads. */
-async function send(exchange: Exchange, json: AsyncIterable<string>): Promise<void> {
-  const { response } = exchange;
-  const headers = ['Cache-Control', 'no-store'];
-  const writer = new PacedWriter(exchange);
-  for await (const piece of json) {
-    if (exchange.isGone) return;
-    if (!writer.add(piece)) continue;
-    if (!response.headersSent) exchange.begin(200, [...headers, 'Content-Type', 'application/json']);
-    await writer.flush();
-  }
-  if (response.headersSent) response.end(`${writer.takeRest()}\n`);
-  else exchange.sendJsonText(200, writer.takeRest(), headers);
 }
 
 /** An object whose last field is a list; `head` ends with the colon of that field. */

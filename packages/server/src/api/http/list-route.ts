@@ -19,7 +19,7 @@ import type { Exchange } from './exchange.js';
 import { invalidWith } from './invalid.js';
 import { keyTooLarge, readOptions, readParameters } from './kv-routes.js';
 import { LIST_CHUNK_CHARS } from './limits.js';
-import { previewJson, rowJson } from './ndjson.js';
+import { previewJson, rowJson, withValues } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
 import { parseBytes, parseFlag, parseLimit, parseText, type QueryOf } from './query.js';
 import { route } from './route.js';
@@ -111,19 +111,17 @@ interface Lines {
 
 const plainLines: Lines = { next: (json) => `${json}\n`, end: () => '' };
 
-/** Marks the first and the last line, so that import notices a cut file. For that, a line waits for the next. */
+/** Marks the first and the last line, so that import notices a cut file. So a line's last brace waits for the next. */
 function exportLines(): Lines {
-  let waiting = '';
   let count = 0;
-  const take = (mark: string): string => (count === 0 ? '' : `${waiting}${mark}\n`);
+  const endLine = (mark: string): string => (count === 0 ? '' : `}${mark}\n`);
   return {
     next(json) {
-      const text = take(count === 1 ? exportMarks.first : '');
-      waiting = json;
+      const text = endLine(count === 1 ? exportMarks.first : '') + json.slice(0, -1);
       count += 1;
       return text;
     },
-    end: () => take(count > 1 ? exportMarks.last : ''),
+    end: () => endLine(count > 1 ? exportMarks.last : ''),
   };
 }
 
@@ -143,9 +141,8 @@ async function sendListing(exchange: Exchange, listing: Listing, query: Query): 
     exchange.begin(200, [...headers, 'X-Kvorum-Revision', String(revision)]);
     for (; page.done !== true; page = await pages.next()) {
       for (const row of page.value) {
-        if (!writer.add(lines.next(preview === true ? previewJson(row) : rowJson(row, keys === true)))) continue;
-        await writer.flush();
-        if (exchange.isGone) return;
+        const line = lines.next(preview === true ? previewJson(row) : rowJson(row, keys === true));
+        for (const piece of withValues(line, row.value)) if (writer.add(piece) && !(await writer.flush())) return;
       }
       if (exchange.isGone) return;
     }

@@ -1,15 +1,59 @@
 /**
  * Keys and values as JSON, for lists, watches and transactions. Valid UTF-8 becomes a JSON string, other bytes become
  * base64 under `keyBase64` / `valueBase64`.
+ *
+ * With its escapes, the JSON of a value can take twelve times the memory that its answer has waited for. So a large value
+ * is only marked in the JSON of its row, and converted piece by piece while the client reads.
  */
 import { Buffer, isUtf8 } from 'node:buffer';
+import { StringDecoder } from 'node:string_decoder';
 import type { KeyValue } from '../../service/kv-service.js';
 
 const PREVIEW_BYTES = 200;
+const PIECE_BYTES = 16 * 1024;
+/** Stands for the field of a large value. JSON never has this character. */
+const LARGE_VALUE = '\0';
 
+/** Send it through {@link withValues}. */
 export function rowJson(kv: KeyValue, isKeysOnly: boolean): string {
-  const value = isKeysOnly ? '' : `${byteField('value', kv.value)},`;
+  const value = isKeysOnly ? '' : `${valueField(kv.value)},`;
   return `{${byteField('key', kv.key)},${value}${revisionFields(kv)}${lifetimeField(kv)}}`;
+}
+
+/** Send its JSON through {@link withValues}. */
+export function valueField(value: Uint8Array): string {
+  return isLarge(value) ? LARGE_VALUE : byteField('value', value);
+}
+
+/** The pieces of a text from {@link valueField}. @param values in the order in which it has them */
+export function withValues(json: string, ...values: readonly (Uint8Array | undefined)[]): Iterable<string> {
+  return values.some(isLarge) ? piecesOf(json.split(LARGE_VALUE), values.filter(isLarge)) : [json];
+}
+
+function* piecesOf([first = '', ...rest]: readonly string[], values: readonly Uint8Array[]): Generator<string> {
+  yield first;
+  for (const [at, value] of values.slice(0, rest.length).entries()) {
+    const isText = isUtf8(value);
+    yield isText ? '"value":"' : '"valueBase64":"';
+    for (const piece of textPieces(value, isText ? 'utf8' : 'base64')) yield escaped(piece);
+    yield `"${rest[at]}`;
+  }
+}
+
+/** No piece ends within a character. */
+export function* textPieces(bytes: Uint8Array, encoding: 'utf8' | 'base64'): Generator<string> {
+  const decoder = new StringDecoder(encoding);
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield decoder.write(bytes.subarray(at, at + PIECE_BYTES));
+  yield decoder.end();
+}
+
+/** As within a JSON string. */
+export function escaped(text: string): string {
+  return JSON.stringify(text).slice(1, -1);
+}
+
+function isLarge(value: Uint8Array | undefined): value is Uint8Array {
+  return value !== undefined && value.length > PIECE_BYTES;
 }
 
 /** A row with the size of its value and, if that is text, its beginning. It has no `value`, so nothing imports a part. */

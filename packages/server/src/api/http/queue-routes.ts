@@ -1,4 +1,5 @@
 /** `/queues`: adds, reads and manages jobs, for programs without the JavaScript client. */
+import { Buffer } from 'node:buffer';
 import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
 import { exactText } from '@kvorum/client/internal/base/bytes.js';
 import { KeyPrefix } from '@kvorum/client/internal/base/key-prefix.js';
@@ -7,7 +8,7 @@ import { removeJob } from '@kvorum/client/internal/recipes/queue/chains.js';
 import { checkClearState, clearJobs, clearStates } from '@kvorum/client/internal/recipes/queue/clear.js';
 import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
 import { PRIORITY_MAX, pauseKey } from '@kvorum/client/internal/recipes/queue/job-keys.js';
-import { countJobs, getJob, oldestWaitingMs, storedTexts } from '@kvorum/client/internal/recipes/queue/job-lists.js';
+import { countJobs, getJob, oldestWaitingMs } from '@kvorum/client/internal/recipes/queue/job-lists.js';
 import { checkId, settingsOf } from '@kvorum/client/internal/recipes/queue/new-job.js';
 import { type ProducerDeps, type QueueCall, queuePrefix } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import { runJobNow } from '@kvorum/client/internal/recipes/queue/run-now.js';
@@ -23,6 +24,8 @@ import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
 import { jobResult } from './job-result.js';
 import { REPLACE_JOB_MS, RESULT_WAIT_MS } from './limits.js';
+import { escaped, textPieces } from './ndjson.js';
+import { sendJsonPieces } from './paced-writer.js';
 import { nodeError, producerDeps } from './producer-deps.js';
 import { integerIn, parseBytes, parseFlag, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
 import { ReplaceTurns } from './replace-turns.js';
@@ -93,9 +96,10 @@ async function describeQueue(exchange: Exchange, query: QueueQuery, node: RouteD
 
 async function describeJob(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
   const id = idIn(query);
-  const job = await getJob(await openQueue(exchange, query, node), id);
+  const job = await getJob(await openQueue(exchange, query, node), id, String, String);
   if (job === undefined) throw noSuchJob(id);
-  answer(exchange, withStored(job, 'value', storedTexts.get(job) ?? '', job.value));
+  const { progress, value, ...fields } = job;
+  return sendStored(exchange, fields, { progress, value });
 }
 
 async function remove(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
@@ -121,7 +125,7 @@ async function sendResult(exchange: Exchange, query: QueryOf<typeof resultParame
     timeoutMs,
   });
   const fields = { id, done: text !== undefined };
-  answer(exchange, text ? withStored(fields, 'result', text, jsonOrText(text)) : fields, fields.done ? 200 : 202);
+  return text ? sendStored(exchange, fields, { result: text }) : answer(exchange, fields, fields.done ? 200 : 202);
 }
 
 async function runNow(exchange: Exchange, query: QueryOf<typeof jobParameters>, node: RouteDeps): Promise<void> {
@@ -180,15 +184,28 @@ function queueRoute<Query>(
   );
 }
 
-/** @param body an object, or its JSON */
-function answer(exchange: Exchange, body: object | string, status = 200): void {
-  exchange.sendJsonText(status, typeof body === 'string' ? body : JSON.stringify(body), ['Cache-Control', 'no-store']);
+function answer(exchange: Exchange, body: object, status = 200): void {
+  exchange.sendJson(status, body, ['Cache-Control', 'no-store']);
 }
 
-/** JSON whose last field is the stored text, with all digits of its numbers. Text that is no JSON is its own `value`. */
-function withStored(fields: object, name: string, text: string, value: unknown): string {
-  const json = text === value ? JSON.stringify(text) : text;
-  return `${JSON.stringify({ ...fields, [name]: undefined }).slice(0, -1)},"${name}":${json}}`;
+/** @param stored the last fields, as their stored texts */
+function sendStored(exchange: Exchange, fields: object, stored: Record<string, unknown>): Promise<void> {
+  const last = Object.entries(stored).flatMap(([name, text]) =>
+    // The parsed value is dropped at once: it can take twenty times the memory that the answer has waited for.
+    typeof text === 'string' ? { name, bytes: Buffer.from(text), isJson: jsonOrText(text) !== text } : [],
+  );
+  exchange.countAnswer(last.reduce((sum, { bytes }) => sum + bytes.length, 0));
+  // JSON stays as it is, with all digits of its numbers. Other text becomes a string.
+  function* pieces(): Generator<string> {
+    yield JSON.stringify(fields).slice(0, -1);
+    for (const { name, bytes, isJson } of last) {
+      yield `,"${name}":${isJson ? '' : '"'}`;
+      for (const piece of textPieces(bytes, 'utf8')) yield isJson ? piece : escaped(piece);
+      if (!isJson) yield '"';
+    }
+    yield '}';
+  }
+  return sendJsonPieces(exchange, pieces());
 }
 
 function nameIn({ pathPart }: Exchange): string {

@@ -1,9 +1,11 @@
 /** `POST /txn`: reads and writes that happen together, chosen by comparisons. */
 import { KvorumError } from '@kvorum/protocol';
-import type { Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
+import type { TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
+import { SMALL_BODY_BYTES } from '../../shard/transfer-pool.js';
 import { jsonBytesMax, readBody } from './body.js';
-import { revisionFields, rowJson } from './ndjson.js';
+import { revisionFields, rowJson, withValues } from './ndjson.js';
+import { sendJsonPieces } from './paced-writer.js';
 import { parseTimeout } from './query.js';
 import { conditionRefused } from './request-headers.js';
 import { route } from './route.js';
@@ -24,27 +26,43 @@ export const txnRoute = route(
   async (exchange, { timeout }) => {
     const txn = readTxn(await readBody(exchange, jsonBytesMax(exchange), tooLarge));
     const result = await exchange.execute(operations.txn, { txn, options: {} }, timeout);
-    exchange.sendJsonText(200, answerOf(txn, result));
+    const branch = result.succeeded ? txn.success : txn.failure;
+    checkReads(branch, result);
+    const rows = result.results.flatMap((each) => (each.kind === 'get' ? each.rows : []));
+    const bytes = rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    if (bytes <= SMALL_BODY_BYTES) return exchange.sendJsonText(200, [...answerOf(branch, result)].join(''));
+    exchange.countAnswer(bytes);
+    await sendJsonPieces(exchange, answerOf(branch, result));
   },
 );
 
-function answerOf(txn: Txn, { succeeded, revision, results, isCompacted }: TxnResult): string {
+function checkReads(branch: readonly TxnOperation[], { revision, results, isCompacted }: TxnResult): void {
   if (isCompacted) throw lostReads('COMPACTED', revision, 'compaction has deleted this revision in the meantime');
-  const operations = succeeded ? txn.success : txn.failure;
-  const shown = results.map((result, at) => resultOf(operations[at], result, revision));
-  return `{"succeeded":${succeeded},"revision":${revision},"results":[${shown.join()}]}`;
+  const isOfKey = (operation?: TxnOperation) => operation?.kind === 'get' && operation.rangeEnd === undefined;
+  // Fails instead of returning null, which would mean that the key does not exist.
+  if (results.some((result, at) => result.kind === 'get' && result.isMore && isOfKey(branch[at])))
+    throw lostReads('REQUEST_TOO_LARGE', revision, 'the result is too large');
 }
 
-function resultOf(operation: TxnOperation | undefined, result: TxnOperationResult, revision: number): string {
-  if (result.kind === 'put') return `{${revisionFields({ modRevision: revision, ...result })}}`;
-  if (result.kind === 'delete') return `{"deleted":${result.deleted}}`;
-  if (result.kind === 'increment') return `{"value":${result.value}}`;
+function* answerOf(branch: readonly TxnOperation[], { succeeded, revision, results }: TxnResult): Generator<string> {
+  yield `{"succeeded":${succeeded},"revision":${revision},"results":[`;
+  for (const [at, result] of results.entries()) {
+    if (at > 0) yield ',';
+    if (result.kind === 'put') yield `{${revisionFields({ modRevision: revision, ...result })}}`;
+    else if (result.kind === 'delete') yield `{"deleted":${result.deleted}}`;
+    else if (result.kind === 'increment') yield `{"value":${result.value}}`;
+    else yield* rowsOf(branch[at], result);
+  }
+  yield ']}';
+}
+
+function* rowsOf(operation: TxnOperation | undefined, result: TxnOperationResult): Generator<string> {
   if (result.kind !== 'get' || operation?.kind !== 'get') throw new Error('the results do not match the transaction');
-  const rows = result.rows.map((row) => rowJson(row, operation.keysOnly));
-  if (operation.rangeEnd !== undefined) return `{"rows":[${rows.join()}],"more":${result.isMore}}`;
-  // Fails instead of returning null, which would mean that the key does not exist.
-  if (result.isMore) throw lostReads('REQUEST_TOO_LARGE', revision, 'the result is too large');
-  return rows[0] ?? 'null';
+  const isRange = operation.rangeEnd !== undefined;
+  yield isRange ? '{"rows":[' : result.rows.length === 0 ? 'null' : '';
+  for (const [at, row] of result.rows.entries())
+    yield* withValues(`${at === 0 ? '' : ','}${rowJson(row, operation.keysOnly)}`, row.value);
+  if (isRange) yield `],"more":${result.isMore}}`;
 }
 
 function lostReads(code: 'COMPACTED' | 'REQUEST_TOO_LARGE', currentRevision: number, why: string): KvorumError {

@@ -139,6 +139,8 @@ class WatchStream {
   #failure: KvorumError | undefined;
   /** Something was sent since the last heartbeat. */
   #hasSent = true;
+  /** Only a part of a large event was sent, so nothing else may be. */
+  #isInEvent = false;
 
   constructor(exchange: Exchange, asked: Asked) {
     this.#exchange = exchange;
@@ -205,7 +207,7 @@ class WatchStream {
   /** Sends a comment if nothing else was sent. A client that is behind needs none. */
   beat(): void {
     const { response, isGone } = this.#exchange;
-    const isIdle = !this.#hasSent && response.headersSent && !response.writableNeedDrain;
+    const isIdle = !this.#hasSent && !this.#isInEvent && response.headersSent && !response.writableNeedDrain;
     if (isIdle && !isGone) response.write(HEARTBEAT);
     this.#hasSent = false;
   }
@@ -232,9 +234,9 @@ class WatchStream {
   async #write(texts: Iterable<string>): Promise<void> {
     this.#writer.resume();
     for (const text of texts) {
-      if (!this.#writer.add(text)) continue;
-      await this.#writer.flush();
-      if (this.#isOver) return;
+      this.#isInEvent = !text.endsWith('\n');
+      if (this.#writer.add(text) && !(await this.#writer.flush())) return;
+      if (this.#isOver && !this.#isInEvent) return;
     }
   }
 
