@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCompact, encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
+import { encodeCompact, encodeDelete, encodePut, encodeSetQuota } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { MemoryStore } from '@kvorum/core/kv/testing/memory-store.js';
 import fc from 'fast-check';
@@ -24,6 +24,8 @@ class Rig {
   /** Which of the two keepers, one per replica, is on the leader. */
   leader = 0;
   share = 0;
+  /** The keeper whose disk the history is about to fill. */
+  filling: number | undefined;
   readonly warnings: unknown[] = [];
   /** Whether another node has them, and whether its answer has said so. */
   etcdClients: 'none' | 'elsewhere' | 'known' = 'none';
@@ -60,6 +62,7 @@ class Rig {
       isLeader: () => this.leader === id,
       limits: () => this.limits,
       shareToCompact: () => this.share,
+      isFillingDisk: () => this.filling === id,
       hasEtcdClients: () => this.etcdClients === 'known',
       releaseBelow: () => undefined,
       compactable: (revision) => {
@@ -246,6 +249,71 @@ test('with clients of etcd, the last ten minutes are not removed for their size,
   rig.limits = { keepMs: 60_000, keepBytes: 10_000 };
   await rig.seconds(500, 1_000);
   assert.ok(rig.historyMs >= 60_000 && rig.historyMs <= 72_000, String(rig.historyMs));
+});
+
+test('with clients of etcd, the ten minutes end at four times the quota', async () => {
+  for (const [maxBytes, isCut] of [
+    [160_000, false],
+    [100_000, true],
+  ] as const) {
+    const rig = new Rig();
+    rig.limits = { keepMs: 3_600_000, keepBytes: 10_000 };
+    rig.etcdClients = 'known';
+    rig.apply(encodeSetQuota({ maxBytes, whenFull: 'refuse' }));
+    for (let round = 0; round < 59; round += 1) {
+      await rig.seconds(10, 1_000);
+      assert.ok(rig.machine.sizes.historyBytes <= 4 * maxBytes + 2_200);
+    }
+    assert.equal(rig.machine.compactRevision > 0, isCut);
+    assert.ok(rig.machine.sizes.historyBytes > 2.9 * maxBytes);
+  }
+});
+
+test('a client of etcd that compacts every five minutes, as Kubernetes does, finds all its revisions', async () => {
+  const rig = new Rig();
+  rig.limits = { keepMs: 3_600_000, keepBytes: 10_000 };
+  rig.etcdClients = 'known';
+  rig.apply(encodeSetQuota({ maxBytes: 170_000, whenFull: 'refuse' }));
+  for (let round = 0; round < 8; round += 1) {
+    const revision = rig.machine.currentRevision;
+    await rig.seconds(300, 1_000);
+    if (round > 0) rig.apply(encodeCompact(revision));
+  }
+  assert.equal(rig.proposals, 0);
+});
+
+for (const [role, filling] of [
+  ['leader', 0],
+  ['follower', 1],
+] as const) {
+  test(`a ${role} halves the history that fills its disk, down to the setting for its size`, async () => {
+    const rig = new Rig();
+    rig.limits = { keepMs: 3_600_000, keepBytes: 20_000 };
+    rig.etcdClients = 'known';
+    await rig.seconds(100, 1_000);
+    rig.filling = filling;
+    const versions: number[] = [];
+    for (let second = 0; second < 5; second += 1) {
+      await rig.seconds(1, 0);
+      versions.push(rig.machine.currentRevision - rig.machine.compactRevision);
+    }
+    assert.deepEqual(versions, [49, 24, 18, 18, 18]);
+    assert.deepEqual(rig.warnings, [{ keyspace: 'a', shard: 2, fromRevision: 0, toRevision: 51 }]);
+  });
+}
+
+test('a disk that fills up leaves the history of a large delete, also after a restart, and with everything kept', async () => {
+  for (const kind of ['delete', 'restart', 'everything']) {
+    const rig = new Rig();
+    rig.limits = kind === 'everything' ? undefined : { keepMs: 3_600_000, keepBytes: 1_000 };
+    rig.apply(encodePut(Buffer.from('customers'), new Uint8Array(100_000)));
+    await rig.seconds(3, 0);
+    rig.apply(encodeDelete(Buffer.from('customers')));
+    if (kind === 'restart') rig.restart();
+    rig.filling = 0;
+    await rig.seconds(50, kind === 'everything' ? 100_000 : 1_000);
+    assert.equal(rig.machine.compactRevision, 0, kind);
+  }
 });
 
 test('a full disk removes all history, unless everything should be kept', async () => {

@@ -4,6 +4,9 @@
  *
  * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
  *
+ * Shortly before a history fills a disk, the node with that disk halves it, also as a follower: a full node would refuse
+ * the writes of all its keyspaces, and delete all their history.
+ *
  * While a compaction has to wait, the leader asks the other nodes half as often each time, unless one lacks room.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
@@ -29,6 +32,8 @@ export interface HistoryKeeperDeps {
   readonly limits: () => HistoryLimits | undefined;
   /** The part of the history that must go for lack of disk or memory, regardless of its age; 0 to 1. */
   readonly shareToCompact: (machine: StateMachine) => number;
+  /** Whether the growth of this history is about to fill this node's disk. */
+  readonly isFillingDisk: (machine: StateMachine) => boolean;
   /** See {@link ETCD_HISTORY_MS}. It may become known only with the result of `compactable`. */
   readonly hasEtcdClients: () => boolean;
   /** How far a compaction to `revision` may go now. */
@@ -118,11 +123,13 @@ export class HistoryKeeper {
     const evicts = isCache(machine.quota);
     if (evicts) this.#deps.releaseBelow(compactRevision);
     const kept = limits() ?? (evicts ? NO_LIMITS : undefined);
-    if (kept === undefined || this.#isCompacting || !isLeader()) return;
+    if (kept === undefined || this.#isCompacting) return;
+    const forDisk = this.#targetForDisk(machine, kept);
+    if (!isLeader() && forDisk === 0) return;
     const usual = this.#target(machine, kept);
     // After a wait, the shortage may be one of history that the settings do not keep anyway. So that goes first.
     const isUsualFirst = this.#hasWaited && usual > compactRevision;
-    const target = isUsualFirst ? usual : Math.max(usual, this.#targetForRoom(machine));
+    const target = isUsualFirst ? usual : Math.max(usual, forDisk, isLeader() ? this.#targetForRoom(machine) : 0);
     const least = evicts ? Math.min(target, this.#samples.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
     if (target <= compactRevision) {
       this.#hasWaited = false;
@@ -151,6 +158,18 @@ export class HistoryKeeper {
     return machine.gapEndAt(revision) ?? revision;
   }
 
+  /** It leaves what the setting for the size allows in any case, and the history of a large delete. */
+  #targetForDisk(machine: StateMachine, { keepBytes }: HistoryLimits): number {
+    if (machine.isCompacting || !this.#deps.isFillingDisk(machine)) return 0;
+    const { liveBytes, historyBytes } = machine.sizes;
+    const deletedBytes = this.#samples.liveBytesMax - liveBytes;
+    const bytesLeft = Math.max(keepBytes, historyBytes / 2, HISTORY_PER_PEAK_BYTE * deletedBytes);
+    if (historyBytes <= bytesLeft) return 0;
+    if (this.#unread === undefined) return this.#samples.firstWithin(bytesLeft, machine.supersededBytes);
+    this.#readLater();
+    return 0;
+  }
+
   #logLost(): void {
     const { clock, fields, log } = this.#deps;
     if (this.#lost === undefined) return;
@@ -175,8 +194,15 @@ export class HistoryKeeper {
     const mayLackPeak = this.#unread !== undefined && !isCache(quota);
     if (isTooLarge && mayLackPeak) this.#readLater();
     const bySize = isTooLarge && !mayLackPeak ? this.#samples.firstWithin(bytesLeft, machine.supersededBytes) : 0;
-    const most = this.#deps.hasEtcdClients() ? this.#samples.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
+    const most = this.#deps.hasEtcdClients() ? this.#mostForEtcd(machine, nowMs) : bySize;
     return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#samples.newestAt(nowMs - keepMs) : 0);
+  }
+
+  /** How far the size limit may go while there are clients of etcd. A quota bounds their history, too. */
+  #mostForEtcd({ quota, sizes, supersededBytes }: StateMachine, nowMs: number): number {
+    const bytesMax = HISTORY_PER_LIVE_BYTE * (quota?.maxBytes ?? Number.POSITIVE_INFINITY);
+    if (sizes.historyBytes <= bytesMax) return this.#samples.newestAt(nowMs - ETCD_HISTORY_MS);
+    return this.#samples.firstWithin(bytesMax * SHARE_LEFT, supersededBytes);
   }
 
   #readLater(): void {

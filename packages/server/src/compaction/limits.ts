@@ -21,6 +21,7 @@ export const ASK_MS_MAX = 32 * HISTORY_POLL_MS;
 
 /**
  * History of this age in milliseconds is not removed for its size, if a client has called etcd's API within that time.
- * Such clients expect only their own compactions: Kubernetes reads at revisions that are up to ten minutes old.
+ * Such clients expect only their own compactions: Kubernetes reads at revisions that are up to ten minutes old. It goes
+ * earlier only above four times the quota, or if it is about to fill a disk.
  */
 export const ETCD_HISTORY_MS = 600_000;

@@ -113,6 +113,7 @@ export class ServedShard {
         return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
       },
       shareToCompact: (machine) => this.#shareToCompact(deps, machine),
+      isFillingDisk: (machine) => shared.room.isFillingDisk(machine),
       // Without a disk, nothing else would limit the memory of the history.
       hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
       compactable: (revision) => this.compactions.compactable(revision, true),

@@ -15,14 +15,13 @@ import { ReadTurns } from '../service/read-turns.js';
 import { WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
 import type { Replica } from '../shard/replica.js';
 import { hasReserve, isNodeFull } from './budget.js';
-import type { NodeParts } from './node-parts.js';
 import { ServedShard, type ServedShardDeps, type SharedParts } from './served-shard.js';
-import { HistoryRoom } from './space/history-room.js';
+import { HistoryRoom, type HistoryRoomDeps } from './space/history-room.js';
 import { RoomChanges } from './space/room-changes.js';
 
 type HolderAdvice = Partial<Record<Lack | 'voters', string>>;
 
-type ServedShardsDeps = ServedShardDeps & Pick<NodeParts, 'space'>;
+type ServedShardsDeps = ServedShardDeps & HistoryRoomDeps;
 
 /** By shard: a dropped keyspace and a new one of the same name can both be here for a moment. */
 export class ServedShards {
@@ -67,6 +66,7 @@ export class ServedShards {
     const tickAll = (): void => {
       const lacksRoom = this.#shared.room.lack !== undefined || isNodeFull(this.#deps);
       round += 1;
+      this.#shared.room.noteGrowth(this.#byShard.values());
       for (const shard of this.all) shard.tick(round, lacksRoom);
     };
     this.#timer = this.#deps.env.clock.setInterval(HISTORY_POLL_MS, tickAll, HISTORY_POLL_MS / 4);

@@ -1,7 +1,8 @@
 /**
  * Whether this node is about to run out of room because compactions wait, and what it says about that. The leaders ask
- * for it (`compaction/compaction-calls.ts`).
+ * for it (`compaction/compaction-calls.ts`). Also which history grows so fast that it is about to fill the disk.
  */
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { DISK_PER_HISTORY_BYTE, isFillingUp } from '../../compaction/shortage.js';
 import type { WaitingHistory } from '../../compaction/waiting-history.js';
 import type { Env } from '../../env/env.js';
@@ -9,9 +10,10 @@ import { type Holder, holderText, type Lack, type Lacking } from '../../membersh
 import type { Replica } from '../../shard/replica.js';
 import type { NodeParts } from '../node-parts.js';
 
-interface HistoryRoomDeps extends Pick<NodeParts, 'budget' | 'space'> {
+export interface HistoryRoomDeps extends Pick<NodeParts, 'budget' | 'space'> {
   readonly env: Pick<Env, 'clock' | 'log'>;
-  readonly storage: { readonly nodeLog: { readonly isNoSpace: boolean } };
+  readonly options: Pick<NodeParts['options'], 'walSegmentBytes'>;
+  readonly storage: { readonly nodeLog: { readonly isNoSpace: boolean }; unusedBytes(): number };
 }
 
 interface Shard {
@@ -24,6 +26,9 @@ const LOG_AGAIN_MS = 10 * 60_000;
 
 /** Less history frees no room that is worth the end of a reader. On a full node, that may be the export of its keys. */
 const WORTHWHILE_BYTES = 256 * 1024;
+
+/** The weight of earlier growth after each second. So the sum is about the growth of the last ten seconds. */
+const GROWTH_DECAY = 0.9;
 
 const ofWatch = [
   'does not advance',
@@ -51,6 +56,10 @@ export class HistoryRoom {
   readonly #deps: HistoryRoomDeps;
   /** By holder, and for a reader by keyspace. */
   readonly #gaveWayMs = new Map<string, number>();
+  /** The sizes at the last call of `noteGrowth`. */
+  readonly #growth = new WeakMap<StateMachine, { historyBytes: number; liveBytes: number; grownBytes: number }>();
+  /** A history that has grown by more than this fills the disk. */
+  #fillingBytes = Number.POSITIVE_INFINITY;
 
   constructor(deps: HistoryRoomDeps) {
     this.#deps = deps;
@@ -79,6 +88,31 @@ export class HistoryRoom {
     else if (isFillingUp(memoryBytes, budget.roomBelow(budget.isMemoryFull ? 'recovered' : 'full')))
       this.lack = 'memory';
     else this.lack = undefined;
+  }
+
+  /** Call it once a second. */
+  noteGrowth(shards: Iterable<Shard>): void {
+    const { options, space, storage } = this.#deps;
+    let [allBytes, mostBytes] = [0, 0];
+    for (const { replica } of shards) {
+      if (replica.machine === undefined) continue;
+      const { historyBytes, liveBytes } = replica.machine.sizes;
+      const last = this.#growth.get(replica.machine) ?? { historyBytes, liveBytes, grownBytes: 0 };
+      // A delete turns live bytes into history, and takes no more of the disk.
+      const gainedBytes = historyBytes - last.historyBytes + Math.min(0, liveBytes - last.liveBytes);
+      const grownBytes = Math.max(0, GROWTH_DECAY * last.grownBytes + gainedBytes);
+      this.#growth.set(replica.machine, { historyBytes, liveBytes, grownBytes });
+      [allBytes, mostBytes] = [allBytes + grownBytes, Math.max(mostBytes, grownBytes)];
+    }
+    const nextBytes = options.walSegmentBytes + DISK_PER_HISTORY_BYTE * allBytes;
+    const mayFill = allBytes >= WORTHWHILE_BYTES && !storage.nodeLog.isNoSpace;
+    const isFilling = mayFill && space.wouldBeFull(nextBytes, () => storage.unusedBytes());
+    this.#fillingBytes = isFilling ? mostBytes / 2 : Number.POSITIVE_INFINITY;
+  }
+
+  /** Only the histories that grow fastest do, so that one busy keyspace costs the others none of theirs. */
+  isFillingDisk(machine: StateMachine): boolean {
+    return (this.#growth.get(machine)?.grownBytes ?? 0) > this.#fillingBytes;
   }
 
   /** Whether this shard, or all those that wait, have more than a little history. */
