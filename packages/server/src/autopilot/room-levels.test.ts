@@ -73,8 +73,19 @@ test('each kind of copy fills its receiver up to its level', () => {
   }
 });
 
-test('a second copy may use all room, and a third may not', () => {
+test('the copies that an operator asks for stop below 90 %, also the second ones, and also after a split', () => {
+  for (const fields of [{}, { origin: 'copy', parent: 1 }] as const) {
+    const cluster = new SizedCluster('aaa', 48, { shards: 64, replicas: 1 });
+    for (const row of cluster.shards.values()) cluster.shards.set(row.id, { ...row, ...fields });
+    cluster.alter({ replicas: 3 });
+    cluster.settle();
+    assert.deepEqual(cluster.percents, [88, 88, 88]);
+  }
+});
+
+test('the second copy of a recovered shard may use all room, and a third may not', () => {
   const cluster = new SizedCluster('aaa', 48, { shards: 64, replicas: 1 });
+  for (const row of cluster.shards.values()) cluster.shards.set(row.id, { ...row, origin: 'copy' });
   cluster.alter({ replicas: 3 });
   const highest = [0, 0];
   cluster.onCopy = ({ wanted }, _id, percent) => {

@@ -5,9 +5,18 @@ import { stuckLeave } from '../autopilot/stuck-leaves.js';
 import { SizedCluster } from '../autopilot/testing/sized-cluster.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { whyNotDrained } from './drain-rules.js';
-import { roomWithout } from './room-without.js';
+import { requireRoomForReplicas, roomWithout } from './room-without.js';
 
 const ask = ({ registry }: SizedCluster, ...nodeIds: number[]) => roomWithout(registry, new Map(), nodeIds);
+
+function messageOf(run: () => void): string {
+  try {
+    run();
+    return 'no error';
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
 
 test('a leave is refused with figures if a node would become full, and has a note above 80 %', () => {
   assert.deepEqual(ask(new SizedCluster('aaaa', 59), 4).notes, []);
@@ -22,6 +31,73 @@ test('a leave is refused with figures if a node would become full, and has a not
     advice: 'First add a node with about 256 MiB of memory and 1,999 MiB of disk, or enlarge the disks',
     notes: [],
   });
+});
+
+for (const part of ['memory', 'disk'] as const) {
+  test(`${part}: a leave may end at 90 %, or as full as the fullest node is, and at 95 % if it replaces a machine`, () => {
+    const table = [
+      // The zones, how full they are, the zone of a node that joins, the node that leaves, and how full it makes another.
+      ['aaaa', 67, '', 4, 'allowed'],
+      ['aaaa', 68, '', 4, '91 %'],
+      ['aaaa', 68, '', 1, '91 %'],
+      ['aaaa', 73, '', 4, '97 %'],
+      ['abc', 92, 'c', 3, 'allowed'],
+      ['abc', 97, 'c', 3, 'allowed'],
+      ['aaa', 92, 'a', 3, 'allowed'],
+      ['aaa', 92, 'a', 4, '92 %'],
+      ['aaa', 97, 'a', 3, '97 %'],
+    ] as const;
+    for (const row of table) {
+      const [zones, percent, joins, leaves, expected] = row;
+      const cluster = new SizedCluster(zones, percent, { part });
+      if (joins !== '') cluster.add(joins);
+      cluster.settle();
+      const { hasRoom, summary } = ask(cluster, leaves);
+      assert.equal(hasRoom ? 'allowed' : /\d+ %/.exec(summary)?.[0], expected, String(row));
+    }
+  });
+
+  test(`${part}: more replicas are refused unless all of them fit below 90 %, also for a restored keyspace`, () => {
+    const table = [
+      // The zones, how full they are, the replicas before and after, and whether that is allowed.
+      ['aaa', 29, 1, 3, true],
+      ['aaa', 31, 1, 3, false],
+      ['aaa', 43, 1, 2, true],
+      ['aaa', 48, 1, 2, false],
+      ['aaaaa', 52, 3, 5, true],
+      ['aaaaa', 55, 3, 5, false],
+      ['aaa', 98, 3, 3, true],
+      ['aaa', 98, 3, 1, true],
+      // The copies wait for further nodes.
+      ['a', 95, 1, 3, true],
+    ] as const;
+    for (const origin of ['empty', 'copy'] as const)
+      for (const [zones, percent, before, replicas, isAllowed] of table) {
+        const cluster = new SizedCluster(zones, percent, { part, replicas: before, shards: 64 });
+        for (const row of cluster.shards.values()) cluster.shards.set(row.id, { ...row, origin });
+        const changed = { ...(cluster.keyspaces.get('data') ?? assert.fail()), replicas };
+        const check = () => requireRoomForReplicas(cluster.registry, changed);
+        const label = `${origin}: ${before} to ${replicas} at ${percent} %`;
+        if (isAllowed) assert.doesNotThrow(check, label);
+        else assert.throws(check, { code: 'TOO_MANY_REPLICAS' }, label);
+      }
+  });
+}
+
+test('the nodes that a refusal of more replicas asks for are enough', () => {
+  const cluster = new SizedCluster('aaa', 50, { replicas: 1 });
+  const changed = { ...(cluster.keyspaces.get('data') ?? assert.fail()), replicas: 3 };
+  const check = () => requireRoomForReplicas(cluster.registry, changed);
+  const [, count, mib] =
+    /^3 replicas of data would fill a node above 90 % of its memory for keys or its disk\. First add (\d) nodes, each with about ([\d,]+) MiB of memory and 1,024 MiB of disk, or delete keys$/.exec(
+      messageOf(check),
+    ) ?? assert.fail(messageOf(check));
+  // Keys get about half of a node's memory.
+  for (let added = 0; added < Number(count); added += 1) cluster.add('a', (Number(mib?.replace(',', '')) - 256) / 2);
+  check();
+  cluster.alter(changed);
+  cluster.settle();
+  assert.deepEqual([cluster.missing, Math.max(...cluster.percents) < 90], [0, true]);
 });
 
 test('nodes that go together, or are leaving already, count together', () => {

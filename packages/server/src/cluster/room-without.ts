@@ -1,18 +1,19 @@
 /**
- * Whether the other nodes have room for the replicas of some that go. It runs the planner to its end, with the memory
- * that the nodes have just reported. So it counts open repairs, and nodes that are leaving already. Pure.
+ * Whether the other nodes have room for the replicas of some that go, or for more replicas of a keyspace. It runs the
+ * planner to its end. So it counts open repairs, and nodes that are leaving already. Pure.
  */
+import { KvorumError } from '@kvorum/protocol';
 import type { RoomAnswer } from '../membership/cluster-service.js';
-import { canSpread, isDraining, least, needsOneZone } from '../placement/node-choice.js';
+import { canSpread, isDraining, isGone, least, needsOneZone } from '../placement/node-choice.js';
 import { type PlanInput, plannedRows, replan, rowsOf } from '../placement/replan.js';
-import { FULL, Room } from '../placement/room.js';
+import { copyLevels, FULL, MARGIN, Room, SAFE } from '../placement/room.js';
 import { roomParts, shareOfPart, useOf } from '../placement/sizes.js';
-import { haveSameNodes, knownVoters, type ShardRow } from '../registry/placement.js';
+import { haveSameNodes, type KeyspaceRow, knownVoters, type ShardRow } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { memoryLevels } from '../shard/node-budget.js';
 import { keyspacesOf } from './drain-rules.js';
-import { nodeSizeFor } from './health/room-warnings.js';
-import { listed } from './health/words.js';
+import { nodeSizeFor, nodesFor, waitingForRoom } from './health/room-warnings.js';
+import { counted, listed } from './health/words.js';
 import type { Reports } from './keyspaces/keyspace-view.js';
 
 const partWords = {
@@ -44,7 +45,7 @@ export function roomWithout(registry: Registry, reports: Reports, nodeIds: reado
   );
   const fullest = least(receivers, [(node) => -room.shareOn(node)]);
   const { share = 0, figures, advice } = fullest === undefined ? {} : describe(fullest, room);
-  if (share > FULL)
+  if (share > shareMaxAfter(before, rows, nodeIds))
     return refusal(`${figures}`, `First add a node with about ${nodeSizeFor(before, rows)}, or ${advice}`);
   const notes = [
     ...(share > memoryLevels.near ? [`afterwards, ${figures}; add a node soon`] : []),
@@ -55,6 +56,31 @@ export function roomWithout(registry: Registry, reports: Reports, nodeIds: reado
     ),
   ];
   return { hasRoom: true, summary: 'the other nodes have room for the replicas', notes };
+}
+
+/** How full a leave may make a node. Replacing a machine must work also when the nodes are nearly full. */
+function shareMaxAfter(before: PlanInput, rows: readonly ShardRow[], nodeIds: readonly number[]): number {
+  const now = new Room(before);
+  const running = [...before.nodes.values()].filter((node) => !isGone(node, before.placement));
+  // A node that was added for these may have relieved all others already, so their present shares are too low.
+  const newest = Math.max(...nodeIds, ...rows.flatMap((row) => row.founders));
+  const level = running.some(({ nodeId }) => nodeId > newest) ? copyLevels.relief : SAFE;
+  return Math.min(FULL, Math.max(level, ...running.map((node) => now.shareOn(node) + MARGIN)));
+}
+
+/** Throws TOO_MANY_REPLICAS if the further replicas of the changed keyspace would have to wait for room. */
+export function requireRoomForReplicas({ nodes, placement }: PlanInput, changed: KeyspaceRow): void {
+  const { name, replicas } = changed;
+  if (replicas <= (placement.keyspaces.get(name)?.replicas ?? replicas)) return;
+  const keyspaces = new Map(placement.keyspaces).set(name, changed);
+  const shards = new Map(placement.shards);
+  // Otherwise the second copy of a restored shard would count as one that was lost, and could use all room.
+  for (const row of shards.values()) if (row.keyspace === name) shards.set(row.id, { ...row, origin: 'empty' });
+  const after = afterMoves({ nodes, placement: { ...placement, keyspaces, shards } }, []);
+  const waiting = waitingForRoom(after).filter(({ row }) => row.keyspace === name);
+  if (waiting.length === 0) return;
+  const message = `${counted(replicas, 'replica')} of ${name} would fill a node above ${100 * SAFE} % of its memory for keys or its disk. First add ${nodesFor(after, waiting)}, or delete keys`;
+  throw new KvorumError('TOO_MANY_REPLICAS', message, { field: 'replicas', mayHaveHappened: false });
 }
 
 function refusal(summary: string, advice: string): RoomAnswer {

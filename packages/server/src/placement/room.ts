@@ -12,6 +12,9 @@ import { isDraining, isGone, lacksRoom, least, storageRankOf } from './node-choi
 import type { PlanShard } from './planner.js';
 import { plus, ROOM_ERROR, roomParts, shareOf, shareOfPart, type Use, useOf } from './sizes.js';
 
+/** A repair or a leave fills a node only this far, so that room for writes is left. */
+export const SAFE = 0.9;
+
 /**
  * How far a copy may fill its receiver, the lowest first. The first two hold also if the figures are off. At `any`, only
  * the receiver decides.
@@ -20,10 +23,10 @@ export const copyLevels = {
   /** It evens out nodes, or spreads a shard over zones. */
   balance: memoryLevels.near - ROOM_ERROR,
   /** It adds a missing replica. */
-  repair: 0.9 - ROOM_ERROR,
+  repair: SAFE - ROOM_ERROR,
   /** It relieves a full node, or fills a new node as far as the others are. */
   relief: memoryLevels.recovered,
-  /** A node leaves or has a new disk, or the shard is restored or has a single copy. */
+  /** A node leaves or has a new disk, or the shard is restored or has lost all copies but one. */
   any: Number.POSITIVE_INFINITY,
 } as const;
 
@@ -33,7 +36,7 @@ export const FULL = memoryLevels.full - ROOM_ERROR;
 const levels = [...Object.values(copyLevels), FULL].sort((a, b) => a - b);
 
 /** The figures of two nodes can differ by this much, although they are equally full. */
-const MARGIN = 2 * ROOM_ERROR;
+export const MARGIN = 2 * ROOM_ERROR;
 
 const NOTHING: Use = { memory: 0, disk: 0 };
 
@@ -173,8 +176,10 @@ export class Room {
     if (state === 'restoring' || row.recovery !== undefined || live.some((node) => isDraining(node, placement)))
       return () => copyLevels.any;
     const level = staying.length < live.length ? copyLevels.relief : copyLevels.repair;
+    // A copy without a parent comes from a restore or a recovery. Any other single replica is what the operator chose.
+    const isLast = live.length < 2 && (voters.length > live.length || (row.origin === 'copy' && !row.parent));
     // A single node gets the second copy, so that a third does not come with it.
-    const second = live.length < 2 ? least(this.#takers(row), [(node) => this.shareOn(node, row)]) : undefined;
+    const second = isLast ? least(this.#takers(row), [(node) => this.shareOn(node, row)]) : undefined;
     const likeOthers = Math.min(copyLevels.relief, Math.max(...live.map((node) => this.shareOn(node))) + MARGIN);
     const youngest = voters.length > live.length ? Math.max(...nodes.keys()) : undefined;
     return (node) => {

@@ -44,7 +44,7 @@ function missingReplicas({ nodes, placement }: PlanInput, waiting: readonly Wait
   const gone = [...nodes.values()].filter((node) => isGone(node, placement) && node.zone !== '');
   const zones = [...new Set(gone.map(({ zone }) => `zone ${zone}`))];
   const where = zones.length === 0 ? '' : `, if possible in ${listed(zones, 'and')}`;
-  const advice = `add ${count === 1 ? 'a node' : `${count} nodes, each`} with about ${nodeSizeFor({ nodes, placement }, rows)}${where}`;
+  const advice = `add ${nodesFor({ nodes, placement }, waiting)}${where}`;
   return warn(
     'NO_ROOM_FOR_REPLICA',
     `${what}; the other replicas serve. The repair goes on when there is room: ${advice}. Do not restart a node to give it more, because that stops shards with two replicas`,
@@ -94,6 +94,12 @@ function lateSplits({ nodes, placement }: PlanInput, reports: Reports): readonly
         `a shard of keyspace ${name} takes over a sixth of a node's memory for keys, and cannot split once a second copy no longer fits. If it will grow, split it now: kvorum keyspace alter ${name} --shards ${shards}. If not, or if most keys have one tag: kvorum keyspace alter ${name} --split-at off`,
       ),
     );
+}
+
+/** The nodes to add for these shards. */
+export function nodesFor(registry: PlanInput, waiting: readonly WaitingShard[]): string {
+  const [rows, count] = [waiting.map(({ row }) => row), Math.max(...waiting.map(({ missing }) => missing))];
+  return `${count === 1 ? 'a node' : `${count} nodes, each`} with about ${nodeSizeFor(registry, rows)}`;
 }
 
 /** The node that these replicas need beside `default`, by the rules of docs/memory.md. */

@@ -54,6 +54,7 @@ import {
 } from './keyspace-view.js';
 import { waitingForRoom } from '../health/room-warnings.js';
 import { rebalanceOf } from './rebalance-view.js';
+import { requireRoomForReplicas } from '../room-without.js';
 import { ReplicaReports } from './replica-reports.js';
 import { requireKeyspaceLevel, requireQuotaLevel, requireSplitLevel } from './required-levels.js';
 import { withSplits } from './split-view.js';
@@ -143,7 +144,11 @@ export class NodeKeyspaceService implements KeyspaceService {
     else {
       if (isOfQuota) await requireQuotaLevel(this.#parts, change, untilMs);
       if ((change.shards ?? change.splitAt) !== undefined) await requireSplitLevel(this.#parts, untilMs);
-      const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, change));
+      const registry = await this.#change(untilMs, (now) => {
+        const altered = alterKeyspace(now, name, change);
+        for (const row of altered?.keyspaces ?? []) requireRoomForReplicas(now, row);
+        return altered;
+      });
       const { state } = existingKeyspace(registry.placement, name);
       if (!isOfQuota || state !== 'active') return (await this.#describe(registry, name)).info;
     }

@@ -40,6 +40,16 @@ test('leave and demote are refused without room, and remove is not', async (t) =
   await put(rig, 20);
 });
 
+test('more replicas are refused without room, and then nothing changes', async (t) => {
+  const rig = await start(t, 3, 16, { replicas: 1, splitAt: 'off' });
+  await put(rig, 1_500);
+  const { keyspaces } = rig.node(1).cluster;
+  const refusal = { code: 'TOO_MANY_REPLICAS', message: /^3 replicas of a would fill a node above 90 %/ };
+  await rig.drive(assert.rejects(keyspaces.alter('a', { replicas: 3 }), refusal));
+  assert.equal((await rig.drive(keyspaces.describe('a'))).wantedReplicas, 1);
+  assert.equal((await rig.drive(keyspaces.alter('a', { replicas: 2 }))).wantedReplicas, 2);
+});
+
 test('health names a leaving node; a timeout keeps the leave, and an operator can cancel it', async (t) => {
   const rig = await start(t, 4, 32);
   const { cluster } = rig.node(1);
