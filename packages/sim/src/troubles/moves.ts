@@ -32,6 +32,8 @@ interface Moves {
   readonly level?: number;
   /** What the operator does as soon as there is room. */
   readonly withRoom?: () => Promise<unknown>;
+  /** The replicas that this adds. */
+  readonly dueWithRoom?: number;
 }
 
 const plans: Record<MovingTrouble, (incident: Incident, load: Load) => Promise<Moves>> = {
@@ -57,8 +59,15 @@ const plans: Record<MovingTrouble, (incident: Incident, load: Load) => Promise<M
   },
   'more replicas': async ({ deps: { calls, knobs, signals } }) => {
     const alter = () => calls.call('alter', ({ node }) => node.cluster.keyspaces.alter(KEYSPACE, { replicas: 5 }));
-    await signals.reach('liveness', async () => (await alter()).problem);
-    return { due: 2 * knobs.shards, level: 0.9 };
+    let isRefused = false;
+    await signals.reach('liveness', async () => {
+      const { code, problem } = await alter();
+      isRefused = code === 'TOO_MANY_REPLICAS';
+      return isRefused ? undefined : problem;
+    });
+    const due = 2 * knobs.shards;
+    const withRoom = () => signals.reach('liveness', async () => (await alter()).problem);
+    return isRefused ? { due: 0, level: 0.9, withRoom, dueWithRoom: due } : { due, level: 0.9 };
   },
   leave: async (incident, load) => {
     const leaver = pick(incident.deps.random, incident.members);
@@ -115,7 +124,7 @@ export async function beginMoves(trouble: MovingTrouble, incident: Incident, loa
     await settle();
     await moves.withRoom?.();
     await settle();
-    expectFewCopies(replicasOn(incident, added), 'after the repair');
+    expectFewCopies(Math.max(replicasOn(incident, added), moves.dueWithRoom ?? 0), 'after the repair');
   };
 }
 
