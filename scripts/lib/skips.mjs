@@ -1,9 +1,4 @@
-// Skipped tests in continuous integration: with `--no-skips`, one that lacks a program fails. The others are recorded.
-import { appendFileSync } from 'node:fs';
-
-/** The variable in which `.ci/run` names a file that gets a line for each skipped test. */
-export const SKIPS_FILE = 'KVORUM_CI_SKIPS';
-const skipsFile = process.env[SKIPS_FILE];
+// Skipped tests in continuous integration: with `--no-skips`, one that lacks a program fails.
 
 /** What no installation brings: rights, features of the kernel, addresses, and the public files of other projects. */
 const NOT_INSTALLABLE =
@@ -12,9 +7,4 @@ const NOT_INSTALLABLE =
 /** Whether a test may be skipped for this reason in spite of `--no-skips`. */
 export function isAllowedSkip(reason) {
   return NOT_INSTALLABLE.test(reason);
-}
-
-/** Tells `.ci/run` of a skipped test, for its record. Does nothing outside such a run. */
-export function noteSkip(name, reason) {
-  if (skipsFile !== undefined) appendFileSync(skipsFile, `${`${name}: ${reason}`.replaceAll('\n', ' ')}\n`);
 }

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { preparePackage } from '../../scripts/lib/prepare.mjs';
 import { mustRun } from '../../scripts/lib/run.mjs';
-import { isAllowedSkip, noteSkip } from '../../scripts/lib/skips.mjs';
+import { isAllowedSkip } from '../../scripts/lib/skips.mjs';
 import { LAST_RELEASE, prepareOldVersion } from '../cluster/lib/old-version.mjs';
 import { makeScratch, removeLeftovers } from '../cluster/lib/scratch.mjs';
 import { kubernetesProblem, PATH } from './lib/requirements.mjs';
@@ -35,7 +35,6 @@ const problem = await kubernetesProblem();
 if (problem !== undefined) {
   const isFailure = isRequired && !isAllowedSkip(problem);
   console.log(`kubernetes test: ${isFailure ? 'FAILED' : 'skipped'}, ${problem}`);
-  if (!isFailure) noteSkip('kubernetes test', problem);
   process.exit(isFailure ? 1 : 0);
 }
 await preparePackage();
