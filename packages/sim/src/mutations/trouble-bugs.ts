@@ -94,8 +94,8 @@ export const troubleBugs = {
     changes: [
       {
         file: 'server/src/cluster/room-without.ts',
-        find: 'if (share > FULL)',
-        replace: 'if (share > FULL && !planted)',
+        find: 'if (share > shareMaxAfter(before, rows, nodeIds))',
+        replace: 'if (share > shareMaxAfter(before, rows, nodeIds) && !planted)',
       },
     ],
   },

@@ -10,8 +10,8 @@ import { startTestApi, type TestApi } from './testing/test-api.js';
 /** One chunk, and one piece of a value with its escapes. */
 const WRITE_CHARS_MAX = 64 * 1024 + 6 * 16 * 1024;
 
-const coordinates = `[${Array.from({ length: 50_000 }, (_, at) => `[${at % 90},"😀"]`).join()},9007199254740993]`;
-const escapes = `\uFEFF${'\0\0"\n😀語'.repeat(40_000)}`;
+const COORDINATES = `[${Array.from({ length: 50_000 }, (_, at) => `[${at % 90},"😀"]`).join()},9007199254740993]`;
+const ESCAPES = `\uFEFF${'\0\0"\n😀語'.repeat(40_000)}`;
 const binary = Buffer.alloc(400_001, 0xfe);
 
 /** Reads to the end, or to the last event of a watch that has `events` of them. Heartbeats are due all the time. */
@@ -30,8 +30,8 @@ async function read(api: TestApi, path: string, body?: object, events = Number.P
 }
 
 for (const [kind, stored, field, inJob] of [
-  ['JSON', coordinates, `"value":${JSON.stringify(coordinates)}`, coordinates],
-  ['other text', escapes, `"value":${JSON.stringify(escapes)}`, JSON.stringify(escapes)],
+  ['JSON', COORDINATES, `"value":${JSON.stringify(COORDINATES)}`, COORDINATES],
+  ['other text', ESCAPES, `"value":${JSON.stringify(ESCAPES)}`, JSON.stringify(ESCAPES)],
   ['bytes', binary, `"valueBase64":"${binary.toString('base64')}"`, JSON.stringify(binary.toString())],
 ] as const) {
   test(`large ${kind} arrives unchanged, and no answer holds all of it as JSON`, async (t) => {
