@@ -1,11 +1,11 @@
 /** A node does not start with a port that lets other machines in. No test here connects to such a port. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { resolveForStart } from '../options/resolve-options.js';
 import { enable, startWithRights } from '../rights/testing/closed-node.js';
+import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { checkFiles } from './check-files.js';
 import { type StartOptions, startNode } from './start.js';
 
@@ -19,9 +19,8 @@ const openClient = { clientAddress: '0.0.0.0:0' };
 const openPeer = { peerAddress: '0.0.0.0:0', advertisePeerAddress: '127.0.0.1:1' };
 const gossip = { gossipAddress: '127.0.0.1:0' };
 
-function files(t: TestContext) {
-  const folder = mkdtempSync(join(tmpdir(), 'kvorum-open-ports-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+async function files() {
+  const folder = await temporaryDirectory();
   writeFileSync(join(folder, 'password'), 'secret');
   return { dataDir: join(folder, 'data'), rootPasswordFile: join(folder, 'password') };
 }
@@ -37,8 +36,8 @@ async function refusalOf(options: StartOptions): Promise<string | undefined> {
   }
 }
 
-test('a new node with an open port starts only with trustNetwork', async (t) => {
-  const { rootPasswordFile } = files(t);
+test('a new node with an open port starts only with trustNetwork', async () => {
+  const { rootPasswordFile } = await files();
   const cases: readonly (readonly [StartOptions, string | undefined])[] = [
     [openClient, NO_ROOT],
     [{ ...openClient, rootPasswordFile }, undefined],
@@ -58,7 +57,7 @@ test('a new node with an open port starts only with trustNetwork', async (t) => 
 });
 
 test('the data of a node decides whether its client port is open, and a refusal leaves them whole', async (t) => {
-  const { dataDir, rootPasswordFile } = files(t);
+  const { dataDir, rootPasswordFile } = await files();
   const own = { storage: 'disk', dataDir } as const;
   const change = async (work: (started: Awaited<ReturnType<typeof startWithRights>>) => Promise<unknown>) => {
     const started = await startWithRights(t, own);
@@ -75,8 +74,8 @@ test('the data of a node decides whether its client port is open, and a refusal 
   await change(async ({ node }) => assert.notEqual(await node.get('key'), undefined));
 });
 
-test('a node that others may join needs peer TLS also without options for them', async (t) => {
-  const own = { storage: 'disk', dataDir: files(t).dataDir, ...gossip } as const;
+test('a node that others may join needs peer TLS also without options for them', async () => {
+  const own = { storage: 'disk', dataDir: (await files()).dataDir, ...gossip } as const;
   assert.equal(await refusalOf({ ...own, peerAddress: '127.0.0.1:0', bootstrap: true }), undefined);
   assert.equal(await refusalOf({ ...own, ...openPeer, gossipAddress: undefined }), NO_PEER_TLS);
 });

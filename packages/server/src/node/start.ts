@@ -132,7 +132,6 @@ async function startOnce(
     // The registry in the system shard has the peers, which the transport needs.
     membership.start();
     node.rights.start();
-    refuseOpenStart(node.options, node.rights);
     served.start();
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
@@ -220,6 +219,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { clock } = node.env;
   const { clientAddress, demoRoutes, maxConnections } = node.options;
   if (clientAddress === undefined) return;
+  refuseOpenStart(node.options, node.rights);
   const { runner = podRunner(node) } = node.deps;
   const services = { ...servicesOf(node), runner, metrics, tracer };
   ports.clientPort = new ClientPort(

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { decodeStoredRights } from '../storage/snapshots/backup-rights.js';
+import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { type ExposedPorts, exposureWarnings, suggestClosing } from './exposure.js';
 import { restoredRows, TRUST_KEY } from './rows.js';
 import { enable, give, startWithRights } from './testing/closed-node.js';
@@ -38,9 +38,7 @@ test('health says who can get in, and warns only of what the operator has not ch
 });
 
 test('the choice to trust the network is stored on a running cluster, and only if root makes it', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'kvorum-exposure-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const rootPasswordFile = join(folder, 'password');
+  const rootPasswordFile = join(await temporaryDirectory(), 'password');
   writeFileSync(rootPasswordFile, 'secret');
   const { node, rights } = await startWithRights(t, { clientAddress: '0.0.0.0:0', rootPasswordFile });
   const turnOn = (trustNetwork?: boolean | 'once') => () => rights.enable({ trustNetwork });
