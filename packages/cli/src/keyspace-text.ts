@@ -28,7 +28,7 @@ export function keyspaceTable(keyspaces: readonly SeenKeyspace[]): readonly stri
     String(keyspace.wantedReplicas),
     keyspace.name === 'default' ? 'all' : cell(nodesOf(keyspace.shards, 'replicas')),
     keyspace.keys.toLocaleString('en-US'),
-    `${showBytes(keyspace.bytes)}${keyspace.quota === undefined ? '' : ` of ${showBytes(keyspace.quota.maxBytes)}`}`,
+    `${showBytes(keyspace.countedBytes ?? keyspace.bytes)}${keyspace.quota === undefined ? '' : ` of ${showBytes(keyspace.quota.maxBytes)}`}`,
   ]);
   return formatTable(['KEYSPACE', 'STATE', 'SHARDS', 'REPLICAS', 'NODES', 'KEYS', 'SIZE'], rows);
 }

@@ -73,7 +73,7 @@ function KeyspaceTable({ keyspaces, hasLinks = true }: Props): JSX.Element {
             <td>{name === 'default' ? 'every node' : keyspace.wantedReplicas}</td>
             <td>{count(keyspace.keys)}</td>
             <td>
-              {bytes(keyspace.bytes)}
+              {bytes(keyspace.countedBytes ?? keyspace.bytes)}
               {keyspace.quota && ` of ${bytes(keyspace.quota.maxBytes)}`}
             </td>
           </tr>

@@ -40,7 +40,7 @@ const nodeHealth = z.object({
 });
 
 const nodeIds = z.array(z.number());
-const dataSize = { keys: z.number(), bytes: z.number(), historyBytes: z.number() };
+const dataSize = { keys: z.number(), bytes: z.number(), historyBytes: z.number(), countedBytes: z.number().optional() };
 
 export const splitInfo = z.object({ state: z.string(), count: z.number(), reason: z.string().nullable() });
 

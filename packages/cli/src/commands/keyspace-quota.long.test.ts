@@ -234,8 +234,8 @@ test('a backup has format 3 only with a quota, and a restore brings that back', 
     assert.match(await kvorum(`keyspace restore ${file} cache`), /^ok, restored cache/);
     assert.match(await kvorum(`put large ${VALUE.repeat(2)} --keyspace cache`), /has no room/);
     assert.deepEqual((await kvorum('keyspace describe cache')).split('\n').slice(-4), [
-      'It uses 60 bytes of 2.0 KiB (2 %). When full, it evicts the keys whose ttl ends soonest.',
-      'Each shard may have 1.0 KiB; the fullest uses 5 % of that.',
+      'It uses 67 bytes of 2.0 KiB (3 %): the memory of its keys is more than its 60 bytes of data. When full, it evicts the keys whose ttl ends soonest.',
+      'Each shard may have 1.0 KiB; the fullest uses 6 % of that.',
       'Hits: 0. Misses: 0. Evictions: 0. Each replica counts from its start.',
       'To keep new keys with a short ttl, too: kvorum keyspace alter cache --when-full evict-oldest',
     ]);
@@ -246,4 +246,19 @@ test('a backup has format 3 only with a quota, and a restore brings that back', 
   assert.equal(await formatOfNew('without'), 2);
   await kvorum('keyspace drop cache --yes');
   await restore(join(folder, 'with'));
+});
+
+test('small keys fill a quota with their memory, which list, describe, health and the metrics show', async (t) => {
+  const { address, kvorum } = await withNode(t);
+  await kvorum('keyspace create q --replicas 1 --max-bytes 1KiB');
+  for (const key of 'abcdefgh') assert.match(await kvorum(`put ${key} 1 --ttl 1h --keyspace q`), /^ok/);
+  assert.match(await kvorum('put i 1 --keyspace q'), /has no room for this write/);
+  assert.match(await kvorum('keyspace list'), /^q +ok +- +1 +1 +8 +968 bytes of 1.0 KiB$/m);
+  const use = 'It uses 968 bytes of 1.0 KiB (94 %): the memory of its keys is more than its 480 bytes of data.';
+  assert.ok((await kvorum('keyspace describe q')).includes(use));
+  assert.match(await kvorum('health'), /at least 90 % of the quota is used in keyspace q/);
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
+  assert.match(metrics, /^kvorum_shard_counted_bytes{.*keyspace="q".*} 968$/m);
+  await kvorum('del a --keyspace q');
+  assert.match(await kvorum('put i 1 --keyspace q'), /^ok/);
 });

@@ -175,7 +175,8 @@ function splitAtOption(more: string): Option {
 }
 
 function addQuotaFlags(command: Command): Command {
-  const maxBytes = 'a quota on its live keys and values, such as 2GiB, or "none"; each shard gets a part, by its slots';
+  const maxBytes =
+    'a quota on its live keys and values and on the memory of its keys, such as 2GiB, or "none"; each shard gets a part, by its slots';
   const whenFull =
     'at the quota: refuse writes, as a new keyspace does; evict-oldest (best for a cache) deletes the keys with a ttl that were written longest ago, and evict those whose ttl ends soonest';
   return command

@@ -36,6 +36,7 @@ export class Applier {
   /** In a cache, this follows the last command. */
   #eviction: Generator<void, undefined> | undefined;
   #liveBytesBefore = 0;
+  #liveMemoryBefore = 0;
 
   constructor(state: ShardState, options: ApplierOptions) {
     this.#state = state;
@@ -77,6 +78,7 @@ export class Applier {
     this.#execution.entryTerm = term;
     this.#outcomes = [];
     this.#liveBytesBefore = this.#state.index.liveBytes;
+    this.#liveMemoryBefore = this.#state.index.liveMemory;
     this.#state.peakBytes = Math.max(this.#state.peakBytes, this.#liveBytesBefore);
     this.#state.isApplying = true;
   }
@@ -100,7 +102,7 @@ export class Applier {
   }
 
   #evict(): ApplyResult {
-    this.#eviction ??= this.#execution.quota.evict(this.#liveBytesBefore);
+    this.#eviction ??= this.#execution.quota.evict(this.#state.counted(this.#liveBytesBefore, this.#liveMemoryBefore));
     if (this.#eviction.next().done !== true) return MORE;
     this.#eviction = undefined;
     return this.#finish();

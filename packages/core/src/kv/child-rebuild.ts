@@ -20,12 +20,12 @@ export class ChildRebuild extends Rebuild {
     super(deps, { ...parent, ...NEW_LOG, ...open }, options);
   }
 
-  /** Of the records that are in the index. */
-  get liveBytes(): number {
-    return this.state.index.liveBytes;
+  /** What a quota counts for the records that are in the index. */
+  get countedBytes(): number {
+    return this.state.countedBytes;
   }
 
-  /** The same for keys. */
+  /** Of the live keys that are in the index. */
   get keyCount(): number {
     return this.state.index.liveKeys;
   }

@@ -76,6 +76,9 @@ export const EVICT_OLDEST_LEVEL = 6;
 /** The level of the system shard from which every node that leads `default` applies its quota, and backs it up. */
 export const DEFAULT_QUOTA_LEVEL = 7;
 
+/** The first level at which a quota also counts the memory of keys. */
+export const KEY_MEMORY_LEVEL = 8;
+
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;
 

@@ -24,9 +24,11 @@ import {
 import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL, WORKERS_RESERVE_LEVEL } from './feature-level.js';
+import { keyMemory } from './key-memory.js';
 import { isForeignLease, namesForeignLease } from './lease-commands.js';
 import type { Outcome, WriteOutcome } from './outcome.js';
 import { bodyStartOf } from './owners.js';
+import { NO_GROWTH } from './quota.js';
 import { isLook, roomOfPut, roomOfTransaction } from './room.js';
 import { leaseOf } from './row-reader.js';
 import { runOnce, type WriteResult } from './session-commands.js';
@@ -116,8 +118,9 @@ function runPut(execution: Execution): WriteResult {
   if (state.quota !== undefined) {
     const lease = (fields.flags & FLAG_KEEP_LIFETIME) === 0 ? leaseOf(fields.leaseLow, fields.leaseHigh) : 'keep';
     const { quota } = execution;
+    const { keyStart, keyEnd, restStart, restEnd, ttlMs } = fields;
     const refusal = quota.refusal(
-      quota.growth(isKnown, fields.keyEnd - fields.keyStart, fields.restEnd - fields.restStart, lease),
+      quota.withPut(NO_GROWTH, isKnown, keyEnd - keyStart, restEnd - restStart, lease, ttlMs !== 0),
       state.featureLevel >= WORKERS_RESERVE_LEVEL && isLook(fields) ? 'worker' : 'none',
     );
     if (refusal !== undefined) return refusal;
@@ -156,7 +159,11 @@ function runIncrement({ state, fields, writer, counter, quota }: Execution): Wri
   const isKnown = index.locate(bytes, keyStart, keyEnd);
   const value = counter.add(isKnown, readI64(bytes, at), readI64(bytes, at + 8), readI64(bytes, at + 16));
   if (typeof value !== 'number') return { kind: 'incrementRefused', revision, ...value };
-  const refusal = state.quota && quota.refusal(quota.growth(isKnown, keyEnd - keyStart, String(value).length, 'keep'));
+  const refusal =
+    state.quota &&
+    quota.refusal(
+      quota.withPut(NO_GROWTH, isKnown, keyEnd - keyStart, String(value).length, 'keep', fields.ttlMs !== 0),
+    );
   if (refusal !== undefined) return refusal;
   writer.source.setKey(bytes, keyStart, keyEnd);
   counter.write(isKnown, revision + 1, 0, value, fields.ttlMs);
@@ -194,9 +201,10 @@ function* changeDeadline(execution: Execution): Task<WriteResult> {
   // An expired key is deleted here instead of by the leader, so that no later write sees a key that was reported missing.
   if (isPast) writer.writeTombstone(revision + 1, 0, bytes, keyStart, keyEnd, true);
   else {
-    // Without its deadline, a cache can no longer evict the key.
+    // Without its deadline, a cache can no longer evict the key. A new deadline always passes, because it frees room later.
+    const kept = { bytes: index.state.recordBytes, memory: keyMemory(keyEnd - keyStart, false, false) };
     const refusal =
-      state.quota && quota.refusal(fields.ttlMs === 0 ? index.state.recordBytes - quota.keptBytes(index.state) : 0);
+      state.quota && fields.ttlMs === 0 ? quota.refusal(quota.withDelete(kept, keyEnd - keyStart)) : undefined;
     if (refusal !== undefined) return refusal;
     // A copy, because the ring may give the old record's memory to the new one.
     const value = cloneBytes(locatedValue(execution));

@@ -12,6 +12,7 @@
  */
 import { assert } from '../base/assert.js';
 import { cloneBytes, commonPrefixBytes, EMPTY_BYTES, joinHalves, TWO_POW_32 } from '../base/bytes.js';
+import { keyMemory } from './key-memory.js';
 import { KeyPages, type KeyPlace, PAGE_ROOM_BYTES, SEPARATOR_ROOM_BYTES, SLOT_BYTES } from './key-pages.js';
 import { SIZE_CLASS_SHIFT, sizeClassOf, sizeOfClass } from './size-class.js';
 
@@ -74,6 +75,8 @@ export class KeyIndex {
   #liveKeys = 0;
   #liveBytes = 0;
   #expiringBytes = 0;
+  #liveMemory = 0;
+  #expiringMemory = 0;
   #keys = 0;
 
   constructor() {
@@ -93,6 +96,16 @@ export class KeyIndex {
   /** The part of `liveBytes` in keys with a deadline. */
   get expiringBytes(): number {
     return this.#expiringBytes;
+  }
+
+  /** The sum of {@link keyMemory} over the live keys. */
+  get liveMemory(): number {
+    return this.#liveMemory;
+  }
+
+  /** The part of `liveMemory` in keys with a deadline. */
+  get expiringMemory(): number {
+    return this.#expiringMemory;
   }
 
   /** Number of keys, including tombstones. */
@@ -198,7 +211,7 @@ export class KeyIndex {
   update(): void {
     const page = this.#page(0);
     const wasLive = this.#liveBelow(page, this.#slot(0)) === 1;
-    if (wasLive) this.#subtractBytes(page, this.#slot(0));
+    if (wasLive) this.#addToSizes(this.#pages.words(page), this.#pages.entryWord(page, this.#slot(0)), -1);
     const changedAt = this.#changedAt(page, this.#slot(0));
     this.#store(page, this.#slot(0));
     this.#adjustLive((this.state.isTombstone ? 0 : 1) - (wasLive ? 1 : 0));
@@ -253,7 +266,7 @@ export class KeyIndex {
     const slot = this.#slot(0);
     const isLive = this.#pages.wordAt(page, this.#pages.entry(page, slot) + 4) < TOMBSTONE_BIT;
     if (isLive) {
-      this.#subtractBytes(page, slot);
+      this.#addToSizes(this.#pages.words(page), this.#pages.entryWord(page, slot), -1);
       this.#adjustLive(-1);
     }
     this.#pages.remove(page, slot);
@@ -371,24 +384,26 @@ export class KeyIndex {
     }
   }
 
-  /** Takes a live entry's record out of the sizes. */
-  #subtractBytes(page: number, slot: number): void {
-    const words = this.#pages.words(page);
-    const at = this.#pages.entryWord(page, slot);
+  /** Adds the live entry at the word `at` to the sizes, or takes it out. */
+  #addToSizes(words: Uint32Array, at: number, sign: 1 | -1): void {
+    const hasDeadline = ((words[at + 1] ?? 0) & DEADLINE_BIT) !== 0;
+    const hasLease = ((words[at + 7] ?? 0) | (words[at + 8] ?? 0)) !== 0;
     const bytes = sizeOfClass((words[at + 6] ?? 0) >>> SIZE_CLASS_SHIFT);
-    this.#liveBytes -= bytes;
-    if (((words[at + 1] ?? 0) & DEADLINE_BIT) !== 0) this.#expiringBytes -= bytes;
+    const memory = keyMemory(words[at + 9] ?? 0, hasDeadline, hasLease);
+    this.#liveBytes += sign * bytes;
+    this.#liveMemory += sign * memory;
+    if (!hasDeadline) return;
+    this.#expiringBytes += sign * bytes;
+    this.#expiringMemory += sign * memory;
   }
 
   /** Writes `state` to an entry and updates the counts. */
   #store(page: number, slot: number): void {
     const { state } = this;
     const sizeClass = state.isTombstone ? 0 : sizeClassOf(state.recordBytes);
-    this.#liveBytes += sizeOfClass(sizeClass);
     const words = this.#pages.words(page);
     const at = this.#pages.entryWord(page, slot);
     const hasDeadline = state.deadlineSlot !== 0;
-    if (hasDeadline) this.#expiringBytes += sizeOfClass(sizeClass);
     const flags = (state.isTombstone ? TOMBSTONE_BIT : 0) + (hasDeadline ? DEADLINE_BIT : 0);
     words[at] = state.main >>> 0;
     words[at + 1] = ((state.main / TWO_POW_32) >>> 0) + flags;
@@ -399,6 +414,7 @@ export class KeyIndex {
     words[at + 6] = ((state.version / TWO_POW_32) | (sizeClass << SIZE_CLASS_SHIFT)) >>> 0;
     words[at + 7] = hasDeadline ? state.deadlineSlot : state.leaseLow;
     words[at + 8] = state.leaseHigh;
+    if (!state.isTombstone) this.#addToSizes(words, at, 1);
   }
 
   /**

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import * as command from './command.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
+import { KEY_MEMORY_LEVEL } from './feature-level.js';
 import { decodeMeta, encodeMeta, INITIAL_META, isCache, type Quota, WHEN_FULL } from './meta.js';
 import { ENTRY_EVICTIONS_MAX } from './quota.js';
 import type { StateMachine } from './state-machine.js';
@@ -29,7 +30,8 @@ type Step =
   | Write
   | { kind: 'expire'; key: string; lifetime: number | 'never' }
   | { kind: 'transaction'; writes: Write[] }
-  | { kind: 'quota'; quota: Quota | undefined };
+  | { kind: 'quota'; quota: Quota | undefined }
+  | { kind: 'upgrade' };
 
 interface Stored {
   readonly value: string;
@@ -40,13 +42,27 @@ interface Stored {
 const sizeOf = (keys: Iterable<Stored>): number =>
   [...keys].reduce((sum, { value, lifetime }) => sum + 59 + value.length + (lifetime === 'lease' ? 2 : 0), 0);
 
+/** Of keys with one byte. */
+const memoryOf = (keys: Iterable<Stored>): number =>
+  [...keys].reduce((sum, { lifetime }) => sum + (lifetime === 'lease' ? 688 : lifetime === 'never' ? 67 : 121), 0);
+
 class Model {
   /** In the order of their last writes. */
   keys = new Map<string, Stored>();
   quota: Quota | undefined;
+  /** The sums that the quota limits. */
+  sums = [sizeOf];
+
+  get countedBytes(): number {
+    return Math.max(...this.sums.map((sum) => sum(this.keys.values())));
+  }
 
   /** Whether the quota refuses it. */
   run(step: Step): boolean {
+    if (step.kind === 'upgrade') {
+      this.sums = [sizeOf, memoryOf];
+      return false;
+    }
     if (step.kind === 'quota') {
       this.quota = step.quota;
       return false;
@@ -67,14 +83,13 @@ class Model {
     }
     const old = [...this.keys.values()];
     const stays = ({ lifetime }: Stored): boolean => !isCache(this.quota) || typeof lifetime !== 'number';
-    const needed = sizeOf(
-      [...next.values()].filter((one) => stays(one) || (step.kind !== 'expire' && !old.includes(one))),
-    );
+    const needed = [...next.values()].filter((one) => stays(one) || (step.kind !== 'expire' && !old.includes(one)));
     const hasLease = (write: Write): boolean =>
       write.kind !== 'increment' && (write.kind === 'put' ? write : this.keys.get(write.key))?.lifetime === 'lease';
     const reserve = step.kind === 'transaction' && step.writes.some(hasLease) ? 65_536 : 0;
-    if (this.quota !== undefined && needed > Math.max(this.quota.maxBytes + reserve, sizeOf(old.filter(stays))))
-      return true;
+    const limit = (this.quota?.maxBytes ?? Number.POSITIVE_INFINITY) + reserve;
+    const isNewTtl = step.kind === 'expire' && step.lifetime !== 'never';
+    if (!isNewTtl && this.sums.some((sum) => sum(needed) > Math.max(limit, sum(old.filter(stays))))) return true;
     this.keys = next;
     return false;
   }
@@ -83,7 +98,7 @@ class Model {
     if (!isCache(this.quota)) return;
     const expiring = [...this.keys].filter(([, { lifetime }]) => typeof lifetime === 'number');
     if (this.quota.whenFull === 'evict') expiring.sort(([, a], [, b]) => Number(a.lifetime) - Number(b.lifetime));
-    for (const [key] of expiring) if (sizeOf(this.keys.values()) > this.quota.maxBytes) this.keys.delete(key);
+    for (const [key] of expiring) if (this.countedBytes > this.quota.maxBytes) this.keys.delete(key);
   }
 }
 
@@ -97,6 +112,7 @@ function operationOf(write: Write): Operation {
 }
 
 function encode(step: Step): Uint8Array {
+  if (step.kind === 'upgrade') return command.encodeSetFeatureLevel(KEY_MEMORY_LEVEL);
   if (step.kind === 'quota') return command.encodeSetQuota(step.quota);
   if (step.kind === 'expire') return command.encodeExpire(bytes(step.key), step.lifetime);
   if (step.kind === 'transaction') {
@@ -110,7 +126,7 @@ function encode(step: Step): Uint8Array {
 }
 
 const key = fc.constantFrom(...KEYS);
-const anyQuota = fc.record({ maxBytes: fc.integer({ min: 60, max: 600 }), whenFull: fc.constantFrom(...WHEN_FULL) });
+const anyQuota = fc.record({ maxBytes: fc.integer({ min: 60, max: 1_000 }), whenFull: fc.constantFrom(...WHEN_FULL) });
 const put = fc.record({
   kind: fc.constant('put' as const),
   key,
@@ -128,6 +144,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('transaction' as const), writes }) },
   fc.record({ kind: fc.constant('expire' as const), key, lifetime: fc.constantFrom(2, 'never' as const) }),
   fc.record({ kind: fc.constant('quota' as const), quota: fc.option(anyQuota, { nil: undefined }) }),
+  fc.constant({ kind: 'upgrade' as const }),
 );
 const anyEntry = fc.record({ steps: fc.array(anyStep, { minLength: 1, maxLength: 4 }), restarts: fc.boolean() });
 
@@ -154,6 +171,7 @@ test('a replica that runs and one that restarts refuse and evict exactly as the 
           KEYS.map((name) => model.keys.get(name)?.value ?? ''),
         );
         assert.equal(machine.sizes.liveBytes, sizeOf(model.keys.values()));
+        assert.equal(machine.countedBytes, model.countedBytes);
       }
       assert.deepEqual(restarted.meta, running.meta);
       seen.refused += refused.filter(Boolean).length;
@@ -224,6 +242,74 @@ test('an entry evicts all that its writes need, but only a part for a lower quot
   assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [keyCount - ENTRY_EVICTIONS_MAX, true]);
   apply(machine, command.encodeCompare());
   assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [1, false]);
+});
+
+test('each key counts its size, or its memory if that is more', () => {
+  const rows = [
+    [32, 1, 'never', 114],
+    [32, 1, 9, 168],
+    [32, 1, 'lease', 876],
+    [1_000, 1, 'never', 1_566],
+    [1_000, 1, 'lease', 6_684],
+    [1, 60, 'never', 119],
+  ] as const;
+  for (const [keyBytes, digits, lifetime, counted] of rows) {
+    const machine = new MemoryStore().open();
+    const write = encode({ kind: 'put', key: 'k'.repeat(keyBytes), digits, lifetime });
+    const limit = (maxBytes: number) => command.encodeSetQuota({ maxBytes, whenFull: 'refuse' });
+    apply(machine, encode({ kind: 'upgrade' }), command.encodeGrantLease(LEASE, 9));
+    const [, above, , at] = apply(machine, limit(counted - 1), write, limit(counted), write);
+    assert.deepEqual([above, at, machine.countedBytes], ['overQuota', 'put', counted]);
+  }
+});
+
+test('a cache that is above its quota after the upgrade evicts in steps', () => {
+  const machine = new MemoryStore().open();
+  for (let at = 0; at < 4 * ENTRY_EVICTIONS_MAX; at += 1)
+    apply(machine, command.encodePut(bytes(`${10_000 + at}`), bytes('1'), { ttlMs: 1 }));
+  const maxBytes = machine.sizes.liveBytes;
+  apply(machine, command.encodeSetQuota({ maxBytes, whenFull: 'evict' }));
+  apply(machine, encode({ kind: 'upgrade' }));
+  assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [3 * ENTRY_EVICTIONS_MAX, true]);
+  apply(machine, command.encodeCompare());
+  assert.deepEqual([machine.keyCount, machine.hasEvictionsLeft], [Math.floor(maxBytes / 127), false]);
+});
+
+test('far above its quota after the upgrade, a shard refuses new keys, but lets workers and deletes pass', () => {
+  const machine = new MemoryStore().open();
+  const write = (key: string, lifetime: Lifetime = 'never') => encode({ kind: 'put', key, digits: 1, lifetime });
+  apply(machine, command.encodeGrantLease(LEASE, 9), write('queues/q/jobs/a'));
+  for (let at = 0; at < 2_000; at += 1) apply(machine, write(`leased/${at}`, 'lease'));
+  const maxBytes = machine.sizes.liveBytes;
+  apply(machine, command.encodeSetQuota({ maxBytes, whenFull: 'refuse' }), encode({ kind: 'upgrade' }));
+  assert.ok(machine.countedBytes > 8 * maxBytes);
+  const [prefix, marks] = [bytes('queues/q/jobs/'), bytes('queues/q/marks/')];
+  const claim = {
+    kind: 'claim',
+    prefix,
+    marks,
+    value: bytes('T'),
+    lease: LEASE,
+    limit: 1,
+    tries: undefined,
+    namesKey: undefined,
+  } as const;
+  const bury: Write[] = [
+    { kind: 'delete', key: 'queues/q/jobs/a' },
+    { kind: 'put', key: 'queues/q/dead/a-longer-name', digits: 60, lifetime: 'never' },
+  ];
+  assert.deepEqual(
+    apply(
+      machine,
+      write('leased/1999', 'lease'),
+      encode({ kind: 'delete', key: 'leased/1' }),
+      write('new'),
+      encodeTransaction({ compares: [], success: [claim], failure: [] }),
+      encode({ kind: 'transaction', writes: bury }),
+    ),
+    ['put', 'delete', 'overQuota', 'transaction', 'transaction'],
+  );
+  assert.ok(machine.get(bytes('queues/q/marks/a')));
 });
 
 test('a quota needs a leader and level 5, and keeps its place in the meta row', () => {

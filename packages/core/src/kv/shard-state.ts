@@ -2,6 +2,7 @@
 import { assert } from '../base/assert.js';
 import { PrefixCache } from './claims/prefix-cache.js';
 import { CorruptError } from './errors.js';
+import { KEY_MEMORY_LEVEL } from './feature-level.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
 import {
@@ -97,10 +98,20 @@ export class ShardState {
     this.lifetimes.deadlines.orderByRevision(quota?.whenFull === 'evict-oldest');
   }
 
+  /** What a quota counts for keys with this size and this memory. */
+  counted(bytes: number, memory: number): number {
+    return this.featureLevel < KEY_MEMORY_LEVEL ? bytes : Math.max(bytes, memory);
+  }
+
+  /** What a quota counts for all live keys. */
+  get countedBytes(): number {
+    return this.counted(this.index.liveBytes, this.index.liveMemory);
+  }
+
   /** Whether it is a cache above its quota, with keys that can be evicted. */
   get mustEvict(): boolean {
     const { quota, index } = this;
-    return isCache(quota) && index.liveBytes > quota.maxBytes && index.expiringBytes > 0 && !this.isSealed;
+    return isCache(quota) && this.countedBytes > quota.maxBytes && index.expiringBytes > 0 && !this.isSealed;
   }
 
   get keyTimeMs(): number {

@@ -217,9 +217,15 @@ export class StateMachine {
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
   }
 
-  /** Size of the live keys without a time to live of their own, which a cache cannot evict. */
+  /** What a quota counts: the size of the live keys, or from level 8 their memory if that is more. */
+  get countedBytes(): number {
+    return this.#state.countedBytes;
+  }
+
+  /** The same for the keys without a time to live of their own, which a cache cannot evict. */
   get unevictableBytes(): number {
-    return this.#state.index.liveBytes - this.#state.index.expiringBytes;
+    const { liveBytes, expiringBytes, liveMemory, expiringMemory } = this.#state.index;
+    return this.#state.counted(liveBytes - expiringBytes, liveMemory - expiringMemory);
   }
 
   /** The most live bytes before any entry since the last call; 0 without entries. */

@@ -19,6 +19,7 @@ import type {
   TransactionOutcome,
   TransactionRefusedOutcome,
 } from './outcome.js';
+import { NO_GROWTH } from './quota.js';
 import { SUB_END } from './revision.js';
 import { roomOfTransaction } from './room.js';
 import type { ShardState } from './shard-state.js';
@@ -163,24 +164,27 @@ export class TransactionRunner {
     const { index } = this.#state;
     const { quota } = this.#execution;
     /** By their records, because a key may be deleted twice. */
-    const deleted = new Map<string, number>();
-    let growth = 0;
+    const deleted = new Set<string>();
+    let growth = NO_GROWTH;
     let hasLease = false;
     this.#located = undefined;
     for (const [at, step] of this.#steps.entries()) {
-      if (step.kind === 'increment')
-        growth += quota.growth(index.locate(step.key), step.key.length, String(this.#sums[at]).length, 'keep');
-      else if (step.kind === 'put') {
+      if (step.kind === 'increment') {
+        const { length } = String(this.#sums[at]);
+        growth = quota.withPut(growth, index.locate(step.key), step.key.length, length, 'keep', Boolean(step.ttlMs));
+      } else if (step.kind === 'put') {
         const isKnown = index.locate(step.key);
         const { length } = step.existing === 'keepValue' ? this.#storedValue() : step.value;
-        growth += quota.growth(isKnown, step.key.length, length, step.ttlMs === 'keep' ? 'keep' : step.lease);
+        const lease = step.ttlMs === 'keep' ? 'keep' : step.lease;
+        growth = quota.withPut(growth, isKnown, step.key.length, length, lease, typeof step.ttlMs === 'number');
         hasLease ||= step.lease !== 0n;
       } else if (step.kind === 'delete' && !isRange(step) && index.locate(step.key) && !index.state.isTombstone) {
-        deleted.set(`${index.state.main}.${index.state.sub}`, quota.keptBytes(index.state));
+        const record = `${index.state.main}.${index.state.sub}`;
+        if (!deleted.has(record)) growth = quota.withDelete(growth, step.key.length);
+        deleted.add(record);
         hasLease ||= index.state.leaseLow !== 0 || index.state.leaseHigh !== 0;
       }
     }
-    for (const bytes of deleted.values()) growth -= bytes;
     const refusal = quota.refusal(growth, hasLease ? 'lease' : 'none');
     if (refusal === undefined || this.#state.featureLevel < WORKERS_RESERVE_LEVEL) return refusal;
     return roomOfTransaction(transaction) === 'reserve' ? quota.refusal(growth, 'worker') : refusal;

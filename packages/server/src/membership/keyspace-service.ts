@@ -17,6 +17,8 @@ export interface DataSize {
   readonly bytes: number;
   /** Size of all older versions in one replica, within 2 %. */
   readonly historyBytes: number;
+  /** Only with a quota: what it counts. In each shard, that is `bytes`, or the memory of the keys if that is more. */
+  readonly countedBytes?: number;
 }
 
 /** A shard as its replicas report it. The lists have node ids, in ascending order. */
@@ -41,7 +43,7 @@ export interface ShardInfo extends DataSize {
   readonly corrupt: readonly number[];
   /** Without a majority of voters that work, one of which reaches the rest, a shard takes no writes and no linearizable reads. */
   readonly hasMajority: boolean;
-  /** Only in a cache: the part of `bytes` in keys without a ttl, which are never evicted. */
+  /** Only in a cache: what the quota counts for the keys without a ttl, which are never evicted. */
   readonly unevictableBytes?: number;
   /** Missing unless it splits, or should. */
   readonly split?: SplitInfo;
@@ -67,7 +69,7 @@ export interface KeyspaceInfo extends DataSize {
   readonly isSharded: boolean;
   /** As set by `create` or `alter`; for `default`, the cluster's number of voters. */
   readonly wantedReplicas: number;
-  /** The limit on `bytes`, of which each shard has a part, by its slots. Missing without one. */
+  /** The limit on `countedBytes`, of which each shard has a part, by its slots. Missing without one. */
   readonly quota?: Quota;
   /** Only of a cache: what its replicas have counted since their starts. */
   readonly cache?: CacheCounts;

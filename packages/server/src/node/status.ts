@@ -44,7 +44,8 @@ export function shardStatus(replica: Replica, keyspace: string): ShardStatus {
 function quotaStatus(machine: Replica['machine']): Partial<ShardStatus> {
   if (machine?.quota === undefined) return {};
   const { hits, misses, evictions } = machine.cacheCounts;
-  return { maxBytes: machine.quota.maxBytes, evictedKeys: evictions, cacheHits: hits, cacheMisses: misses };
+  const { quota, countedBytes } = machine;
+  return { maxBytes: quota.maxBytes, countedBytes, evictedKeys: evictions, cacheHits: hits, cacheMisses: misses };
 }
 
 /** A replica is behind if its state is older than this many election timeouts. An election alone takes less. */
@@ -72,6 +73,7 @@ export function replicaReport(
     bytes,
     historyBytes,
     quota: machine?.quota,
+    countedBytes: machine?.quota && machine.countedBytes,
     cache: isCache(machine?.quota) ? machine.cacheCounts : undefined,
     unevictableBytes: isCache(machine?.quota) ? machine.unevictableBytes : undefined,
     isCorrupt: guard.corruption !== undefined,

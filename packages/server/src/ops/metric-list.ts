@@ -151,6 +151,11 @@ function shardRows(): MetricRow[] {
       "The shard's part of the quota of its keyspace; 0 without one.",
       (shard) => shard.maxBytes ?? 0,
     ),
+    shardGauge(
+      'counted_bytes',
+      'What the quota counts: the live bytes, or the memory of the keys if that is more; 0 without a quota.',
+      (shard) => shard.countedBytes ?? 0,
+    ),
     ...[
       shardGauge(
         'cache_hits_total',

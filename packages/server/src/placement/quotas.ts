@@ -4,7 +4,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { integer, type OptionKind, oneOf } from '../options/option-kinds.js';
 
 export interface QuotaOptions {
-  /** A limit on the size of the live keys and values, such as `2GiB` or a number of bytes. `none` removes it. */
+  /** A limit on the size of the live keys and values, and on the memory of the keys, such as `2GiB` or a number of bytes. `none` removes it. */
   readonly maxBytes?: number | string | undefined;
   /**
    * At the limit: `refuse` writes (the default), or be a cache. `evict-oldest`, which is recommended, evicts the keys with

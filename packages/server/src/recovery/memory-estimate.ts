@@ -1,4 +1,5 @@
 /** Estimates the memory for the keys of a backup, by the table in docs/memory.md, without holding the keys. Pure. */
+import { keyMemory } from '@kvorum/core/kv/key-memory.js';
 import { KeyValueReader } from '@kvorum/core/kv/key-value.js';
 import { RECORD_HEADER_BYTES, recordDeadline, RecordLinks } from '@kvorum/core/kv/record.js';
 import { isSideRow } from '@kvorum/core/kv/side-row.js';
@@ -22,9 +23,8 @@ export class MemoryEstimate {
       this.#links.read(record, 0);
       const isNew = fields.version === 1 && this.#links.previousMain <= compactRevision;
       if (!isNew && fields.modRevision > compactRevision) return;
-      const bytes = 1.5 * (44 + fields.keyEnd - fields.keyStart);
-      if ((fields.leaseLow | fields.leaseHigh) !== 0) this.keyBytes += 4 * bytes + 420;
-      else this.keyBytes += bytes + (recordDeadline(record) === 0 ? 0 : 42);
+      const hasLease = (fields.leaseLow | fields.leaseHigh) !== 0;
+      this.keyBytes += keyMemory(fields.keyEnd - fields.keyStart, recordDeadline(record) !== 0, hasLease);
     }
   };
 

@@ -443,6 +443,8 @@ export interface ShardStatus {
   readonly historyBytes: number;
   /** Only with a quota: the shard's part of it. */
   readonly maxBytes?: number;
+  /** Only with a quota: what it counts. That is `liveBytes`, or the memory of the keys if that is more. */
+  readonly countedBytes?: number;
   /** Only with a quota: the keys that this replica has evicted since it was opened. */
   readonly evictedKeys?: number;
   /** Only with a quota: the reads of a single key that this replica of a cache has answered with a value since then. */

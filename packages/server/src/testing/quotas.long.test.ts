@@ -123,7 +123,8 @@ test('a cache without writes shrinks to a much lower quota', async (t) => {
     );
   await rig.drive(rig.node(1).cluster.keyspaces.alter('s', { maxBytes: 1_024, whenFull: 'evict' }));
   await rig.pass(200);
-  assert.equal(copiesOf(rig)[0]?.keys, 15);
+  // The memory of each key counts 126 bytes.
+  assert.equal(copiesOf(rig)[0]?.keys, 8);
 });
 
 test('writes remove the history of a cache, also if one flush follows the other', async (t) => {

@@ -118,7 +118,7 @@ async function fillQuota(filling: Filling): Promise<Keys> {
   const maxBytes = await limitSize(filling, 'refuse');
   const keys = new Keys(filling, { keyBytes: 20, valueBytes: Math.ceil(maxBytes / STEPS / 4), keys: 4 });
   await filling.untilRefused(2 * STEPS, keys.step);
-  await expectSize(filling, 'bytes', maxBytes);
+  await expectSize(filling, 'countedBytes', maxBytes);
   await freeQuota(filling, maxBytes, JUNK);
   return keys;
 }
@@ -128,7 +128,7 @@ async function fillQuotaWithJobs(filling: Filling, failing: number): Promise<und
   const valueBytes = Math.round(spread(filling.deps.random, maxBytes / 1000, maxBytes / 100));
   const backlog = new Backlog(filling, { nameBytes: 0, valueBytes, jobs: 32, failing });
   await filling.untilRefused(2 * STEPS, backlog.step);
-  await expectSize(filling, 'bytes', maxBytes);
+  await expectSize(filling, 'countedBytes', maxBytes);
   await filling.expectAdvice(['QUOTA_ALMOST_FULL'], START_WORKERS);
   await backlog.work();
   if (failing > 0) await freeQuota(filling, maxBytes, QUEUES, false);
@@ -149,7 +149,7 @@ async function fillCache(filling: Filling): Promise<Keys> {
     counts.add(`fillings of a cache with ${whenFull}`);
   }
   if (second === 'evict-oldest') await expectNewestKept(filling, maxBytes);
-  await expectSize(filling, 'bytes', maxBytes);
+  await expectSize(filling, 'countedBytes', maxBytes);
   await expectSize(filling, 'historyBytes', maxBytes / 4);
   await filling.calm();
   await filling.atNode('raise', async ({ node: { cluster } }) => {
@@ -270,11 +270,16 @@ async function expectMemoryKept({ deps: { calls, signals } }: Filling): Promise<
     );
 }
 
-function expectSize({ deps, keyspace }: Filling, field: 'bytes' | 'historyBytes', bytesMax: number): Promise<void> {
+function expectSize(
+  { deps, keyspace }: Filling,
+  field: 'countedBytes' | 'historyBytes',
+  bytesMax: number,
+): Promise<void> {
   return deps.signals.reach('limits hold', async () => {
     const { value, problem } = await deps.calls.call('describe', ({ node }) =>
       node.cluster.keyspaces.describe(keyspace),
     );
-    return value === undefined || value[field] <= bytesMax ? problem : `${field} is ${value[field]}, above ${bytesMax}`;
+    const bytes = value === undefined ? 0 : (value[field] ?? Number.POSITIVE_INFINITY);
+    return bytes <= bytesMax ? problem : `${field} is ${bytes}, above ${bytesMax}`;
   });
 }

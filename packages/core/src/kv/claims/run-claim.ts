@@ -20,6 +20,7 @@ import { copyBytes, EMPTY_BYTES } from '../../base/bytes.js';
 import type { Execution } from '../execution.js';
 import { WORKERS_RESERVE_LEVEL } from '../feature-level.js';
 import type { OverQuotaOutcome } from '../outcome.js';
+import { type Growth, NO_GROWTH } from '../quota.js';
 import { RECORD_HEADER_BYTES } from '../record.js';
 import { CLAIM_BYTES_MAX, type ClaimOperation, movedKey, SLASH, successorOf } from './claim.js';
 import { type Unclaimed, UnclaimedSearch } from './unclaimed.js';
@@ -60,16 +61,16 @@ export function* runClaim(execution: Execution, claim: ClaimOperation, firstSub:
 function* choose({ state, budget, quota }: Execution, claim: ClaimOperation) {
   const { prefix, tries, namesKey, value, lease, limit } = claim;
   const { index, currentRevision } = state;
-  const growthOf = (key: Uint8Array | undefined, valueBytes: number, itsLease: bigint): number =>
+  const withPut = (sum: Growth, key: Uint8Array | undefined, valueBytes: number, itsLease: bigint): Growth =>
     key === undefined || state.quota === undefined
-      ? 0
-      : quota.growth(index.locate(key), key.length, valueBytes, itsLease);
+      ? sum
+      : quota.withPut(sum, index.locate(key), key.length, valueBytes, itsLease, false);
   const reserve = state.featureLevel < WORKERS_RESERVE_LEVEL ? 'lease' : 'claim';
   const search = new UnclaimedSearch(state, claim);
   const chosen: Unclaimed[] = [];
   const triesKeys: Uint8Array[] = [];
   let overQuota: OverQuotaOutcome | undefined;
-  for (let bytes = 0, namesBytes = -1, growth = 0; chosen.length < limit; ) {
+  for (let bytes = 0, namesBytes = -1, growth = NO_GROWTH; chosen.length < limit; ) {
     const found = search.next(budget);
     if (found === undefined) break;
     if (found === 'paused') {
@@ -85,9 +86,9 @@ function* choose({ state, budget, quota }: Execution, claim: ClaimOperation) {
     }
     bytes += found.recordBytes + mark.length + value.length + (triesKey?.length ?? 0);
     namesBytes += key.length - prefix.length + 1;
-    growth += growthOf(mark, value.length, lease) + growthOf(triesKey, 0, 0n);
+    growth = withPut(withPut(growth, mark, value.length, lease), triesKey, 0, 0n);
     overQuota =
-      state.quota && quota.refusal(growth + growthOf(namesKey, namesBytes, lease), lease === 0n ? 'none' : reserve);
+      state.quota && quota.refusal(withPut(growth, namesKey, namesBytes, lease), lease === 0n ? 'none' : reserve);
     if (overQuota !== undefined || (chosen.length > 0 && bytes + namesBytes > CLAIM_BYTES_MAX)) {
       search.leave(found);
       break;

@@ -102,7 +102,7 @@ function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): obj
   if (!mayKnow(exchange, deps, 'user')) return {};
   const own = shards
     .filter(({ keyspace }) => keyspace === DEFAULT_KEYSPACE)
-    .map(({ keys: _keys, liveBytes: _live, historyBytes: _history, ...rest }) => rest);
+    .map(({ keys: _keys, liveBytes: _live, historyBytes: _history, countedBytes: _counted, ...rest }) => rest);
   return { ...status, ...warningFields([]), shards: own };
 }
 

@@ -168,7 +168,7 @@ function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly War
 function nearQuota(up: readonly KeyspaceInfo[], ofCaches: boolean): readonly Warning[] {
   const full = up.filter(({ quota, shards }) => {
     if (quota === undefined || isCache(quota) !== ofCaches) return false;
-    const kept = ofCaches ? shards.map((shard) => ({ ...shard, bytes: shard.unevictableBytes ?? 0 })) : shards;
+    const kept = ofCaches ? shards.map((shard) => ({ ...shard, countedBytes: shard.unevictableBytes ?? 0 })) : shards;
     return 100 * bytesAtFullest(kept) >= QUOTA_WARNING_PERCENT * quota.maxBytes;
   });
   const where = full.some(({ shards }) => shards.length > 1) ? 'a shard of ' : '';

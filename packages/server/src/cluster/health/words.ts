@@ -83,10 +83,14 @@ export function listed(words: readonly string[], last: string): string {
   return words.length < 2 ? end : `${words.slice(0, -1).join(', ')} ${last} ${end}`;
 }
 
-interface QuotaUse {
-  readonly quota?: { readonly maxBytes: number; readonly whenFull: string } | undefined;
+interface Size {
   readonly bytes: number;
-  readonly shards: readonly (Slots & { readonly bytes: number })[];
+  readonly countedBytes?: number | undefined;
+}
+
+interface QuotaUse extends Size {
+  readonly quota?: { readonly maxBytes: number; readonly whenFull: string } | undefined;
+  readonly shards: readonly (Slots & Size)[];
 }
 
 const whenFullWords: Readonly<Record<string, string>> = {
@@ -96,13 +100,15 @@ const whenFullWords: Readonly<Record<string, string>> = {
 } satisfies Record<Quota['whenFull'], string>;
 
 /** Sentences about how much of its quota a keyspace uses; none without a quota. */
-export function quotaText({ quota, bytes, shards }: QuotaUse, show: (bytes: number) => string): readonly string[] {
+export function quotaText(keyspace: QuotaUse, show: (bytes: number) => string): readonly string[] {
+  const { quota, bytes: dataBytes, countedBytes: bytes = dataBytes, shards } = keyspace;
   if (quota === undefined) return [];
   const percent = (used: number): string => `${Math.floor((100 * used) / quota.maxBytes)} %`;
   const action = whenFullWords[quota.whenFull] ?? `follows the policy ${quota.whenFull}`;
   // Rounded sizes can be equal below 100 %.
   const used = bytes < quota.maxBytes && show(bytes) === show(quota.maxBytes) ? 'almost all' : show(bytes);
-  const use = `It uses ${used} of ${show(quota.maxBytes)} (${percent(bytes)}). When full, it ${action}.`;
+  const memory = bytes > dataBytes ? `: the memory of its keys is more than its ${show(dataBytes)} of data` : '';
+  const use = `It uses ${used} of ${show(quota.maxBytes)} (${percent(bytes)})${memory}. When full, it ${action}.`;
   if (shards.length < 2) return [use];
   const isEven = new Set(shards.map(({ firstSlot, endSlot }) => endSlot - firstSlot)).size === 1;
   const part = isEven ? `may have ${show(Math.floor(quota.maxBytes / shards.length))}` : 'gets a part by its slots';
@@ -128,7 +134,7 @@ export function cacheText({ name, quota, cache }: CacheUse): readonly string[] {
 /** The size of a keyspace if all its slots were as full as those of its fullest shard. */
 export function bytesAtFullest(shards: QuotaUse['shards']): number {
   const slots = shards.at(-1)?.endSlot ?? 0;
-  return Math.max(...shards.map(({ bytes, firstSlot, endSlot }) => (bytes * slots) / (endSlot - firstSlot)));
+  return Math.max(...shards.map((one) => ((one.countedBytes ?? one.bytes) * slots) / (one.endSlot - one.firstSlot)));
 }
 
 /** `3 moves`, `1 split` or `3 moves and 1 split`. @param movesLeft including the splits */

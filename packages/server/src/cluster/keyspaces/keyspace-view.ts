@@ -229,8 +229,9 @@ function seeShard(
   const term = Math.max(0, ...sound.map((report) => report.term));
   const leader = sound.find((report) => report.term === term && report.leader !== undefined)?.leader ?? null;
   const { voters = knownVoters(row), votersOutgoing = [], learners = [] } = newest ?? {};
-  const { keys = 0, bytes = 0, historyBytes = 0, unevictableBytes } = newest ?? {};
-  const size = { keys, bytes, historyBytes, ...(unevictableBytes !== undefined && { unevictableBytes }) };
+  const { keys = 0, bytes = 0, historyBytes = 0, countedBytes = bytes, unevictableBytes } = newest ?? {};
+  const counted = newest?.quota && { countedBytes };
+  const size = { keys, bytes, historyBytes, ...counted, ...(unevictableBytes !== undefined && { unevictableBytes }) };
   const replicas = ascending([...voters, ...votersOutgoing]);
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
   const missing = replicas.filter((nodeId) => MISSING_FAULTS.includes(faultOf(nodeId, id, [], reports)));
@@ -284,7 +285,8 @@ function summed(
 ): KeyspaceInfo {
   const { name, state, isSharded = false, replicas: wantedReplicas, quota, targetShards, splitAtBytes } = row;
   const shards = seen.map(({ shard }) => shard);
-  const sum = (field: keyof DataSize): number => shards.reduce((total, shard) => total + shard[field], 0);
+  const sum = (field: keyof DataSize): number =>
+    shards.reduce((total, shard) => total + (shard[field] ?? shard.bytes), 0);
   const size = { keys: sum('keys'), bytes: sum('bytes'), historyBytes: sum('historyBytes') };
   const movesLeft = shards.flatMap(movesOf).length;
   const { toleratedFailures } = survivalOf(seen.length === 0 ? [] : [...needed, ...seen.map(({ votes }) => votes)]);
@@ -293,7 +295,7 @@ function summed(
     state,
     isSharded,
     wantedReplicas,
-    ...(quota && { quota }),
+    ...(quota && { quota, countedBytes: sum('countedBytes') }),
     ...(isCache(quota) && { cache: cacheCountsOf(seen) }),
     ...(targetShards !== undefined && { targetShards }),
     ...(splitAtBytes !== undefined && { splitAtBytes }),

@@ -258,6 +258,8 @@ const replica = {
   bytes: number,
   historyBytes: number,
   quota: optional(checked(isQuota)),
+  /** Only with a quota. 0.6.0 does not send it, and counts `bytes`. */
+  countedBytes: optional(number),
   /** These two only of a cache. Older versions do not count. */
   cache: optional(object({ hits: count(0), misses: count(0), evictions: count(0) })),
   unevictableBytes: optional(number),

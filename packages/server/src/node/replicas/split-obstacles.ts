@@ -65,7 +65,11 @@ export class SplitObstacles {
   }
 
   /** Half of the quota may be too little for the larger half. And no split makes the memory of one tag smaller. */
-  ofHalves(row: ShardRow, { keyCount, quota, sizes }: StateMachine, copy: SplitCopy): SplitObstacle | undefined {
+  ofHalves(
+    row: ShardRow,
+    { keyCount, quota, sizes, countedBytes }: StateMachine,
+    copy: SplitCopy,
+  ): SplitObstacle | undefined {
     const keyspace = this.#deps.registry.local().placement.keyspaces.get(row.keyspace);
     if (keyspace === undefined) return undefined;
     const isAutomatic = splitsToTarget(row, keyspace) === 0;
@@ -76,7 +80,7 @@ export class SplitObstacles {
         sizes.liveBytes < OVERSIZED_DOWN_TO * SPLIT_AT_BYTES_DEFAULT;
       return isAutomatic && isForMemory && copy.largerHalfKeys > ONE_TAG_SHARE * keyCount ? 'uneven' : undefined;
     }
-    if (isAutomatic && halfBytes > UNEVEN_SHARE * sizes.liveBytes) return 'uneven';
+    if (isAutomatic && halfBytes > UNEVEN_SHARE * countedBytes) return 'uneven';
     return halfBytes > (isCache(quota) ? CACHE_SHARE_MAX : 0.5) * quota.maxBytes ? 'quota' : undefined;
   }
 

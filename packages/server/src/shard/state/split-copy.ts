@@ -72,8 +72,9 @@ export class SplitCopy implements RunningSplit {
     return this.#isCancelled || !parent.isServing || parent.machine !== machine;
   }
 
+  /** As a quota counts them. */
   get largerHalfBytes(): number {
-    return Math.max(...this.#halves.map(({ rebuild }) => rebuild.liveBytes));
+    return Math.max(...this.#halves.map(({ rebuild }) => rebuild.countedBytes));
   }
 
   get largerHalfKeys(): number {
