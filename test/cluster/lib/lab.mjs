@@ -46,6 +46,7 @@ export class Lab {
   #mounts = [];
   /** How each process is started: `place`, `flags`, `dataDir`. */
   #plans = new Map();
+  #onEnded = (text) => this.problems.report('ended', text);
 
   /**
    * `signal` ends clients when the scenario's time is over; `network` is undefined if namespaces are unavailable.
@@ -86,7 +87,7 @@ export class Lab {
       // In a namespace, others can reach the node's ports. Even `dull` turns rights on only after the start.
       env: { ...nodeEnvironment(), ...(place.host === LOOPBACK ? {} : TRUSTED_NETWORK) },
       logPath: join(this.root, `node-${id}.log`),
-      onEnded: (text) => this.problems.report('ended', text),
+      onEnded: this.#onEnded,
     });
     this.cluster.nodes.push(node);
     return node;
@@ -151,6 +152,15 @@ export class Lab {
     change(node);
     assert.ok(await node.start(), `node ${node.id} starts again`);
     assert.ok(await hasReturned(this.cluster, node.id), `node ${node.id} catches up`);
+  }
+
+  /** Starts a node that must end before it listens. Resolves with how it ended, and the end of its log. */
+  async failToStart(node) {
+    let ending;
+    node.change({ onEnded: (text) => (ending = text) });
+    assert.equal(await node.start(), false, `node ${node.id} must not start`);
+    node.change({ onEnded: this.#onEnded });
+    return ending;
   }
 
   /** This process may end by itself from now on, as it does when its node has left. */

@@ -1,8 +1,11 @@
 /** Rolling upgrades from the last release, while its client and this one use every kind of call. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { hasReturned } from '../../failover/killer.mjs';
+import { nodeEnvironment } from '../../lib/cluster.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireNewestLevel } from '../lib/feature-level.mjs';
+import { TRUSTED_NETWORK } from '../lib/lab.mjs';
 import { LAST_RELEASE } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 
@@ -32,6 +35,48 @@ export const upgradeShards = {
     return `${summary}; the old command made and restored a backup`;
   },
 };
+
+export const upgradeOpen = {
+  name: 'upgrade-open',
+  about: 'the same without TLS and rights, in namespaces; at first, the operator forgets KVORUM_TRUST_NETWORK',
+  needs: ['network', LAST_RELEASE],
+  limitMs: 240_000,
+  async run(lab, versions) {
+    const old = versions[LAST_RELEASE];
+    const [untrusted, trusted] = [nodeEnvironment(), { ...nodeEnvironment(), ...TRUSTED_NETWORK }];
+    const beforeStart = (node) => node.change({ env: untrusted });
+    await lab.startManaged({ inNetwork: true, script: old.script, beforeStart });
+    const programs = await startPrograms(lab, old);
+    const [first, ...others] = lab.cluster.nodes;
+    // The operator first goes back to the old version, and after a second refusal sets the variable.
+    for (const remedy of [{ script: old.script }, { env: trusted }]) {
+      await programs.more(ROUNDS);
+      await requireRefusedStart(lab, first);
+      await programs.more(ROUNDS);
+      first.change(remedy);
+      assert.ok(await first.start(), 'the refused node starts');
+      assert.ok(await hasReturned(lab.cluster, first.id), 'the refused node catches up');
+    }
+    // The other nodes get the variable while they still run the old version.
+    for (const change of [{ env: trusted }, { script: undefined }]) {
+      for (const node of others) {
+        await programs.more(ROUNDS);
+        await lab.restart(node, () => node.change(change));
+      }
+    }
+    return `without the variable, only node 1 was refused; ${await finishUpgrade(lab, programs)}`;
+  },
+};
+
+/** Stops the node. This version then refuses to start, and names both ways out. */
+async function requireRefusedStart(lab, node) {
+  assert.equal(await node.stop(), 0, `exit code of node ${node.id}`);
+  const linesBefore = lab.logLines(node.id).length;
+  node.change({ script: undefined });
+  assert.match(await lab.failToStart(node), /with exit code 2:/);
+  const printed = lab.logLines(node.id).slice(linesBefore).join('\n');
+  for (const wayOut of [/peer TLS/, /KVORUM_TRUST_NETWORK=true/]) assert.match(printed, wayOut);
+}
 
 async function startPrograms(lab, old) {
   await kvorum(['keyspace', 'create', KEYSPACE, '--shards', '2'], { endpoint: lab.anyAddress() });
