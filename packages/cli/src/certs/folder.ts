@@ -14,6 +14,8 @@ import { AUTHORITY_NAME } from './names.js';
 /** Only the owner can read keys. */
 const KEY_MODE = 0o600;
 const CERTIFICATE_MODE = 0o644;
+/** People keep passwords here, too. The rule is committed with the certificates, so that it holds in each clone. */
+const IGNORED = '*\n!*.crt\n!.gitignore\n';
 
 /** The paths for a name. */
 export function pathsOf(folder: string, name: string): { readonly certificate: string; readonly key: string } {
@@ -88,7 +90,7 @@ export async function keepAuthority(folder: string): Promise<readonly string[]> 
 export async function writePair(folder: string, name: string, { certificate, key }: CertifiedKey): Promise<void> {
   const paths = pathsOf(folder, name);
   try {
-    await makeFolder(folder);
+    await makeFolder(folder, IGNORED);
     await writeWhole(paths.key, key, KEY_MODE);
     await writeWhole(paths.certificate, certificate, CERTIFICATE_MODE);
   } catch (error) {

@@ -60,7 +60,7 @@ test('only the owner can read keys and list the folder', async () => {
   const modeOf = async (path: string): Promise<string> => ((await stat(path)).mode & 0o777).toString(8);
   assert.equal(await modeOf(folder), '700');
   const files = await readdir(folder);
-  assert.deepEqual(files, ['a.crt', 'a.key', 'b.crt', 'b.key', 'ca.crt', 'ca.key']);
+  assert.deepEqual(files, ['.gitignore', 'a.crt', 'a.key', 'b.crt', 'b.key', 'ca.crt', 'ca.key']);
   for (const file of files) if (file.endsWith('.key')) assert.equal(await modeOf(join(folder, file)), '600', file);
   // Also when it replaces a key that others could read.
   await chmod(join(folder, 'a.key'), 0o644);
@@ -82,7 +82,7 @@ test('certs replaces keys only with --force, and the CA only with certs ca --for
     refused.err,
     `kvorum: already exists: ${taken}; nothing was changed\n  Choose another name or folder, or replace the files with --force.\n`,
   );
-  assert.deepEqual(await readdir(folder), ['a.crt', 'a.key', 'ca.crt', 'ca.key']);
+  assert.deepEqual(await readdir(folder), ['.gitignore', 'a.crt', 'a.key', 'ca.crt', 'ca.key']);
   assert.equal((await make('ca')).code, 1);
   assert.deepEqual([await readKey(folder, 'ca'), await readKey(folder, 'a')], [authority, key]);
 

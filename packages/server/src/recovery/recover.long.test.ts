@@ -105,7 +105,7 @@ test('a recovery uses the path in the plan, even if interrupted moves are comple
   // up.
   const next = join(dataDir, 'next');
   await mkdir(next);
-  for (const name of (await readdir(dataDir)).filter((one) => !/^\.?LOCK|^next$/.test(one))) {
+  for (const name of (await readdir(dataDir)).filter((one) => !/^\.?LOCK|^\.gitignore$|^next$/.test(one))) {
     await rename(join(dataDir, name), join(next, name));
   }
   const { best } = await planRecovery([dataDir], { env: quickEnv });

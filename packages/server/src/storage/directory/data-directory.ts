@@ -5,6 +5,7 @@
 import { type Disk, DiskError, type DiskLock } from '../../env/disk.js';
 import type { Clock, Random } from '../../env/env.js';
 import type { Failpoints } from '../../env/failpoints.js';
+import { makeIgnoredDir } from '../../env/make-ignored-dir.js';
 import { resourceErrorOf } from '../../env/resource-error.js';
 import type { ChecksummedFileError } from '../checksummed-file.js';
 
@@ -74,7 +75,7 @@ export async function lockDirectory(
 ): Promise<DiskLock> {
   try {
     if (await disk.exists(path)) await look?.(disk, path);
-    await disk.makeDir(path);
+    await makeIgnoredDir(disk, path);
   } catch (error) {
     throw unusable(path, error);
   }

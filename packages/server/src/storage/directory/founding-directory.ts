@@ -10,6 +10,7 @@
  * Everything else is as in other data directories (member-files.ts). It is converted to the newer format when the nodes
  * no longer need the introductions; until then, older versions can use it.
  */
+import { GITIGNORE } from '../../env/make-ignored-dir.js';
 import { replaceFile } from '../../env/replace-file.js';
 import type { BackupDetails } from '../snapshots/backup-details.js';
 import { DataDirectoryError, type DataDirectoryDeps, randomHexId, lockDirectory } from './data-directory.js';
@@ -105,7 +106,7 @@ export async function createRestoredDirectory(
     return (await readFounding(deps, path, founder)).clusterId;
   } finally {
     await lock.release();
-    if (isNew && isEmptied && (await disk.list(path)).length === 0) await disk.remove(path);
+    if (isNew && isEmptied && (await disk.list(path)).every((name) => name === GITIGNORE)) await disk.remove(path);
   }
 }
 

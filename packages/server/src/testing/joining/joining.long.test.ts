@@ -302,7 +302,7 @@ test('a node whose new start is damaged as well returns once more, and no data i
     const moved = () =>
       world.lines.filter((line) => line.includes('the old data of this node is no longer needed')).length === 2;
     await world.until(moved, 'both copies to be moved');
-    assert.match(await names(), /^next,removed-[-0-9]+,removed-[-0-9]+$/);
+    assert.match(await names(), /^\.gitignore,next,removed-[-0-9]+,removed-[-0-9]+$/);
     assert.equal(text((await world.drive(third.get('key-7'))).kv?.value), 'value');
   }));
 
