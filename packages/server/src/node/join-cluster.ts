@@ -17,10 +17,11 @@ import { saveAddresses } from '../recovery/last-addresses.js';
 import type { NodeRow } from '../registry/registry.js';
 import type { Env } from '../env/env.js';
 import type { Address } from '../env/network.js';
+import { waitUntil } from '../env/wait-until.js';
 import { type NodeData, readNodeData } from './node-data.js';
 import { clusterOfOldData, openOwnData, peersBut, peersOfOldData } from './rejoin.js';
 import { closeSockets, type NodeSockets, openSockets } from './sockets.js';
-import { formatAddress } from '../options/address.js';
+import { formatAddress, isLoopback } from '../options/address.js';
 import { gossipBeside } from '../options/membership-rules.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { openPeerPort } from '../options/open-ports.js';
@@ -30,7 +31,11 @@ import { randomHexId } from '../storage/directory/data-directory.js';
 import { type MemberData, renewCandidate } from '../storage/directory/member-directory.js';
 import { MemoryDirectory } from '../storage/directory/memory-directory.js';
 import { PROTOCOL_MAX, PROTOCOL_MIN } from '../transport/handshake-codec.js';
+import { TRANSPORT_DEFAULTS } from '../transport/transport-options.js';
 import type { WaitingPorts } from './waiting-ports.js';
+
+/** Within this time, each running member has tried to connect to a missing one. */
+const LISTEN_MS = TRANSPORT_DEFAULTS.knockMs + 2 * TRANSPORT_DEFAULTS.connectTimeoutMs;
 
 /** What a node needs while it looks for its cluster. */
 export interface Search {
@@ -171,6 +176,7 @@ async function becomeMember(joining: Joining, sockets: NodeSockets): Promise<voi
     throw new KvorumError('INVALID_ARGUMENT', message);
   }
   if (mayMake) await refuseWhenPromised(directory, options);
+  if (mayMake && directory.restored === undefined) await refuseWhenExpected(joining, sockets);
   const found: Found = mayMake ? { kind: 'make' } : await findCluster(joining, knownPeers, sockets);
   if (found.kind === 'joined') {
     const { nodes, ...identity } = found.answer;
@@ -191,6 +197,21 @@ async function refuseWhenPromised(directory: MemberData, { dataDir }: ResolvedNo
   const { holder } = saved === undefined ? EMPTY_BOOK : decodeBook(directory.incarnation, saved);
   if (holder === undefined || holder === directory.incarnation) return;
   const message = `in an earlier run, this node began to create a cluster with other nodes, and that cluster may exist. To join it, replace the option bootstrap with the option join. To create a separate cluster, first delete the contents of the data directory "${dataDir}"`;
+  throw new KvorumError('INVALID_ARGUMENT', message);
+}
+
+/** The disk may be new or not mounted. The other members then still connect to the peer address of this node. */
+async function refuseWhenExpected({ env, options, search }: Joining, { listener, self }: NodeSockets): Promise<void> {
+  if (isLoopback((options.advertisePeerAddress ?? options.peerAddress).host)) return;
+  const text = `checking for ${LISTEN_MS / 1000} seconds that no running cluster has a member at this address`;
+  env.log.info(text);
+  (await search.openPorts()).reportWait(text);
+  const isOver = () => listener.lastHello !== undefined || search.signal?.aborted === true;
+  await waitUntil(env.clock, env.clock.nowMs() + LISTEN_MS, isOver);
+  search.signal?.throwIfAborted();
+  if (listener.lastHello === undefined) return;
+  const { nodeId, clusterId } = listener.lastHello;
+  const message = `node ${nodeId} of the running cluster ${clusterId} expects a member at ${self.peerAddress}, but the data directory "${options.dataDir}" has no data, so this node would create a second cluster. Check that its disk is mounted. If the data is lost, replace the option bootstrap with the option join. To create a new cluster, first stop all nodes of the old one`;
   throw new KvorumError('INVALID_ARGUMENT', message);
 }
 

@@ -4,17 +4,72 @@ import { test } from 'node:test';
 import { EMPTY_BOOK } from '../../membership/bootstrap/promise-book.js';
 import { encodeBook } from '../../membership/bootstrap/promise-file.js';
 import { isHexId, decodeChecksummed } from '../../storage/checksummed-file.js';
-import { JoiningWorld } from './joining-world.js';
+import { inWorld, JoiningWorld, votersOf } from './joining-world.js';
 
-test('a wiped node that is started with bootstrap creates another cluster: both report it, and no new node joins the wrong one', async () => {
+/** Node 1 loses its data, and creates a cluster. The other members are killed first, so that it cannot know of them. */
+async function bootstrapUnnoticed(world: JoiningWorld, others: readonly number[]): Promise<void> {
+  for (const number of others) world.machine(number).kill();
+  world.machine(1).wipe();
+  await world.start(1, { bootstrap: true });
+}
+
+// A member with a lower id connects each second, and one with a higher id knocks every five.
+for (const [wiped, storage] of [
+  [1, 'disk'],
+  [3, 'disk'],
+  [1, 'memory'],
+] as const)
+  test(`node ${wiped} has lost its data (${storage}): it refuses bootstrap at any moment`, () =>
+    inWorld(async (world) => {
+      const { clusterId } = (await world.cluster(3, { storage }))[0]?.status() ?? {};
+      await world.pass(1_000);
+      const message = new RegExp(
+        `^node \\d of the running cluster ${clusterId} expects a member at 10.0.0.${wiped}:2380, .* replace the option bootstrap with the option join`,
+      );
+      for (const pauseMs of [0, 1, 700, 2_500, 5_100, 20_000]) {
+        world.machine(wiped).wipe();
+        await world.pass(pauseMs);
+        await assert.rejects(world.start(wiped, { bootstrap: true, storage }), { code: 'INVALID_ARGUMENT', message });
+      }
+      const joined = await world.start(wiped, { join: '10.0.0.2', storage });
+      assert.equal(joined.status().clusterId, clusterId);
+    }));
+
+test('bootstrap listens for seven seconds, but not on loopback or after a restore; nodes that wait to join do not count', () =>
+  inWorld(async (world) => {
+    const secondsOfStart = async (number: number, more = {}): Promise<number> => {
+      const beganMs = world.clock.nowMs();
+      await world.start(number, { bootstrap: true, ...more });
+      return Math.floor((world.clock.nowMs() - beganMs) / 1000);
+    };
+    const waiting = [2, 3].map((number) => world.machine(number).start({ join: '10.0.0.1' }));
+    assert.equal(await secondsOfStart(1), 7);
+    await world.until(() => waiting.every(({ node }) => node && votersOf(node).length === 3), 'three voters');
+    await world.machine(4).restore(await world.backupOf(waiting[0]?.node ?? assert.fail()));
+    assert.equal(await secondsOfStart(4), 0);
+    assert.equal(await secondsOfStart(5, { advertisePeerAddress: '127.0.0.1:2380' }), 0);
+    await world.machine(1).stop();
+    assert.equal(await secondsOfStart(1), 0);
+  }));
+
+test('a stop ends the wait of bootstrap', () =>
+  inWorld(async (world) => {
+    const stop = new AbortController();
+    const life = world.machine(1).start({ bootstrap: true, signal: stop.signal });
+    await world.pass(1_000);
+    stop.abort(new Error('stopped'));
+    await world.pass(1_000);
+    assert.equal(life.failure?.message, 'stopped');
+  }));
+
+test('a wiped node with bootstrap creates another cluster while the others are stopped: both report it, and no new node joins the wrong one', async () => {
   const world = new JoiningWorld();
   try {
-    const [, second] = await world.cluster(3);
-    assert.ok(second !== undefined);
+    const { clusterId } = (await world.cluster(3))[0]?.status() ?? assert.fail();
     // The change to three voters completes everywhere.
     await world.pass(1_000);
-    world.machine(1).wipe();
-    await world.start(1, { bootstrap: true });
+    await bootstrapUnnoticed(world, [2, 3]);
+    for (const number of [2, 3]) await world.start(number, { join: '10.0.0.1' });
     const hasReported = (host: string): boolean =>
       world.lines.some((line) => line.startsWith(`${host}: another cluster has the same name`));
     await world.until(() => ['10.0.0.1', '10.0.0.2', '10.0.0.3'].every(hasReported), 'all to tell of it');
@@ -25,7 +80,7 @@ test('a wiped node that is started with bootstrap creates another cluster: both 
     assert.ok(world.lines.some((line) => line.startsWith('10.0.0.4: found 2 clusters named kvorum')));
     world.machine(1).kill();
     await world.until(() => node() !== undefined, 'the new node to join the cluster that is left');
-    assert.equal(node()?.status().clusterId, second.status().clusterId);
+    assert.equal(node()?.status().clusterId, clusterId);
   } finally {
     world.end();
   }
@@ -57,12 +112,10 @@ test('a node with damaged data waits for its own cluster, even if another one wi
     assert.ok(second !== undefined);
     const { clusterId } = second.status();
     await world.pass(1_000);
-    world.machine(1).wipe();
-    await world.start(1, { bootstrap: true });
     const fourth = world.machine(4);
     await fourth.stop();
+    await bootstrapUnnoticed(world, [2, 3]);
     await fourth.disk.afterProcess().remove('data/wal');
-    for (const number of [2, 3]) world.machine(number).kill();
     const life = fourth.start({ join });
     const node = () => life.node;
     await world.pass(10_000);

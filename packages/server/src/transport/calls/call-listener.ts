@@ -4,7 +4,7 @@
  */
 import type { Env } from '../../env/env.js';
 import { encodeFrame, FrameType } from '../frame.js';
-import { encodeRefusal } from '../handshake-codec.js';
+import { decodeHello, encodeRefusal, type Hello } from '../handshake-codec.js';
 import { LinkSet } from '../link-set.js';
 import type { PeerPort } from '../peer-port.js';
 import { PeerListener } from '../peer-listener.js';
@@ -22,6 +22,8 @@ export interface CallListenerDeps {
 
 /** Serves from its creation until it is closed, or until the port has another user. */
 export class CallListener {
+  /** From the last member of a cluster that has looked for another member here. */
+  lastHello: Hello | undefined;
   readonly #links: LinkSet;
   #closing: Promise<void> | undefined;
 
@@ -33,7 +35,8 @@ export class CallListener {
       {
         links: this.#links,
         calls: new CallHost(env.log, onCall),
-        onNode: (link) => {
+        onNode: (link, { type, body }) => {
+          if (type === FrameType.hello) this.lastHello = decodeHello(body);
           const message = 'the node at this address has not joined a cluster yet';
           link.write(encodeFrame(FrameType.refusal, encodeRefusal({ reason: 'notReady', message })));
           link.end('this node has not joined a cluster yet');
