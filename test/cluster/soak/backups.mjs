@@ -21,7 +21,13 @@ export async function requireSchedule(lab, planned) {
   for (const id of LASTING) {
     const count = Math.max(...filesOf(lab, id).map(({ number }) => number));
     assert.ok(count >= planned * WRITTEN_MIN, `node ${id} wrote ${count} of ${planned} backups`);
-    await retry(() => assert.equal(readdirSync(folderOf(lab, id)).length, KEEP, `the backups of node ${id}`));
+    await retry(() =>
+      assert.equal(
+        readdirSync(folderOf(lab, id)).filter((name) => name !== '.gitignore').length,
+        KEEP,
+        `the backups of node ${id}`,
+      ),
+    );
     written += count;
   }
   return written;

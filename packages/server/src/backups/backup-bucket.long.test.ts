@@ -23,6 +23,7 @@ import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { BackupSchedule } from './backup-schedule.js';
+import { filesOn } from './testing/files-on.js';
 
 const whole = readFileSync(new URL('../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
 const identity = await generateX25519Identity();
@@ -32,6 +33,8 @@ const opened = (file: Uint8Array | undefined) => buffer(decrypt([identity], Read
 
 class Rig extends ManualClock {
   readonly disk = new MemoryDisk();
+  /** Has the list of backups. */
+  dataDisk = new MemoryDisk();
   readonly s3: MockS3;
   isReady = true;
   content = whole;
@@ -68,10 +71,10 @@ class Rig extends ManualClock {
     const env = { clock: this, disk: this.disk, log: silentLog, random: createSeededRandom(1), encrypt, openBucket };
     const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
     const space = new FreeSpace(this.disk, options, options.dataDir);
-    await this.disk.makeDir('data');
+    for (const folder of ['data', 'folder']) await this.disk.makeDir(folder);
     const registry = { local: () => EMPTY_REGISTRY, onChange: () => () => undefined };
     const deps = { ...env, registry, options, space, open, nodeId: 1, incarnation: 'aa', isReady: () => this.isReady };
-    this.schedule = new BackupSchedule(deps, options.backupDir ?? '');
+    this.schedule = new BackupSchedule({ ...deps, directory: filesOn(this.dataDisk) }, options.backupDir ?? '');
     await this.#step(() => this.schedule.start());
   }
 
@@ -82,7 +85,10 @@ class Rig extends ManualClock {
 
   get saved(): string {
     const paths = [...this.s3.files.keys(), ...this.disk.files().map(({ path }) => path)];
-    return paths.map((path) => path.replaceAll(/.*-|\.backup/g, '')).join(' ');
+    return paths
+      .filter((path) => !path.endsWith('.gitignore'))
+      .map((path) => path.replaceAll(/.*-|\.backup/g, ''))
+      .join(' ');
   }
 
   get warned(): string {
@@ -376,4 +382,27 @@ test('a bucket keeps the daily backups, however full the disk is', async (t) => 
   await rig.start({ backupKeep: undefined, backupEvery: '1s' });
   await rig.pass(...Array<number>(8).fill(1000));
   assert.equal(rig.saved, '2 3 4 5 6 7 8 10 11 12 13 14 15 16');
+});
+
+test('a copy of a node deletes nothing in the bucket that the original has written since', async (t) => {
+  const rig = await Rig.create(t);
+  await rig.start();
+  const copy = rig.dataDisk.cut(createSeededRandom(1));
+  await rig.pass(HOUR, HOUR, HOUR, HOUR);
+  assert.equal(rig.saved, '2 3');
+  rig.dataDisk = copy;
+  await rig.start();
+  await rig.pass(HOUR, HOUR, HOUR, HOUR);
+  assert.equal(rig.saved, '2 3 5 6');
+});
+
+test('a backup that the operator has encrypted stays when the node gets recipients', async (t) => {
+  const rig = await Rig.create(t);
+  await rig.start({ backupDir: 'folder' });
+  const [name] = await rig.disk.list('folder');
+  await rig.disk.rename(`folder/${name}`, `folder/${name}.age`);
+  await rig.start({ backupDir: 'folder', backupKeep: 1, backupRecipients: [recipient] });
+  assert.equal(rig.saved, '1.age');
+  await rig.pass(2 * HOUR, 2 * HOUR);
+  assert.equal(rig.saved, '1.age 3.age');
 });

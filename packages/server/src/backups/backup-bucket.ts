@@ -14,7 +14,6 @@ import {
   type BackupPlace,
   contentOf,
   type NextBackup,
-  nameOf,
   type OwnerDeps,
   ownBackup,
   type SavedBackup,
@@ -54,7 +53,7 @@ export class BackupBucket implements BackupPlace {
   }
 
   async add(next: NextBackup, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<SavedBackup> {
-    const key = prefixOf(this.#address) + nameOf(this.#deps, next);
+    const key = prefixOf(this.#address) + next.name;
     const content = contentOf(this.#deps, this.#spooled(chunks));
     await (await this.#open()).upload(key, content, { bytesExpected: () => 2 * this.#bytesMax, signal });
     return { ...next, path: this.#root + key };

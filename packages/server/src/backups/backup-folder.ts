@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { KvorumError } from '@kvorum/protocol';
 import { inMiB } from '../cluster/health/words.js';
 import type { Disk, DiskFile } from '../env/disk.js';
+import { makeIgnoredDir } from '../env/make-ignored-dir.js';
 import { isBucketAddress } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { FreeSpace } from '../storage/free-space.js';
@@ -11,7 +12,6 @@ import {
   type BackupPlace,
   contentOf,
   type NextBackup,
-  nameOf,
   type OwnerDeps,
   ownBackup,
   type SavedBackup,
@@ -40,10 +40,10 @@ export class BackupFolder implements BackupPlace {
     this.#path = path;
   }
 
-  /** Creates the folder, and deletes what a crash has left unfinished. */
+  /** Creates the folder. */
   async scan(): Promise<readonly SavedBackup[]> {
     const { disk } = this.#deps;
-    await disk.makeDir(this.#path);
+    await makeIgnoredDir(disk, this.#path);
     const saved: SavedBackup[] = [];
     for (const name of await disk.list(this.#path)) {
       const isUnfinished = name.endsWith(UNFINISHED);
@@ -52,9 +52,7 @@ export class BackupFolder implements BackupPlace {
         isUnfinished ? name.slice(0, -UNFINISHED.length) : name,
         `${this.#path}/${name}`,
       );
-      if (own === undefined) continue;
-      if (!isUnfinished) saved.push(own);
-      else if (!own.isArchived) await disk.remove(own.path);
+      if (own !== undefined) saved.push({ ...own, isUnfinished });
     }
     return saved;
   }
@@ -84,7 +82,7 @@ export class BackupFolder implements BackupPlace {
 
   async add(next: NextBackup, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<SavedBackup> {
     const { disk } = this.#deps;
-    const path = `${this.#path}/${nameOf(this.#deps, next)}`;
+    const path = `${this.#path}/${next.name}`;
     const file = await disk.open(path + UNFINISHED, 'create');
     try {
       try {

@@ -3,7 +3,8 @@
  * node, incarnation and number. An encrypted one ends in `.backup.age`.
  *
  * Nodes and clusters can share a folder. The incarnation says whose a file is, because two clusters can have the same
- * name and ids. The number says which is older, because a clock can jump.
+ * name and ids. A copy of a data directory has the same incarnation: see own-backups.ts. The number says which
+ * is older, because a clock can jump.
  */
 
 export interface BackupName {

@@ -5,19 +5,23 @@ import { encryptBackup, whileVerifying } from './backup-encryption.js';
 import { formatBackupName, parseBackupName } from './backup-names.js';
 
 export interface SavedBackup {
+  /** The one that it has when it is complete. */
+  readonly name: string;
   /** For the log, and for {@link BackupPlace.remove}. */
   readonly path: string;
   readonly number: number;
   /** When it began. */
   readonly wallMs: number;
   /**
-   * It is encrypted, but the node has no recipients. The operator may have made it from a backup, so it counts for
-   * the schedule. But it is not the node's: it is never deleted, and is not one of `backupKeep`.
+   * It is encrypted, but the node wrote a plain file, or has no recipients. The operator may have made it from a backup,
+   * so it counts for the schedule. But it is not the node's: it is never deleted, and is not one of `backupKeep`.
    */
   readonly isArchived?: boolean;
+  /** A crash has left it, or it is being written. */
+  readonly isUnfinished?: boolean;
 }
 
-export type NextBackup = Pick<SavedBackup, 'number' | 'wallMs'>;
+export type NextBackup = Pick<SavedBackup, 'name' | 'number' | 'wallMs'>;
 
 /** One call at a time. It never touches the files of others. */
 export interface BackupPlace {
@@ -25,7 +29,7 @@ export interface BackupPlace {
   readonly pollMs: number;
   /** What to check if a backup does not end. */
   readonly slowPart: string;
-  /** The backups of this node, in any order. Rejects rather than leave some out. */
+  /** The backups with the names of this node, in any order. Rejects rather than leave some out. */
   scan(signal: AbortSignal): Promise<readonly SavedBackup[]>;
   /** Why the backups here would not help as much as they seem to. Call it after {@link BackupPlace.scan}. */
   doubt?(): Promise<string | undefined>;
@@ -42,18 +46,18 @@ export interface OwnerDeps extends Pick<Env, 'encrypt'> {
   readonly options: Pick<ResolvedNodeOptions, 'clusterName' | 'backupRecipients'>;
 }
 
-export function nameOf(deps: OwnerDeps, next: NextBackup): string {
+export function nameOf(deps: OwnerDeps, next: Omit<NextBackup, 'name'>): string {
   return formatBackupName({ ...ownerOf(deps), ...next, isEncrypted: deps.options.backupRecipients.length > 0 });
 }
 
-/** Undefined unless it is the name of a backup of this node, encrypted or not. */
+/** Undefined unless it is the name of a backup of this node or a copy of it, encrypted or not. */
 export function ownBackup(deps: OwnerDeps, name: string, path: string): SavedBackup | undefined {
   const { cluster, nodeId, incarnation } = ownerOf(deps);
   const found = parseBackupName(name);
   const isOwn = found?.cluster === cluster && found.nodeId === nodeId && found.incarnation === incarnation;
   if (!isOwn) return undefined;
   const isArchived = found.isEncrypted && deps.options.backupRecipients.length === 0;
-  return { path, number: found.number, wallMs: found.wallMs, isArchived };
+  return { name, path, number: found.number, wallMs: found.wallMs, isArchived };
 }
 
 /** The bytes of the file. They end only if the backup is complete and correct. */

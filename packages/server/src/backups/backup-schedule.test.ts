@@ -11,8 +11,11 @@ import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { EMPTY_REGISTRY, type Registry } from '../registry/registry.js';
+import { encodeChecksummed } from '../storage/checksummed-file.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { BackupSchedule } from './backup-schedule.js';
+import { MISSING_MAX, OwnBackups } from './own-backups.js';
+import { filesOn } from './testing/files-on.js';
 
 const whole = readFileSync(new URL('../../../../test/fixtures/backups/keyspaces.backup', import.meta.url));
 const MINUTE = 60_000;
@@ -21,6 +24,9 @@ const OVERDUE = 'the scheduled backup is overdue (the last one is from 2023-11-1
 
 class Rig extends ManualClock {
   disk = new MemoryDisk();
+  /** Has the list of backups. */
+  dataDisk = new MemoryDisk();
+  readonly warned: string[] = [];
   jumpMs = 0;
   isReady = true;
   /** What a running copy has yet to write. */
@@ -42,7 +48,12 @@ class Rig extends ManualClock {
   async start(given: NodeOptions = {}, incarnation = 'aa'): Promise<BackupSchedule> {
     const options = resolveOptions({ backupEvery: '10m', backupKeep: 2, ...given });
     const open = async () => ({ revision: 0, bytesEstimate: 0, chunks: this.#chunks(), close: () => undefined });
-    const env = { clock: this, disk: this.disk, log: silentLog, random: createSeededRandom(1) };
+    const env = {
+      clock: this,
+      disk: this.disk,
+      log: { ...silentLog, warn: (line: string) => void this.warned.push(line) },
+      random: createSeededRandom(1),
+    };
     const space = new FreeSpace(this.disk, options, options.dataDir);
     void space.keepFor(
       () => this.promisedBytes,
@@ -56,7 +67,7 @@ class Rig extends ManualClock {
       },
     };
     const deps = { ...env, registry, options, space, open, nodeId: 1, incarnation, isReady: () => this.isReady };
-    const schedule = new BackupSchedule(deps, options.backupDir ?? 'saved');
+    const schedule = new BackupSchedule({ ...deps, directory: filesOn(this.dataDisk) }, options.backupDir ?? 'saved');
     schedule.start();
     await new Promise(setImmediate);
     return schedule;
@@ -68,7 +79,9 @@ class Rig extends ManualClock {
       this.advance(MINUTE);
       await new Promise(setImmediate);
     }
-    const ends = this.disk.files().map(({ path }) => path.replaceAll(/.*-|\.backup/g, ''));
+    const ends = this.disk
+      .files()
+      .flatMap(({ path }) => (path.endsWith('.gitignore') ? [] : path.replaceAll(/.*-|\.backup/g, '')));
     return ends.sort().join(' ');
   }
 
@@ -81,7 +94,7 @@ class Rig extends ManualClock {
 test('the schedule follows the files, across restarts and when they are deleted', async () => {
   const rig = new Rig();
   await (await rig.start()).close();
-  assert.deepEqual(await rig.disk.list('saved'), ['kvorum-20231114T221320Z-node1-aa-1.backup']);
+  assert.deepEqual(await rig.disk.list('saved'), ['.gitignore', 'kvorum-20231114T221320Z-node1-aa-1.backup']);
   await rig.after(4);
   const schedule = await rig.start();
   assert.deepEqual(schedule.metrics(), { newestWallMs: 1_700_000_000_000, isOverdue: false });
@@ -97,13 +110,92 @@ test('the schedule follows the files, across restarts and when they are deleted'
 test('files of others stay, also those of a cluster with the same name and node id, and renamed ones', async () => {
   const rig = new Rig();
   await (await rig.start({}, 'bb')).close();
-  const [other = ''] = await rig.disk.list('saved');
+  const [, other = ''] = await rig.disk.list('saved');
   const own = other.replace('bb', 'aa');
-  const strangers = [other, `${other}.part`, `${own}.gz`, `keep-${own}`, 'kvorum.backup'];
+  const strangers = ['.gitignore', other, `${other}.part`, `${own}.gz`, `keep-${own}`, 'kvorum.backup'];
   for (const name of strangers) await rig.disk.placeFile(`saved/${name}`, whole);
   await rig.start({ backupKeep: 1 });
   await rig.after(20);
   assert.deepEqual(await rig.disk.list('saved'), [...strangers, 'kvorum-20231114T223320Z-node1-aa-3.backup'].sort());
+});
+
+test('a copy of a node and the original neither count nor delete what the other has written since', async () => {
+  const rig = new Rig();
+  const run = async (dataDisk: MemoryDisk, minutes: number): Promise<string> => {
+    rig.dataDisk = dataDisk;
+    const schedule = await rig.start();
+    const saved = await rig.after(minutes);
+    await schedule.close();
+    return saved;
+  };
+  const original = rig.dataDisk;
+  assert.equal(await run(original, 0), '1');
+  const copy = original.cut(createSeededRandom(1));
+  assert.equal(await run(original, 30), '3 4');
+  await rig.disk.placeFile('saved/kvorum-20231114T224420Z-node1-aa-0.backup.part', whole);
+  assert.equal(await run(copy, 30), '0.part 3 4 7 8');
+  assert.equal(await run(original, 0), '0.part 4 7 8 9');
+});
+
+test('a node without a list adopts the files at once, so that a later copy adopts no newer ones', async () => {
+  const rig = new Rig();
+  await (await rig.start()).close();
+  rig.dataDisk = new MemoryDisk();
+  const schedule = await rig.start();
+  const copy = rig.dataDisk.cut(createSeededRandom(1));
+  assert.equal(await rig.after(20), '2 3');
+  await schedule.close();
+  rig.dataDisk = copy;
+  await rig.start({ backupKeep: 1 });
+  assert.equal(await rig.after(10), '2 3 5');
+});
+
+test('the stored list says which files are deleted; a damaged or newer one keeps all earlier files', async () => {
+  const list = readFileSync(new URL('../../../../test/fixtures/backups/BACKUPS', import.meta.url));
+  const warning = "cannot read the list of this node's backups, so it keeps the earlier ones; delete them yourself";
+  for (const [content, saved, warned] of [
+    [list, '2 5', []],
+    [list.subarray(1), '1 2 3 5', [warning]],
+    [encodeChecksummed({ format: 2, names: [] }), '1 2 3 5', [warning]],
+    [encodeChecksummed({ format: 1, names: [1] }), '1 2 3 5', [warning]],
+  ] as const) {
+    const rig = new Rig();
+    await rig.dataDisk.placeFile('BACKUPS', content);
+    await rig.disk.makeDir('saved');
+    for (const day of [1, 2, 3])
+      await rig.disk.placeFile(`saved/kvorum-2023110${day}T000000Z-node1-aa-${day}.backup`, whole);
+    await rig.start({ backupKeep: 1 });
+    assert.deepEqual([await rig.after(10), rig.warned], [saved, warned]);
+  }
+});
+
+test('backups go on while the disk of the data has no room for their list', async () => {
+  const rig = new Rig();
+  rig.dataDisk.capacityBytes = 0;
+  const schedule = await rig.start();
+  assert.deepEqual([await rig.after(20), schedule.warnings()], ['2 3', []]);
+  assert.match(rig.warned.join(), /^cannot save the list of this node's backups/);
+});
+
+test('files that were away for a while, as on a disk that was not mounted, are still deleted', async () => {
+  const rig = new Rig();
+  await rig.start();
+  await rig.after(10);
+  await rig.disk.rename('saved', 'away');
+  await rig.after(30);
+  await rig.disk.remove('saved');
+  await rig.disk.rename('away', 'saved');
+  assert.equal(await rig.after(11), '3 4');
+});
+
+test('the list has a limited number of missing files', async () => {
+  const directory = filesOn(new MemoryDisk());
+  const names = Array.from({ length: MISSING_MAX + 2 }, (_, number) => String(number));
+  await directory.write('BACKUPS', encodeChecksummed({ format: 1, names }));
+  const files = names.map((name) => ({ name, path: name, number: 0, wallMs: 0 }));
+  const own = new OwnBackups({ log: silentLog, directory });
+  await own.among(files.slice(0, 1));
+  assert.deepEqual(await own.among(files), files.toSpliced(1, 1));
 });
 
 test('a clock that jumps costs at most one early backup, and the newest files stay', async () => {
@@ -136,6 +228,7 @@ test('a failed backup deletes nothing, leaves nothing, is reported, and is tried
   for (const [problem, cause] of Object.entries(faults)) {
     const rig = new Rig();
     const { rest } = rig;
+    await rig.disk.makeDir('saved');
     const schedule = await rig.start({ backupKeep: 1 });
     cause(rig);
     assert.deepEqual([await rig.after(10), schedule.warnings()[0]?.message], ['1', OVERDUE + problem]);
@@ -195,6 +288,7 @@ test('old files that cannot be deleted are reported, and backups go on', async (
 
 test('a stop deletes the unfinished backup', async () => {
   const rig = new Rig();
+  await rig.disk.makeDir('saved');
   const release = rig.disk.faults.stall({ operation: 'write' });
   const closed = (await rig.start()).close();
   assert.equal(await rig.after(0), '1.part');
@@ -208,13 +302,15 @@ test('a power failure at any step leaves a complete backup, and the next start c
   const random = createSeededRandom(1);
   await rig.start({ backupKeep: 1 });
   await rig.after(9);
-  const disks: MemoryDisk[] = [];
-  rig.disk.faults.delay = async () => void disks.push(...Array.from({ length: 5 }, () => rig.disk.cut(random)));
+  const disks: (readonly [MemoryDisk, MemoryDisk])[] = [];
+  const cut = () => [rig.disk.cut(random), rig.dataDisk.cut(random)] as const;
+  for (const { faults } of [rig.disk, rig.dataDisk])
+    faults.delay = async () => void disks.push(...Array.from({ length: 5 }, cut));
   assert.equal(await rig.after(2), '2');
-  for (const disk of disks) {
+  for (const [disk, dataDisk] of disks) {
     const complete = disk.files().filter(({ path }) => path.endsWith('.backup'));
     assert.ok(complete.length > 0 && complete.every(({ inode }) => whole.equals(inode.live.view())));
-    const next = Object.assign(new Rig(), { disk, jumpMs: 60 * MINUTE });
+    const next = Object.assign(new Rig(), { disk, dataDisk, jumpMs: 60 * MINUTE });
     await next.start({ backupKeep: 1 });
     assert.match(await next.after(0), /^[23]$/);
   }
@@ -229,6 +325,7 @@ test('options that make no backups, or none that outlast the data, get a warning
 
 test('a lower backupKeep makes room for the next backup', async () => {
   const rig = new Rig();
+  await rig.disk.makeDir('saved');
   rig.disk.capacityBytes = 512 * MIB + 4 * whole.length;
   const schedule = await rig.start({ backupKeep: 7 });
   assert.equal(await rig.after(40), '1 2 3');

@@ -15,8 +15,9 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import type { Backup } from '../service/kv-service.js';
 import { BackupBucket, type BackupBucketDeps } from './backup-bucket.js';
 import { BackupFolder } from './backup-folder.js';
-import type { BackupPlace, SavedBackup } from './backup-place.js';
+import { type BackupPlace, nameOf, type SavedBackup } from './backup-place.js';
 import { isBusy, withoutFlags } from './open-backup.js';
+import { OwnBackups, type OwnBackupsDeps } from './own-backups.js';
 
 /** The pause after a failure doubles from the first to the second value. */
 const RETRY_MS_MIN = 1_000;
@@ -31,7 +32,7 @@ const DAY_MS = 86_400_000;
 /** Nobody has planned disk space for the daily files, so they stay only while so many more would fit. */
 const SPARE_FILES = 20;
 
-export interface BackupScheduleDeps extends BackupBucketDeps {
+export interface BackupScheduleDeps extends BackupBucketDeps, OwnBackupsDeps {
   readonly options: BackupBucketDeps['options'] & Pick<ResolvedNodeOptions, 'backupEvery' | 'backupKeep'>;
   readonly registry: Pick<RegistryStore, 'local' | 'onChange'>;
   readonly isReady: () => boolean;
@@ -41,6 +42,7 @@ export interface BackupScheduleDeps extends BackupBucketDeps {
 export class BackupSchedule {
   readonly #deps: BackupScheduleDeps;
   readonly #place: BackupPlace;
+  readonly #own: OwnBackups;
   /** Whether `backupDir` names a bucket, but is used as a folder. */
   readonly #lacksBucket: boolean;
   readonly #closing = new AbortController();
@@ -63,6 +65,7 @@ export class BackupSchedule {
 
   constructor(deps: BackupScheduleDeps, backupDir: string) {
     this.#deps = deps;
+    this.#own = new OwnBackups(deps);
     const address = usesBucket(deps.options) ? parseBucketAddress(backupDir) : undefined;
     this.#place = address === undefined ? new BackupFolder(deps, backupDir) : new BackupBucket(deps, address);
     this.#lacksBucket = address === undefined && isBucketAddress(backupDir);
@@ -154,15 +157,21 @@ export class BackupSchedule {
     const { pollMs } = this.#place;
     const isScanFresh = this.#scannedMs !== undefined && clock.nowMs() < this.#scannedMs + pollMs;
     if (isScanFresh && clock.nowMs() >= this.#dueMs && !isReady()) return RETRY_MS_MIN;
-    const found = (await this.#place.scan(this.#closing.signal)).toSorted((a, b) => b.number - a.number);
-    const saved = found.filter(({ isArchived }) => !isArchived);
+    const { signal } = this.#closing;
+    const found = (await this.#place.scan(signal)).toSorted((a, b) => b.number - a.number);
+    // After a stop, the data directory may be closed.
+    signal.throwIfAborted();
+    const own = await this.#own.among(found);
+    for (const file of own) if (file.isUnfinished && !file.isArchived) await this.#place.remove(file.path, signal);
+    const complete = own.filter(({ isUnfinished }) => !isUnfinished);
+    const saved = complete.filter(({ isArchived }) => !isArchived);
     this.#scannedMs = clock.nowMs();
-    this.#follow(found[0]);
+    this.#follow(complete[0]);
     this.#doubt = await this.#place.doubt?.();
     if (clock.nowMs() >= this.#dueMs) {
       if (!isReady()) return RETRY_MS_MIN;
-      // Above archived files, too: once the node has recipients, they must not seem newer than this one.
-      await this.#save((found[0]?.number ?? 0) + 1, saved);
+      // Above archived files, which must not seem newer, and above those of a copy, which must keep their names.
+      await this.#save((found.find((file) => !file.isUnfinished)?.number ?? 0) + 1, saved);
     }
     this.#problem = undefined;
     this.#retryMs = RETRY_MS_MIN;
@@ -185,7 +194,10 @@ export class BackupSchedule {
     // After `backupKeep` was lowered, the new file may need their space.
     const left = await this.#prune(saved);
     const beganMs = clock.nowMs();
-    const next = { number, wallMs: clock.wallMs() };
+    const wallMs = clock.wallMs();
+    const next = { number, wallMs, name: nameOf(this.#deps, { number, wallMs }) };
+    this.#closing.signal.throwIfAborted();
+    await this.#own.add(next.name);
     const backup = await open();
     this.#backup = backup;
     this.#newest = await this.#place.add(next, backup.chunks, this.#closing.signal).finally(backup.close);
@@ -234,6 +246,7 @@ export class BackupSchedule {
       try {
         await this.#place.remove(file.path, signal);
         left.delete(file);
+        this.#own.forget(file.name);
       } catch (error) {
         if (signal.aborted) return;
         this.#deleteProblem = problemOf(error);

@@ -271,6 +271,7 @@ function addUpkeep(node: ReturnType<typeof addRequests>, later: LaterCalls) {
     options,
     space,
     registry,
+    directory: node.data.directory,
     ...later.ofBackups,
     open: () => backups.open({}, 'local'),
   };

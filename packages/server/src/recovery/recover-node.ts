@@ -8,6 +8,7 @@
 import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { BACKUPS } from '../backups/own-backups.js';
 import { randomId } from '../env/random-ids.js';
 import { replaceFile } from '../env/replace-file.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
@@ -68,7 +69,7 @@ export async function recoverNode({ env, storeKind }: OfflineDeps, options: Reco
   const { nodeId, clusterId, incarnation } = identity;
   const member = { nodeId, clusterId, incarnation, epoch, firstVoters: [nodeId] };
   // The cluster may have changed its keys since the options were written; keys from options only decrypt.
-  for (const name of ['GOSSIP_KEYS', ADDRESSES]) {
+  for (const name of ['GOSSIP_KEYS', ADDRESSES, BACKUPS]) {
     const path = `${identity.path}/${name}`;
     if (await disk.exists(path)) await replaceFile(env, `${built}/${name}`, await disk.readFile(path), 'registry');
   }

@@ -36,7 +36,7 @@ const OWN_BEFORE_FORMAT =
   /^(\.?LOCK.*|(CANDIDATE|IDENTITY|INCARNATIONS)(\.tmp)?|FORMAT\.tmp|(removed|damaged|kept)-.*)$/;
 
 /** Further files, each replaced as a whole. */
-export type MemberFile = 'PROMISES' | 'NODES' | 'GOSSIP_KEYS' | 'ADDRESSES';
+export type MemberFile = 'PROMISES' | 'NODES' | 'GOSSIP_KEYS' | 'ADDRESSES' | 'BACKUPS';
 
 /** The persistent data of a node: an open, locked data directory, or its counterpart in memory. */
 export interface MemberData {

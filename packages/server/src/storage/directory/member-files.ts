@@ -10,6 +10,7 @@
  * NODES       the other nodes, as last known (membership/known-nodes.ts)
  * GOSSIP_KEYS the cluster's ring of gossip keys, as last known (membership/gossip-keys)
  * ADDRESSES   the node's own addresses, if the registry lacks some (recovery/last-addresses.ts)
+ * BACKUPS     the names of the scheduled backups that it has written (backups/own-backups.ts)
  * COPY        the directory was started while its node ran elsewhere, and must not start again (node/copy-check.ts)
  * STARTED     the log has had content: from then on a missing log counts as damage (node/storage.ts)
  * wal/        the log of all shards
