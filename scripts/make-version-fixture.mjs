@@ -198,7 +198,7 @@ const hasCache = shardOf(first[0]).featureLevel >= CACHE_LEVEL;
 await Promise.all(first.map((node) => node.close()));
 if (source !== undefined) {
   for (const id of [1, 2, 3]) rmSync(optionsOf(id).dataDir, { recursive: true });
-  await restoreBackup(() => Readable.from([source]), optionsOf(1));
+  await restoreBackup(() => Readable.from([source]), { ...optionsOf(1), bumpRevision: 1e9 });
   const restored = await startAll();
   if (hasCache) {
     await restored[0].cluster.keyspaces.create('pages', { maxBytes: '4KiB', whenFull: 'evict-oldest' });

@@ -134,7 +134,14 @@ export class Store {
     const restore = async (id) => {
       await this.kill(id);
       rmSync(this.#dataDir(id), { recursive: true });
-      await mustRun(process.execPath, [KVORUM, 'restore', file, ...this.#identity(id)]);
+      await mustRun(process.execPath, [
+        KVORUM,
+        'restore',
+        file,
+        '--bump-revision',
+        '1000000000',
+        ...this.#identity(id),
+      ]);
     };
     await Promise.all(IDS.map(restore));
     for (const id of IDS) this.start(id);

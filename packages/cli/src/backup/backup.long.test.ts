@@ -47,8 +47,12 @@ test('backup, verify, restore on three nodes: keys, old revisions and the next r
   const peerFlags = Object.entries(peers).flatMap(([id, address]) => ['--peers', `${id}=${address}`]);
   const dirOf = (id: number) => join(folder, `node-${id}`);
   const clusterIds = new Set<unknown>();
+  const refused = await run(['restore', file, '--node-id', '1', '--data-dir', dirOf(1), ...peerFlags]);
+  assert.equal(refused.code, exitCodes.usage.code);
+  const [, bump = ''] =
+    /Restore each of them with --bump-revision (1\d{9})\n/.exec(refused.err) ?? assert.fail(refused.err);
   for (const id of [1, 2, 3]) {
-    const flags = ['--node-id', String(id), '--data-dir', dirOf(id), ...peerFlags];
+    const flags = ['--node-id', String(id), '--data-dir', dirOf(id), ...peerFlags, '--bump-revision', bump];
     const { code, out, err } = await run(['restore', file, ...flags, '--json']);
     assert.deepEqual([code, err], [0, '']);
     const reported: Record<string, unknown> = JSON.parse(out);
@@ -68,7 +72,7 @@ test('backup, verify, restore on three nodes: keys, old revisions and the next r
     assert.equal(Buffer.from((await node.get('key-3')).kv?.value ?? []).toString(), 'value-43');
     assert.equal(Buffer.from((await node.get('key-3', { revision: 20 })).kv?.value ?? []).toString(), 'value-13');
   }
-  assert.equal((await nodes[0]?.put('new', 'x'))?.revision, 1_000_000_052);
+  assert.equal((await nodes[0]?.put('new', 'x'))?.revision, Number(bump) + 52);
 });
 
 test('a damaged or incomplete file is refused, and nothing is written', async (t) => {

@@ -33,7 +33,10 @@ test('a scheduled backup is reported while overdue, and its restore has every ke
   while (!/^kvorum_backup_overdue 0$/m.test(await source.metricsText())) await pause(20, 0, { signal: t.signal });
   assert.equal(messagesOf(await source.cluster.health(), 'BACKUP_OVERDUE'), '');
   await source.close();
-  const file = join(backupDir, (await readdir(backupDir)).sort()[0] ?? assert.fail());
+  const file = join(
+    backupDir,
+    (await readdir(backupDir)).filter((name) => name.endsWith('.backup')).sort()[0] ?? assert.fail(),
+  );
   assert.deepEqual([(await stat(backupDir)).mode & 0o777, (await stat(file)).mode & 0o777], [0o700, 0o600]);
 
   const [dataDir, address] = [join(folder, 'new'), `127.0.0.1:${(await freePorts(1))[0]}`];
@@ -93,7 +96,8 @@ test('recover keeps every keyspace of which a copy survives, also on another mac
     gossipAddress: '127.0.0.1:0',
   });
   await node.ready(30_000);
-  assert.match(await type(lineIn(done, /^ {2}(kvorum keyspace restore .*)$/m)), /still waits for its data/);
+  const load = `${lineIn(done, /^ {2}(kvorum keyspace restore .*)$/m)} --bump-revision ${BILLION}`;
+  assert.match(await type(load), /still waits for its data/);
   assert.deepEqual(await contentOf(node, own), [40, BILLION + 51, own]);
   assert.deepEqual(
     (await node.keyspace(own).leases()).map(({ id }) => id),
@@ -102,7 +106,7 @@ test('recover keeps every keyspace of which a copy survives, also on another mac
   assert.ok(((await node.cluster.keyspaces.describe(own)).shards[0]?.id ?? 0) > 1_000_000);
 
   const saved = await type(`recover --save ${dirOf('saved')} --data-dir ${dirOf(2)}`);
-  await type(`${lineIn(done, /^ {2}(kvorum keyspace restore .*)$/m)} ${lineIn(saved, /^ {2}(--with .*)$/m)}`);
+  await type(`${load} ${lineIn(saved, /^ {2}(--with .*)$/m)}`);
   assert.deepEqual(await contentOf(node, elsewhere), [30, BILLION + 31, elsewhere]);
   await assert.rejects(contentOf(node, lost), { code: 'UNAVAILABLE' });
 });

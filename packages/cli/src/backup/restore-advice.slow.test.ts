@@ -50,11 +50,12 @@ async function machines(t: TestContext) {
 test('a single node', async (t) => {
   const { own, restore, start, serves, folder } = await machines(t);
   const { stdout, next } = await restore(own(1));
-  assert.deepEqual(stdout.split('\n').slice(0, 4), [
+  const [, bump] = /on every other node, with --bump-revision (\d+)\./.exec(stdout) ?? assert.fail(stdout);
+  assert.doesNotMatch(stdout, /needs a larger bump/);
+  assert.deepEqual(stdout.split('\n').slice(0, 3), [
     `ok, restored node 1 of the new cluster in ${join(folder, 'node 1')}`,
     'The data has 6 records, up to revision 1000000007.',
-    'The revision was raised to 2000000007, so that fencing tokens do not go back.',
-    'Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision 2000000000.',
+    `The revision was raised to ${1_000_000_007 + Number(bump)}, so that fencing tokens do not go back.`,
   ]);
   start(next);
   await serves(1);

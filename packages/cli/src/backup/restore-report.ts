@@ -4,6 +4,7 @@ import { describeSetting, settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
 import { formatAddress } from '@kvorum/server/options/address.js';
 import { counted, inMiB } from '@kvorum/server/internal/cluster/health/words.js';
+import { raiseByDefault } from '@kvorum/server/internal/storage/snapshots/restored-state.js';
 import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine, rightsLine } from './backup-report.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 
@@ -15,7 +16,6 @@ export interface RestoreContext {
   readonly commandName: string;
 }
 
-const NEXT_BUMP_MORE = 1_000_000_000;
 const OTHER_BOOTSTRAP =
   'If another node has --bootstrap, replace that with --join and the gossip address of this node, or it creates an empty cluster.';
 
@@ -28,20 +28,24 @@ export function reportRestore(
   const cluster = context.settings.node.peers.size > 1 ? `the new cluster ${clusterId}` : 'the new cluster';
   const others = [...restored.keyspaces, ...restored.missing].filter(({ name }) => name !== restored.keyspace);
   const bump = bumpedRevision - revision;
+  // A file without a time, or from the future, gets the same bump each time.
+  const isFixed = bump > 0 && (context.flags['bumpRevision'] !== undefined || bump === raiseByDefault);
   return [
     `ok, restored node ${nodeId} of ${cluster} in ${dataDir}`,
     `${others.length === 0 ? 'The data' : 'The keyspace default'} has ${counted(records, 'record')}, up to revision ${revision}.`,
     ...(bump === 0
       ? ['The revision was not raised, so revisions and fencing tokens from after the backup will be used again.']
-      : [
-          `The revision was raised to ${bumpedRevision}, so that fencing tokens do not go back.`,
-          `Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision ${bump + NEXT_BUMP_MORE}.`,
-        ]),
+      : [`The revision was raised to ${bumpedRevision}, so that fencing tokens do not go back.`]),
+    ...(isFixed
+      ? [
+          `Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision ${bump + raiseByDefault}.`,
+        ]
+      : []),
     `The keys need about ${inMiB(memory.keyBytes)} of memory. Give a node that has all of them at least ${inMiB(memory.nodeBytes)}.`,
     ...rightsLine(restored),
     ...(restored.notes ?? []),
     '',
-    ...nextSteps(nodeId, context),
+    ...nextSteps(nodeId, bump, context),
     ...keyspaceSteps(restored, context),
   ];
 }
@@ -69,13 +73,13 @@ function keyspaceSteps(restored: RestoredNode, context: RestoreContext): readonl
   return [...(names.length === 0 ? [] : load), ...(missing.length === 0 ? [] : lacking)];
 }
 
-function nextSteps(nodeId: number, context: RestoreContext): readonly string[] {
+function nextSteps(nodeId: number, bump: number, context: RestoreContext): readonly string[] {
   const { peers, join, bootstrap, bootstrapExpect } = context.settings.node;
   const serve = `  ${serveLine(context)}`;
   const others = [...peers.keys()].filter((id) => id !== nodeId);
   if (others.length > 0) {
     return [
-      `Restore the same file on the other nodes (${others.join(', ')}), each with its own --node-id and the same --bump-revision.`,
+      `Restore the same file on the other nodes (${others.join(', ')}), each with its own --node-id and with --bump-revision ${bump}.`,
       'Then start all nodes with their usual options. This one:',
       serve,
     ];
@@ -93,7 +97,7 @@ function nextSteps(nodeId: number, context: RestoreContext): readonly string[] {
     serve,
     'If the cluster uses --join, start the other nodes after it, with empty data directories. Do not restore on them.',
     OTHER_BOOTSTRAP,
-    'If the cluster uses --peers, restore the same file on every node, with the same --bump-revision.',
+    `If the cluster uses --peers, restore the same file on every other node, with --bump-revision ${bump}.`,
   ];
 }
 

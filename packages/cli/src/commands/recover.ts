@@ -3,7 +3,7 @@
  * stopped nodes. With `--keyspace`, it repairs shards of a running cluster instead.
  */
 import { existsSync } from 'node:fs';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import { CommandError, usageError } from '../command-error.js';
 import { explainRecoveryFailure } from '../recovery/recovery-failures.js';
 import { formatPlan, formatRecovered, formatSaved } from '../recovery/format-plan.js';
@@ -11,6 +11,7 @@ import { printJson, printLines } from '../output.js';
 import { type OnlineFlags, recoverKeyspace } from '../recovery/recover-keyspace.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags } from './client-flags.js';
+import { bumpFrom } from './restore.js';
 
 interface RecoverFlags extends OnlineFlags {
   readonly apply?: boolean;
@@ -65,7 +66,7 @@ export function recoverCommand(terminal: Terminal): Command {
     .option(
       '--bump-revision <n>',
       'skip this many revisions, so that none is used twice; keep the default unless more writes than that may be lost (default: 1000000000)',
-      parseCount,
+      bumpFrom(1),
     )
     .option(
       '--accept-corrupt',
@@ -112,11 +113,4 @@ async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): 
   } catch (error) {
     throw explainRecoveryFailure(error, dataDirs, file !== undefined);
   }
-}
-
-function parseCount(text: string): number {
-  const count = Number(text);
-  if (!/^\d{1,13}$/.test(text) || count < 1 || count > 1e12)
-    throw new InvalidArgumentError('allowed: 1 to 1000000000000');
-  return count;
 }

@@ -1,6 +1,7 @@
 /** `kvorum restore`: creates a node's data directory for a new cluster from a backup, or a snapshot of etcd. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { toNodeOptions } from '@kvorum/server/options/resolve-options.js';
+import { RAISE_BY_MAX } from '@kvorum/server/internal/storage/snapshots/restored-state.js';
 import { explainBackupFailure } from '../backup/backup-failures.js';
 import { backupBytes, isEtcdSnapshot, readBackupFile } from '../backup/backup-file.js';
 import { restoreEtcdFile } from '../backup/etcd-snapshot.js';
@@ -34,7 +35,7 @@ Examples:
   kvorum restore etcd.db --data-dir /var/lib/kvorum
   kvorum restore kvorum.backup --node-id 2 --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
 
-Accepts all options of kvorum serve, and prints the next step. If the cluster uses --join, restore one node and start it first; the others join it with empty data directories. If it uses --peers, restore the same file on every node.
+Accepts all options of kvorum serve, and prints the next step. If the cluster uses --join, restore one node and start it first; the others join it with empty data directories. If it uses --peers, restore the same file on every node, with the --bump-revision that the first attempt prints.
 
 If the command is interrupted, type it again. It deletes only its own leftovers.
 
@@ -101,11 +102,13 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
 export function bumpOption(): Option {
   return new Option(
     '--bump-revision <n>',
-    'skip this many revisions, so that fencing tokens do not go back; restoring the same file again needs a larger number; 0 keeps the revision (default: 1000000000)',
-  ).argParser(parseBump);
+    'skip this many revisions, so that fencing tokens do not go back; 0 keeps the revision (default: a billion, plus 100 for each millisecond since the backup)',
+  ).argParser(bumpFrom(0));
 }
 
-function parseBump(text: string): number {
-  if (!/^\d{1,13}$/.test(text) || Number(text) > 1e12) throw new InvalidArgumentError('allowed: 0 to 1000000000000');
-  return Number(text);
+export function bumpFrom(min: number): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= RAISE_BY_MAX) return Number(text);
+    throw new InvalidArgumentError(`allowed: ${min} to ${RAISE_BY_MAX}`);
+  };
 }

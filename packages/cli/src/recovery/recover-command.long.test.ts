@@ -51,7 +51,7 @@ test('recover: errors say what to do', async (t) => {
     [['--data-dir', folder], 'usage', /either --plan or --apply\n {2}Start with --plan/],
     [['--plan', '--apply', '--data-dir', folder], 'usage', /either --plan or --apply/],
     [['--plan'], 'usage', /--data-dir/],
-    [['--apply', '--data-dir', folder, '--bump-revision', '0'], 'usage', /1 to 1000000000000/],
+    [['--apply', '--data-dir', folder, '--bump-revision', '0'], 'usage', /1 to 50000000000000/],
     [['--plan', '--data-dir', folder], 'failed', /no node data in \S+\n {2}Use the --data-dir of a node/],
     [['--plan', '--data-dir', join(folder, 'none')], 'failed', /no such directory/],
   ];

@@ -131,7 +131,8 @@ test('a restored keyspace has its history, leases and sessions, higher revisions
     await world.pass(2_000);
 
     const { revision, bumpedRevision } = await world.drive(three.restoreKeyspace('a', streamOf(backup)));
-    assert.deepEqual([revision, bumpedRevision], [4, BILLION + 4]);
+    assert.equal(revision, 4);
+    assert.ok(bumpedRevision > BILLION + 200_000 && bumpedRevision < BILLION + 300_000, 'it is two seconds old');
     assert.deepEqual(await world.drive(opened(world, one, 'a')), [1, 2, 3]);
     assert.equal((await world.drive(kv.get(bytes('short')))).kv, undefined);
     assert.deepEqual([await world.drive(valueOf(one, 'a', 2)), await world.drive(valueOf(two, 'a'))], ['a', 'leased']);

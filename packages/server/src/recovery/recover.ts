@@ -60,7 +60,7 @@ export interface RecoveryOptions {
   /** The first one is the node to recover. For each shard, the best copy in any of them is used. */
   readonly dataDirs: readonly string[];
   /**
-   * Added to revisions, log indexes and terms: more than the lost nodes can have used since. 1 to 10^12, default {@link
+   * Added to revisions, log indexes and terms: more than the lost nodes can have used since. 1 to 5 * 10^13, default {@link
    * raiseByDefault}.
    */
   readonly raiseBy?: number | undefined;

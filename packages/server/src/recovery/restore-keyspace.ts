@@ -43,7 +43,7 @@ import {
   settingsOf,
 } from '../storage/snapshots/backup-format.js';
 import { areSameSlots, containsSlots, haveSameWidth, type Slots, slotsText } from '../storage/slot-ranges.js';
-import { checkBump, clockReadingOf, raiseByDefault } from '../storage/snapshots/restored-state.js';
+import { checkBump, clockReadingOf, defaultBump, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
 import { bestCopy } from './recovery-plan.js';
 
@@ -67,7 +67,7 @@ export interface RestoreDeps {
 }
 
 export interface RestoreOptions {
-  /** Added to the revision: 0 to 10^12, default a billion. */
+  /** Added to the revision: 0 to 5 * 10^13. Default: a billion, plus 100 for each millisecond since the backup. */
   readonly bumpRevision?: number | undefined;
   /** Slots that the backup lacks begin empty. Otherwise such a backup is refused. */
   readonly allowMissing?: boolean | undefined;
@@ -100,7 +100,7 @@ export async function restoreKeyspace(
   deps: Deps,
   name: string,
   backup: AsyncIterable<Uint8Array>,
-  { bumpRevision: bump = raiseByDefault, allowMissing = false, shard }: RestoreOptions,
+  { bumpRevision: given, allowMissing = false, shard }: RestoreOptions,
 ): Promise<LoadedKeyspace> {
   const parts = readParts(backup);
   const skipTo: SkipTo = async (isWanted) => {
@@ -113,10 +113,10 @@ export async function restoreKeyspace(
   try {
     if (name === DEFAULT_KEYSPACE)
       throw invalid('keyspace', 'the keyspace default is restored offline, into a new cluster: kvorum restore FILE');
-    checkBump(bump);
+    checkBump(given ?? 0);
     await deps.requireLevel();
-    if (shard !== undefined) return await loadSuccessor(deps, name, skipTo, shard, Math.max(1, bump));
-    return await load(deps, name, skipTo, bump, allowMissing);
+    if (shard !== undefined) return await loadSuccessor(deps, name, skipTo, shard, given);
+    return await load(deps, name, skipTo, given, allowMissing);
   } catch (error) {
     throw explain(error);
   } finally {
@@ -124,7 +124,7 @@ export async function restoreKeyspace(
   }
 }
 
-async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allowMissing: boolean) {
+async function load(deps: Deps, name: string, skipTo: SkipTo, given: number | undefined, allowMissing: boolean) {
   const { env, nodeId, registry } = deps;
   const id = randomId(env.random.float());
   const requireWanted = (): void => {
@@ -132,6 +132,9 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
   };
   let shard = 0;
   let revision = 0;
+  let bump = 0;
+  let bumpedRevision = 0;
+  const nowMs = env.clock.wallMs();
   let firstSlots: Slots | undefined;
   try {
     for (let end = 0; end < slotCount; ) {
@@ -151,7 +154,9 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
         if (slots[1] === slotCount) await skipTo(() => false);
         // The other shards are the only hint at how far a missing one had come.
         const meta = content?.meta ?? { ...INITIAL_META, currentRevision: Math.max(1, revision) };
+        bump = given ?? Math.max(bump, defaultBump(content?.details, nowMs));
         await beginHistory(store, meta, bump);
+        bumpedRevision = Math.max(bumpedRevision, meta.currentRevision + bump);
         revision = Math.max(revision, meta.currentRevision);
         return content && clockReadingOf(content);
       });
@@ -168,11 +173,11 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
     shard,
     revision,
   });
-  return { name, shard, revision, bumpedRevision: revision + bump };
+  return { name, shard, revision, bumpedRevision };
 }
 
 /** If this fails, the successor's row stays unfounded until the next attempt, or a drop, ends it. */
-async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: number, raiseBy: number) {
+async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: number, given: number | undefined) {
   const { env, nodeId: founder, registry } = deps;
   const { placement: before } = await registry.read(true);
   const old = before.shards.get(of);
@@ -185,7 +190,8 @@ async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: numbe
   const part = await skipTo((one) => one.name === name && containsSlots(one.slots, old.slots));
   if (part === undefined || 'problem' in part || part.isSharded !== isSharded)
     throw invalid('body', `the backup has no shard with the ${slotsText([old.slots])} of the keyspace ${name}`);
-  const successors = [{ of, source: 'backup', raiseBy, founder }] as const;
+  // The age of the backup is not known yet. Nobody reads `raiseBy` from a row with this source.
+  const successors = [{ of, source: 'backup', raiseBy: raiseByDefault, founder }] as const;
   const { placement } = await registry.changePlacement((now) => beginSuccessors(now.placement, before, successors));
   const row = successorOf(placement, of);
   const requireWanted = (): void => {
@@ -197,6 +203,7 @@ async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: numbe
   await deps.replicas.foundCopy(loaded.shard, async (store) => {
     const content = await install(deps, part, old.slots, store, requireWanted);
     await skipTo(() => false);
+    const raiseBy = Math.max(1, given ?? defaultBump(content.details, env.clock.wallMs()));
     const raised = await beginSuccessor(env.clock, store, { of, raiseBy, firstRevision: old.firstRevision });
     loaded.revision = content.meta.currentRevision;
     loaded.bumpedRevision = raised.currentRevision;

@@ -82,9 +82,10 @@ test('one restored node: keys, history and revision are there, writes work, and 
   const { backup, clusterId } = await sourceBackup();
   const restored = await restoreBackup(reading(backup), { ...single, dataDir });
   assert.equal(restored.revision, 202);
+  assert.ok(restored.bumpedRevision >= 1_000_000_202);
   assert.equal(restored.compactRevision, 100);
   assert.notEqual(restored.clusterId, clusterId);
-  for (const revision of [1_000_000_203, 1_000_000_204]) {
+  for (const revision of [restored.bumpedRevision + 1, restored.bumpedRevision + 2]) {
     const node = await startNode({ ...single, dataDir });
     try {
       await node.ready();
@@ -104,7 +105,8 @@ test('three nodes restored from one file form a new cluster with equal states, w
   const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
   const optionsOf = (nodeId: number) => ({ ...single, nodeId, peers, dataDir: join(root, `node-${nodeId}`) });
   const ids = new Set<string>();
-  for (const nodeId of [1, 2, 3]) ids.add((await restoreBackup(reading(backup), optionsOf(nodeId))).clusterId);
+  for (const nodeId of [1, 2, 3])
+    ids.add((await restoreBackup(reading(backup), { ...optionsOf(nodeId), bumpRevision: 1e9 })).clusterId);
   assert.equal(ids.size, 1);
   assert.ok(!ids.has(clusterIdOf('kvorum', [1, 2, 3])), 'never the id of a cluster that was not restored');
   const nodes = await Promise.all([1, 2, 3].map((nodeId) => startNode(optionsOf(nodeId))));
@@ -140,8 +142,8 @@ test('a restored node refuses nodes that were not restored, or from another back
   });
   const optionsOf = (nodeId: number) => ({ ...single, nodeId, peers, dataDir: join(root, `node-${nodeId}`) });
   const ids = [
-    await restoreBackup(reading(one.backup), optionsOf(1)),
-    await restoreBackup(reading(other.backup), optionsOf(2)),
+    await restoreBackup(reading(one.backup), { ...optionsOf(1), bumpRevision: 1e9 }),
+    await restoreBackup(reading(other.backup), { ...optionsOf(2), bumpRevision: 1e9 }),
   ];
   assert.notEqual(ids[0]?.clusterId, ids[1]?.clusterId);
   const nodes = await Promise.all([1, 2, 3].map((nodeId) => startNode({ ...optionsOf(nodeId), log: logOf(nodeId) })));
@@ -174,7 +176,7 @@ test('a backup that changes during the restore, or a failing disk, leaves no dat
   await assert.rejects(restoreBackup(changing, { ...single, dataDir }), { code: 'SNAPSHOT_INCOMPLETE' });
   assert.equal(existsSync(dataDir), false);
   await restoreBackup(reading(backup), { ...single, dataDir });
-  assert.deepEqual(await filesOf(dataDir), ['FORMAT', 'IDENTITY', 'INCARNATIONS', 'shards']);
+  assert.deepEqual(await filesOf(dataDir), ['.gitignore', 'FORMAT', 'IDENTITY', 'INCARNATIONS', 'shards']);
 });
 
 async function filesOf(path: string): Promise<string[]> {

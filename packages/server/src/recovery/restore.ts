@@ -14,7 +14,13 @@ import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { defaultQuota } from '../registry/settings.js';
 import { readParts, settingsOf } from '../storage/snapshots/backup-format.js';
-import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/snapshots/restored-state.js';
+import {
+  bumpNeeded,
+  checkBump,
+  clockReadingOf,
+  defaultBump,
+  restoredMeta,
+} from '../storage/snapshots/restored-state.js';
 import { type BackupContent, verifyParts } from '../storage/snapshots/verify-backup.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
 import { beginHistory, type LoadTarget, loadShard } from './load-shard.js';
@@ -24,7 +30,7 @@ import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
-import { encodeBackupDetails } from '../storage/snapshots/backup-details.js';
+import { type BackupDetails, encodeBackupDetails } from '../storage/snapshots/backup-details.js';
 import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { asUnusable } from '../storage/directory/data-directory.js';
 import { requireRestorable } from '../storage/directory/restore-leftovers.js';
@@ -47,7 +53,8 @@ export type ReadBackup = () => AsyncIterable<Uint8Array>;
 export interface RestoreOptions extends NodeOptions {
   /**
    * Added to the revision, so that revisions and fencing tokens never go back: more than the old cluster can have used
-   * since the backup. 0 to 10^12, default {@link raiseByDefault}.
+   * since the backup. 0 to 5 * 10^13. Default: a billion, plus 100 for each millisecond since the backup.
+   * With several `peers`, all nodes need the same number; without one, the error suggests it.
    */
   readonly bumpRevision?: number | undefined;
 }
@@ -82,13 +89,13 @@ export function restoreBackup(
   options: RestoreOptions,
   deps: RecoveryDeps = {},
 ): Promise<RestoredNode> {
-  return restoreFrom(options, deps, async (bump, onRecord) => {
+  return restoreFrom(options, deps, async (bumpFor, onRecord) => {
     const { content, ofDefault: verified } = await verifyParts(read(), onRecord);
     if (verified === undefined)
       throw new SnapshotError('SNAPSHOT_OTHER_SHARD', 'the backup does not have the keyspace "default"');
     const others = [...content.keyspaces, ...content.missing].filter(({ name }) => name !== DEFAULT_KEYSPACE);
     return {
-      origin: originOf({ ...verified, meta: restoredMeta(verified.meta, bump) }),
+      origin: originOf({ ...verified, meta: restoredMeta(verified.meta, bumpFor(verified.details)) }),
       details: verified.details,
       rights: verified.rights,
       keyspaces: others.map(settingsOf),
@@ -111,9 +118,9 @@ export interface RestoreSource extends Omit<RestoredContent, 'fill'> {
 
 /** The steps of every restore. Nothing is written before `verify` resolves. */
 export async function restoreFrom(
-  { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
+  { bumpRevision: given, ...options }: RestoreOptions,
   deps: RecoveryDeps,
-  verify: (bumpRevision: number, onRecord: OnRecord) => Promise<RestoreSource>,
+  verify: (bumpFor: (details?: BackupDetails) => number, onRecord: OnRecord) => Promise<RestoreSource>,
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
   const { clusterName, dataDir, storage } = resolved;
@@ -123,12 +130,19 @@ export async function restoreFrom(
     const message = 'a node with storage in memory cannot use restored data: set the option storage to disk';
     throw new OptionError({ option: 'storage', value: storage, allowed: 'disk', message });
   }
-  checkBump(bumpRevision);
+  checkBump(given ?? 0);
   const { env, storeKind } = completeDeps(deps);
+  const nowMs = env.clock.wallMs();
+  const bumpFor = (details?: BackupDetails): number => given ?? defaultBump(details, nowMs);
   try {
     await requireRestorable(env.disk, dataDir);
     const estimate = new MemoryEstimate();
-    const source = await verify(bumpRevision, estimate.add);
+    const source = await verify(bumpFor, estimate.add);
+    const bumpRevision = bumpFor(source.details);
+    if (given === undefined && source.details !== undefined && founder.voters.length > 1)
+      throw bumpNeeded(
+        `with the option peers, all nodes must raise the revision by the same number. Restore each of them with --bump-revision ${bumpRevision}`,
+      );
     let content: BackupContent | undefined;
     const fill = async (storesPath: string): Promise<void> => {
       content = await fillStores({ env, storeKind }, storesPath, source, { ...resolved, bumpRevision });

@@ -136,21 +136,21 @@ test('the history of a backup ages from the restore', () =>
     const backup = await world.backupOf(source);
     world.machine(1).kill();
     await world.pass(20_000);
-    const node = await restored(world, backup);
+    const node = await restored(world, backup, { bumpRevision: BILLION });
     await world.pass(9_000);
     assert.equal(await valueAt(world, node, 2), 'v1');
     await world.pass(4_000);
     await assertInGap(world, node, 2, BILLION + 6);
   }));
 
-test('a bump is a whole number from 0, which keeps the revision, to 10^12', () =>
+test('a bump is a whole number from 0, which keeps the revision, to 5 * 10^13', () =>
   inWorld(async (world) => {
     const backup = await fixture('90546b2b');
-    for (const bumpRevision of [0, 1, 1e12]) {
+    for (const bumpRevision of [0, 1, 5e13]) {
       const node = await restored(world, backup, { bumpRevision });
       assert.equal((await world.drive(node.put(key, ''))).revision, 7 + bumpRevision);
     }
-    for (const bumpRevision of [-1, 0.5, 1e12 + 1, Number.NaN]) {
+    for (const bumpRevision of [-1, 0.5, 5e13 + 1, Number.NaN]) {
       await assert.rejects(world.machine(1).restore(backup, { bumpRevision }), { code: 'INVALID_OPTION' });
     }
   }));

@@ -72,7 +72,7 @@ test('a restored node that never had a majority is closed after its recovery, an
   const backup = await Readable.from((await node.kv.backup()).chunks).toArray();
   const dataDir = await temporaryDirectory();
   const peers = await threePeers();
-  await restoreBackup(() => Readable.from(backup), { dataDir, nodeId: 1, peers });
+  await restoreBackup(() => Readable.from(backup), { dataDir, nodeId: 1, peers, bumpRevision: 1e9 });
   await (await startNode({ ...onDisk, dataDir, nodeId: 1, peers })).close();
   await applyRecovery({ dataDirs: [dataDir] });
   const recovered = await startWithRights(t, { ...onDisk, storage: 'disk', dataDir, gossipAddress: '127.0.0.1:0' });

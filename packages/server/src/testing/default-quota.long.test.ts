@@ -108,7 +108,7 @@ for (const keyspace of [undefined, 'default']) {
     };
     await cluster.drive(read());
     for (const machine of cluster.machines) machine.kill();
-    for (const machine of cluster.machines) await machine.restore(backup);
+    for (const machine of cluster.machines) await machine.restore(backup, { bumpRevision: 1e9 });
     await cluster.restart(1);
     assert.equal(cluster.replica(1, DEFAULT_SHARD)?.machine?.quota?.maxBytes, MAX_BYTES);
     for (const id of [2, 3]) await cluster.restart(id);

@@ -87,7 +87,7 @@ test('a restored backup has the time to live', async (t) => {
   };
   await cluster.drive(read());
   for (const id of IDS) await cluster.machine(id).stop();
-  for (const id of IDS) await cluster.machine(id).restore(backup);
+  for (const id of IDS) await cluster.machine(id).restore(backup, { bumpRevision: 1e9 });
   for (const id of IDS) cluster.machine(id).start();
   await cluster.start();
   const { ttlMs = 0 } = await cluster.drive(cluster.node(cluster.leader() ?? 0).kv.get(key));

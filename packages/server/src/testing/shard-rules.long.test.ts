@@ -363,7 +363,8 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     };
     const machine = rig.machine(9);
     const { capacityBytes } = machine.disk;
-    const restore = () => rig.drive(restoreBackup(read, { ...options, dataDir: 'data' }, machine.offline()));
+    const restore = () =>
+      rig.drive(restoreBackup(read, { ...options, dataDir: 'data', bumpRevision: 1e9 }, machine.offline()));
     if (rig.keyspace === 'default') {
       machine.disk.capacityBytes = 3 * MIB;
       await assert.rejects(restore(), /the disk is full.*Free some space/);
@@ -377,7 +378,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
       await assert.rejects(rig.drive(node.restoreKeyspace(rig.keyspace, read())), /disk/);
       machine.disk.capacityBytes = capacityBytes;
       await rig.until(() => !isFull(node.status()), 'room');
-      await rig.drive(node.restoreKeyspace(rig.keyspace, read()));
+      await rig.drive(node.restoreKeyspace(rig.keyspace, read(), { bumpRevision: 1e9 }));
     }
     await rig.pass(2_000);
     const { count, revision } = await rig.drive(node.keyspace(rig.keyspace).count());

@@ -14,6 +14,7 @@ import { noProbe } from '@kvorum/server/internal/env/no-probe.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
 import { restoreBackup } from '@kvorum/server/internal/recovery/restore.js';
+import { raiseByDefault } from '@kvorum/server/internal/storage/snapshots/restored-state.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
@@ -314,7 +315,8 @@ export class Machine {
     async function* read(): AsyncGenerator<Uint8Array> {
       yield* backup;
     }
-    await this.runTool((deps) => restoreBackup(read, this.#options(), deps));
+    const bumpRevision = hasPeers(this.#deps.knobs) ? raiseByDefault : undefined;
+    await this.runTool((deps) => restoreBackup(read, { ...this.#options(), bumpRevision }, deps));
   }
 
   /** Runs a command while the node is stopped. Then the power fails: the result must be durable. */

@@ -37,8 +37,8 @@ export const historyBugs = {
     changes: [
       {
         file: 'server/src/recovery/restore.ts',
-        find: 'bumpRevision = raiseByDefault,',
-        replace: 'bumpRevision = planted ? 0 : raiseByDefault,',
+        find: 'given ?? defaultBump(details, nowMs);',
+        replace: 'planted ? 0 : (given ?? defaultBump(details, nowMs));',
       },
     ],
   },

@@ -7,7 +7,7 @@
  *   `skipUnavailable` leaves out shards that do not answer, `serializable` needs no quorum, and `format=2` rules out
  *   format 1. The headers have the revision of `default` and, if that is all, `X-Kvorum-Bytes-Estimate`.
  * - `POST /restore?keyspace=NAME` loads that keyspace from the backup in the body; it serves once it is `active`.
- *   `bumpRevision=N` replaces the default of a billion. With `allowMissing`, slots that the backup lacks begin empty.
+ *   `bumpRevision=N` replaces the default raise. With `allowMissing`, slots that the backup lacks begin empty.
  * - `GET /recover?keyspace=NAME` lists shards without a majority, until they are repaired. `POST` with their
  *   `lostNodes=4,5` begins the repair, and takes `acceptCorrupt`, `bumpRevision` and `withoutCopy=empty` or `backup`.
  *   After the latter, send the backup to `/restore` with `shard=ID`.

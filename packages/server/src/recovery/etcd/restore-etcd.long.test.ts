@@ -92,9 +92,12 @@ test("a copy of the database of etcd 3.4 is restored, and outlives kvorum's own 
   await restoreEtcdSnapshot(unchecked(Buffer.concat([fixture('3.4.db').subarray(0, -32), Buffer.alloc(8192)])), first);
   const chunks: Uint8Array[] = [];
   for await (const chunk of (await (await started(t, first)).kv.backup()).chunks) chunks.push(chunk);
-  await restoreBackup(async function* () {
-    yield* chunks;
-  }, second);
+  await restoreBackup(
+    async function* () {
+      yield* chunks;
+    },
+    { ...second, bumpRevision: 1e9 },
+  );
   const node = await started(t, second);
   assert.deepEqual(await answersOf(node), expected('3.4'));
   const longer = `${PASSWORDS.web} and what bcrypt ignores`;

@@ -30,12 +30,12 @@ export async function restoreEtcdSnapshot(
   deps: RecoveryDeps = {},
 ): Promise<RestoredNode & { readonly notes: readonly string[] }> {
   const notes: string[] = [];
-  const restored = await restoreFrom(options, deps, async (bump, onRecord) => {
+  const restored = await restoreFrom(options, deps, async (bumpFor, onRecord) => {
     const bolt = new BoltFile(file);
     const hash = verifiedHash(file, bolt);
     const rights = readRights(bolt, notes);
     return {
-      origin: backupOrigin(hash, new TextEncoder().encode(String(bump))),
+      origin: backupOrigin(hash, new TextEncoder().encode(String(bumpFor()))),
       rights,
       async load({ store, dataDir, hasRoom }) {
         const { meta, records, leases, largestBytes } = await copyKeys(bolt, async (batch) => {

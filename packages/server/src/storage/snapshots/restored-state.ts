@@ -4,14 +4,37 @@ import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { OptionError } from '../../options/option-error.js';
 import type { ClockReading } from '../directory/clock-reading.js';
+import type { BackupDetails } from './backup-details.js';
 import type { SnapshotContent } from './snapshot-decoder.js';
 
-/** By how much a restore or a recovery raises revisions: more than a cluster writes in a day. */
+/** By how much a recovery raises revisions. A restore adds 100 for each millisecond since the backup. */
 export const raiseByDefault = 1_000_000_000;
-/** Leaves room for many recoveries of this size below 2^53. */
-export const RAISE_BY_MAX = 1_000_000_000_000;
+/** More than a shard can write. */
+const REVISIONS_PER_MS = 100;
+/** Enough for a backup of 15 years, and half of the 36^9 revisions that fit into the name of a job. */
+export const RAISE_BY_MAX = 50_000_000_000_000;
 /** A bump goes no further, which leaves as many revisions for writes below 2^53. */
 export const REVISION_MAX = 2 ** 52;
+
+/**
+ * More than the old cluster, or an earlier restore of this backup, can have used by now.
+ * @param details missing in old backups and in snapshots of etcd, whose age is unknown
+ * @throws OptionError if one of the two clocks must be wrong
+ */
+export function defaultBump(details: Pick<BackupDetails, 'wallClockMs'> | undefined, nowMs: number): number {
+  const ageMs = Math.max(0, Math.floor(nowMs - (details?.wallClockMs ?? nowMs)));
+  const bump = raiseByDefault + REVISIONS_PER_MS * ageMs;
+  if (bump <= RAISE_BY_MAX) return bump;
+  throw bumpNeeded(
+    `the backup seems to be more than 15 years old, so the clock of this machine is wrong, or that of the backup was. Correct the clock, or add --bump-revision with more revisions than were used since the backup`,
+  );
+}
+
+/** The error for a restore that cannot choose its own bump. */
+export function bumpNeeded(message: string): OptionError {
+  const allowed = `a whole number from 0 to ${RAISE_BY_MAX}`;
+  return new OptionError({ option: 'bumpRevision', value: undefined, allowed, message });
+}
 
 /** @throws OptionError */
 export function checkBump(value: number, max = RAISE_BY_MAX): void {

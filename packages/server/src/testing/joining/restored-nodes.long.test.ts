@@ -87,7 +87,7 @@ test('from its first moment, a restored node never denies a keyspace of its back
     const rightsOn = (number: number) => world.machine(number).life?.rights ?? assert.fail('no rights');
     await world.drive(addUser(rightsOn(9), 'ann', ['read', 'a', 'orders']));
     const backup = await world.backupOf(source);
-    for (const nodeId of [1, 2, 3]) await world.machine(nodeId).restore(backup);
+    for (const nodeId of [1, 2, 3]) await world.machine(nodeId).restore(backup, { bumpRevision: 1e9 });
     const node = await world.start(1, { nodeId: 1, peers });
     assert.equal(rightsOn(1).keyspaceId('orders'), rightsOn(9).keyspaceId('orders'), 'its grants count');
     const [orders, { keyspaces }] = [node.keyspace('orders'), node.cluster];
@@ -121,7 +121,7 @@ test('nodes that were restored without options form a cluster of peers', () =>
     const backup = await backupIn(world);
     const nodes: KvorumNode[] = [];
     for (const nodeId of [1, 2, 3]) {
-      await world.machine(nodeId).restore(backup);
+      await world.machine(nodeId).restore(backup, { bumpRevision: 1e9 });
       nodes.push(await world.start(nodeId, { nodeId, peers }));
     }
     await assertOneCluster(world, nodes);
@@ -142,7 +142,7 @@ test('peers that were restored with different bumps say so, and never serve', ()
 
 test('a node that was restored as one of several peers does not start alone, and a learner not at all', () =>
   inWorld(async (world) => {
-    await world.machine(1).restore(await backupIn(world), { nodeId: 1, peers });
+    await world.machine(1).restore(await backupIn(world), { nodeId: 1, peers, bumpRevision: 1e9 });
     await assert.rejects(world.start(1, { join: '10.0.0.2', role: 'learner' }), /restored from a backup.*must vote/);
     await assert.rejects(world.start(1, {}), { code: 'DATA_DIR_OTHER_CLUSTER' });
     assert.equal((await world.start(1, { nodeId: 1, peers })).status().state, 'forming');

@@ -27,7 +27,9 @@ async function restoreAndCut(
     cut = [{ disk: disk.cut(scene.random), stores: stores.cut(scene.random) }, name];
     env.kill();
   });
-  const done = await scene.drive(restoreBackup(reading(chunks), cutNodeOptions, { env, storeKind: stores }));
+  const done = await scene.drive(
+    restoreBackup(reading(chunks), { ...cutNodeOptions, bumpRevision: 1e9 }, { env, storeKind: stores }),
+  );
   assert.equal(done === undefined, cut !== undefined);
   return cut;
 }

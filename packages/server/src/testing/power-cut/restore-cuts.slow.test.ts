@@ -16,7 +16,13 @@ test('the first start of a restored node with join can be interrupted at each fa
   const names = new Set<Failpoint>();
   for (let passed = 0; ; passed += 1) {
     const [disk, stores] = [new MemoryDisk(), new MemoryStoreDisk()];
-    await scene.drive(restoreBackup(reading(chunks), cutNodeOptions, { env: scene.env(disk), storeKind: stores }));
+    await scene.drive(
+      restoreBackup(
+        reading(chunks),
+        { ...cutNodeOptions, bumpRevision: 1e9 },
+        { env: scene.env(disk), storeKind: stores },
+      ),
+    );
     let hits = 0;
     let rest: Rest | undefined;
     const env = scene.env(disk, (name) => {
