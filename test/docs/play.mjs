@@ -22,7 +22,7 @@ const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^repa
 const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.long.test.mjs runs it'],
   [/^README: etcdctl /, 1, 'snippets.long.test.mjs runs it'],
-  [/^(README|upgrading): (npm run pack|npm install|npx kvorum demo$)/, 4, 'scripts/pack-test.mjs runs them'],
+  [/^README: (npm run pack|npm install|npx kvorum demo$)/, 3, 'scripts/pack-test.mjs runs them'],
   [
     /^(README|testing): npm (test|run test:all|run check|run sim|run leak-test)/,
     9,

@@ -98,7 +98,7 @@ export const errorTable = {
    */
   TOO_MANY_KEYSPACES: { http: 409, grpc: 8, retryable: false },
   /**
-   * Too few nodes have [room](limits.md#clusters) for more replicas.
+   * More replicas would pass a node's [limit](limits.md#clusters) or [room](memory.md#room-for-the-loss-of-a-node).
    * @advice Ask for fewer shards or replicas, drop a keyspace, or add nodes.
    */
   TOO_MANY_REPLICAS: { http: 409, grpc: 8, retryable: false },
