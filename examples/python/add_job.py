@@ -12,7 +12,7 @@ NODES = os.environ.get("KVORUM_ENDPOINTS", "127.0.0.1:2379").split(",")
 
 def call(queue, route, parameters, body=None):
     """Tries the nodes in turn."""
-    query = urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote)
+    query = urllib.parse.urlencode(parameters)
     path = f"/queues/{urllib.parse.quote(queue, safe='')}/{route}?{query}"
     for node in NODES * 5:
         url = (node if "://" in node else f"http://{node}") + path

@@ -1,6 +1,6 @@
 /**
  * Percent-decoding to bytes. A request target has one character per byte (latin1), so that a key can have any bytes.
- * `+` is a plus sign. Paths are never normalised: `//`, `.` and `..` are part of the key.
+ * Paths are never normalised: `+`, `//`, `.` and `..` are part of the key.
  */
 import { Buffer } from 'node:buffer';
 import type { KvorumError } from '@kvorum/protocol';

@@ -28,13 +28,13 @@ export function mentions(queryText: string | undefined, name: string): boolean {
 }
 
 /**
- * Parses what follows `?`; undefined without a query. Fails with INVALID_ARGUMENT naming the parameter and what is
- * allowed.
+ * Parses what follows `?`; undefined without a query. `+` is a space, as the usual libraries write it. Fails with
+ * INVALID_ARGUMENT naming the parameter and what is allowed.
  */
 export function parseQuery<Query>(text: string | undefined, parameters: QueryParameters<Query>): Partial<Query> {
   if (text === undefined || text === '') return noQuery;
   const query: Partial<Query> = {};
-  for (const part of text.split('&')) {
+  for (const part of text.replaceAll('+', ' ').split('&')) {
     if (part === '') continue;
     const equals = part.indexOf('=');
     const name = parseText(equals < 0 ? part : part.slice(0, equals), 'the query');
