@@ -15,6 +15,7 @@ import { auditRowOf } from '../grpc/method-row.js';
 import { admitCall } from '../grpc/served-calls.js';
 import { AUTH_BODY_BYTES_MAX } from '../http/auth-routes.js';
 import { jsonBytesMax, readBody } from '../http/body.js';
+import { refuseHiddenPage } from '../http/cross-site.js';
 import { drained } from '../http/drained.js';
 import type { Exchange } from '../http/exchange.js';
 import { retryAfter } from '../http/gate-entry.js';
@@ -112,6 +113,7 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
     // A caller without any right must not make the node read and parse a large body.
     const caller = !isOpen && deps.authorizer.isOn ? await admitCall(deps, call, 'user') : 'anonymous';
     exchange.audited?.identify(caller);
+    if (!isOpen) refuseHiddenPage(exchange.request, deps.hostNames, caller);
   } catch (error) {
     return sendStatus(exchange, etcdStatus(exchange.publicError(error), call), method.kind !== 'unary');
   }

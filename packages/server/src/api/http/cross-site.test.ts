@@ -55,7 +55,7 @@ test('over http, where browsers do not mark requests between sites, a page of an
   }
 });
 
-test('without browserHosts, a browser can read at any host name, but not write', async (t) => {
+test('without browserHosts, a browser neither reads nor writes at another host name', async (t) => {
   const api = await startTestApi(t, { demoRoutes: true });
   await api.call('PUT', '/kv/a', { body: 'before' });
   const headers = { host: 'kv.example', 'user-agent': 'Mozilla/5.0 (X11)' };
@@ -63,8 +63,8 @@ test('without browserHosts, a browser can read at any host name, but not write',
     const { status, error } = await api.call(method, path, { headers });
     assert.deepEqual([status, error['field']], [400, 'Host'], `${method} ${path}`);
   }
-  for (const path of ['/kv/a', '/kv/?prefix=', '/Get/a'])
-    assert.match((await api.call('GET', path, { headers })).text, /before/, path);
+  for (const path of ['/kv/a', '/kv/?prefix=', '/Get/a', '/kv/?watch&from=1', '/backup'])
+    assert.match((await api.call('GET', path, { headers })).text, /browsers are not allowed to read/, path);
 });
 
 test('a foreign host name is refused for a write before the route is looked up', async (t) => {

@@ -3,7 +3,9 @@
  * use them: by a cross-site request, which browsers mark, or through a host name that points to this machine (DNS
  * rebinding), which the `Host` header shows.
  */
+import { isLoopback } from '../../options/address.js';
 import type { ResolvedNodeOptions } from '../../options/node-options.js';
+import { type Caller, isEarly } from '../../rights/caller.js';
 import type { HttpRequest } from './exchange.js';
 import { invalidWith } from './invalid.js';
 
@@ -23,7 +25,8 @@ export function refuseCrossSite({ headers }: Pick<Head, 'headers'>): void {
     );
 }
 
-type OwnHosts = Pick<ResolvedNodeOptions, 'clientAddress' | 'advertiseClientAddress' | 'opsAddress' | 'browserHosts'>;
+/** Names that no site can register: those without a dot, as in Compose, and those of private networks. */
+const privateName = /^[^.]*$|\.(svc|cluster\.local|internal)\.?$/;
 
 /** The host names of a node, in lower case. */
 export interface HostNames {
@@ -31,48 +34,54 @@ export interface HostNames {
   readonly own: readonly string[];
   /** The option `browserHosts`. */
   readonly trusted: readonly string[];
+  /** Whether programs are held to these names, too: on a node for this machine or for a trial, without TLS. */
+  readonly isStrict?: boolean;
 }
 
-export function hostNamesOf(options: OwnHosts): HostNames {
-  const { clientAddress, advertiseClientAddress, opsAddress, browserHosts } = options;
+export function hostNamesOf(options: ResolvedNodeOptions): HostNames {
+  const { clientAddress, advertiseClientAddress, opsAddress, browserHosts, demoRoutes, tlsCert } = options;
   const addresses = [clientAddress, advertiseClientAddress, opsAddress];
   return {
     own: addresses.flatMap((address) => address?.host.toLowerCase() ?? []),
     trusted: browserHosts.map((name) => name.toLowerCase()),
+    isStrict: tlsCert === undefined && (demoRoutes || isLoopback(clientAddress?.host ?? '')),
   };
 }
 
-/**
- * Throws if a browser uses a host name that may not be this node's, or posts from a page of another site. Reads are
- * checked only if `browserHosts` is set or rights are on, because pages may read through a proxy whose name the node
- * does not know.
- */
-export function refuseForeignHost(
-  { method, headers }: Head,
-  isWrite: boolean,
-  names: HostNames,
-  areRightsOn = false,
-): void {
-  const { trusted } = names;
-  if ((!isWrite && !areRightsOn && trusted.length === 0) || !isBrowser(headers)) return;
+/** Throws if a browser uses a host name that may not be this node's, or posts from a page of another site. */
+export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, names: HostNames): void {
+  if (!isBrowser(headers)) return;
   const { host = '', origin } = headers;
   const name = hostOf(host);
-  if (!isOwn(name, names)) {
-    const shown = JSON.stringify(name.slice(0, 253));
-    const message = `browsers are not allowed to ${isWrite ? 'change' : 'read'} anything through the host name ${shown}; if the name is yours, add it to the option browserHosts`;
-    const allowed = 'an IP address, localhost, the host of advertiseClientAddress, and names in browserHosts';
-    throw invalidWith('Host', message, allowed);
-  }
+  if (!isOwn(name, names)) refuseName(`browsers are not allowed to ${isWrite ? 'change' : 'read'} anything`, name);
   // Over plain HTTP, browsers send Sec-Fetch-Site only to localhost, so Origin is checked. Writes other than POST need
   // a CORS preflight, which nodes never allow.
   if (method !== 'POST' || origin === undefined || headers['sec-fetch-site'] !== undefined) return;
   const from = origin.replace(/^https?:\/\//, '').toLowerCase();
-  if (from === host.toLowerCase() || trusted.includes(hostOf(from))) return;
+  if (from === host.toLowerCase() || names.trusted.includes(hostOf(from))) return;
   throw invalidWith(
     'Origin',
     `cross-site writes from a browser are refused (Origin: ${origin.slice(0, 253)}); to allow a site of yours, add its host name to the option browserHosts`,
     'an Origin with the address in the header Host, or with a name in the option browserHosts',
   );
+}
+
+/**
+ * A page can set its own `User-Agent`, and then looks like a program. So this throws for any request at a name that a
+ * site could own, unless it has a user's credentials, which such a page lacks.
+ * @param caller `anonymous` while rights are off
+ */
+export function refuseHiddenPage({ headers }: Pick<Head, 'headers'>, names: HostNames, caller: Caller): void {
+  if (names.isStrict !== true || (caller !== 'anonymous' && !isEarly(caller))) return;
+  const name = hostOf(headers.host ?? '');
+  if (!isOwn(name, names) && !privateName.test(name))
+    refuseName('to keep other web sites out, this node does not answer', name);
+}
+
+function refuseName(what: string, name: string): never {
+  const message = `${what} through the host name ${JSON.stringify(name.slice(0, 253))}; if the name is yours, add it to the option browserHosts`;
+  const allowed = 'an IP address, localhost, the host of advertiseClientAddress, and names in browserHosts';
+  throw invalidWith('Host', message, allowed);
 }
 
 /** Whether the request may be from a page of another site that reads the answer. */

@@ -9,7 +9,7 @@ import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
 import { beginAudit } from './audited-routes.js';
 import { Exchange, type HttpRequest, type HttpResponse } from './exchange.js';
-import { refuseForeignHost } from './cross-site.js';
+import { refuseForeignHost, refuseHiddenPage } from './cross-site.js';
 import { invalid } from './invalid.js';
 import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import type { CompleteHttpOptions } from './options.js';
@@ -57,7 +57,7 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   const isGuarded = deps.authorizer.isOn;
   // Some monitoring services send a browser's User-Agent. So probes are exempt, and so are metrics while rights are off.
   if (route?.group !== 'ops' || (isGuarded && route.access !== 'open'))
-    refuseForeignHost(request, mayWrite, options.hostNames, isGuarded);
+    refuseForeignHost(request, mayWrite, options.hostNames);
   const isFound = route !== undefined && isOnPort(route, method, options);
   if (!isGuarded && !(isFound && isServed)) checkHeaders(exchange, route, deps, mayWrite);
   if (!isFound) {
@@ -106,6 +106,10 @@ function serveRoute(exchange: Exchange, route: Route, deps: RouteDeps, mayWrite:
   // A handler would wait for the end of a response that has ended already.
   if (exchange.isGone) return undefined;
   if (exchange.audited !== undefined) exchange.audited.isAdmitted = route.access !== 'open';
+  // After the caller is admitted, so that a program that sends its password only when asked gets its 401. Open routes
+  // serve no keys, except etcd's, which check this themselves.
+  if (route.access !== 'open' && route.group !== 'ops' && !deps.isOpsPort)
+    refuseHiddenPage(exchange.request, deps.hostNames, deps.authorizer.isOn ? exchange.caller : 'anonymous');
   checkHeaders(exchange, route, deps, mayWrite);
   return route.serve(exchange, deps);
 }
