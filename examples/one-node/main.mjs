@@ -3,7 +3,7 @@
 import { startNode } from 'kvorum';
 
 const dataDir = process.argv[2] ?? './one-node-data';
-const kv = await startNode({ dataDir, clientAddress: 'off' });
+const kv = await startNode({ dataDir });
 await kv.ready();
 
 // Keys and values are text or bytes. When the call resolves, the value is on disk.

@@ -7,9 +7,7 @@ const ports = given.length === 3 ? given : ['23801', '23802', '23803'];
 const peers = Object.fromEntries(ports.map((port, at) => [at + 1, `127.0.0.1:${port}`]));
 
 // Start all nodes before waiting for one: a new cluster needs all of them.
-const nodes = await Promise.all(
-  [1, 2, 3].map((nodeId) => startNode({ nodeId, peers, storage: 'memory', clientAddress: 'off' })),
-);
+const nodes = await Promise.all([1, 2, 3].map((nodeId) => startNode({ nodeId, peers, storage: 'memory' })));
 await Promise.all(nodes.map((node) => node.ready(30_000)));
 console.log(`${nodes.length} nodes are ready`);
 

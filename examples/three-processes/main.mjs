@@ -16,7 +16,6 @@ const node = await startNode({
   join: ports.map((port) => `127.0.0.1:${port}`),
   gossipAddress: `127.0.0.1:${ports[Number(name) - 1]}`,
   peerAddress: '127.0.0.1:0',
-  clientAddress: 'off',
   // If three nodes find no cluster, they create one.
   bootstrapExpect: 3,
 });

@@ -3,8 +3,13 @@
  * `client/src/kv-interface.long.test.ts`.
  */
 import assert from 'node:assert/strict';
+import { Socket } from 'node:dgram';
 import { rename } from 'node:fs/promises';
+import { Server } from 'node:net';
 import { test } from 'node:test';
+import { connect } from '@kvorum/client';
+import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
+import { freePorts } from '../testing/free-ports.js';
 import { startNode } from './node.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
@@ -74,4 +79,48 @@ test('a node on disk writes, closes and starts again under fake timers', async (
     assert.equal((await node.increment('starts')).value, starts);
     await node.close();
   }
+});
+
+test('a node opens no port unless it is asked to', async (t) => {
+  const dataDir = await temporaryDirectory();
+  const listen = t.mock.method(Server.prototype, 'listen');
+  const bind = t.mock.method(Socket.prototype, 'bind');
+  for (const [options, ports] of [
+    [{ dataDir }, 0],
+    [{ dataDir, clientAddress: undefined }, 0],
+    [{ storage: 'memory' }, 0],
+    [{ storage: 'memory', clientAddress: '127.0.0.1:0' }, 1],
+  ] as const) {
+    listen.mock.resetCalls();
+    const node = await startNode(options);
+    await node.set('a', '1');
+    await node.close();
+    // The lock of a directory listens at a path.
+    const onPorts = listen.mock.calls.filter(({ arguments: [at] }) => typeof at === 'number' || 'port' in Object(at));
+    assert.deepEqual([onPorts.length, bind.mock.callCount()], [ports, 0], JSON.stringify(options));
+  }
+});
+
+test('a cluster without client ports shards its keys, is healthy, and advertises only the port that exists', async (t) => {
+  const ports = await freePorts(3);
+  const peers = Object.fromEntries(ports.map((port, at) => [at + 1, `127.0.0.1:${port}`]));
+  const nodes = await Promise.all(
+    [{ clientAddress: '127.0.0.1:0' }, {}, {}].map((own, at) =>
+      startNode({ nodeId: at + 1, peers, storage: 'memory', ...own }),
+    ),
+  );
+  t.after(() => Promise.all(nodes.map((node) => node.close())));
+  const [open, closed] = nodes;
+  assert.ok(open?.clientAddress !== undefined && closed !== undefined);
+  await Promise.all(nodes.map((node) => node.ready()));
+  await closed.cluster.keyspaces.create('wide', { shards: 4 });
+  await closed.keyspace('wide').setMany({ a: '1', b: '2', c: '3' });
+  const client = await connect(open.clientAddress);
+  t.after(() => client.close());
+  assert.equal(await client.keyspace('wide').count(), 3);
+  assert.deepEqual(
+    (await client.servers()).map(({ address }) => address),
+    [open.clientAddress],
+  );
+  await waitFor(async () => (await closed.cluster.health()).status === 'ok', 'a healthy cluster');
 });

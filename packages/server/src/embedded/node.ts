@@ -12,6 +12,11 @@ import { startUnlessOpen } from './open-directories.js';
 
 /** The options of a node, with the same names as in a configuration file, and those that only a program can give. */
 export interface StartOptions extends Omit<ServerOptions, 'log'>, Pick<ClientOptions, 'strictJson' | 'spans'> {
+  /**
+   * Address for other programs, `host:port`; port 0 uses a free one. Default: `off`, which opens no client port. With
+   * `advertiseClientAddress`, the default is `127.0.0.1:2379`.
+   */
+  readonly clientAddress?: string | undefined;
   /** Where log lines go, such as `console`. Default: no logging. */
   readonly log?: ServerOptions['log'] | PlainLog;
 }
@@ -37,20 +42,22 @@ export interface KvorumNode extends Kv, Pick<ServerNode, NodeParts> {
 }
 
 /**
- * Starts a node in this process and resolves when it listens. It may still be waiting for its cluster (see `ready`),
+ * Starts a node in this process and resolves when it runs. It may still be waiting for its cluster (see `ready`),
  * and calls wait, too. With `join` it resolves when a cluster has admitted the node, however long that takes.
  *
  * Rejects with an `OptionError`, `DataDirectoryError`, `KvorumError` (address in use) or `NodeFailedError`. If the
  * process may open too few files, the error has the code `OPEN_FILES_LIMIT`.
  *
  * @example
- * const kv = await startNode({ dataDir: './data', clientAddress: 'off' });
+ * const kv = await startNode({ dataDir: './data' });
  * await kv.set('greeting', 'hello');
  * console.log((await kv.get('greeting'))?.text());
  * await kv.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<KvorumNode> {
   const { log, strictJson, spans, ...others } = options;
+  // Every user of the machine can reach a port, also those who may not read the data directory.
+  if (others.advertiseClientAddress === undefined) others.clientAddress ??= 'off';
   const clientOptions = ownClientOptions({ strictJson, spans });
   const env = createRealEnv({ log: log === undefined ? silentLog : logOver(log) });
   const node = await startUnlessOpen(others, () => startServerNode(others, { env }));
