@@ -8,6 +8,7 @@ import { diagnose } from '../../packages/server/dist/cluster/health/diagnose.js'
 import { nameOf } from '../../packages/server/dist/cluster/health/words.js';
 import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
+import { requireSoon } from '../lib/until.mjs';
 import { newPage, node, press, skip, useNode } from './browser.mjs';
 
 let actions = 0;
@@ -94,6 +95,7 @@ test('a page switches to another node only after its failure message is dismisse
   await press(page, 'Close');
   await fail();
   await failureOn(page).waitFor();
+  members[0].clientAddress = node.clientAddress;
   members[1].clientAddress = opsAddress;
   await page.locator('.card').getByText(opsAddress).waitFor();
   await page.route(`http://${node.clientAddress}/cluster/live`, (route) => route.abort());
@@ -105,6 +107,21 @@ test('a page switches to another node only after its failure message is dismisse
   assert.equal(new URL(page.url()).host, node.clientAddress);
   await press(page, 'Dismiss');
   await page.waitForURL(`http://${opsAddress}/ui/`);
+});
+
+test('a page behind a tunnel does not switch to another port of its machine', { skip }, async (t) => {
+  const { page, members } = await openThreeNodes(t);
+  const asked = [];
+  await page.route('**/livez', (route) => {
+    asked.push(new URL(route.request().url()).host);
+    return route.abort();
+  });
+  members[1].clientAddress = opsAddress;
+  members[2].clientAddress = 'node3.test:2379';
+  await page.locator('.card').getByText('node3.test:2379').waitFor();
+  await page.route(`http://${node.clientAddress}/cluster/live`, (route) => route.abort());
+  await requireSoon(() => asked.length > 0, 'the page to look for another node', { timeoutMs: 30_000 });
+  assert.deepEqual([...new Set(asked)], ['node3.test:2379']);
 });
 
 test('no node can be added without a leader, even from an open dialog', { skip }, async (t) => {

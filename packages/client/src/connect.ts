@@ -48,5 +48,5 @@ export function createClient(
   if (deps !== undefined && tls !== undefined) {
     throw invalidArgument('tls', 'createClient() cannot add TLS to your own connections; leave out its third argument');
   }
-  return new Client(deps ?? createNodeDeps({ ...resolved, seeds, tls }), seeds, resolved);
+  return new Client(deps ?? createNodeDeps({ ...resolved, seeds, tls }), seeds, { ...resolved, tls });
 }

@@ -49,10 +49,9 @@ export class Keyspaces {
       },
     };
     const { zone, keyspace } = options;
-    const servers = new Servers(
-      { clock: upkeep.clock, connections: withCredentials(upkeep, options) },
-      { seeds, zone, keyspace },
-    );
+    const connections = withCredentials(upkeep, options);
+    const hasPlainCredentials = connections !== upkeep.connections && !options.tls;
+    const servers = new Servers({ clock: upkeep.clock, connections }, { seeds, zone, keyspace, hasPlainCredentials });
     this.main = new KeyspaceParts(this.#client, servers);
     this.#byName.set(keyspace, this.main);
     if (deps.isLazy !== true) this.#start();

@@ -20,11 +20,14 @@ const HEAD_START_MS = 250;
 const OWN_SERVERS_AWAIT_MS = 3_000;
 
 const everyInterface = /^(?:0\.0\.0\.0|\[?::\]?):\d+$/;
+const loopback = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\]):(\d+)$/i;
 
 export interface ServersOptions {
   readonly seeds: readonly string[];
   readonly zone: string | undefined;
   readonly keyspace: string;
+  /** Whether the client has credentials, and no TLS to show who gets them. */
+  readonly hasPlainCredentials?: boolean;
 }
 
 /** A server's answer to GetServers. */
@@ -43,6 +46,11 @@ export class Servers {
   readonly #deps: Pick<ClientDeps, 'clock' | 'connections'>;
   readonly #zone: string | undefined;
   #endpoints: readonly Endpoint[];
+  /**
+   * The ports of the given addresses, as long as those may be tunnels. Behind a tunnel, an advertised address can
+   * belong to another program, which must not get the credentials. Only the main keyspace has them.
+   */
+  #tunnelPorts: readonly (string | undefined)[] = [];
   #list: ServerList = emptyServerList;
   /** By lane. With a common counter, a caller that alternates reads and writes would read from one server only. */
   readonly #turns: LaneCounts = [0, 0, 0, 0, 0, 0];
@@ -78,7 +86,7 @@ export class Servers {
 
   constructor(
     deps: Pick<ClientDeps, 'clock' | 'connections'>,
-    { seeds, zone, keyspace }: ServersOptions,
+    { seeds, zone, keyspace, hasPlainCredentials = false }: ServersOptions,
     main?: Servers,
   ) {
     this.#deps = deps;
@@ -88,6 +96,7 @@ export class Servers {
     this.#main = main ?? this;
     this.#channels = main === undefined ? new Channels(deps.connections) : main.#channels;
     this.#endpoints = seeds.map((address) => new Endpoint(this.#channels, address, true));
+    if (hasPlainCredentials && seeds.every(loopbackPortOf)) this.#tunnelPorts = seeds.map(loopbackPortOf);
   }
 
   /** The same servers and connections, for another keyspace. */
@@ -318,8 +327,11 @@ export class Servers {
   #take(list: ServerList): void {
     if (list === this.#list) return;
     this.#list = list;
+    const main = this.#main;
+    // Decided for good, because the node with the given address may leave the cluster.
+    if (list.servers.some(({ address }) => main.#tunnelPorts.includes(loopbackPortOf(address)))) main.#tunnelPorts = [];
     const gone = new Map(this.#endpoints.map((endpoint) => [endpoint.address, endpoint]));
-    const listed = dialledOf(list.servers).map((info) => {
+    const listed = dialledOf(main.#tunnelPorts.length > 0 ? [] : list.servers).map((info) => {
       const endpoint = gone.get(info.address) ?? new Endpoint(this.#channels, info.address, false);
       endpoint.info = info;
       endpoint.isForwarding = this.isNamed && (info.role === 'none' || info.role === 'learner');
@@ -331,7 +343,7 @@ export class Servers {
     this.#endpoints = [...listed, ...kept];
     // The main keyspace decides. Another one may have opened a connection again after that had dropped the address.
     for (const { address } of gone.values()) {
-      const isUsed = [this, this.#main].some((each) => each.#endpoints.some((other) => other.address === address));
+      const isUsed = [this, main].some((each) => each.#endpoints.some((other) => other.address === address));
       if (!isUsed) this.#channels.closeOne(address).catch(() => undefined);
     }
     if (list.shards === undefined) return;
@@ -354,4 +366,9 @@ function dialledOf(servers: readonly ServerInfo[]): readonly ServerInfo[] {
     if (info.isLeader || !byAddress.has(info.address)) byAddress.set(info.address, info);
   }
   return [...byAddress.values()];
+}
+
+/** Undefined unless the address is on this machine. */
+function loopbackPortOf(address: string): string | undefined {
+  return loopback.exec(address)?.[1];
 }
