@@ -13,6 +13,7 @@ test('empty input is a usage error', async (t) => {
     [['txn', '-'], '', noTxn],
     [['txn', '-'], ' \n\n', noTxn],
     [['txn', '-'], '{}', noTxn],
+    [['put', 'a', '-'], '', 'the standard input is empty, so nothing was written'],
     [['lock', 'a', '--'], '', noCommand],
     [['elect', 'a', 'me', '--', ''], '', noCommand],
     [['watch', 'a', '--'], '', noCommand],
@@ -31,4 +32,13 @@ test('a transaction whose lists are empty succeeds, because a program may have n
   const env = { KVORUM_ENDPOINTS: await startMemoryNode(t) };
   const { code, err } = await run(['txn', '-'], { env, stdin: '{"if": [], "then": []}' });
   assert.deepEqual([code, err], [exitCodes.ok.code, '']);
+});
+
+test('put keeps the old value if its input is empty, and says how to store an empty one', async (t) => {
+  const env = { KVORUM_ENDPOINTS: await startMemoryNode(t) };
+  await run(['put', 'a', '-'], { env, stdin: '\n' });
+  assert.match((await run(['put', 'a', '-'], { env, stdin: '' })).err, /kvorum put KEY ""\n$/);
+  assert.equal((await run(['get', 'a'], { env })).out, '\n');
+  await run(['put', 'a', ''], { env });
+  assert.equal(JSON.parse((await run(['get', 'a', '--json'], { env })).out).value, '');
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import process from 'node:process';
 import { test } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -165,4 +166,24 @@ test('exit 1: if the changes were deleted, the error says where to start', async
   assert.match(err, /^kvorum: .*compacted.*\n {2}To catch up, start kvorum watch without --from-revision/);
   const json = await run(['watch', '--from-revision', '3', '-e', endpoint, '--json']);
   assert.deepEqual(JSON.parse(json.err).error.compactRevision, 9);
+});
+
+test('the example of the help and the manual keeps its file when the key is deleted', {
+  skip: process.platform === 'win32',
+}, async (context) => {
+  const at = ['-e', await startMemoryNode(context)];
+  const [line = '', script] =
+    /kvorum watch config\/app -- sh -c '(.*)'/.exec((await run(['watch', '--help'])).out) ?? [];
+  assert.ok((await readFile(new URL('../../../../docs/cli.md', import.meta.url), 'utf8')).includes(`\n${line}\n`));
+  const folder = await temporaryDirectory();
+  await writeFile(join(folder, 'reload'), '#!/bin/sh\necho "[$(cat app.json)]" >> reloads\n', { mode: 0o755 });
+  for (const words of ['put config/app 1', 'del config/app', 'put config/app 2', 'del config/app'])
+    await run([...words.split(' '), ...at]);
+  const watch = ['watch', 'config/app', '--from-revision', '1', '--limit', '4', ...at];
+  const { code, err } = await run([...watch, '--', 'sh', '-c', `cd "$0"; ${script}`, folder], {
+    env: { PATH: process.env['PATH'] ?? '' },
+  });
+  assert.deepEqual([code, err.includes('failed')], [0, false], err);
+  const files = await Promise.all(['app.json', 'reloads'].map((name) => readFile(join(folder, name), 'utf8')));
+  assert.deepEqual(files, ['2', '[1]\n[2]\n']);
 });

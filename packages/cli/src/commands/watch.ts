@@ -43,7 +43,7 @@ Examples:
   kvorum watch --prefix jobs/ --json | jq .key
   kvorum watch --range a m --prev
   kvorum watch --from-revision 1 --limit 10
-  kvorum watch config/app -- sh -c 'cat > app.json && ./reload'
+  kvorum watch config/app -- sh -c '[ $KVORUM_WATCH_EVENT_TYPE = delete ] || { cat > app.json && ./reload; }'
   kvorum watch --prefix '' -- wc -c       a command for changes of all keys
 
 To run a command at each change, put it after "--": kvorum watch KEY -- COMMAND

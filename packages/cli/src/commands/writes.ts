@@ -6,7 +6,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { byteField } from '../bytes-text.js';
 import { hintAtCrossSlot } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 import { readInput } from '../input.js';
 import { printJson, printLine, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -55,6 +55,8 @@ Examples:
   kvorum put lock me --if-absent --ttl 30s
   kvorum put hello again --if-revision 7`;
 
+const EMPTY_VALUE_HINT = `To store an empty value, give "" in place of -: kvorum put KEY ""`;
+
 function putCommand(terminal: Terminal): Command {
   const command = new Command('put')
     .alias('set')
@@ -82,6 +84,9 @@ function putCommand(terminal: Terminal): Command {
     .action(async (text: string, valueText: string, flags: PutFlags) => {
       const key = readKey(text, flags.base64);
       const value = valueText === '-' ? await readInput(terminal, requestBytesCeiling) : Buffer.from(valueText, 'utf8');
+      // In a pipe, this usually means that the program before it has failed.
+      if (valueText === '-' && value.length === 0)
+        throw usageError('the standard input is empty, so nothing was written', EMPTY_VALUE_HINT);
       const { ifRevision, ifAbsent, ttl, lease } = flags;
       const lifetime = { ttl, lease: lease === undefined ? undefined : { id: lease } };
       const condition = ifRevision === undefined ? { ifAbsent } : { ifModRevision: ifRevision };
