@@ -92,6 +92,7 @@ const ROWS = {
   'named tokens of a user': ['server/src/rights/rights.ts', 'TOKENS_PER_USER_MAX'],
   "tokens of etcd's clients that were extended": ['server/src/rights/renewals.ts', 'RENEWED_TOKENS_MAX'],
   'such tokens of a user': ['server/src/rights/renewals.ts', 'RENEWED_PER_USER_MAX'],
+  'sign-outs of a user in 12 hours': ['server/src/rights/sign-outs.ts', 'SIGN_OUTS_PER_USER_MAX'],
   'the key or prefix of a grant': ['server/src/rights/rights.ts', 'GRANT_KEY_BYTES_MAX'],
   'characters in the name of a user, role or token': ['server/src/rights/rights.ts', 'NAME_CHARS_MAX'],
   'changes of users and rights that wait at a node': ['server/src/rights/rights-writer.ts', 'RIGHTS_CHANGES_MAX'],

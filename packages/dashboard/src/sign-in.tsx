@@ -59,7 +59,11 @@ export function useSession(): Session {
   };
   const signOut = async (): Promise<void> => {
     if (hasDrafts() && !confirm('Sign out, and discard your unsaved changes?')) return;
-    await send('POST', '/auth/sign-out', {});
+    await send('POST', '/auth/sign-out', {}).catch((error: unknown) => {
+      // With this code, the node has deleted the cookie, but could not end the sign-in.
+      if (!(error instanceof RequestError) || error.code !== 'UNAVAILABLE') throw error;
+      alert(`Signing out is not complete: ${error.message}`);
+    });
     dropDrafts();
     // A new page has nothing of this user in its memory or its address.
     location.replace(location.pathname);

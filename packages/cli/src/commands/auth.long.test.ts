@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run, start } from '../testing/run.js';
@@ -279,4 +280,21 @@ test('auth status names the command that closes anonymous, and auth enable says 
   assert.equal(await ok('auth enable --trust-network'), 'rights were on already; the network is trusted\n');
   assert.equal(await ok('auth enable'), 'rights were on already; nothing was changed\n');
   assert.equal(await ok('auth enable --no-trust-network'), 'rights were on already; the network is not trusted\n');
+});
+
+test('logout ends the copies of a login, and says so if it can only delete the file', async (t) => {
+  const { ok, kvorum, home } = await closed(t);
+  const path = join(home, '.config', 'kvorum', 'logins.json');
+  await ok('login root', 'secret');
+  const [login] = JSON.parse(await readFile(path, 'utf8'));
+  const asCopy = { KVORUM_AUTH_TOKEN: login.token };
+  await ok('user list', '', asCopy);
+  assert.equal(await ok('logout'), 'signed out root\n');
+  assert.equal((await kvorum('user list', '', asCopy)).code, 9);
+  const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  await writeFile(path, JSON.stringify([{ ...login, urls: [url] }]));
+  const { code, err } = await kvorum(`logout --endpoint ${url} --timeout 1s`);
+  assert.equal(code, 1);
+  assert.match(err, /^kvorum: the login is deleted here, but not in the cluster: .*Copies of it may work/s);
+  assert.equal(await readFile(path, 'utf8'), '[]\n');
 });

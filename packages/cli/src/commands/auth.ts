@@ -149,22 +149,44 @@ async function logIn(terminal: Terminal, user: string, flags: ClientFlags & Cred
 
 function logoutCommand(terminal: Terminal): Command {
   const command = new Command('logout')
-    .summary('delete the stored login')
+    .summary('sign out')
     .description(
-      'Deletes the token that kvorum login has stored for this cluster. Copies of it work until it expires, or the password changes.',
+      'Deletes the token that kvorum login has stored for this cluster, and ends its sign-in, so that copies stop working.',
     );
-  return addConnectionFlags(command, 'not used')
+  return addConnectionFlags(command, RIGHTS_WAIT)
     .addHelpText('after', '\nExample:\n  kvorum logout')
-    .action(async (flags: ClientFlags) => {
-      const urls = urlsOf(terminal, flags);
-      const users = (await replaceLogins(terminal.env, urls)).map(({ user }) => user);
-      if (flags.json === true) printJson(terminal.stdout, { users });
-      else
-        printLine(
-          terminal.stdout,
-          users.length > 0 ? `signed out ${listed(users)}` : `nobody is signed in at ${listed(urls)}`,
-        );
+    .action((flags: ClientFlags) => logOut(terminal, flags));
+}
+
+async function logOut(terminal: Terminal, flags: ClientFlags): Promise<void> {
+  const urls = urlsOf(terminal, flags);
+  const logins = await replaceLogins(terminal.env, urls);
+  const failures: CommandError[] = [];
+  for (const { urls: endpoint, token } of logins) {
+    const request = { method: 'POST', path: ['sign-out'], body: { token } } as const;
+    await askRights(terminal, { ...flags, endpoint, endpoints: [] }, request, z.unknown()).catch((error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+      failures.push(error);
     });
+  }
+  const [cause] = failures;
+  if (cause !== undefined) {
+    // 0.6.0 does not know the field `token`.
+    const reason = cause.code === 'INVALID_ARGUMENT' ? 'the node is too old to end it' : cause.message;
+    const hint = 'Copies of it may work for up to 12 hours. To end them, change the password: kvorum user passwd USER';
+    throw new CommandError('failed', `the login is deleted here, but not in the cluster: ${reason}`, {
+      code: cause.code,
+      hint,
+      cause,
+    });
+  }
+  const users = logins.map(({ user }) => user);
+  if (flags.json === true) printJson(terminal.stdout, { users });
+  else
+    printLine(
+      terminal.stdout,
+      users.length > 0 ? `signed out ${listed(users)}` : `nobody is signed in at ${listed(urls)}`,
+    );
 }
 
 function whoamiCommand(terminal: Terminal): Command {

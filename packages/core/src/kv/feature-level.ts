@@ -79,6 +79,9 @@ export const DEFAULT_QUOTA_LEVEL = 7;
 /** The first level at which a quota also counts the memory of keys. */
 export const KEY_MEMORY_LEVEL = 8;
 
+/** The level of the system shard from which all nodes read the ids of sign-ins, and refuse those that were ended. */
+export const SIGN_OUT_LEVEL = 8;
+
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;
 

@@ -23,6 +23,8 @@ import { type StartOptions, startNode } from '../node/start.js';
 import { restoreBackup } from '../recovery/restore.js';
 import type { User } from '../rights/rights.js';
 import type { RightsStore } from '../rights/rights-store.js';
+import { hasEnded } from '../rights/sign-outs.js';
+import { readSignInToken } from '../rights/tokens.js';
 import { defaultShardOf } from '../testing/cluster.js';
 import { fixturesUrl, readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -59,6 +61,8 @@ interface Part {
   readonly recipes?: { readonly lease: string; readonly token: number };
   /** Has a role, a password and a token, all named after the part. */
   readonly user?: User;
+  /** From level 8 on, the tokens of two sign-ins of that user. The first was ended. */
+  readonly signIns?: readonly string[];
   readonly events: readonly Change[];
 }
 
@@ -111,6 +115,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       await Promise.all(upgraded.map((node) => node.close()));
       const nodes = await startCluster(t, root, fixture);
       for (const node of nodes) await requireData(node, fixture);
+      for (const node of nodes) requireSignIns(node, fixture, ['ended', 'valid']);
       assert.deepEqual(
         nodes.map((node) => node.status().nodeId),
         [1, 2, 3],
@@ -133,6 +138,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       const node = await start(options, envAfter(fixture));
       t.after(() => node.close());
       await requireData(node, fixture);
+      requireSignIns(node, fixture, ['unknown', 'unknown']);
       await requireWork(t, node, fixture);
       const isNew = fixture.featureLevel >= HISTORY_ID_LEVEL;
       assert.equal((await node.cluster.settings()).history, isNew ? fixture.history : 'everything');
@@ -232,6 +238,16 @@ async function requireRights(node: KvorumNode, { part, user }: Part): Promise<vo
   const grants = [{ keyspace: 'default', keyspaceId: 0, start, end, permission: 'readwrite' }];
   assert.deepEqual(roles.get(part), { name: part, abilities: ['observe'], grants });
   assert.equal(tokens.get(createHash('sha256').update(part).digest('hex'))?.userId, user.id);
+}
+
+function requireSignIns(node: KvorumNode, { parts }: Fixture, expected: readonly string[]): void {
+  const rights = rightsOf.get(node)?.local() ?? assert.fail('no rights');
+  const stateOf = (token: string): string => {
+    const found = readSignInToken(rights, token);
+    if (found === undefined) return 'unknown';
+    return hasEnded(rights, found.user.id, found.id) ? 'ended' : 'valid';
+  };
+  for (const { signIns } of parts) if (signIns !== undefined) assert.deepEqual(signIns.map(stateOf), expected);
 }
 
 async function requireEvents(node: KvorumNode, events: readonly Change[]): Promise<void> {

@@ -25,6 +25,8 @@ const hash = hashOfToken(named);
 const signingKey = random.bytes(32);
 const byPassword = { userId: 7, passwordNumber: 1 };
 const byNamed = { userId: 7, tokenHash: hash };
+/** The id is the last part before the signature. */
+const bySignIn = (token: string, from: object = byPassword) => ({ ...from, signInId: token.split('.').at(-2) });
 const wrong = { code: 'UNAUTHENTICATED' };
 
 function rightsWith(user: User | undefined, more: Partial<Rights> = {}): Rights {
@@ -43,12 +45,14 @@ function basic(text: string): string {
 }
 
 /** With `state.newest`, the node's copy is behind until somebody waits for it. */
-function rig(rights = rightsWith(ada)) {
+function rig(rights = rightsWith(ada), isUpgraded = true) {
   const clock = new ManualClock();
   const state: { rights: Rights; newest?: Rights | undefined } = { rights };
   const logged: (LogFields | undefined)[] = [];
   const store = {
     renewals: { isSupported: false, endOf: () => undefined, noteUse: () => assert.fail() },
+    hasFeature: () => isUpgraded,
+    change: () => assert.fail(),
     local: () => state.rights,
     isFresh: () => state.newest === undefined,
     whenFresh: async () => void Object.assign(state, { rights: state.newest, newest: undefined }),
@@ -59,7 +63,14 @@ function rig(rights = rightsWith(ada)) {
   let hosts = 0;
   // Each check from an address of its own, so that none waits.
   const hostOf = () => `host ${++hosts}`;
-  const auth = new Authenticator({ env: { clock, log }, store, passwords, hostOf, certificateName, timeoutMs: 1 });
+  const auth = new Authenticator({
+    env: { clock, log, random },
+    store,
+    passwords,
+    hostOf,
+    certificateName,
+    timeoutMs: 1,
+  });
   const ask = (authorization?: string, connection: object = {}, cookie?: string) =>
     auth.identify({ authorization, cookie, connection });
   return { auth, ask, clock, state, logged };
@@ -69,10 +80,10 @@ test('each kind of credentials gives its user: the header before the cookie, and
   const { auth, ask } = rig();
   const { token } = await auth.signIn('ada', 'a:ä', 'host');
   const certificate = () => ({ name: 'ada' });
-  for (const text of [token, `Bearer ${token}`, `bearer  ${token}`]) assert.deepEqual(ask(text), byPassword);
+  for (const text of [token, `Bearer ${token}`, `bearer  ${token}`]) assert.deepEqual(ask(text), bySignIn(token));
   assert.deepEqual(await ask(basic('ada:a:ä')), byPassword);
   assert.deepEqual(ask(named, certificate(), `kvorum_token=${token}`), byNamed);
-  assert.deepEqual(ask(undefined, certificate(), `a=b; kvorum_token=${token}; c=d`), byPassword);
+  assert.deepEqual(ask(undefined, certificate(), `a=b; kvorum_token=${token}; c=d`), bySignIn(token));
   assert.deepEqual(ask(undefined, certificate(), `my_kvorum_token=${token}`), { userId: 7 });
   assert.equal(ask(undefined, { name: 'nobody' }), 'anonymous');
   assert.equal(ask(), 'anonymous');
@@ -91,7 +102,7 @@ test('wrong credentials are an error while rights are on, also with a certificat
     const caller = await off.ask(text);
     assert.ok(isEarly(caller) && userOf(on.state.rights, caller) === undefined, text);
   }
-  assert.deepEqual(off.ask(token), byPassword);
+  assert.deepEqual(off.ask(token), bySignIn(token));
 });
 
 test('a connection pays for its credentials once, and each request is judged by its own', async () => {
@@ -112,10 +123,10 @@ test('a sign-in ends after 12 hours, but not on a connection that has accepted i
   const { token } = await auth.signIn('ada', 'a:ä', 'host');
   const connection = {};
   clock.advance(SIGN_IN_MS - 1);
-  assert.deepEqual(ask(token, connection), byPassword);
+  assert.deepEqual(ask(token, connection), bySignIn(token));
   clock.advance(1);
   state.rights = rightsWith({ ...ada, roles: ['other'] });
-  assert.deepEqual(ask(token, connection), byPassword);
+  assert.deepEqual(ask(token, connection), bySignIn(token));
   state.newest = state.rights;
   await assert.rejects(async () => ask(token), { ...wrong, message: /has expired/ });
   assert.notEqual(state.newest, undefined, 'saying so needs no majority');
@@ -222,12 +233,15 @@ test('two clusters on one host each take and delete only their own cookie', asyn
   const [first, second] = [await one.auth.signIn('ada', 'a:ä', ''), await two.auth.signInByToken(named, '')];
   const foreign = `${one.auth.cookieName}=${first.token}`;
   const all = `kvorum_token=${first.token}; ${foreign}; ${two.auth.cookieName}=${second.token}`;
-  assert.deepEqual([one.ask(undefined, {}, all), two.ask(undefined, {}, all)], [byPassword, byNamed]);
+  assert.deepEqual(
+    [one.ask(undefined, {}, all), two.ask(undefined, {}, all)],
+    [bySignIn(first.token), bySignIn(second.token, byNamed)],
+  );
   assert.equal(two.ask(undefined, {}, foreign), 'anonymous');
   assert.deepEqual(one.auth.ownCookies(all), [one.auth.cookieName, 'kvorum_token']);
   assert.deepEqual(two.auth.ownCookies(all), [two.auth.cookieName]);
   Object.assign(one.state, { rights: UNKNOWN_RIGHTS, newest: one.state.rights });
-  assert.deepEqual(await one.ask(undefined, {}, foreign), byPassword);
+  assert.deepEqual(await one.ask(undefined, {}, foreign), bySignIn(first.token));
 });
 
 test('a sign-in from a token ends with that token or after 12 hours, and cannot be extended or changed', async () => {
@@ -243,7 +257,7 @@ test('a sign-in from a token ends with that token or after 12 hours, and cannot 
   await assert.rejects(async () => ask(token), wrong);
   state.rights = rightsWith({ ...adaLater, passwordHash: undefined });
   clock.advance(SIGN_IN_MS - 1);
-  assert.deepEqual(ask(token), byNamed);
+  assert.deepEqual(ask(token), bySignIn(token, byNamed));
   assert.equal((await auth.signInByToken(token, '')).token, token);
   clock.advance(1);
   await assert.rejects(async () => ask(token), wrong);
@@ -251,6 +265,6 @@ test('a sign-in from a token ends with that token or after 12 hours, and cannot 
 });
 
 test("during an upgrade, etcd's clients get tokens that older nodes accept", async () => {
-  const { auth } = rig();
+  const { auth } = rig(rightsWith(ada), false);
   assert.deepEqual(await auth.signInRenewably('ada', 'a:ä', 'host'), await auth.signIn('ada', 'a:ä', 'host'));
 });

@@ -8,6 +8,7 @@
 import { Buffer } from 'node:buffer';
 import { createHmac } from 'node:crypto';
 import { assert } from '@kvorum/core/base/assert.js';
+import { SIGN_OUT_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
 import { type Caller, type Credentials, type EarlyCaller, isEarly, type UserCaller, userOf } from './caller.js';
@@ -17,7 +18,9 @@ import { RENEWED_MS, type Renewals, USE_REPORT_MS } from './renewals.js';
 import { rightsUnknown } from './rights-error.js';
 import { NAME_CHARS_MAX, type Rights, type User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
+import { hasEnded } from './sign-outs.js';
 import {
+  newSignInId,
   readSignInToken,
   readToken,
   type RenewableToken,
@@ -36,8 +39,8 @@ const BEARER = /^Bearer +/i;
 const WRONG_PASSWORD = 'wrong user name or password';
 
 export interface AuthenticatorDeps {
-  readonly env: Pick<Env, 'clock' | 'log'>;
-  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh'> & {
+  readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
+  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh' | 'hasFeature' | 'change'> & {
     readonly renewals: Pick<Renewals, 'isSupported' | 'endOf' | 'noteUse'>;
   };
   readonly passwords: Passwords;
@@ -118,7 +121,32 @@ export class Authenticator {
     const read = (rights: Rights) => this.#read(rights, token.trimStart(), this.#deps.env.clock.wallMs());
     const found = read(this.#deps.store.local()) ?? read(await this.#fresh());
     if (found === undefined) throw this.#wrongToken(address);
-    return this.#sign(found);
+    // A sign-in stays the same one, so that a sign-out ends it in both places.
+    if (found.id === undefined) return this.#sign(found);
+    return { user: found.user.name, token: token.trimStart(), expiresAtMs: found.expiresAtMs };
+  }
+
+  /**
+   * Ends the sign-ins in these credentials on all nodes, with their streams. Other tokens go on. Rejects with
+   * UNAVAILABLE if a sign-in may remain.
+   */
+  async signOut({ authorization, cookie = '' }: Omit<Credentials, 'connection'>): Promise<void> {
+    const { store } = this.#deps;
+    if (!`${authorization} ${cookie}`.includes('kvs_')) return;
+    try {
+      const rights = await this.#fresh();
+      const cookies = [this.cookieName, COOKIE_NAME].map((name) => cookieIn(cookie, name));
+      for (const token of [authorization?.replace(BEARER, ''), ...cookies]) {
+        const { user, id } = readSignInToken(rights, token ?? '') ?? {};
+        if (user === undefined || id === undefined) continue;
+        await store.change({ kind: 'signOut', user: user.name, userId: user.id, signInId: id }, { name: user.name });
+      }
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      const state = error.details.mayHaveHappened === true ? 'may remain' : 'remains';
+      const message = `the sign-in ${state} valid for up to 12 hours, unless its password is changed or its token is revoked: ${error.message}`;
+      throw new KvorumError('UNAVAILABLE', message, error.details, error);
+    }
   }
 
   /** Browsers send a cookie to all ports of its host, so each cluster has a name of its own. */
@@ -144,16 +172,20 @@ export class Authenticator {
   }
 
   #sign(from: SignIn): SignedIn {
-    const { signingKey } = this.#deps.store.local();
+    const { env, store } = this.#deps;
+    const { signingKey } = store.local();
     assert(signingKey !== undefined, 'rights with a user have a signing key');
-    const lifeMs = from.isRenewable === true ? RENEWED_MS : SIGN_IN_MS;
-    const expiresAtMs = Math.min(from.expiresAtMs, Math.floor(this.#deps.env.clock.wallMs()) + lifeMs);
-    return { user: from.user.name, token: signInToken(signingKey, { ...from, expiresAtMs }), expiresAtMs };
+    const wallMs = Math.floor(env.clock.wallMs());
+    const expiresAtMs = Math.min(from.expiresAtMs, wallMs + (from.isRenewable === true ? RENEWED_MS : SIGN_IN_MS));
+    const id =
+      from.isRenewable !== true && store.hasFeature(SIGN_OUT_LEVEL) ? newSignInId(wallMs, env.random) : undefined;
+    return { user: from.user.name, token: signInToken(signingKey, { ...from, expiresAtMs, id }), expiresAtMs };
   }
 
   #read(rights: Rights, token: string, wallMs: number): SignIn | undefined {
     const renewable = renewableOf(token);
-    return readToken(rights, token, wallMs, renewable && this.#deps.store.renewals.endOf(renewable));
+    const found = readToken(rights, token, wallMs, renewable && this.#deps.store.renewals.endOf(renewable));
+    return found && hasEnded(rights, found.user.id, found.id) ? undefined : found;
   }
 
   #reportUse(remembered: Remembered): void {
@@ -238,14 +270,16 @@ export class Authenticator {
     const arrivedMs = this.#deps.env.clock.wallMs();
     const find = (now: Rights): UserCaller | undefined => {
       const found = this.#read(now, token, arrivedMs);
-      if (found?.named === undefined) return found && byPassword(found.user);
-      return { userId: found.user.id, tokenHash: found.named.hash };
+      if (found === undefined) return undefined;
+      const { user, named, id } = found;
+      const caller = named === undefined ? byPassword(user) : { userId: user.id, tokenHash: named.hash };
+      return id === undefined ? caller : { ...caller, signInId: id };
     };
     const caller = find(rights);
     if (caller !== undefined) return caller;
     if (!rights.isEnabled) return { find };
     if (readSignInToken(rights, token) === undefined || renewableOf(token) !== undefined) return undefined;
-    return Promise.reject(wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)'));
+    return Promise.reject(wrongCredentials('the sign-in has expired or was ended; sign in again (kvorum login USER)'));
   }
 
   /** The token, or its renewal, may be newer than this node's copy of the rights. */

@@ -1,5 +1,6 @@
 /** Who sends a request. A caller holds no rights: they are looked up at each check, so that a change applies at once. */
 import { ANONYMOUS, type Rights, type User } from './rights.js';
+import { hasEnded } from './sign-outs.js';
 
 /** `local` is the program that embeds the node, or the node itself. `anonymous` has sent no credentials. */
 export type Caller = 'local' | 'anonymous' | UserCaller | EarlyCaller;
@@ -11,6 +12,8 @@ export interface UserCaller {
   readonly passwordNumber?: number | undefined;
   /** For a named token: its hash. */
   readonly tokenHash?: string | undefined;
+  /** For a sign-in token, unless it is renewable. */
+  readonly signInId?: string | undefined;
 }
 
 /**
@@ -42,7 +45,8 @@ export type Identify = (credentials: Credentials) => Caller | Promise<Caller>;
 export function userOf(rights: Rights, caller: Caller): User | undefined {
   if (typeof caller === 'string') return undefined;
   if (isEarly(caller)) return userOf(rights, caller.find(rights) ?? 'anonymous');
-  const { userId, passwordNumber, tokenHash } = caller;
+  const { userId, passwordNumber, tokenHash, signInId } = caller;
+  if (hasEnded(rights, userId, signInId)) return undefined;
   const user = rights.usersById.get(userId);
   if (tokenHash !== undefined && rights.tokens.get(tokenHash)?.userId !== userId) return undefined;
   return passwordNumber === undefined || passwordNumber === user?.passwordNumber ? user : undefined;

@@ -40,10 +40,12 @@ import {
   memberKey,
   type RowPut,
   rolePut,
+  signOutsPut,
   TRUST_KEY,
   tokenPut,
   userPut,
 } from './rows.js';
+import { hasEnded, withSignOut } from './sign-outs.js';
 import { hasExpired } from './token-expiry.js';
 
 interface KeysOfRole extends KeyRange {
@@ -68,6 +70,7 @@ export type RightsChange = Readonly<
   | { kind: 'grantAbility' | 'revokeAbility'; role: string; ability: Ability }
   | { kind: 'addToken'; user: string; token: string; hash: string; ttlMs?: number | undefined }
   | { kind: 'deleteToken'; user: string; token: string }
+  | { kind: 'signOut'; user: string; userId: number; signInId: string }
   | { kind: 'disable' }
 >;
 
@@ -103,12 +106,8 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
   switch (change.kind) {
     case 'addUser':
       return addUser(rights, change, context);
-    case 'deleteUser': {
-      const user = userNamed(rights, change.user);
-      requireOtherRoot(rights, user);
-      const { name, id, roles } = user;
-      return { deletes: [`users/${escapeName(name)}`, `tokens/${id}/`, ...roles.map((role) => memberKey(role, name))] };
-    }
+    case 'deleteUser':
+      return deleteUser(rights, userNamed(rights, change.user));
     case 'setPassword':
       return setPassword(userNamed(rights, change.user), change);
     case 'grantRole': {
@@ -150,6 +149,8 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
     case 'addToken':
     case 'deleteToken':
       return changeToken(rights, change, context);
+    case 'signOut':
+      return signOut(rights, change, context);
     case 'disable':
       return rights.isEnabled ? { ...setTrust(rights, false), isEnabled: false } : undefined;
     case 'enable':
@@ -208,6 +209,13 @@ function addUser(rights: Rights, { user: name, passwordHash, roles = [] }: Chang
   requireRoom(new Set(roles).size - 1, ROLES_PER_USER_MAX, 'roles for each user');
   const members = [...new Set(roles)].map((role): RowPut => [memberKey(roleNamed(rights, role).name, name), {}]);
   return { puts: [userPut({ name, id: context.newId, passwordHash, passwordNumber: 1 }), ...members] };
+}
+
+function deleteUser(rights: Rights, user: User): Writes {
+  requireOtherRoot(rights, user);
+  const { name, id, roles } = user;
+  const members = roles.map((role) => memberKey(role, name));
+  return { deletes: [`users/${escapeName(name)}`, `tokens/${id}/`, `sign-outs/${id}`, ...members] };
 }
 
 function setPassword(user: User, { passwordHash, sameAs }: Change<'setPassword'>): Writes | undefined {
@@ -304,6 +312,15 @@ function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>,
   const createdMs = Math.floor(wallMs);
   const expiresAtMs = change.ttlMs === undefined ? undefined : createdMs + change.ttlMs;
   return { puts: [tokenPut({ name, userId: user.id, hash: change.hash, createdMs, expiresAtMs })], deletes };
+}
+
+function signOut(
+  rights: Rights,
+  { userId, signInId }: Change<'signOut'>,
+  { wallMs }: ChangeContext,
+): Writes | undefined {
+  if (!rights.usersById.has(userId) || hasEnded(rights, userId, signInId)) return undefined;
+  return { puts: [signOutsPut(userId, withSignOut(rights, userId, signInId, wallMs))] };
 }
 
 function requireRoot(rights: Rights): void {

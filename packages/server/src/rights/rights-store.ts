@@ -1,5 +1,5 @@
 /** The users and rights of the cluster, as one node reads and changes them. Failures are `KvorumError`s. */
-import { NAMES_LEVEL, TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { NAMES_LEVEL, SIGN_OUT_LEVEL, TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
@@ -138,6 +138,12 @@ export class RightsStore {
     if (!(await this.#local.until(() => this.isFresh(), timeoutMs))) throw this.#outdated();
   }
 
+  /** Whether the system shard has this feature level. */
+  hasFeature(level: number): boolean {
+    const machine = this.#deps.shard.machine();
+    return typeof machine !== 'string' && machine.featureLevel >= level;
+  }
+
   /** What the grants of a keyspace have as their `keyspaceId`. It stays through restores and recoveries. */
   readonly keyspaceId = (name: string): number | undefined => {
     if (name === 'default' || name === '') return DEFAULT_KEYSPACE_ID;
@@ -157,6 +163,7 @@ export class RightsStore {
     // An older node would accept the token for ever, or read another name.
     if (change.kind === 'addToken' && change.ttlMs !== undefined)
       await this.#requireFeature(TOKEN_EXPIRY_LEVEL, 'tokens that expire');
+    if (change.kind === 'signOut') await this.#requireFeature(SIGN_OUT_LEVEL, 'sign-outs');
     const name = change.kind === 'addUser' ? change.user : change.kind === 'addRole' ? change.role : '';
     if (isName(name) && !isPlainName(name)) await this.#requireFeature(NAMES_LEVEL, 'names with such characters');
     await this.#commit(
@@ -283,11 +290,7 @@ export class RightsStore {
   }
 
   async #requireFeature(level: number, what: string): Promise<void> {
-    const isReached = (): boolean => {
-      const machine = this.#deps.shard.machine();
-      return typeof machine !== 'string' && machine.featureLevel >= level;
-    };
-    if (await this.#local.until(isReached, LEVEL_WAIT_MS)) return;
+    if (await this.#local.until(() => this.hasFeature(level), LEVEL_WAIT_MS)) return;
     const message = `${what} need this version of kvorum on all nodes: finish the upgrade, then try again`;
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
@@ -364,6 +367,7 @@ const logMessages: Readonly<Record<Kind, string>> = {
   revokeAbility: 'a role lost an ability',
   addToken: 'a token was created',
   deleteToken: 'a token was revoked',
+  signOut: 'a user signed out',
   enable: 'rights were turned on',
   disable: 'rights were turned off: every caller that a node serves may do everything',
   trustNetwork: 'the network is now trusted, so ports without TLS cause no warning',

@@ -68,6 +68,14 @@ export interface NamedToken {
   readonly expiresAtMs?: number | undefined;
 }
 
+/** The sign-ins that one user has ended (`sign-outs.ts`). */
+export interface SignOuts {
+  /** All that began before this time, by the wall clock. */
+  readonly beforeMs: number;
+  /** Later ones. */
+  readonly ids: ReadonlySet<string>;
+}
+
 /** Never changes. The next version shares the users, roles and maps that are the same. Maps are in no order. */
 export interface Rights {
   readonly isEnabled: boolean;
@@ -85,6 +93,8 @@ export interface Rights {
   readonly roles: ReadonlyMap<string, Role>;
   /** By hash. */
   readonly tokens: ReadonlyMap<string, NamedToken>;
+  /** By the id of their user. */
+  readonly signOuts: ReadonlyMap<number, SignOuts>;
 }
 
 /** Those of a cluster in which nobody has changed them. */
@@ -98,6 +108,7 @@ export const NO_RIGHTS: Rights = {
   usersById: new Map(),
   roles: new Map([ROOT, ANONYMOUS].map((name) => [name, { name, abilities: [], grants: [] }])),
   tokens: new Map(),
+  signOuts: new Map(),
 };
 
 /** What a node has until it can tell whether rights are on. They allow nothing. */

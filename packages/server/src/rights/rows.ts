@@ -10,6 +10,7 @@
  * | `members/ROLE/USER` | empty: the user has the role |
  * | `grants/ROLE/DIGEST` | a grant; the digest is of its keyspace and range |
  * | `tokens/USER_ID/HASH` | a named token |
+ * | `sign-outs/USER_ID` | the sign-ins that the user has ended (`sign-outs.ts`) |
  * | `renewals/USER_ID/TIME` | when a token of etcd's API ends (`renewals.ts`) |
  * | `receipts/NODE_ID` | the id of the last change that this node made (`rights-writer.ts`) |
  */
@@ -29,6 +30,7 @@ import {
   permissions,
   type Rights,
   type Role,
+  type SignOuts,
   type User,
 } from './rights.js';
 
@@ -58,6 +60,7 @@ const grantRow = object({
   permission: oneOf(permissions),
 });
 const tokenRow = object({ name: text, createdMs: count(0), expiresAtMs: optional(count(0)) });
+const signOutsRow = object({ beforeMs: count(0), ids: list(text) });
 
 /** The key in the system shard. */
 export function rowKey(key: string): Uint8Array {
@@ -95,6 +98,10 @@ export function grantPut(role: string, grant: Grant): RowPut {
 
 export function tokenPut({ userId, hash, name, createdMs, expiresAtMs }: NamedToken): RowPut {
   return [`tokens/${userId}/${hash}`, { name, createdMs, ...(expiresAtMs === undefined ? {} : { expiresAtMs }) }];
+}
+
+export function signOutsPut(userId: number, { beforeMs, ids }: SignOuts): RowPut {
+  return [`sign-outs/${userId}`, { beforeMs, ids: [...ids] }];
 }
 
 /** For a backup; undefined if there is nothing to save. @param grantsOf those that have not ended */
@@ -149,6 +156,7 @@ export function withRows(
   const usersById = new Draft(before.usersById);
   const roles = new Draft(before.roles);
   const tokens = new Draft(before.tokens);
+  const signOuts = new Draft(before.signOuts);
   const setUser = (name: string, user: User | undefined): void => {
     const old = users.map.get(name);
     if (old !== undefined && old.id !== user?.id) usersById.set(old.id, undefined);
@@ -188,8 +196,10 @@ export function withRows(
   for (const [role, own] of grants) roles.set(role.name, { ...role, grants: [...own.values()].sort(compareGrants) });
   for (const [userId, hash, row] of table('tokens/', tokenRow))
     tokens.set(hash, row && { ...row, userId: Number(userId), hash });
+  for (const [userId, , row] of table('sign-outs/', signOutsRow))
+    signOuts.set(Number(userId), row && { ...row, ids: new Set(row.ids) });
   const maps = { users: users.map, usersById: usersById.map, roles: roles.map, tokens: tokens.map };
-  return { isEnabled, isNetworkTrusted, isKnown: true, revision, signingKey, ...maps };
+  return { isEnabled, isNetworkTrusted, isKnown: true, revision, signingKey, ...maps, signOuts: signOuts.map };
 }
 
 /** The digest in the key of each grant's row, because computing them again would make a change slow. */

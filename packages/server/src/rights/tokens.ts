@@ -3,7 +3,8 @@
  * random, and stored as its hash. Their prefixes tell them apart, also for programs that look for leaked secrets.
  *
  * A sign-in is made from a password or, for a cookie, from a named token, and ends when that does. One for etcd's
- * clients is *renewable*: it can outlast the time in it (`renewals.ts`).
+ * clients is *renewable*: it can outlast the time in it (`renewals.ts`). The others have an id, by which a
+ * sign-out ends them (`sign-outs.ts`).
  */
 import { Buffer } from 'node:buffer';
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
@@ -13,7 +14,9 @@ import type { NamedToken, Rights, User } from './rights.js';
 export const SIGN_IN_MS = 12 * 3_600_000;
 
 const NAMED_TOKEN_BYTES = 32;
-const signInPattern = /^(kvs_(\d{1,16})\.(\d{1,16})(?:\.([\da-f]{64})|\.(r))?)\.([\w-]{43})$/;
+const SIGN_IN_ID_BYTES = 8;
+const signInPattern =
+  /^(kvs_(\d{1,16})\.(\d{1,16})(?:\.([\da-f]{64})|\.(r))?(?:\.(\d{1,16}-[\da-f]{16}))?)\.([\w-]{43})$/;
 
 export interface SignIn {
   readonly user: User;
@@ -23,6 +26,8 @@ export interface SignIn {
   readonly expiresAtMs: number;
   /** Only for a password. */
   readonly isRenewable?: boolean;
+  /** Begins with the time of the sign-in. Undefined for a named or a renewable token. */
+  readonly id?: string | undefined;
 }
 
 /** Identifies a renewable token, and has no secret. */
@@ -37,22 +42,28 @@ export function renewableOf(token: string): RenewableToken | undefined {
   return mark === undefined ? undefined : { userId: Number(userId), signedEndMs: Number(expiresAtMs) };
 }
 
-export function signInToken(key: Uint8Array, { user, named, expiresAtMs, isRenewable }: SignIn): string {
+export function newSignInId(wallMs: number, random: Random): string {
+  return `${wallMs}-${Buffer.from(random.bytes(SIGN_IN_ID_BYTES)).toString('hex')}`;
+}
+
+export function signInToken(key: Uint8Array, { user, named, expiresAtMs, isRenewable, id }: SignIn): string {
   const last = isRenewable === true ? 'r' : named?.hash;
-  const claims = `kvs_${user.id}.${expiresAtMs}${last === undefined ? '' : `.${last}`}`;
+  const claims = [`kvs_${user.id}`, expiresAtMs, last, id].filter((part) => part !== undefined).join('.');
   return `${claims}.${signatureOf(key, claims, named?.hash ?? user.passwordHash)}`;
 }
 
 /** Undefined unless it was signed in this cluster, for the present password or a present token of its user. */
 export function readSignInToken({ signingKey, usersById, tokens }: Rights, token: string): SignIn | undefined {
-  const [, claims = '', userId, expiresAtMs, hash, , signature = ''] = signInPattern.exec(token) ?? [];
+  const [, claims = '', userId, expiresAtMs, hash, mark, ownId, signature = ''] = signInPattern.exec(token) ?? [];
   const user = usersById.get(Number(userId));
   const named = tokens.get(hash ?? '');
   if (signingKey === undefined || user === undefined) return undefined;
   if (hash === undefined ? user.passwordHash === undefined : named?.userId !== user.id) return undefined;
   const expected = signatureOf(signingKey, claims, hash ?? user.passwordHash);
   if (!timingSafeEqual(Buffer.from(signature), Buffer.from(expected))) return undefined;
-  return { user, named, expiresAtMs: Number(expiresAtMs) };
+  // A token from before level 8 is known by its expiry.
+  const id = ownId ?? (mark === undefined ? `${Number(expiresAtMs) - SIGN_IN_MS}-` : undefined);
+  return { user, named, expiresAtMs: Number(expiresAtMs), id };
 }
 
 /**

@@ -29,7 +29,7 @@ export interface NewPassword {
 }
 
 /** The changes without a password or token. */
-export type PlainChange = Exclude<RightsChange, { kind: 'addUser' | 'setPassword' | 'addToken' }>;
+export type PlainChange = Exclude<RightsChange, { kind: 'addUser' | 'setPassword' | 'addToken' | 'signOut' }>;
 
 /** Lists are sorted by name. Roles come without the grants that have ended with their keyspace. */
 export class RightsAdmin {

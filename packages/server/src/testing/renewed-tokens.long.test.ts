@@ -18,7 +18,7 @@ async function rig(world: JoiningWorld, nodes: number) {
   const storeOf = (node: number) => world.machine(node).life?.rights ?? assert.fail();
   const authOf = (node: number) =>
     new Authenticator({
-      ...{ env: { clock, log: silentLog }, store: storeOf(node), passwords: new Passwords({ clock, random }) },
+      ...{ env: { clock, random, log: silentLog }, store: storeOf(node), passwords: new Passwords({ clock, random }) },
       ...{ hostOf: () => 'host', certificateName: () => undefined, timeoutMs: 5000 },
     });
   const works = async (auth: Authenticator, authorization: string, connection = {}): Promise<boolean> => {

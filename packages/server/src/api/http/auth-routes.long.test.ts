@@ -4,11 +4,14 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { SIGN_OUT_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import type { Log } from '../../env/env.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { startNode } from '../../node/start.js';
 import { cheapScrypt } from '../../rights/passwords.js';
+import { protocolFor } from '../../transport/feature-protocols.js';
+import { PROTOCOL_MAX } from '../../transport/handshake-codec.js';
 import { registerTracing } from '../tracing/testing/test-tracing.js';
 import { AUTH_BODY_BYTES_MAX } from './auth-routes.js';
 
@@ -17,12 +20,12 @@ const root = basic('root:secret-root');
 const ada = basic('ada:secret-ada');
 
 /** A node with rights on, and the user ada with the role shop. */
-async function start(t: TestContext, tracing = false) {
+async function start(t: TestContext, tracing = false, protocolMax = PROTOCOL_MAX) {
   const lines: unknown[] = [];
   const write = (...line: unknown[]) => void lines.push(line);
   const log: Log = { debug: write, info: write, warn: write, error: write, isDebug: true, child: () => log };
   const env = { ...createRealEnv({ log }), scrypt: cheapScrypt };
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing }, { env });
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing }, { env, protocolMax });
   t.after(() => node.close());
   await node.ready();
   const call = async (request: string, headers: Record<string, string> = {}, sent?: object | string) => {
@@ -121,6 +124,51 @@ test('named tokens are revoked one by one', async (t) => {
   assert.equal((await call('GET /auth/me', ofAda)).status, 401);
   assert.equal((await call('DELETE /auth/tokens/ci', ofRoot)).status, 204);
   assert.equal((await call('DELETE /auth/tokens/ci', root)).json.error.code, 'TOKEN_NOT_FOUND');
+});
+
+test('a sign-out ends its sign-in with all copies and streams, and nothing else', async (t) => {
+  const { call, node } = await start(t);
+  const bearer = (token: string) => ({ authorization: `Bearer ${token}` });
+  const cookieFor = async (body: object) => ({
+    cookie: (await call('POST /auth/sign-in', {}, { ...body, cookie: true })).cookie?.split(';')[0] ?? '',
+  });
+  const password = { user: 'root', password: 'secret-root' };
+  const signIn = async (): Promise<string> => (await call('POST /auth/sign-in', {}, password)).json.token;
+  // Its cookies all expire at the same time.
+  const { token: named } = (await call('POST /auth/tokens', root, { name: 'ci', ttl: '1h' })).json;
+  const { token: ofEtcd } = (await call('POST /v3/auth/authenticate', {}, { name: 'root', password: 'secret-root' }))
+    .json;
+  const others = [bearer(named), bearer(ofEtcd), bearer(await signIn()), await cookieFor({ token: named })];
+  const [inHeader, inBody] = [await signIn(), await signIn()];
+  const [byPassword, byNamed] = [await cookieFor(password), await cookieFor({ token: named })];
+  for (const [headers, body, copy] of [
+    [byPassword, {}, byPassword],
+    [byNamed, {}, byNamed],
+    [bearer(inHeader), {}, await cookieFor({ token: inHeader })],
+    [{}, { token: inBody }, bearer(inBody)],
+  ] as const) {
+    const watch = await fetch(`http://${node.clientAddress}/kv/a?watch`, { headers: copy });
+    assert.equal(watch.status, 200);
+    for (const _ of ['first', 'repeated']) assert.equal((await call('POST /auth/sign-out', headers, body)).status, 204);
+    assert.match(await watch.text(), /UNAUTHENTICATED/);
+    assert.equal((await call('GET /auth/users', copy)).status, 401);
+  }
+  assert.equal((await call('POST /auth/sign-in', {}, { token: inBody, cookie: true })).status, 401);
+  for (const token of [named, ofEtcd]) assert.equal((await call('POST /auth/sign-out', bearer(token))).status, 204);
+  for (const headers of [...others, await cookieFor(password), await cookieFor({ token: named })])
+    assert.equal((await call('GET /auth/users', headers)).status, 200);
+});
+
+test('below level 8, tokens are those of 0.6.0, and a sign-out deletes the cookie and says what remains', async (t) => {
+  const { call } = await start(t, false, protocolFor(SIGN_OUT_LEVEL - 1));
+  const signedIn = await call('POST /auth/sign-in', {}, { user: 'ada', password: 'secret-ada', cookie: true });
+  const cookie = signedIn.cookie?.split(';')[0] ?? '';
+  assert.match(cookie, /=kvs_\d+\.\d+\.[\w-]{43}$/);
+  const answer = await call('POST /auth/sign-out', { cookie });
+  assert.equal(answer.status, 503);
+  assert.match(answer.cookie ?? '', /^kvorum_token_\w{12}=; Max-Age=0;/);
+  assert.match(answer.json.error.message, /^the sign-in remains valid .* finish the upgrade/);
+  assert.equal((await call('GET /auth/me', { cookie })).json.user, 'ada');
 });
 
 test('a cookie is set instead of the token, also over an old one, and not for pages of other sites', async (t) => {

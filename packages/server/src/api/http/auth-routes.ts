@@ -2,12 +2,12 @@
  * `/auth/…`: signing in, and managing users, roles and named tokens. Passwords and tokens are only ever in bodies.
  *
  * `POST /auth/sign-in` exchanges `user` and `password` for a `token` that lasts 12 hours. With `"cookie": true` it sets
- * a cookie instead, also for a named `token`. `POST /auth/sign-out` deletes that. The cookie holds a sign-in, never the
- * named token, and ends with that token at the latest. Its name is `kvorum_token_` and a suffix for each cluster;
- * without it, a cookie `kvorum_token` counts.
+ * a cookie instead, also for a named `token`. The cookie holds a sign-in, never the named token, and ends with that
+ * token at the latest. Its name is `kvorum_token_` and a suffix for each cluster; without it, a cookie `kvorum_token`
+ * counts. `POST /auth/sign-out` deletes it, and ends the sign-ins in the cookie and in `token` or `Authorization`.
  */
 import { Buffer } from 'node:buffer';
-import type { KvorumError } from '@kvorum/protocol';
+import { errorBody, errorTable, type KvorumError } from '@kvorum/protocol';
 import type { Authenticator, SignedIn } from '../../rights/authenticator.js';
 import { userNamed } from '../../rights/changes.js';
 import { abilities, ROOT, type Role, type User } from '../../rights/rights.js';
@@ -47,11 +47,7 @@ export const authRoutes: readonly Route[] = [
   }),
   { ...get('me', 'open', me), identifies: true, hint: '/auth/me' },
   post('sign-in', 'open', signIn),
-  post('sign-out', 'open', () => async ({ auth, exchange, headers }) => {
-    for (const name of auth.ownCookies(exchange.request.headers.cookie))
-      headers.push('Set-Cookie', cookieOf(exchange, `${name}=`, 0));
-    return undefined;
-  }),
+  post('sign-out', 'open', signOut),
   post('enable', 'root', (body) => {
     const [password, trustNetwork] = [secretIn(body, 'password'), body.flag('trustNetwork')];
     return async ({ admin, caller, exchange }) => {
@@ -147,6 +143,19 @@ function signIn(body: Fields): Answer {
     const signedIn = await asked.auth.signIn(user, password, hostOf(asked.exchange.request.socket));
     if (isCookie === true) return setCookie(asked, signedIn);
     return { user, token: signedIn.token, expiresAt: new Date(signedIn.expiresAtMs) };
+  };
+}
+
+/** The command sends `token`, which 0.6.0 refuses. That version would ignore the header, and report success. */
+function signOut(body: Fields): Answer {
+  const token = secretIn(body, 'token');
+  return async ({ auth, exchange, headers }) => {
+    const { authorization, cookie } = exchange.request.headers;
+    for (const name of auth.ownCookies(cookie)) headers.push('Set-Cookie', cookieOf(exchange, `${name}=`, 0));
+    // An error deletes the cookie, too.
+    exchange.sendError = (_, error) => exchange.sendJson(errorTable[error.code].http, errorBody(error), headers);
+    await auth.signOut({ authorization: token ?? authorization, cookie });
+    return undefined;
   };
 }
 
