@@ -29,6 +29,7 @@ const { MemoryNetwork } = await load('server', 'env/testing/memory-network.js');
 const { startNode } = await load('server', existsSync(pathOf('server', 'node.js')) ? 'node.js' : 'node/start.js');
 
 const { restoreBackup } = await load('server', 'index.js');
+const { optionTable } = await load('server', 'options/option-table.js');
 
 /** From this feature level on, the cluster is restored once, so that its revisions have a gap. */
 const GAPS_LEVEL = 4;
@@ -36,6 +37,8 @@ const GAPS_LEVEL = 4;
 const CACHE_LEVEL = 6;
 /** From this one on, `default` has a quota: one in the stores, and another in the logs. */
 const DEFAULT_QUOTA_LEVEL = 7;
+/** From this one on, each user has a sign-in that was ended, and one that goes on. */
+const SIGN_OUT_LEVEL = 8;
 /** The byte of a hello that tells a connection for Raft from one for a call. */
 const PURPOSE_AT = 17;
 const PEER_PURPOSE = 1;
@@ -58,6 +61,8 @@ function optionsOf(id) {
     ...{ nodeId: id, peerAddress: `10.0.0.${id}:2380`, gossipAddress: `10.0.0.${id}:7946`, gossipPreset: 'local' },
     ...{ clusterName: 'fixture', clientAddress: 'off', dataDir: join(work, `${id}`) },
     ...{ diskReserveBytes: 0, walSegmentBytes: 16_384, heartbeatMs: 20, electionTimeoutMs: 200 },
+    // 0.6.0 refuses this option.
+    ...('trustNetwork' in optionTable && { trustNetwork: true }),
   };
 }
 
@@ -158,6 +163,16 @@ async function writeRights(part) {
   return rights.local().users.get(part);
 }
 
+/** Resolves with the tokens of two sign-ins, of which the first is ended. */
+async function writeSignOut(part) {
+  const { Authenticator } = await load('server', 'rights/authenticator.js');
+  const env = createRealEnv({ log: silentLog });
+  const auth = new Authenticator({ env, store: rights, timeoutMs: 20_000 });
+  const [ended, other] = [await auth.signInByToken(part), await auth.signInByToken(part)];
+  await auth.signOut({ authorization: ended.token });
+  return [ended.token, other.token];
+}
+
 /** Each key expires before the earlier ones, so the order of their writes is not that of their deadlines. */
 async function writeCache(node, keys) {
   for (const key of keys)
@@ -169,7 +184,8 @@ async function write(node, part) {
   const session = await writeKeys(node, part);
   const recipes = node.kv.txn === undefined ? undefined : await writeRecipes(node, part);
   const user = rights && (await writeRights(part));
-  return { part, session, recipes, user, events: await eventsFrom(node, fromRevision) };
+  const signIns = shardOf(node).featureLevel >= SIGN_OUT_LEVEL ? await writeSignOut(part) : undefined;
+  return { part, session, recipes, user, signIns, events: await eventsFrom(node, fromRevision) };
 }
 
 /** The changes until now, as the cluster's own watch reports them. */

@@ -61,7 +61,7 @@ interface Part {
   readonly recipes?: { readonly lease: string; readonly token: number };
   /** Has a role, a password and a token, all named after the part. */
   readonly user?: User;
-  /** From level 8 on, the tokens of two sign-ins of that user. The first was ended. */
+  /** From level 8 on, two sign-ins of that user, of which the first was ended. A restore has ended those of the first part. */
   readonly signIns?: readonly string[];
   readonly events: readonly Change[];
 }
@@ -82,6 +82,7 @@ const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 const common: StartOptions = {
   clusterName: 'fixture',
   clientAddress: 'off',
+  trustNetwork: true,
   diskReserveBytes: 0,
   walSegmentBytes: 16_384,
   heartbeatMs: 20,
@@ -247,7 +248,8 @@ function requireSignIns(node: KvorumNode, { parts }: Fixture, expected: readonly
     if (found === undefined) return 'unknown';
     return hasEnded(rights, found.user.id, found.id) ? 'ended' : 'valid';
   };
-  for (const { signIns } of parts) if (signIns !== undefined) assert.deepEqual(signIns.map(stateOf), expected);
+  const { signIns } = parts.at(-1) ?? {};
+  if (signIns !== undefined) assert.deepEqual(signIns.map(stateOf), expected);
 }
 
 async function requireEvents(node: KvorumNode, events: readonly Change[]): Promise<void> {
