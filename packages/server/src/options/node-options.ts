@@ -158,8 +158,8 @@ export interface NodeOptions {
    */
   readonly statefulset?: string | undefined;
   /**
-   * Host names through which browsers can write, such as that of an Ingress, besides `localhost` and the host of
-   * `advertiseClientAddress`; up to 16. If set, reads need these names, too. Default: none.
+   * Host names through which browsers can read and write, such as that of an Ingress, besides `localhost` and the host of
+   * `advertiseClientAddress`; up to 16. Default: none.
    */
   readonly browserHosts?: string | readonly string[] | undefined;
 

@@ -330,7 +330,7 @@ export const optionTable = {
     default: [],
     defaultWords: 'none',
     description:
-      'host names at which a browser may use the dashboard and the HTTP API, such as that of an Ingress. With this option, unlisted names are refused. Without it, a browser can read at any name while rights are off, but cannot write. localhost, IP addresses and the host of advertiseClientAddress are always allowed',
+      'host names at which a browser may use the dashboard and the HTTP API, such as that of an Ingress. localhost, IP addresses and the host of advertiseClientAddress are always allowed',
   }),
   audit: option({
     group: 'Security',
