@@ -21,7 +21,10 @@ export const closedScenes = {
     await there.run('kvorum get card', { code: DENIED });
 
     const watch = await there.open(`kvorum watch card ${ROOT}`, /watching/);
-    assert.match(await there.run(`kvorum auth disable ${ROOT}`), /only their own machine/);
+    assert.match(
+      await there.run(`kvorum auth disable ${ROOT}`),
+      /now refuses other machines, and does not start again/,
+    );
     assert.match(await watch.endsWith(DENIED), SHUT_OUT);
     await isShutOut(there, '10.0.0.1');
     assert.equal(await here.run('kvorum get card'), '1');
@@ -56,4 +59,5 @@ async function isShutOut(there, host, port = 2379) {
   for (const request of requests)
     assert.equal(await there.run(`curl -s -o out -w '%{http_code}' ${address}${request}`), '403', request);
   await there.until(`curl -fsS ${address}/livez ${address}/readyz --fail-early`);
+  assert.equal(await there.run(`curl -fsS ${address}/health`), '{"health":"true"}');
 }

@@ -142,10 +142,10 @@ const loopback = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\]):(\d+)$/;
 
 /** Returns the dashboard URL of another reachable node. */
 async function findOther(cluster: Cluster | undefined): Promise<string | undefined> {
-  const alive = cluster === undefined ? [] : nodesOf(cluster).filter(({ isAlive }) => isAlive);
-  const addresses = alive.map(({ clientAddress }) => clientAddress);
+  const nodes = cluster === undefined ? [] : nodesOf(cluster);
+  const addresses = nodes.filter(({ isAlive }) => isAlive).map(({ clientAddress }) => clientAddress);
   // Behind a tunnel, a port of this machine can belong to another program, which would get the cookie.
-  const isDirect = addresses.some((address) => loopback.exec(address)?.[1] === location.port);
+  const isDirect = nodes.some(({ clientAddress }) => loopback.exec(clientAddress)?.[1] === location.port);
   const probes = addresses
     .filter((address) => address !== '' && address !== location.host && (isDirect || !loopback.test(address)))
     .map(async (address) => {

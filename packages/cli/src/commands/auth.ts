@@ -38,7 +38,7 @@ Examples:
   kvorum login root`;
 
 const OFF = 'rights are off: everybody may do everything';
-const SHUT_OUT = 'nodes without trustNetwork or client certificates now serve only their own machine';
+const SHUT_OUT = 'a node at a network address now refuses other machines, and does not start again';
 
 export function authCommands(terminal: Terminal): readonly Command[] {
   const auth = new Command('auth')
@@ -50,7 +50,12 @@ export function authCommands(terminal: Terminal): readonly Command[] {
     .addCommand(enableCommand(terminal))
     .addCommand(
       rightsCommand('disable', 'turn rights off; users and roles stay', 'auth disable').action((flags: ClientFlags) =>
-        changeRights(terminal, flags, { method: 'POST', path: ['disable'] }, `${OFF}, but ${SHUT_OUT}`),
+        changeRights(
+          terminal,
+          flags,
+          { method: 'POST', path: ['disable'] },
+          `${OFF}, but ${SHUT_OUT}, unless it has trustNetwork or client certificates`,
+        ),
       ),
     )
     .addCommand(

@@ -152,9 +152,9 @@ Examples:
   kvorum serve --config kvorum.yaml
   kvorum config check --config kvorum.yaml
 
-For a cluster of three machines, run this on each, with its own address in the
-first two options:
-  kvorum serve --client-address 10.0.0.1:2379 --peer-address 10.0.0.1:2380 --join 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-expect 3
+For three machines in a trusted network, run this on each, with its own address
+in the first two options. For other networks, see docs/production.md.
+  kvorum serve --client-address 10.0.0.1:2379 --peer-address 10.0.0.1:2380 --join 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-expect 3 --trust-network
 
 The first Ctrl-C or SIGTERM finishes open requests and stops; the second stops
 at once.
@@ -163,7 +163,7 @@ ${exitCodesHelp()}`;
 
 const JOIN_HELP = `
 Examples:
-  kvorum join 10.0.0.1 --client-address 10.0.0.4:2379 --peer-address 10.0.0.4:2380 --data-dir /var/lib/kvorum
+  kvorum join 10.0.0.1 --client-address 10.0.0.4:2379 --peer-address 10.0.0.4:2380 --trust-network
   kvorum join dns://kvorum.internal --config kvorum.yaml
   kvorum members    (from another terminal) shows its progress
 

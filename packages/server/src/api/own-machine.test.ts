@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
 import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS } from '../rights/rights.js';
-import { isOwnMachine, refusingOthers } from './own-machine.js';
+import { isOwnMachine, otherMachine, refusingOthers } from './own-machine.js';
 
 // Addresses for documentation, which no machine has.
 const OTHERS = [{ remoteAddress: '203.0.113.9' }, { peer: '::ffff:203.0.113.9:4000' }, { peer: '2001:db8::1:4000' }];
@@ -27,7 +27,10 @@ test('another machine passes only with rights on, also if it came before the nod
       let rights = first;
       const store = { local: () => rights, whenFresh: async () => void (rights = later) };
       const identify = refusingOthers(() => 'anonymous', store, 100);
-      const caller = (async () => identify({ authorization: undefined, cookie: undefined, connection }))();
+      const credentials = { authorization: undefined, cookie: undefined, connection };
+      const ofProbe = first === ON || isOwnMachine(connection) ? 'anonymous' : otherMachine;
+      assert.equal(identify(credentials, true), ofProbe, 'a probe does not wait, and is not refused');
+      const caller = (async () => identify(credentials))();
       if (passes || isOwnMachine(connection)) assert.equal(await caller, 'anonymous');
       else await assert.rejects(caller, { code: 'PERMISSION_DENIED', message: /serves only its own machine/ });
     }

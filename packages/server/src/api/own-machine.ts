@@ -5,10 +5,13 @@
 import { networkInterfaces } from 'node:os';
 import { KvorumError } from '@kvorum/protocol';
 import { isLoopback } from '../options/address.js';
-import type { Identify } from '../rights/caller.js';
+import type { EarlyCaller, Identify } from '../rights/caller.js';
 import { ONLY_OWN_MACHINE } from '../rights/exposure.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { addressOf } from './client-connection.js';
+
+/** The caller of a probe, which is answered at once and whatever the rights, but tells other machines less. */
+export const otherMachine: EarlyCaller = { find: () => undefined };
 
 export function isOwnMachine(connection: object): boolean {
   const address = addressOf(connection);
@@ -22,9 +25,10 @@ export function refusingOthers(
   store: Pick<RightsStore, 'local' | 'whenFresh'>,
   timeoutMs: number,
 ): Identify {
-  const checked: Identify = (credentials) => {
+  const checked: Identify = (credentials, isProbe = false) => {
     const { isEnabled, isKnown } = store.local();
     if ((isEnabled && isKnown) || isOwnMachine(credentials.connection)) return identify(credentials);
+    if (isProbe) return otherMachine;
     if (!isKnown) return store.whenFresh(timeoutMs).then(() => checked(credentials));
     throw new KvorumError('PERMISSION_DENIED', ONLY_OWN_MACHINE, { mayHaveHappened: false });
   };

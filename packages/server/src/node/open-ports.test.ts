@@ -51,8 +51,9 @@ test('a new node with an open port starts only with trustNetwork', async () => {
   for (const [options, expected] of cases) {
     assert.equal(await refusalOf(options), expected, JSON.stringify(options));
     assert.equal(await refusalOf({ ...options, trustNetwork: true }), undefined, JSON.stringify(options));
-    const { problems } = await checkFiles(resolveForStart({ storage: 'memory', ...options }));
+    const { problems, warnings } = await checkFiles(resolveForStart({ storage: 'memory', ...options }));
     assert.equal(problems[0]?.message, expected === NO_PEER_TLS ? expected : undefined, 'config check');
+    assert.equal(/starts only if rights are on/.test(warnings.join()), expected === NO_ROOT, 'config check');
   }
 });
 

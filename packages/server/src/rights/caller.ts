@@ -39,7 +39,7 @@ export interface Credentials {
 }
 
 /** Throws or rejects with UNAUTHENTICATED if the credentials are wrong. Returns a promise only if it has to wait. */
-export type Identify = (credentials: Credentials) => Caller | Promise<Caller>;
+export type Identify = (credentials: Credentials, isProbe?: boolean) => Caller | Promise<Caller>;
 
 /** Undefined for a caller that is no user, or whose credential has ended. */
 export function userOf(rights: Rights, caller: Caller): User | undefined {

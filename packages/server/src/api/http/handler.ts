@@ -84,7 +84,7 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
 /** Finds the caller, and throws or rejects unless they may use the route. Returns a promise only if it has to wait. */
 function admit(exchange: Exchange, route: Route, deps: RouteDeps): Promise<void> | undefined {
   if (route.access === 'open' && route.identifies !== true) return undefined;
-  const caller = deps.identify?.(credentialsOf(exchange.request)) ?? 'anonymous';
+  const caller = deps.identify?.(credentialsOf(exchange.request), route.path === '/health') ?? 'anonymous';
   if (caller instanceof Promise) return caller.then((known) => admitAs(known, exchange, route, deps));
   return admitAs(caller, exchange, route, deps);
 }
