@@ -171,7 +171,7 @@ test('a replica that runs and one that restarts refuse and evict exactly as the 
           KEYS.map((name) => model.keys.get(name)?.value ?? ''),
         );
         assert.equal(machine.sizes.liveBytes, sizeOf(model.keys.values()));
-        assert.equal(machine.countedBytes, model.countedBytes);
+        assert.equal(machine.countedBytes, Math.max(sizeOf(model.keys.values()), memoryOf(model.keys.values())));
       }
       assert.deepEqual(restarted.meta, running.meta);
       seen.refused += refused.filter(Boolean).length;

@@ -217,15 +217,18 @@ export class StateMachine {
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
   }
 
-  /** What a quota counts: the size of the live keys, or from level 8 their memory if that is more. */
+  /**
+   * What a quota counts: the size of the live keys, or their memory if that is more. Writes are held to it from level 8.
+   * It is reported before, so that `health` warns during an upgrade, while the quota can still be raised in time.
+   */
   get countedBytes(): number {
-    return this.#state.countedBytes;
+    return Math.max(this.#state.index.liveBytes, this.#state.index.liveMemory);
   }
 
   /** The same for the keys without a time to live of their own, which a cache cannot evict. */
   get unevictableBytes(): number {
     const { liveBytes, expiringBytes, liveMemory, expiringMemory } = this.#state.index;
-    return this.#state.counted(liveBytes - expiringBytes, liveMemory - expiringMemory);
+    return Math.max(liveBytes - expiringBytes, liveMemory - expiringMemory);
   }
 
   /** The most live bytes before any entry since the last call; 0 without entries. */
