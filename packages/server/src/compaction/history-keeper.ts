@@ -4,7 +4,7 @@
  *
  * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
  *
- * Shortly before a history fills a disk, the node with that disk halves it, also as a follower: a full node would refuse
+ * Shortly before a history fills a disk, the voter with that disk halves it, also as a follower: a full node would refuse
  * the writes of all its keyspaces, and delete all their history.
  *
  * While a compaction has to wait, the leader asks the other nodes half as often each time, unless one lacks room.

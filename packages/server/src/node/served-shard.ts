@@ -113,7 +113,8 @@ export class ServedShard {
         return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
       },
       shareToCompact: (machine) => this.#shareToCompact(deps, machine),
-      isFillingDisk: (machine) => shared.room.isFillingDisk(machine),
+      // The small disk of a learner must not cost all nodes their history.
+      isFillingDisk: (machine) => this.replica.raw.isVoter(this.replica.raw.id) && shared.room.isFillingDisk(machine),
       // Without a disk, nothing else would limit the memory of the history.
       hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
       compactable: (revision) => this.compactions.compactable(revision, true),
