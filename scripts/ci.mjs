@@ -6,7 +6,6 @@ import { parseArgs } from 'node:util';
 import { chooseParts, commandsOf, extra, jobsOf, seedOfCode, shardFilter, usual } from './ci/choose.mjs';
 import { parts } from './ci/parts.mjs';
 import { install, PATH } from './ci/programs.mjs';
-import { majorOfImage } from './lib/node-versions.mjs';
 import { preparePackage } from './lib/prepare.mjs';
 
 const USAGE = `usage: .ci/run [--list | --matrix] [--seed N] [--shard I/N] [all | extra | PART…]

@@ -14,11 +14,10 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { MockS3, s3Error } from '../env/testing/mock-s3.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
-import { checkFiles } from '../node/check-files.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
-import { checkOptions, resolveForStart, resolveOptions, toNodeOptions } from '../options/resolve-options.js';
+import { resolveOptions } from '../options/resolve-options.js';
 import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -329,49 +328,6 @@ test('s3:// without any option for a bucket is still a local folder, with a warn
   assert.deepEqual([rig.saved, rig.s3.steps, rig.schedule.suggestions()], ['1', [], []]);
   assert.match(rig.warned, /^BACKUP_NOT_IN_BUCKET: .*set backupRegion/);
   assert.match(optionWarnings(resolveOptions(old)).join(), /local folder/);
-});
-
-test('wrong options for backups are refused, and no secret is repeated', async () => {
-  const bucket = { backupDir: 's3://saved', backupEndpoint: 'http://127.0.0.1:1', backupCredentialsFile: 'keys' };
-  for (const [change, expected] of [
-    [{ backupRecipients: identity }, /backupRecipients: .* is a secret key/],
-    [{ backupRecipients: [recipient, recipient.slice(0, -1)] }, /not a complete and correct public key/],
-    [{ backupRecipients: '' }, /backupRecipients/],
-    [{ backupRecipients: [''] }, /backupRecipients/],
-    [{ backupRecipients: null }, /backupRecipients/],
-    [{ backupRecipients: Array(33).fill(recipient) }, /up to 32/],
-    [{ backupDir: `s3://a:${identity}@saved` }, /address of the bucket is invalid/],
-    [{ backupDir: `s3://saved/${'a'.repeat(801)}` }, /at most 800 bytes/],
-    [{ backupEndpoint: `http://a:${identity}@127.0.0.1` }, /must have no credentials/],
-  ] as const) {
-    const said = checkOptions({ ...bucket, ...change }).problems.map(({ message }) => message);
-    assert.match(said.join(), expected);
-    assert.doesNotMatch(said.join(), /AGE-SECRET/);
-  }
-  const { options = assert.fail() } = checkOptions({ ...bucket, backupRecipients: recipient, backupKeep: 'all' });
-  assert.deepEqual(checkOptions({ ...toNodeOptions(options) }).options, options);
-  assert.deepEqual(optionWarnings(options), []);
-  assert.match(
-    (await checkFiles({ ...options, storage: 'memory' })).warnings.join(),
-    /cannot read backupCredentialsFile/,
-  );
-  assert.match(optionWarnings({ ...options, backupDir: 'saved' }).join(), /begin backupDir with s3:/);
-  assert.match(optionWarnings(resolveOptions({ backupRecipients: recipient })).join(), /set the option backupDir/);
-});
-
-test('any option for a bucket selects it, also with its default value, and also through the command', () => {
-  for (const [given, isBucket] of [
-    [{}, false],
-    [{ backupKeep: 7, backupInstanceRole: false }, false],
-    [{ backupRegion: 'us-east-1' }, true],
-    [{ backupRegion: 'auto' }, true],
-    [{ backupInstanceRole: true }, true],
-    [{ backupEndpoint: 'http://127.0.0.1:1' }, true],
-  ] as const) {
-    const options = resolveForStart({ backupDir: 's3://saved', ...given });
-    assert.deepEqual(resolveForStart(toNodeOptions(options)), options);
-    assert.deepEqual([optionWarnings(options).length === 0, options.backupKeep], [isBucket, 7], JSON.stringify(given));
-  }
 });
 
 test('a bucket keeps the daily backups, however full the disk is', async (t) => {

@@ -48,7 +48,8 @@ test('each restore of one backup begins above the last one, in every kind of key
       for (const name of ['default', 'plain', 'sharded']) {
         if (name !== 'default') await loadKeyspace(world, node, name, backup);
         const revisions: number[] = [];
-        for (const key of 'abcdefgh') revisions.push((await world.drive(node.keyspace(name).put(Buffer.from(key), Buffer.of()))).revision);
+        for (const key of 'abcdefgh')
+          revisions.push((await world.drive(node.keyspace(name).put(Buffer.from(key), Buffer.of()))).revision);
         const floor = Math.max(highest.get(name) ?? 0, 1e9 + 100 * aheadMs);
         assert.ok(Math.min(...revisions) > floor, `${name} has ${revisions} after ${floor}`);
         highest.set(name, Math.max(...revisions));
