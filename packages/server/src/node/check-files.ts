@@ -8,7 +8,7 @@ import { parseCredentials, readOptionFile } from '../env/s3-credentials.js';
 import { silentLog } from '../env/silent-log.js';
 import { NodeSecurity } from './security.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import { needsRights, openPeerPort } from '../options/open-ports.js';
+import { needsRights, refuseOpenPeerPort } from '../options/open-ports.js';
 import { OptionError, type OptionProblem } from '../options/option-error.js';
 import { readRootPassword } from '../rights/first-rights.js';
 import { requireAccess } from '../storage/directory/directory-access.js';
@@ -39,9 +39,8 @@ export async function checkFiles(options: ResolvedNodeOptions): Promise<FilesChe
     warnings.push('without rootPasswordFile or trustNetwork, this node starts only if rights are on');
   if (options.storage === 'disk') warnings.push(...(await accessWarnings(env.disk, options.dataDir)));
   warnings.push(...(await bucketWarnings(options)));
-  const openPort = openPeerPort(options);
-  if (openPort !== undefined && (options.gossipAddress !== undefined || options.peers.size > 1))
-    problems.push(openPort);
+  if (options.gossipAddress !== undefined || options.peers.size > 1)
+    await (async () => refuseOpenPeerPort(options))().catch(note);
   if (options.gossipAddress === undefined) return { problems, warnings };
   try {
     await readConfiguredKeys(env.disk, options);

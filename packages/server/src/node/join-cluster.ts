@@ -24,8 +24,7 @@ import { closeSockets, type NodeSockets, openSockets } from './sockets.js';
 import { formatAddress, isLoopback } from '../options/address.js';
 import { gossipBeside } from '../options/membership-rules.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import { openPeerPort } from '../options/open-ports.js';
-import { OptionError } from '../options/option-error.js';
+import { refuseOpenPeerPort } from '../options/open-ports.js';
 import { optionWarnings } from '../options/option-warnings.js';
 import { randomHexId } from '../storage/directory/data-directory.js';
 import { type MemberData, renewCandidate } from '../storage/directory/member-directory.js';
@@ -128,11 +127,6 @@ async function openAdmitted(joining: Joining): Promise<Omit<JoinedNode, 'isNew'>
     await directory.close();
     throw error;
   }
-}
-
-function refuseOpenPeerPort(options: ResolvedNodeOptions): void {
-  const problem = openPeerPort(options);
-  if (problem !== undefined) throw new OptionError(problem);
 }
 
 function openSocketsOf(env: Env, directory: MemberData, options: ResolvedNodeOptions): Promise<NodeSockets> {

@@ -8,7 +8,6 @@ import { requireKeyspaceLevel } from '../cluster/keyspaces/required-levels.js';
 import { waitUntil } from '../env/wait-until.js';
 import { isLoopback } from '../options/address.js';
 import { needsRights, openClientPort } from '../options/open-ports.js';
-import { OptionError } from '../options/option-error.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Authenticator } from '../rights/authenticator.js';
 import type { ExposedPorts } from '../rights/exposure.js';
@@ -82,7 +81,7 @@ export function refuseOpenStart(options: NodeParts['options'], store: RightsStor
   const rights = store.local();
   if (rights.isEnabled || !needsRights(options)) return;
   const hasRoot = rootsOf(rights).length > 0;
-  if (hasRoot || options.rootPasswordFile === undefined) throw new OptionError(openClientPort(hasRoot));
+  if (hasRoot || options.rootPasswordFile === undefined) throw openClientPort(hasRoot);
 }
 
 interface SignInDeps extends Pick<NodeParts, 'env' | 'options' | 'ports'> {

@@ -1,20 +1,15 @@
 /** Why a node does not start: other machines could get in, and the operator has not set `trustNetwork`. */
 import { formatAddress, isLoopback } from './address.js';
 import type { ResolvedNodeOptions } from './node-options.js';
-import type { OptionProblem } from './option-error.js';
+import { OptionError } from './option-error.js';
 
 export const OR_TRUST = 'or set trustNetwork (KVORUM_TRUST_NETWORK=true) if only trusted machines can connect';
 
 /** For a node that opens its peer port. Whoever gets in there has all data, whatever the rights. */
-export function openPeerPort({
-  peerAddress,
-  peerTlsCert,
-  trustNetwork,
-}: ResolvedNodeOptions): OptionProblem | undefined {
-  if (trustNetwork || peerTlsCert !== undefined || isLoopback(peerAddress.host)) return undefined;
-  return refusal(
-    `any machine that reaches the peer port ${formatAddress(peerAddress)} could join and copy all data.\nGive all nodes peer TLS (kvorum certs create; stop a running cluster first)`,
-  );
+export function refuseOpenPeerPort({ peerAddress, peerTlsCert, trustNetwork }: ResolvedNodeOptions): void {
+  if (trustNetwork || peerTlsCert !== undefined || isLoopback(peerAddress.host)) return;
+  const danger = `any machine that reaches the peer port ${formatAddress(peerAddress)} could join and copy all data`;
+  throw refusal(danger, 'Give all nodes peer TLS (kvorum certs create; stop a running cluster first)');
 }
 
 /** Whether only rights keep other machines out of the client port. */
@@ -23,20 +18,13 @@ export function needsRights({ clientAddress, tlsClientCa, trustNetwork }: Resolv
 }
 
 /** For a node whose rights are off. `rootPasswordFile` turns them on only in a cluster without a root. */
-export function openClientPort(hasRoot: boolean): OptionProblem {
-  const close = hasRoot
-    ? 'Start with clientAddress 127.0.0.1:2379 and run kvorum auth enable'
-    : 'Set rootPasswordFile to turn them on';
-  return refusal(
-    `rights are off, so any machine that reaches the client port could read and change everything.\n${close}`,
-  );
+export function openClientPort(hasRoot: boolean): OptionError {
+  const danger = 'rights are off, so any machine that reaches the client port could read and change everything';
+  if (hasRoot) return refusal(danger, 'Start with clientAddress 127.0.0.1:2379 and run kvorum auth enable');
+  return refusal(danger, 'Set rootPasswordFile to turn them on');
 }
 
-function refusal(text: string): OptionProblem {
-  return {
-    option: 'trustNetwork',
-    value: false,
-    allowed: 'true while a port is open',
-    message: `${text}, ${OR_TRUST}`,
-  };
+function refusal(danger: string, advice: string): OptionError {
+  const message = `${danger}.\n${advice}, ${OR_TRUST}`;
+  return new OptionError({ option: 'trustNetwork', value: false, allowed: 'true while a port is open', message });
 }
