@@ -72,10 +72,14 @@ export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, n
  * @param caller `anonymous` while rights are off
  */
 export function refuseHiddenPage({ headers }: Pick<Head, 'headers'>, names: HostNames, caller: Caller): void {
-  if (names.isStrict !== true || (caller !== 'anonymous' && !isEarly(caller))) return;
+  if ((caller === 'anonymous' || isEarly(caller)) && mayBeHiddenPage({ headers }, names))
+    refuseName('to keep other web sites out, this node does not answer', hostOf(headers.host ?? ''));
+}
+
+export function mayBeHiddenPage({ headers }: Pick<Head, 'headers'>, names: HostNames): boolean {
+  if (names.isStrict !== true) return false;
   const name = hostOf(headers.host ?? '');
-  if (!isOwn(name, names) && !privateName.test(name))
-    refuseName('to keep other web sites out, this node does not answer', name);
+  return !isOwn(name, names) && !privateName.test(name);
 }
 
 function refuseName(what: string, name: string): never {

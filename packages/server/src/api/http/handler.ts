@@ -108,7 +108,7 @@ function serveRoute(exchange: Exchange, route: Route, deps: RouteDeps, mayWrite:
   if (exchange.audited !== undefined) exchange.audited.isAdmitted = route.access !== 'open';
   // After the caller is admitted, so that a program that sends its password only when asked gets its 401. Open routes
   // serve no keys, except etcd's, which check this themselves.
-  if (route.access !== 'open' && route.group !== 'ops' && !deps.isOpsPort)
+  if (route.access !== 'open' && !deps.isOpsPort)
     refuseHiddenPage(exchange.request, deps.hostNames, deps.authorizer.isOn ? exchange.caller : 'anonymous');
   checkHeaders(exchange, route, deps, mayWrite);
   return route.serve(exchange, deps);

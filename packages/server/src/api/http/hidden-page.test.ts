@@ -1,6 +1,6 @@
 /** A page of another site that has pointed its name at a node, and sends the `User-Agent` of a program. */
 import assert from 'node:assert/strict';
-import { request } from 'node:http';
+import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import type { StartOptions } from '../../node/start.js';
@@ -22,11 +22,11 @@ async function start(t: TestContext, options: StartOptions = {}) {
         .on('error', reject)
         .end(method === 'POST' ? '{"key":"YQ=="}' : undefined);
     });
-  return { rights, ask };
+  return { rights, ask, address: node.clientAddress };
 }
 
 test('a node on loopback answers only at names that no other site can own', async (t) => {
-  const { ask } = await start(t, { browserHosts: 'proxy.example' });
+  const { ask, address } = await start(t, { browserHosts: 'proxy.example' });
   for (const [host, expected] of [
     ['other.example:2379', 'refused'],
     ['other.example.', 'refused'],
@@ -46,9 +46,13 @@ test('a node on loopback answers only at names that no other site can own', asyn
   ] as const)
     for (const line of READS) assert.equal(await ask(line, { host }), expected, `${line} at ${host}`);
   const host = 'other.example';
-  for (const line of ['GET /backup', 'GET /kv/?watch', 'PUT /kv/a']) assert.equal(await ask(line, { host }), 'refused');
-  for (const path of ['/livez', '/readyz', '/health', '/metrics'])
-    assert.equal(await ask(`GET ${path}`, { host }), 200);
+  for (const line of ['GET /backup', 'GET /kv/?watch', 'PUT /kv/a', 'GET /metrics'])
+    assert.equal(await ask(line, { host }), 'refused');
+  for (const path of ['/livez', '/readyz', '/health']) assert.equal(await ask(`GET ${path}`, { host }), 200);
+  const health = await new Promise<IncomingMessage>((resolve) =>
+    request(`http://${address}/health`, { headers: { host }, agent: false }, resolve).end(),
+  );
+  assert.equal(await text(health), '{"health":"true"}\n', 'the status names keyspaces, and has hashes of their keys');
 });
 
 test('with rights on, users pass at any name, as behind a proxy, and anonymous callers do not', async (t) => {

@@ -12,7 +12,7 @@ import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { NodeStatus } from '../../service/kv-service.js';
 import { alarmNames, ETCD_VERSION } from '../etcd/maintenance.js';
 import { otherMachine } from '../own-machine.js';
-import { isForeignPage } from './cross-site.js';
+import { isForeignPage, mayBeHiddenPage } from './cross-site.js';
 import type { Exchange } from './exchange.js';
 import { withoutNames } from './open-warnings.js';
 import type { Route, RouteDeps } from './route.js';
@@ -92,7 +92,8 @@ function mayKnow(
 
 /** While rights are on, the status has nothing about keys or keyspaces that the caller may not know. */
 function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): object {
-  if (!deps.authorizer.isOn) return exchange.caller === otherMachine ? {} : status;
+  const isStranger = exchange.caller === otherMachine || mayBeHiddenPage(exchange.request, deps.hostNames);
+  if (!deps.authorizer.isOn) return isStranger && !deps.isOpsPort ? {} : status;
   // With two hashes, one could test guesses of what was written in between.
   const shards = status.shards.map(({ chainHash: _chain, contentHash: _content, ...rest }) => rest);
   if (mayKnow(exchange, deps, 'observe'))
