@@ -64,7 +64,9 @@ async function requireData(dataDir: string): Promise<void> {
   await node.close();
 }
 
-const all = async (dataDir: string): Promise<string[]> => (await readdir(dataDir, { recursive: true })).sort();
+/** Without `.gitignore`, which no node reads or moves. */
+const all = async (dataDir: string): Promise<string[]> =>
+  (await readdir(dataDir, { recursive: true })).filter((name) => name !== '.gitignore').sort();
 
 const tells = (path: string, permission: string) => (error: unknown) => {
   assert.ok(error instanceof Error && 'code' in error);

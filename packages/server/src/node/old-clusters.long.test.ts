@@ -76,7 +76,10 @@ class OldCluster {
     let isUp = false;
     const failpoints = { hit: (name: Failpoint) => isUp && steps.test(name) && onStep(name) };
     const env = { ...createRealEnv({ log: silentLog }), network: this.#network.host(`10.0.0.${id}`), failpoints };
-    const node = await startNode({ ...common, ...this.#options[id - 1], dataDir: this.pathOf(id) }, { env });
+    const node = await startNode(
+      { ...common, ...this.#options[id - 1], trustNetwork: true, dataDir: this.pathOf(id) },
+      { env },
+    );
     isUp = true;
     this.nodes.set(id, node);
     return node;
