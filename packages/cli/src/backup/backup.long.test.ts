@@ -50,7 +50,7 @@ test('backup, verify, restore on three nodes: keys, old revisions and the next r
   const refused = await run(['restore', file, '--node-id', '1', '--data-dir', dirOf(1), ...peerFlags]);
   assert.equal(refused.code, exitCodes.usage.code);
   const [, bump = ''] =
-    /Restore each of them with --bump-revision (1\d{9})\n/.exec(refused.err) ?? assert.fail(refused.err);
+    /Restore each of them with --bump-revision (\d{12,})\n/.exec(refused.err) ?? assert.fail(refused.err);
   for (const id of [1, 2, 3]) {
     const flags = ['--node-id', String(id), '--data-dir', dirOf(id), ...peerFlags, '--bump-revision', bump];
     const { code, out, err } = await run(['restore', file, ...flags, '--json']);

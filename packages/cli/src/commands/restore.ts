@@ -102,7 +102,7 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
 export function bumpOption(): Option {
   return new Option(
     '--bump-revision <n>',
-    'skip this many revisions, so that fencing tokens do not go back; 0 keeps the revision (default: a billion, plus 100 for each millisecond since the backup)',
+    'skip this many revisions, so that fencing tokens do not go back; 0 keeps the revision (default: a billion or more; it grows with the clock)',
   ).argParser(bumpFrom(0));
 }
 

@@ -67,7 +67,7 @@ export interface RestoreDeps {
 }
 
 export interface RestoreOptions {
-  /** Added to the revision: 0 to 5 * 10^13. Default: a billion, plus 100 for each millisecond since the backup. */
+  /** Added to the revision: 0 to 5 * 10^13. Default: it grows with the clock, from a billion up. */
   readonly bumpRevision?: number | undefined;
   /** Slots that the backup lacks begin empty. Otherwise such a backup is refused. */
   readonly allowMissing?: boolean | undefined;
@@ -132,7 +132,6 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, given: number | un
   };
   let shard = 0;
   let revision = 0;
-  let bump = 0;
   let bumpedRevision = 0;
   const nowMs = env.clock.wallMs();
   let firstSlots: Slots | undefined;
@@ -154,7 +153,8 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, given: number | un
         if (slots[1] === slotCount) await skipTo(() => false);
         // The other shards are the only hint at how far a missing one had come.
         const meta = content?.meta ?? { ...INITIAL_META, currentRevision: Math.max(1, revision) };
-        bump = given ?? Math.max(bump, defaultBump(content?.details, nowMs));
+        const bump =
+          given ?? defaultBump(meta.currentRevision, content ? content.details : { wallClockMs: nowMs }, nowMs);
         await beginHistory(store, meta, bump);
         bumpedRevision = Math.max(bumpedRevision, meta.currentRevision + bump);
         revision = Math.max(revision, meta.currentRevision);
@@ -203,9 +203,9 @@ async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: numbe
   await deps.replicas.foundCopy(loaded.shard, async (store) => {
     const content = await install(deps, part, old.slots, store, requireWanted);
     await skipTo(() => false);
-    const raiseBy = Math.max(1, given ?? defaultBump(content.details, env.clock.wallMs()));
-    const raised = await beginSuccessor(env.clock, store, { of, raiseBy, firstRevision: old.firstRevision });
     loaded.revision = content.meta.currentRevision;
+    const raiseBy = Math.max(1, given ?? defaultBump(loaded.revision, content.details, env.clock.wallMs()));
+    const raised = await beginSuccessor(env.clock, store, { of, raiseBy, firstRevision: old.firstRevision });
     loaded.bumpedRevision = raised.currentRevision;
     return clockReadingOf(content);
   });

@@ -53,7 +53,7 @@ export type ReadBackup = () => AsyncIterable<Uint8Array>;
 export interface RestoreOptions extends NodeOptions {
   /**
    * Added to the revision, so that revisions and fencing tokens never go back: more than the old cluster can have used
-   * since the backup. 0 to 5 * 10^13. Default: a billion, plus 100 for each millisecond since the backup.
+   * since the backup. 0 to 5 * 10^13. Default: it grows with the clock, from a billion up.
    * With several `peers`, all nodes need the same number; without one, the error suggests it.
    */
   readonly bumpRevision?: number | undefined;
@@ -94,8 +94,10 @@ export function restoreBackup(
     if (verified === undefined)
       throw new SnapshotError('SNAPSHOT_OTHER_SHARD', 'the backup does not have the keyspace "default"');
     const others = [...content.keyspaces, ...content.missing].filter(({ name }) => name !== DEFAULT_KEYSPACE);
+    const bump = bumpFor(verified.meta.currentRevision, verified.details);
     return {
-      origin: originOf({ ...verified, meta: restoredMeta(verified.meta, bumpFor(verified.details)) }),
+      origin: originOf({ ...verified, meta: restoredMeta(verified.meta, bump) }),
+      bump,
       details: verified.details,
       rights: verified.rights,
       keyspaces: others.map(settingsOf),
@@ -109,8 +111,12 @@ export function restoreBackup(
   });
 }
 
+type BumpFor = (revision: number, details?: BackupDetails) => number;
+
 /** A verified file: a backup, or a snapshot of etcd. */
 export interface RestoreSource extends Omit<RestoredContent, 'fill'> {
+  /** The result of `bumpFor`. */
+  readonly bump: number;
   readonly clockReading?: ClockReading | undefined;
   /** Fills the empty store of `default`. */
   readonly load: (target: LoadTarget) => Promise<{ readonly meta: ShardMeta; readonly content: BackupContent }>;
@@ -120,7 +126,7 @@ export interface RestoreSource extends Omit<RestoredContent, 'fill'> {
 export async function restoreFrom(
   { bumpRevision: given, ...options }: RestoreOptions,
   deps: RecoveryDeps,
-  verify: (bumpFor: (details?: BackupDetails) => number, onRecord: OnRecord) => Promise<RestoreSource>,
+  verify: (bumpFor: BumpFor, onRecord: OnRecord) => Promise<RestoreSource>,
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
   const { clusterName, dataDir, storage } = resolved;
@@ -132,13 +138,12 @@ export async function restoreFrom(
   }
   checkBump(given ?? 0);
   const { env, storeKind } = completeDeps(deps);
-  const nowMs = env.clock.wallMs();
-  const bumpFor = (details?: BackupDetails): number => given ?? defaultBump(details, nowMs);
+  const bumpFor: BumpFor = (revision, details) => given ?? defaultBump(revision, details, env.clock.wallMs());
   try {
     await requireRestorable(env.disk, dataDir);
     const estimate = new MemoryEstimate();
     const source = await verify(bumpFor, estimate.add);
-    const bumpRevision = bumpFor(source.details);
+    const bumpRevision = source.bump;
     if (given === undefined && source.details !== undefined && founder.voters.length > 1)
       throw bumpNeeded(
         `with the option peers, all nodes must raise the revision by the same number. Restore each of them with --bump-revision ${bumpRevision}`,

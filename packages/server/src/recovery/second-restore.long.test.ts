@@ -1,4 +1,4 @@
-/** How far revisions jump by default, so that no restore of a backup repeats those of an earlier one. */
+/** How far revisions jump by default, so that no restore repeats those of an earlier one. */
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ async function loadKeyspace(world: JoiningWorld, node: KvorumNode, name: string,
   return loaded;
 }
 
-test('the jump is a billion, plus 100 for each millisecond since the backup', () => {
+test('the jump is at least a billion, plus 100 for each millisecond since the backup', () => {
   const details = { wallClockMs: 50 * YEAR_MS };
   const oldestMs = 499_990_000_000;
   for (const [ageMs, bump] of [
@@ -25,9 +25,25 @@ test('the jump is a billion, plus 100 for each millisecond since the backup', ()
     [10 * YEAR_MS, 31_537_000_000_000],
     [oldestMs, 5e13],
   ] as const)
-    assert.equal(defaultBump(details, details.wallClockMs + ageMs), bump);
-  assert.throws(() => defaultBump(details, details.wallClockMs + oldestMs + 1), { message: ABSURD });
-  assert.equal(defaultBump(undefined, 50 * YEAR_MS), 1e9);
+    assert.equal(defaultBump(0, details, details.wallClockMs + ageMs), bump);
+  assert.throws(() => defaultBump(0, details, details.wallClockMs + oldestMs + 1), { message: ABSURD });
+  assert.equal(defaultBump(0, undefined, 60 * YEAR_MS), 1e9);
+});
+
+test('a later restore begins above an earlier one, whichever of two backups is the newer', () => {
+  const DAY_MS = 86_400_000;
+  for (const year of [2027, 2040]) {
+    const nowMs = Date.UTC(year, 0, 31);
+    const backups = [30 * DAY_MS, DAY_MS, 25_000, 0].map((ageMs, at) => ({
+      revision: 1e8 * at,
+      wallClockMs: nowMs - ageMs,
+    }));
+    const start = (backup: (typeof backups)[number], atMs: number) =>
+      backup.revision + defaultBump(backup.revision, backup, atMs);
+    for (const first of backups)
+      for (const second of backups) assert.equal(start(second, nowMs + 1_000) - start(first, nowMs), 100_000);
+  }
+  assert.equal(defaultBump(7, { wallClockMs: Date.UTC(2090, 0) }, Date.UTC(2090, 0)), 5e13 - 7);
 });
 
 test('each restore of one backup begins above the last one, in every kind of keyspace and for ten years', (t) =>

@@ -34,8 +34,10 @@ export async function restoreEtcdSnapshot(
     const bolt = new BoltFile(file);
     const hash = verifiedHash(file, bolt);
     const rights = readRights(bolt, notes);
+    const bump = bumpFor(0);
     return {
-      origin: backupOrigin(hash, new TextEncoder().encode(String(bumpFor()))),
+      origin: backupOrigin(hash, new TextEncoder().encode(String(bump))),
+      bump,
       rights,
       async load({ store, dataDir, hasRoom }) {
         const { meta, records, leases, largestBytes } = await copyKeys(bolt, async (batch) => {

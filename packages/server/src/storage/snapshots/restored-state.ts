@@ -7,24 +7,28 @@ import type { ClockReading } from '../directory/clock-reading.js';
 import type { BackupDetails } from './backup-details.js';
 import type { SnapshotContent } from './snapshot-decoder.js';
 
-/** By how much a recovery raises revisions. A restore adds 100 for each millisecond since the backup. */
+/** By how much a recovery raises revisions. A restore raises them at least as far. */
 export const raiseByDefault = 1_000_000_000;
 /** More than a shard can write. */
 const REVISIONS_PER_MS = 100;
+/** Before the first backup of any cluster. */
+const EPOCH_MS = Date.UTC(2026, 10, 1);
 /** Enough for a backup of 15 years, and half of the 36^9 revisions that fit into the name of a job. */
 export const RAISE_BY_MAX = 50_000_000_000_000;
 /** A bump goes no further, which leaves as many revisions for writes below 2^53. */
 export const REVISION_MAX = 2 ** 52;
 
 /**
- * More than the old cluster, or an earlier restore of this backup, can have used by now.
+ * More than the old cluster, or an earlier restore, can have used by now. The age of the backup alone would put a newer
+ * file below an older one that was restored before. So all reach at least one revision that only the clock decides.
  * @param details missing in old backups and in snapshots of etcd, whose age is unknown
  * @throws OptionError if one of the two clocks must be wrong
  */
-export function defaultBump(details: Pick<BackupDetails, 'wallClockMs'> | undefined, nowMs: number): number {
-  const ageMs = Math.max(0, Math.floor(nowMs - (details?.wallClockMs ?? nowMs)));
-  const bump = raiseByDefault + REVISIONS_PER_MS * ageMs;
-  if (bump <= RAISE_BY_MAX) return bump;
+export function defaultBump(revision: number, details: Pick<BackupDetails, 'wallClockMs'> | undefined, nowMs: number) {
+  if (details === undefined) return raiseByDefault;
+  const since = (ms: number): number => REVISIONS_PER_MS * Math.max(0, Math.floor(nowMs - ms));
+  const bump = raiseByDefault + since(details.wallClockMs);
+  if (bump <= RAISE_BY_MAX) return Math.max(bump, Math.min(since(EPOCH_MS), RAISE_BY_MAX) - revision);
   throw bumpNeeded(
     `the backup seems to be more than 15 years old, so the clock of this machine is wrong, or that of the backup was. Correct the clock, or add --bump-revision with more revisions than were used since the backup`,
   );
