@@ -444,7 +444,9 @@ test('a move that does not fit is not tried, says so, and goes on when there is 
   await rig.pass(1_000);
   await rig.setFree(4, 13 * MIB);
   await rig.pass(2_000);
-  await rig.drive(keyspaces.alter('placed', { replicas: 4 }));
+  await assert.rejects(rig.drive(keyspaces.alter('placed', { replicas: 4 })), { code: 'TOO_MANY_REPLICAS' });
+  // A repair cannot be refused.
+  rig.machine(3).kill();
   await rig.pass(20_000);
   assert.match(await rig.warnings('NO_ROOM_FOR_REPLICA'), /1 shard of keyspace placed.* add a node with about/);
   const { movesLeft, waitingForRoom } = await rig.drive(keyspaces.rebalance());
@@ -452,7 +454,7 @@ test('a move that does not fit is not tried, says so, and goes on when there is 
   assert.ok(!rig.lines.some((line) => /copied a keyspace|has no room for a copy/.test(line)));
   await rig.setFree(4, 20 * MIB);
   await rig.pass(6_000);
-  assert.deepEqual([rig.voters, await rig.warnings()], [[1, 2, 3, 4], '']);
+  assert.deepEqual([rig.voters, await rig.warnings('NO_ROOM_FOR_REPLICA')], [[1, 2, 4], '']);
 });
 
 test('a repair goes to another node if the planned one has no room', async (t) => {
