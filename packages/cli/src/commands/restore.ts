@@ -102,7 +102,7 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
 export function bumpOption(): Option {
   return new Option(
     '--bump-revision <n>',
-    'skip this many revisions, so that fencing tokens do not go back; 0 keeps the revision (default: a billion or more; it grows with the clock)',
+    'skip this many revisions, so that fencing tokens do not go back; 0 keeps the revision (default: up to a revision that grows with the clock)',
   ).argParser(bumpFrom(0));
 }
 

@@ -67,7 +67,7 @@ export interface RestoreDeps {
 }
 
 export interface RestoreOptions {
-  /** Added to the revision: 0 to 5 * 10^13. Default: it grows with the clock, from a billion up. */
+  /** Added to the revision: 0 to 5 * 10^13. Default: up to a revision that grows with the clock. */
   readonly bumpRevision?: number | undefined;
   /** Slots that the backup lacks begin empty. Otherwise such a backup is refused. */
   readonly allowMissing?: boolean | undefined;

@@ -53,7 +53,7 @@ export type ReadBackup = () => AsyncIterable<Uint8Array>;
 export interface RestoreOptions extends NodeOptions {
   /**
    * Added to the revision, so that revisions and fencing tokens never go back: more than the old cluster can have used
-   * since the backup. 0 to 5 * 10^13. Default: it grows with the clock, from a billion up.
+   * since the backup. 0 to 5 * 10^13. Default: up to a revision that grows with the clock.
    * With several `peers`, all nodes need the same number; without one, the error suggests it.
    */
   readonly bumpRevision?: number | undefined;

@@ -15,8 +15,8 @@ async function loadKeyspace(world: JoiningWorld, node: KvorumNode, name: string,
   return loaded;
 }
 
-test('the jump is at least a billion, plus 100 for each millisecond since the backup', () => {
-  const details = { wallClockMs: 50 * YEAR_MS };
+test('with a clock from before 2026, the jump is a billion, plus 100 for each millisecond since the backup', () => {
+  const details = { wallClockMs: 40 * YEAR_MS };
   const oldestMs = 499_990_000_000;
   for (const [ageMs, bump] of [
     [-YEAR_MS, 1e9],
@@ -43,7 +43,24 @@ test('a later restore begins above an earlier one, whichever of two backups is t
     for (const first of backups)
       for (const second of backups) assert.equal(start(second, nowMs + 1_000) - start(first, nowMs), 100_000);
   }
-  assert.equal(defaultBump(7, { wallClockMs: Date.UTC(2090, 0) }, Date.UTC(2090, 0)), 5e13 - 7);
+  assert.equal(defaultBump(7, { wallClockMs: Date.UTC(2090, 0) }, Date.UTC(2090, 0) + 1), 1e9 + 100);
+});
+
+test('restores in quick succession begin above all used revisions, also with backups of the restored clusters', () => {
+  for (let choices = 0; choices < 4 ** 5; choices += 1) {
+    let nowMs = Date.UTC(2027, 0, 31);
+    const backups = [{ revision: 5, wallClockMs: nowMs }];
+    let used = 5;
+    for (let step = 0; step < 5; step += 1) {
+      const backup = backups[((choices >> (2 * step)) & 3) % backups.length] ?? assert.fail();
+      const start = backup.revision + defaultBump(backup.revision, backup, (nowMs += 10));
+      assert.ok(start > used, `choices ${choices}, step ${step}`);
+      // A minute at 50,000 writes a second.
+      nowMs += 60_000;
+      used = start + 3_000_000;
+      backups.unshift({ revision: used, wallClockMs: nowMs });
+    }
+  }
 });
 
 test('each restore of one backup begins above the last one, in every kind of keyspace and for ten years', (t) =>

@@ -7,7 +7,7 @@ import type { ClockReading } from '../directory/clock-reading.js';
 import type { BackupDetails } from './backup-details.js';
 import type { SnapshotContent } from './snapshot-decoder.js';
 
-/** By how much a recovery raises revisions. A restore raises them at least as far. */
+/** By how much a recovery raises revisions. A restore uses the clock instead, if it can. */
 export const raiseByDefault = 1_000_000_000;
 /** More than a shard can write. */
 const REVISIONS_PER_MS = 100;
@@ -19,16 +19,18 @@ export const RAISE_BY_MAX = 50_000_000_000_000;
 export const REVISION_MAX = 2 ** 52;
 
 /**
- * More than the old cluster, or an earlier restore, can have used by now. The age of the backup alone would put a newer
- * file below an older one that was restored before. So all reach at least one revision that only the clock decides.
+ * More than the old cluster, or an earlier restore, can have used by now. Restores go to a revision that only the clock
+ * decides, so each begins above the last, whichever file it takes. If the backup is too far ahead for that, or the clock
+ * too far from today, its age decides.
  * @param details missing in old backups and in snapshots of etcd, whose age is unknown
  * @throws OptionError if one of the two clocks must be wrong
  */
 export function defaultBump(revision: number, details: Pick<BackupDetails, 'wallClockMs'> | undefined, nowMs: number) {
   if (details === undefined) return raiseByDefault;
-  const since = (ms: number): number => REVISIONS_PER_MS * Math.max(0, Math.floor(nowMs - ms));
-  const bump = raiseByDefault + since(details.wallClockMs);
-  if (bump <= RAISE_BY_MAX) return Math.max(bump, Math.min(since(EPOCH_MS), RAISE_BY_MAX) - revision);
+  const since = (ms: number): number => REVISIONS_PER_MS * Math.floor(nowMs - ms);
+  const [byClock, byAge] = [since(EPOCH_MS) - revision, since(details.wallClockMs)];
+  if (byClock > Math.abs(byAge) && byClock <= RAISE_BY_MAX) return byClock;
+  if (raiseByDefault + byAge <= RAISE_BY_MAX) return raiseByDefault + Math.max(0, byAge);
   throw bumpNeeded(
     `the backup seems to be more than 15 years old, so the clock of this machine is wrong, or that of the backup was. Correct the clock, or add --bump-revision with more revisions than were used since the backup`,
   );
