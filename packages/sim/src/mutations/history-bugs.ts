@@ -37,8 +37,8 @@ export const historyBugs = {
     changes: [
       {
         file: 'server/src/recovery/restore.ts',
-        find: 'given ?? defaultBump(details, nowMs);',
-        replace: 'planted ? 0 : (given ?? defaultBump(details, nowMs));',
+        find: 'given ?? defaultBump(revision, details, env.clock.wallMs());',
+        replace: 'planted ? 0 : (given ?? defaultBump(revision, details, env.clock.wallMs()));',
       },
     ],
   },
