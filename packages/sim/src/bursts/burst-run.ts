@@ -24,6 +24,9 @@ import { drawBurstKnobs } from './burst-knobs.js';
 
 const LOOK_EVERY_MS = 500;
 const WAIT_MS_MAX = 60_000;
+/** After each such time without an overload, further callers begin. */
+const ROUND_MS = 30_000;
+const ROUNDS_MAX = 4;
 /** The gate's time of grace after the first elections. Bursts in it would only make the run longer. */
 const CALM_MS = 5_000;
 const ignore = (): void => undefined;
@@ -114,15 +117,23 @@ export class BurstRun {
   async #overload(): Promise<void> {
     const [cluster, knobs] = [this.#cluster, this.#knobs];
     const ofCallers = { cluster, keyspace: this.#keyspace, notes: this.#notes, violate: this.#violate };
-    const callers = Array.from(
-      { length: knobs.burstCallers ?? 0 },
-      (_, at) => new BurstCaller({ ...ofCallers, thinkMs: knobs.thinkMs }, at),
-    );
-    for (const program of [...callers, this.#recipes]) program.start();
+    const callers: BurstCaller[] = [];
+    const addCallers = (): void => {
+      for (let left = knobs.burstCallers ?? 0; left > 0; left -= 1) {
+        const caller = new BurstCaller({ ...ofCallers, thinkMs: knobs.thinkMs }, callers.length);
+        callers.push(caller);
+        caller.start();
+      }
+    };
+    addCallers();
+    this.#recipes.start();
     this.#lookEvery();
     const missing = () => Object.keys(gateMetrics).filter((name) => this.#counts.count(name) === 0);
-    if (!(await this.#script.until(() => missing().length === 0, WAIT_MS_MAX)))
-      this.#script.end('enough happens', `no ${missing().join(', no ')}`);
+    // With the fastest gates and the slowest callers, the first callers are not enough for an overload.
+    for (let round = 1; !(await this.#script.until(() => missing().length === 0, ROUND_MS)); round += 1) {
+      if (round === ROUNDS_MAX) this.#script.end('enough happens', `no ${missing().join(', no ')}`);
+      addCallers();
+    }
     const moments = new Moments();
     const book = new MemberBook(cluster.machines, confStateOf([1]), { nowMs: () => cluster.queue.nowMs, settleMs: 0 });
     const parts = { cluster, book, moments, ends: this.#ends, faults: this.#faults, areNodesNeeded: () => true };
