@@ -26,13 +26,18 @@ import { createStorage, type Driver } from 'unstorage';
 
 const client = await connect(process.argv[2]);
 const adapter: KeyvStoreAdapter = new KeyvKvorum(client);
-const driver: Driver = kvorumDriver({ kv: client });
+const driver: Driver = kvorumDriver({ kv: client, base: 'unstorage' });
 const store: session.Store = kvorumStore(session, client);
 const forFastify: SessionStore = kvorumStore(fastifySession, client);
 const keyv = new Keyv({ store: adapter, namespace: 'a' });
 const storage = createStorage({ driver });
 await keyv.set('b', { c: [1] });
 await storage.setItem('b', { c: [2] });
+try {
+  new Keyv({ store: adapter, namespace: 'other' });
+} catch (error) {
+  console.log(String(error).split(',')[0]);
+}
 const cookie = new session.Cookie();
 await new Promise((resolve) => store.set('b', { cookie }, resolve));
 const kept = await new Promise<boolean>((resolve) => store.get('b', (_, found) => resolve(found?.cookie.path === '/')));
@@ -108,7 +113,8 @@ test('adapters with their libraries', { skip }, async (t) => {
     const compiled = await run(process.execPath, [tool('typescript', 'bin', 'tsc'), '-p', application]);
     assert.equal(compiled.output, '');
     const { output } = await run(process.execPath, [join(application, 'typed.js'), address]);
-    assert.equal(output, '[{"c":[1]},{"c":[2]},true]\n');
+    const refusal = 'ClientError: another Keyv uses this store with the namespace a';
+    assert.equal(output, `${refusal}\n[{"c":[1]},{"c":[2]},true]\n`);
   });
 
   await t.test('the adapters of docs/recipes.md run as pasted, without environment variables', async () => {

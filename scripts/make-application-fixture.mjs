@@ -71,7 +71,7 @@ async function writeAll(kv) {
   limits.init({ windowMs: LASTING_MS });
   await limits.increment('ann');
   await new KeyvKvorum(kv).set('page', 'cached');
-  await kvorumDriver({ kv }).setItem('a:b', 'stored');
+  await kvorumDriver({ kv, base: 'unstorage' }).setItem('a:b', 'stored');
 }
 
 /** The queue is paused, and the program ends while it holds a job of another one. */

@@ -254,7 +254,7 @@ async function requireWork(kv: Kv, { lastingMs, level5, level6, hasResults, hasC
   limits.init({ windowMs: lastingMs });
   assert.equal((await limits.increment('ann')).totalHits, 2);
   assert.equal(await new KeyvKvorum(kv).get('page'), 'cached');
-  assert.equal(await kvorumDriver({ kv }).getItem('a:b'), 'stored');
+  assert.equal(await kvorumDriver({ kv, base: 'unstorage' }).getItem('a:b'), 'stored');
 
   const queue = kv.queue('mail');
   await queue.add('duplicate', { id: 'a/b' });

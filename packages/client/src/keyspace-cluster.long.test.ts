@@ -55,7 +55,7 @@ async function useAll(kv: Kv, round: number): Promise<void> {
   const keyv = new KeyvKvorum(kv);
   await keyv.set('a', String(round));
   assert.equal(await keyv.get('a'), String(round));
-  const driver = kvorumDriver({ kv });
+  const driver = kvorumDriver({ kv, base: 'unstorage' });
   await driver.setItem('a', String(round));
   assert.equal(await driver.getItem('a'), String(round));
   const limiter = new KvorumRateLimitStore(kv);

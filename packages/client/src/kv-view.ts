@@ -93,6 +93,7 @@ export class KvView extends KeyCalls implements Kv {
       strictJson: verbs.strictJson,
       spans: verbs.spans,
       clock,
+      upkeep: parts.client.upkeep.clock,
       random,
       aborts,
       history,
@@ -171,7 +172,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   setMany(entries: Entries, options: SetManyOptions = none): Promise<SetManyResult> {
-    return setMany(this, this.#verbs, entries, options);
+    return setMany(this, this.#recipes, entries, options);
   }
 
   count(options: Omit<ListOptions, 'keysOnly' | 'cursor' | 'lifetimes'> = none): Promise<number> {

@@ -54,7 +54,7 @@ test('limiters with different windows count apart, and a window ends', async (t)
     { windowMs: 24 * HOUR_MS, limit: 5, store: daily },
   );
   assert.equal(await ask(), '200, 4 left for 24 h');
-  await untilCount(kv, 'rate-limit/50/', 0);
+  await untilCount(kv, 'rate-limit/50-1/', 0);
   await brief.resetAll();
   assert.equal(await ask(), '200, 3 left for 24 h');
   await daily.resetAll();
@@ -83,8 +83,9 @@ test('a store needs exactly one window, and leaves open a client that it was giv
   const store = new KvorumRateLimitStore(kv);
   assert.equal((await failure(store.increment('ann'))).field, 'store');
   store.init({ windowMs: 1_000 });
-  assert.throws(() => store.init({ windowMs: 2_000 }), /create a store for each limiter/);
-  await store.close();
+  assert.throws(() => store.init({ windowMs: 2_000 }), /create a KvorumRateLimitStore for each limiter/);
+  await assert.rejects(store.increment('ann'), /create a KvorumRateLimitStore for each limiter/);
+  await store.shutdown();
   assert.equal(await kv.count(), 0);
 });
 
@@ -94,4 +95,28 @@ test('it refuses a cache, which would evict its counters', async (t) => {
   const store = new KvorumRateLimitStore(node.keyspace('pages'));
   store.init({ windowMs: 60_000 });
   await assert.rejects(store.increment('ann'), { code: 'INVALID_ARGUMENT', message: /pages is a cache/ });
+});
+
+test('the key depends on the limit and the window, but not on the order of the limiters', async (t) => {
+  const kv = (await programsOnNode(t)).start();
+  const warnings = t.mock.method(process, 'emitWarning', () => undefined);
+  const [five, hundred] = [5, 100].map((limit) => ({ windowMs: 1_000, limit }));
+  for (const [prefix, limiters, key] of [
+    [undefined, [five], 'rate-limit/1000-5/ann'],
+    [undefined, [hundred, hundred], 'rate-limit/1000-100/ann'],
+    [undefined, [{ windowMs: 1_000, limit: () => 5 }], 'rate-limit/1000/ann'],
+    [undefined, [five, hundred], 'rate-limit/1000/ann'],
+    ['login/', [five], 'login/1000/ann'],
+    [undefined, [five, { windowMs: HOUR_MS, limit: 2, passOnStoreError: true }], 'rate-limit/3600000/ann'],
+  ] as const) {
+    for (const inOrder of [limiters, limiters.toReversed()]) {
+      const store = new KvorumRateLimitStore(kv, { prefix });
+      for (const limiter of inOrder) store.init(limiter ?? assert.fail());
+      const increment = t.mock.method(kv, 'increment');
+      await store.increment('ann');
+      assert.equal(increment.mock.calls[0]?.arguments[0], key);
+      increment.mock.restore();
+    }
+  }
+  assert.equal(warnings.mock.callCount(), 2);
 });

@@ -4,10 +4,13 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { durationMs } from '../kv/call-options.js';
 import { KvView } from '../kv-view.js';
-import { keysOf, type KvOrTarget, type OwnedKv } from './keys-of.js';
+import { checkPrefix, keysOf, type KvOrTarget, type OwnedKv } from './keys-of.js';
 
 export interface KvorumRateLimitStoreOptions {
-  /** The prefix of all keys. Limiters with the same `windowMs` need different ones. Default `rate-limit/`. */
+  /**
+   * The prefix of all keys. Limiters with the same prefix and `windowMs` share their counts. By default it is `rate-limit/`,
+   * and they share them only if their `limit` is the same, too, or is a function.
+   */
   readonly prefix?: string | undefined;
 }
 
@@ -17,6 +20,15 @@ export interface RateLimitHits {
   readonly resetTime: Date;
 }
 
+/** The options of a limiter that the store reads. */
+interface Limiter {
+  readonly windowMs: number;
+  readonly limit?: unknown;
+  readonly passOnStoreError?: boolean | undefined;
+}
+
+const DEFAULT_PREFIX = 'rate-limit/';
+const SHARED = 'limiters with different windowMs have the same store; create a KvorumRateLimitStore for each limiter';
 const optionNames: ReadonlySet<string> = new Set(['prefix']);
 
 /**
@@ -27,28 +39,37 @@ const optionNames: ReadonlySet<string> = new Set(['prefix']);
 export class KvorumRateLimitStore {
   /** Tells express-rate-limit that other stores share the keys. */
   readonly localKeys = false;
-  /** The prefix of this limiter's keys. After `init` it includes the window, so that two windows never share a count. */
+  /** The prefix of this limiter's keys. After `init` it includes the window and, by default, the limit. */
   prefix: string;
-  readonly #base: string;
+  readonly #given: string | undefined;
   readonly #keys: OwnedKv;
+  readonly #limiters: Limiter[] = [];
   #windowMs: number | undefined = undefined;
+  /** What `init` has thrown. express-rate-limit only logs that, so each later call throws it again. */
+  #refusal: unknown = undefined;
 
   /** @param given a client, a node, or a target for `connect()` */
   constructor(given?: KvOrTarget, options: KvorumRateLimitStoreOptions = {}) {
     checkOptions(options, optionNames);
-    this.#base = options.prefix ?? 'rate-limit/';
-    this.prefix = this.#base;
+    this.#given = options.prefix;
+    this.prefix = checkPrefix(options.prefix ?? DEFAULT_PREFIX);
     this.#keys = keysOf(given);
   }
 
   /** Called by express-rate-limit. */
-  init({ windowMs }: { readonly windowMs: number }): void {
-    const ms = durationMs('windowMs', Math.ceil(windowMs));
-    if (ms !== (this.#windowMs ?? ms)) {
-      throw invalidArgument('store', 'this store already has another windowMs; create a store for each limiter');
+  init(limiter: Limiter): void {
+    this.#limiters.push(limiter);
+    try {
+      this.#windowMs = windowOf(this.#limiters);
+      this.#refusal = undefined;
+    } catch (error) {
+      this.#refusal = error;
+      throw error;
     }
-    this.#windowMs = ms;
-    this.prefix = `${this.#base}${ms}/`;
+    // The key must not depend on the order of the limiters, which can differ between processes.
+    const limit = Number(limiter.limit);
+    const hasLimit = this.#given === undefined && this.#limiters.every((each) => Number(each.limit) === limit);
+    this.prefix = `${this.#given ?? DEFAULT_PREFIX}${this.#windowMs}${hasLimit ? `-${limit}` : ''}/`;
   }
 
   async get(visitor: string): Promise<RateLimitHits | undefined> {
@@ -85,8 +106,14 @@ export class KvorumRateLimitStore {
     return this.#keys.close();
   }
 
+  /** The name of `close` in express-rate-limit. */
+  shutdown(): Promise<void> {
+    return this.close();
+  }
+
   #keyOf(visitor: string): string {
-    return `${this.#base}${this.#requireWindow()}/${visitor}`;
+    this.#requireWindow();
+    return this.prefix + visitor;
   }
 
   #resetTime(row: KeyValue | undefined): Date {
@@ -94,7 +121,19 @@ export class KvorumRateLimitStore {
   }
 
   #requireWindow(): number {
-    if (this.#windowMs !== undefined) return this.#windowMs;
-    throw invalidArgument('store', 'the store has no window yet; pass it to rateLimit({ store }) first');
+    if (this.#refusal === undefined && this.#windowMs !== undefined) return this.#windowMs;
+    throw (
+      this.#refusal ?? invalidArgument('store', 'the store has no window yet; pass it to rateLimit({ store }) first')
+    );
   }
+}
+
+/** Throws INVALID_ARGUMENT for different windows, unless that error would let all requests pass. */
+function windowOf(limiters: readonly Limiter[]): number {
+  const windows = new Set(limiters.map(({ windowMs }) => durationMs('windowMs', Math.ceil(windowMs))));
+  if (windows.size > 1) {
+    if (!limiters.some(({ passOnStoreError }) => passOnStoreError)) throw invalidArgument('store', SHARED);
+    process.emitWarning(`kvorum: ${SHARED}. Until then, they count together in the longest window`);
+  }
+  return Math.max(...windows);
 }

@@ -347,3 +347,37 @@ test('300 requests that save one session at once need at most two writes each', 
   await Promise.all(Array.from({ length: 300 }, () => store.compareAndSet('a', 'g', ofGeneration('g'))));
   assert.ok(txn.mock.callCount() <= 600, String(txn.mock.callCount()));
 });
+
+test('a slow request does not bring back a session that another process has ended', async (t) => {
+  const kv = await memoryKv(t);
+  const copying = {
+    Store: class extends EventEmitter {
+      createSession = (_: unknown, data: object) => ({ ...data });
+    },
+  };
+  const [store, other] = [kvorumStore(copying, kv), kvorumStore(copying, kv)];
+  const read = async () => ({ ...store.createSession(0, (await store.get('a')) ?? assert.fail()), cookie: {} });
+  const ways = {
+    read: async () => (await store.get('a')) ?? assert.fail(),
+    converted: async () =>
+      Object.assign(store.createSession(0, (await store.get('a')) ?? assert.fail()), { cookie: {} }),
+    saved: async () => {
+      const data = await read();
+      await store.set('a', data);
+      return data;
+    },
+  };
+  for (const [way, sessionOf] of Object.entries(ways)) {
+    for (const end of [() => other.destroy('a'), () => other.clear()]) {
+      await other.set('a', { cookie: {} });
+      const [slow, parallel] = [await sessionOf(), await sessionOf()];
+      await store.set('a', parallel);
+      await store.set('a', Object.assign(slow, { way }));
+      assert.deepEqual([await other.get('a'), await hoursLeft(kv, 'a')], [{ cookie: {}, way }, 24]);
+      await end();
+      await store.set('a', slow);
+      await store.set('new', slow);
+      assert.deepEqual([await other.get('a'), await other.get('new')], [null, { cookie: {}, way }], way);
+    }
+  }
+});

@@ -1,21 +1,22 @@
 /**
  * A session store for express-session and @fastify/session.
  *
- * Requests extend a session, but it can end 1 % earlier than its cookie. Extending never restores a destroyed session
- * or overwrites newer data. `touch` with an earlier `cookie.expires` shortens it.
+ * Requests extend a session, but it can end 1 % earlier than its cookie. Extending never overwrites newer data, and no
+ * request restores a session that has ended. `touch` with an earlier `cookie.expires` shortens it.
  */
 import { EventEmitter } from 'node:events';
 import { callbackify, isDeepStrictEqual } from 'node:util';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
-import { type Duration, durationMs, TTL_MS_MAX } from '../kv/call-options.js';
+import { encodeJson } from '../base/json-value.js';
+import { type Duration, durationMs } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
-import { keysOf, type KvOrTarget, setFor } from './keys-of.js';
+import { checkPrefix, keysOf, type KvOrTarget, lifetimeOf, setFor } from './keys-of.js';
 
 export interface KvorumStoreOptions {
   /** The prefix of all keys. Default `session/`. */
   readonly prefix?: string | undefined;
-  /** How long a session lives if its cookie has no expiry time. Default `'1d'`. */
+  /** How long a session lives if its cookie has no expiry time, in milliseconds or as text. Default `'1d'`. */
   readonly ttl?: Duration | undefined;
 }
 
@@ -41,6 +42,7 @@ type Callback<Result = void> = (error: unknown, result?: Result) => void;
 /** The store's methods. Each returns a promise, and also calls the callback if you pass one. */
 export interface KvorumSessions {
   get<Data = SessionData>(id: string, callback?: Callback<Data | null>): Promise<Data | null>;
+  /** Does nothing if this object was read or saved under this id before, and the session has ended since. */
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
   /**
    * For `@fastify/session`: like `set`, but fails with the code ENOENT if the session has ended, or was regenerated since
@@ -94,8 +96,9 @@ export function kvorumStore<Store extends object>(
   }
   checkOptions(options, optionNames);
   const ttlMs = durationMs('ttl', options.ttl ?? '1d');
+  const prefix = checkPrefix(options.prefix ?? 'session/');
   const { kv, close } = keysOf(given);
-  const sessions = new Sessions(kv, options.prefix ?? 'session/', ttlMs);
+  const sessions = new Sessions(kv, prefix, ttlMs);
   const store: KvorumSessions = {
     get: (id, callback) => notifyCallback(sessions.get(id), callback),
     set: (id, data, callback) => notifyCallback(sessions.set(id, data), callback),
@@ -133,10 +136,10 @@ class Sessions {
   readonly #prefix: string;
   readonly #ttlMs: number;
   /**
-   * For each session object, the cookie that it was read or last saved with. express-session calls `touch` both for a
-   * request that changed nothing and for one that changed only the cookie; this tells them apart.
+   * For each session object, the id and the cookie that it was read or last saved with. express-session calls `touch` both
+   * for a request that changed nothing and for one that changed only the cookie; the cookie tells them apart.
    */
-  readonly #cookies = new WeakMap<object, StoredCookie>();
+  readonly #known = new WeakMap<object, { readonly id: string | undefined; readonly cookie: StoredCookie }>();
 
   constructor(kv: Kv, prefix: string, ttlMs: number) {
     this.#kv = kv;
@@ -146,7 +149,7 @@ class Sessions {
 
   async get<Data>(id: string): Promise<Data | null> {
     const data = (await this.#kv.json.get<Data>(this.#prefix + id))?.value ?? null;
-    this.#remember(data, cookieOf(data));
+    this.#remember(data, id, cookieOf(data));
     return data;
   }
 
@@ -154,14 +157,19 @@ class Sessions {
   convert(data: SessionData, create: () => unknown): unknown {
     const cookie = cookieOf(data);
     const session = create();
-    this.#remember(session, cookie);
+    this.#remember(session, this.#known.get(data)?.id, cookie);
     return session;
   }
 
   async set(id: string, data: SessionData): Promise<void> {
-    const cookie = cookieOf(data);
-    await setFor(this.#kv, { key: this.#prefix + id, value: JSON.stringify(data), ms: this.#msLeft(data) });
-    this.#remember(data, cookie);
+    const [key, cookie, ms] = [this.#prefix + id, cookieOf(data), this.#msLeft(data)];
+    // Not strict: a refusal would lose the whole session.
+    const value = encodeJson(data, false);
+    // With a condition on the revision, parallel requests would fail each other.
+    if (ms > 0 && this.#known.get(data)?.id === id)
+      await this.#kv.txn().if(key, 'version', '>', 0).set(key, value, lifetimeOf(ms)).commit();
+    else await setFor(this.#kv, { key, value, ms });
+    this.#remember(data, id, cookie);
   }
 
   /**
@@ -170,7 +178,7 @@ class Sessions {
    */
   async compareAndSet(id: string, generation: string, data: SessionData): Promise<void> {
     const key = this.#prefix + id;
-    const value = JSON.stringify({ [METADATA]: undefined, ...data });
+    const value = encodeJson({ [METADATA]: undefined, ...data }, false);
     const start = JSON.stringify({ [METADATA]: { generation } }).slice(0, -'}}'.length);
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
       const found = await this.#kv.get(key);
@@ -183,7 +191,7 @@ class Sessions {
       else txn.if(key, 'modRevision', '=', found.modRevision);
       const ms = this.#msLeft(data);
       if (ms <= 0) txn.delete(key);
-      else txn.set(key, value, ms <= TTL_MS_MAX ? { ttl: ms } : {});
+      else txn.set(key, value, lifetimeOf(ms));
       if ((await txn.commit()).succeeded) return;
     }
     throw new ClientError(
@@ -194,7 +202,7 @@ class Sessions {
 
   async touch(id: string, session: SessionData): Promise<void> {
     const key = this.#prefix + id;
-    const [before, cookie] = [this.#cookies.get(session), cookieOf(session)];
+    const [before, cookie] = [this.#known.get(session)?.cookie, cookieOf(session)];
     for (let attempt = 1; ; attempt += 1) {
       const found = await this.#kv.get(key);
       if (found === undefined) return;
@@ -212,7 +220,7 @@ class Sessions {
       try {
         const value = JSON.stringify({ ...stored, cookie });
         await setFor(this.#kv, { key, value, ms }, { ifModRevision: found.modRevision });
-        this.#remember(session, cookie);
+        this.#remember(session, id, cookie);
         return;
       } catch (error) {
         const isOvertaken = error instanceof ClientError && error.code === 'CONDITION_FAILED';
@@ -240,8 +248,8 @@ class Sessions {
     await this.#kv.deletePrefix(this.#prefix);
   }
 
-  #remember(session: unknown, cookie: StoredCookie): void {
-    if (typeof session === 'object' && session !== null) this.#cookies.set(session, cookie);
+  #remember(session: unknown, id: string | undefined, cookie: StoredCookie): void {
+    if (typeof session === 'object' && session !== null) this.#known.set(session, { id, cookie });
   }
 
   #msLeft({ cookie }: SessionData): number {

@@ -3,7 +3,8 @@ import { stepsOf } from '../base/step-size.js';
 import type { Bytes } from '../base/bytes.js';
 import { invalidArgument } from '../base/errors.js';
 import { createClient } from '../connect.js';
-import { TTL_MS_MAX, type WriteOptions } from '../kv/call-options.js';
+import { readNumber, readQuantity } from '../base/quantity.js';
+import { checkedMs, type LifetimeOptions, refuseTimestamp, TTL_MS_MAX, type WriteOptions } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 
 /** A client, a node, or a target for `connect()`. */
@@ -27,6 +28,36 @@ function isKv(given: KvOrTarget | undefined): given is Kv {
   return typeof given === 'object' && given !== null && 'get' in given && 'deletePrefix' in given;
 }
 
+/** For the option `prefix`. Throws INVALID_ARGUMENT. */
+export function checkPrefix(prefix: string): string {
+  if (typeof prefix === 'string') return prefix;
+  throw invalidArgument('prefix', `prefix is of type ${typeof prefix}; allowed: text`);
+}
+
+/**
+ * The `ms` of {@link setFor} for a library's ttl, where 0 means never. Throws INVALID_ARGUMENT.
+ * @param unit that of a number, also of one in text
+ */
+export function ttlMsOf(ttl: unknown, unit: 'seconds' | 'milliseconds'): number | undefined {
+  if (ttl === undefined) return undefined;
+  const unitMs = unit === 'seconds' ? 1_000 : 1;
+  const plain = typeof ttl === 'string' ? readNumber(ttl.trim()) : ttl;
+  const ms = typeof plain === 'number' ? plain * unitMs : typeof ttl === 'string' ? readQuantity(ttl, 'ms') : undefined;
+  if (ms === undefined || Number.isNaN(ms)) {
+    const shown = typeof ttl === 'string' ? JSON.stringify(ttl) : String(ttl);
+    throw invalidArgument('ttl', `ttl is ${shown}; allowed: ${unit}, text such as '10m', or 0 for never`);
+  }
+  // In seconds, it may be a timestamp of either unit.
+  if (typeof plain === 'number') for (const each of [1, unitMs]) refuseTimestamp('ttl', plain, each);
+  // Only a plain 0 means never: a computed `${left}s` has run out.
+  return plain === 0 ? undefined : ms;
+}
+
+/** For a key that expires after `ms` milliseconds, which are above 0. More than 100 years means never. */
+export function lifetimeOf(ms: number): LifetimeOptions {
+  return ms <= TTL_MS_MAX ? { ttl: checkedMs(Math.ceil(ms)) } : {};
+}
+
 /**
  * Writes a key that expires after `ms` milliseconds. Undefined, or more than 100 years, means never; 0 or less deletes
  * the key.
@@ -41,7 +72,7 @@ export async function setFor(
   condition: WriteOptions = {},
 ): Promise<void> {
   if (ms <= 0) await kv.delete(key, condition);
-  else await kv.set(key, value, ms <= TTL_MS_MAX ? { ...condition, ttl: Math.ceil(ms) } : condition);
+  else await kv.set(key, value, { ...condition, ...lifetimeOf(ms) });
 }
 
 /** How many writes wait at once. Their time runs while they wait, so all of a long list could not finish in it. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { connect } from '../connect.js';
 import { failure } from '../testing/client-error.js';
@@ -136,3 +137,51 @@ test('wrong arguments are refused', () => {
   assert.throws(make('a b'), /is not a valid address/);
   assert.throws(make('a', { prefx: 'b' }), /unknown option prefx; allowed: prefix/);
 });
+
+/** Uses its store as Keyv 4, 5 and 6 do. */
+class Keyv extends EventEmitter {
+  constructor(store: KeyvKvorum, namespace: string) {
+    super();
+    store.on('error', (error) => this.emit('error', error));
+    store.namespace = namespace;
+  }
+}
+
+test('a second Keyv with another namespace is refused, but not a new name', async (t) => {
+  const store = new KeyvKvorum(await memoryKv(t));
+  assert.ok(new Keyv(store, 'users'));
+  assert.throws(() => new Keyv(store, 'pages'), { code: 'INVALID_ARGUMENT', message: /a KeyvKvorum for each Keyv/ });
+  assert.equal(store.namespace, 'users');
+  store.on('error', (error) => console.error(error));
+  store.namespace = 'people';
+  assert.ok(new Keyv(store, 'people'));
+});
+
+for (const [code, bytes] of [
+  ['REQUEST_TOO_LARGE', 2_000_000],
+  ['NO_SPACE', 1_200_000],
+] as const) {
+  test(`after ${code}, the old entry is gone if both have a ttl, and the others of the call are written`, async (t) => {
+    const node = await memoryNode(t);
+    await node.cluster.keyspaces.create('small', { maxBytes: '1MiB' });
+    const store = ofKeyv5(new KeyvKvorum(node.keyspace('small')));
+    const large = 'x'.repeat(bytes);
+    for (const [oldTtl, ttl, left] of [
+      [DAY_MS, DAY_MS, undefined],
+      [undefined, DAY_MS, 'old'],
+      [DAY_MS, undefined, 'old'],
+    ] as const) {
+      await store.set('a', 'old', oldTtl);
+      await assert.rejects(store.set('a', large, ttl), { code });
+      assert.equal(await store.get('a'), left);
+    }
+    await assert.rejects(
+      store.setMany([
+        { key: 'a', value: large, ttl: DAY_MS },
+        { key: 'b', value: 'new' },
+      ]),
+      { code },
+    );
+    assert.deepEqual(await store.getMany(['a', 'b']), [undefined, 'new']);
+  });
+}

@@ -1,9 +1,10 @@
 /** A storage adapter for Keyv. */
 import { EventEmitter } from 'node:events';
 import { checkOptions } from '../base/call-options-check.js';
-import { invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
+import { TTL_MS_MAX } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
-import { keysOf, type KvOrTarget, type OwnedKv, setFor, writeAll } from './keys-of.js';
+import { checkPrefix, keysOf, type KvOrTarget, type OwnedKv, setFor, ttlMsOf, writeAll } from './keys-of.js';
 
 export interface KeyvKvorumOptions {
   /** The prefix of all keys. Default `keyv/`. */
@@ -15,12 +16,20 @@ interface Entry {
   readonly key: string;
   readonly value: unknown;
   readonly expires?: number | undefined;
-  readonly ttl?: number | undefined;
+  readonly ttl?: number | string | undefined;
+}
+
+/** A checked entry, for `setFor`. */
+interface Write {
+  readonly key: string;
+  readonly value: string;
+  readonly ms: number | undefined;
 }
 
 type Listener = (...values: unknown[]) => void;
 
 const optionNames: ReadonlySet<string> = new Set(['prefix']);
+const noRoomCodes: ReadonlySet<string> = new Set(['REQUEST_TOO_LARGE', 'NO_SPACE']);
 const async = { exists: true, methodType: 'async' } as const;
 const methods = {
   ...{ get: async, getMany: async, has: async, hasMany: async, set: async, setMany: async },
@@ -40,8 +49,7 @@ export class KeyvKvorum extends EventEmitter {
   readonly #prefix: string;
   readonly #opts = { dialect: 'redis' };
   #isBefore6 = false;
-  /** Set by Keyv. Namespaces do not share keys. */
-  namespace: string | undefined = undefined;
+  #namespace: string | undefined = undefined;
   /** Read by Keyv 6. `expires` makes Keyv pass an expiry time to `set` instead of a time to live. */
   readonly capabilities = { compatible: true, store: 'keyvStorage', expires: true, methods } as const;
 
@@ -52,8 +60,24 @@ export class KeyvKvorum extends EventEmitter {
   constructor(kv?: KvOrTarget, options: KeyvKvorumOptions = {}) {
     super();
     checkOptions(options, optionNames);
+    this.#prefix = checkPrefix(options.prefix ?? 'keyv/');
     ({ kv: this.#kv, close: this.#close } = keysOf(kv));
-    this.#prefix = options.prefix ?? 'keyv/';
+  }
+
+  /** Set by Keyv. Namespaces do not share keys. A store has only one, so a second Keyv with another is refused. */
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(name: string | undefined) {
+    // A new Keyv shows itself only by the listener that passes errors on to it, which it adds first.
+    const [, ...others] = this.listeners('error').filter((listener) => String(listener).includes('this.emit('));
+    if (others.length > 0 && name !== this.#namespace) {
+      for (const listener of others) this.off('error', listener);
+      const message = `another Keyv uses this store with the namespace ${this.#namespace}, and the two would clear each other; create a KeyvKvorum for each Keyv`;
+      throw invalidArgument('namespace', message);
+    }
+    this.#namespace = name;
   }
 
   /** Only Keyv 4 and 5 read this, before any call. They support `iterator()` only for dialects that they know. */
@@ -87,15 +111,14 @@ export class KeyvKvorum extends EventEmitter {
     return (await this.getMany(keys)).map((value) => value !== undefined);
   }
 
-  /** @param time the expiry time in milliseconds since 1970; in Keyv 4 and 5, the time to live in milliseconds */
-  async set(key: string, value: unknown, time?: number): Promise<boolean> {
-    if (typeof value !== 'string') {
-      throw invalidArgument(
-        'value',
-        `Keyv passed a value of type ${typeof value} instead of text; leave serialization turned on in Keyv`,
-      );
-    }
-    await setFor(this.#kv, { key: this.#place(key), value, ms: this.#msLeft(time) });
+  /**
+   * If there is no room for the value, this rejects. It also deletes the old value if both expire, because caches ignore
+   * the error, and would go on serving it.
+   * @param time the expiry time in milliseconds since 1970; in Keyv 4 and 5, the time to live in milliseconds or as text
+   */
+  async set(key: string, value: unknown, time?: number | string): Promise<boolean> {
+    const refusal = await this.#write(this.#writeOf(key, value, time));
+    if (refusal !== undefined) throw refusal;
     return true;
   }
 
@@ -103,11 +126,13 @@ export class KeyvKvorum extends EventEmitter {
   setMany(entries: readonly Entry[]): Promise<void>;
   setMany(entries: readonly Entry[]): Promise<boolean[]>;
   async setMany(entries: readonly Entry[]): Promise<boolean[] | void> {
-    return writeAll(
-      entries,
-      ({ key, value, expires, ttl }) => this.set(key, value, expires ?? ttl),
+    const refusals = await writeAll(
+      entries.map(({ key, value, ttl, expires = ttl }) => this.#writeOf(key, value, expires)),
+      (write) => this.#write(write),
       ({ value }) => value,
     );
+    for (const refusal of refusals) if (refusal !== undefined) throw refusal;
+    return refusals.map(() => true);
   }
 
   async delete(key: string): Promise<boolean> {
@@ -147,11 +172,32 @@ export class KeyvKvorum extends EventEmitter {
 
   /** Colons are escaped, so that no namespace is a prefix of another. */
   #place(key: string): string {
-    return `${this.#prefix}${(this.namespace ?? '').replace(/[%:]/g, encodeURIComponent)}:${key}`;
+    return `${this.#prefix}${(this.#namespace ?? '').replace(/[%:]/g, encodeURIComponent)}:${key}`;
   }
 
-  #msLeft(time: number | undefined): number | undefined {
-    if (this.#isBefore6) return time === 0 ? undefined : time;
-    return time === undefined ? undefined : time - Date.now();
+  #writeOf(key: string, value: unknown, time: unknown): Write {
+    if (typeof value !== 'string') {
+      throw invalidArgument(
+        'value',
+        `Keyv passed a value of type ${typeof value} instead of text; leave serialization turned on in Keyv`,
+      );
+    }
+    const isExpiry = !this.#isBefore6 && typeof time === 'number';
+    const ttl = isExpiry ? time - Date.now() : time;
+    return { key: this.#place(key), value, ms: isExpiry && ttl === 0 ? 0 : ttlMsOf(ttl, 'milliseconds') };
+  }
+
+  /** Resolves with the error if there is no room, so that the other entries of a call are still written. */
+  async #write(write: Write): Promise<ClientError | undefined> {
+    try {
+      await setFor(this.#kv, write);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof ClientError) || !noRoomCodes.has(error.code)) throw error;
+      const old = write.ms !== undefined && write.ms <= TTL_MS_MAX ? await this.#kv.get(write.key) : undefined;
+      if (old?.ttlMs !== undefined)
+        await this.#kv.txn().if(write.key, 'modRevision', '=', old.modRevision).delete(write.key).commit();
+      return error;
+    }
   }
 }

@@ -21,7 +21,7 @@ test('each adapter, and the rate limiter, spreads its keys over all shards', asy
   const writes: Readonly<Record<string, (name: string) => Promise<unknown>>> = {
     'keyv/': (name) => new KeyvKvorum(kv).set(name, '1'),
     'session/': (name) => kvorumStore({ Store: EventEmitter }, kv).set(name, { cookie: {} }),
-    'unstorage:': (name) => kvorumDriver({ kv }).setItem(name, '1'),
+    'unstorage:': (name) => kvorumDriver({ kv, base: 'unstorage' }).setItem(name, '1'),
     'rate-limit/': (name) => limits.increment(name),
     'limit-periods/': (name) => kv.rateLimit(name, { limit: 1, per: '1h' }),
   };
@@ -33,7 +33,7 @@ test('each adapter, and the rate limiter, spreads its keys over all shards', asy
 });
 
 test('a watch of unstorage reports the changes of all shards, in order for each item', async (t) => {
-  const driver = kvorumDriver({ kv: await memoryKv(t) });
+  const driver = kvorumDriver({ kv: await memoryKv(t), base: 'unstorage' });
   const seen: (readonly [string, string])[] = [];
   const all = new Deferred<void>();
   await driver.watch((event, key) => seen.push([key, event]) === 2 * names.length && all.resolve());
@@ -51,7 +51,7 @@ test('a watch of unstorage reports the changes of all shards, in order for each 
 
 test('a watch of unstorage warns if it has to skip changes', async (t) => {
   const kv = await memoryKv(t);
-  const driver = kvorumDriver({ kv });
+  const driver = kvorumDriver({ kv, base: 'unstorage' });
   const opened = t.mock.method(kv, 'watch');
   await driver.watch(() => undefined);
   const warned = once(process, 'warning');

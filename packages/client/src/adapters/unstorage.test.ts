@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { ClientError } from '../base/errors.js';
 import { failure } from '../testing/client-error.js';
 import { memoryKv, memoryNode } from '../testing/suite-node.js';
-import kvorumDriver from './unstorage.js';
+import kvorumDriver, { type ItemOptions } from './unstorage.js';
 
 test('items of every type are read as they were written', async (t) => {
   const kv = await memoryKv(t);
-  const driver = kvorumDriver({ kv });
+  const driver = kvorumDriver({ kv, base: 'unstorage' });
   const text = 'ü😀\n\0';
   await driver.setItem('a:b', text);
   assert.deepEqual([await driver.hasItem('a:b'), await driver.getItem('a:b')], [true, text]);
@@ -52,7 +52,7 @@ test('items of every type are read as they were written', async (t) => {
 test('keys are listed and cleared within a base', async (t) => {
   const kv = await memoryKv(t);
   await kv.set('a', 'not of unstorage');
-  const [plain, one, two] = [undefined, 'one', 'one:two:'].map((base) => kvorumDriver({ kv, base }));
+  const [plain, one, two] = ['unstorage', 'one', 'one:two:'].map((base) => kvorumDriver({ kv, base }));
   assert.ok(plain !== undefined && one !== undefined && two !== undefined);
   for (const driver of [plain, one, two]) for (const key of ['a', 'a:b', 'ab']) await driver.setItem(key, '1');
   assert.deepEqual(await one.getKeys(), ['a', 'a:b', 'ab', 'two:a', 'two:a:b', 'two:ab']);
@@ -73,7 +73,7 @@ test('keys are listed and cleared within a base', async (t) => {
 
 test('`ttl` is in seconds, whether set per item or on the driver', async (t) => {
   const kv = await memoryKv(t);
-  const times: readonly (readonly [ofAll: number | undefined, ofItem: number | undefined, left: unknown])[] = [
+  const times: readonly (readonly [ofAll: ItemOptions['ttl'], ofItem: ItemOptions['ttl'], left: unknown])[] = [
     [undefined, undefined, {}],
     [undefined, 0, {}],
     [undefined, 60, { ttl: 60 }],
@@ -83,14 +83,19 @@ test('`ttl` is in seconds, whether set per item or on the driver', async (t) => 
     [60, 0, {}],
     [undefined, Number.POSITIVE_INFINITY, {}],
     [undefined, -1, null],
+    ['10m', undefined, { ttl: 600 }],
+    ['10m', '60', { ttl: 60 }],
+    ['10m', '0', {}],
+    ['10m', '0s', null],
   ];
   for (const [ofAll, ttl, left] of times) {
-    const driver = kvorumDriver({ kv, ttl: ofAll });
+    const driver = kvorumDriver({ kv, ttl: ofAll, base: 'unstorage' });
     await driver.setItem('a', '1', { ttl });
     await driver.setItemRaw('b', '1', { ttl });
     await driver.setItems([{ key: 'c', value: '1', options: { ttl } }]);
     await driver.setItems([{ key: 'd', value: '1' }], { ttl });
-    for (const key of ['a', 'b', 'c', 'd']) {
+    await driver.setItems([{ key: 'e', value: '1', options: { ttl: undefined } }], { ttl });
+    for (const key of ['a', 'b', 'c', 'd', 'e']) {
       assert.deepEqual(await driver.getMeta(key), left, `${key}, ttl ${ttl} of ${ofAll}`);
     }
   }
@@ -98,7 +103,7 @@ test('`ttl` is in seconds, whether set per item or on the driver', async (t) => 
 
 test('a watch reports changes by others until it is ended', async (t) => {
   const kv = await memoryNode(t);
-  const driver = kvorumDriver({ url: kv.clientAddress });
+  const driver = kvorumDriver({ url: kv.clientAddress, base: 'unstorage' });
   t.after(() => driver.dispose());
   const seen: string[] = [];
   let notifyLast = (): void => undefined;
@@ -131,15 +136,15 @@ test('a watch continues after a compaction, and warns when it fails', async () =
   const kv = { get: () => undefined, deletePrefix: () => undefined, watch };
   const warned = once(process, 'warning');
   const seen: string[] = [];
-  await kvorumDriver({ kv: kv as never }).watch((event, key) => seen.push(`${event} ${key}`));
+  await kvorumDriver({ kv: kv as never, base: 'unstorage' }).watch((event, key) => seen.push(`${event} ${key}`));
   assert.match(String((await warned)[0]), /a watch in the unstorage driver failed: ClientError: broken/);
   assert.deepEqual(seen, ['update 2', 'update 1']);
 });
 
 test('dispose() ends all watches, and closes only a connection that the driver opened', async (t) => {
   const kv = await memoryNode(t);
-  const own = kvorumDriver({ url: kv.clientAddress });
-  const given = kvorumDriver({ kv });
+  const own = kvorumDriver({ url: kv.clientAddress, base: 'unstorage' });
+  const given = kvorumDriver({ kv, base: 'unstorage' });
   for (const driver of [own, given]) {
     await driver.watch(() => assert.fail('told after the end'));
     await driver.dispose();
@@ -148,4 +153,10 @@ test('dispose() ends all watches, and closes only a connection that the driver o
   await given.setItem('a', '1');
   assert.equal((await failure(own.getItem('a'))).code, 'CANCELLED');
   assert.equal((await failure(own.watch(() => undefined))).code, 'CANCELLED');
+});
+
+test('a timestamp in seconds is refused as a ttl, and a missing base with the way to keep the items', async (t) => {
+  const kv = await memoryKv(t);
+  assert.throws(() => kvorumDriver({ kv, base: 'a', ttl: Date.now() / 1_000 + 600 }), /looks like a timestamp/);
+  assert.throws(() => kvorumDriver(Object({ kv })), /base: 'unstorage' keeps the items/);
 });

@@ -5,11 +5,12 @@
  */
 import { toText } from '../base/bytes.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import { lossOfWriting, reportLoss } from '../base/json-losses.js';
 import type { Kv } from '../kv-interface.js';
 import { NEW_HISTORY } from '../servers/history.js';
 import type { Watch } from '../watch/watch.js';
 import type { WatchOptions } from '../watch/watch-types.js';
-import { keysOf, setFor, writeAll } from './keys-of.js';
+import { keysOf, setFor, ttlMsOf, writeAll } from './keys-of.js';
 
 /** Unknown options are ignored, because Nitro passes some to every driver. */
 export interface KvorumDriverOptions {
@@ -17,15 +18,15 @@ export interface KvorumDriverOptions {
   readonly kv?: Kv | undefined;
   /** Used without `kv`: a target for `connect()`. Default: this machine. */
   readonly url?: string | readonly string[] | undefined;
-  /** The prefix of all keys, without the colon that follows it. Default `unstorage`. */
-  readonly base?: string | undefined;
-  /** Time to live of items in seconds. Default: they don't expire. */
-  readonly ttl?: number | undefined;
+  /** The prefix of all keys, without the colon that follows it. Each mount needs its own. */
+  readonly base: string;
+  /** Time to live of items, in seconds or as text such as `'10m'`. Default: they don't expire. */
+  readonly ttl?: number | string | undefined;
 }
 
 export interface ItemOptions {
-  /** Time to live in seconds. With 0 the item never expires; a negative value removes the item. */
-  readonly ttl?: number | undefined;
+  /** Time to live, in seconds or as text such as `'10m'`. With 0 the item never expires; a negative value removes it. */
+  readonly ttl?: number | string | undefined;
 }
 
 interface Item {
@@ -39,20 +40,27 @@ type Listener = (event: 'update' | 'remove', key: string) => unknown;
 /**
  * A driver for `createStorage()`.
  * @example
- * const storage = createStorage({ driver: kvorumDriver({ url: 'kvorum://10.0.0.1' }) });
+ * const storage = createStorage({ driver: kvorumDriver({ url: 'kvorum://10.0.0.1', base: 'cache' }) });
  * await storage.setItem('users:ann', { age: 41 }, { ttl: 60 });
  */
 // unstorage drivers are default exports: Nitro and Nuxt import them by name.
 // oxlint-disable-next-line import/no-default-export
-export default function kvorumDriver(options: KvorumDriverOptions = {}) {
-  const { kv, close } = keysOf(options.kv ?? options.url);
-  const base = (options.base ?? 'unstorage').replace(/:$/, '');
+export default function kvorumDriver(options: KvorumDriverOptions) {
+  // A driver cannot see where it is mounted, and Nitro creates several for one mount.
+  if (typeof options?.base !== 'string') {
+    const message =
+      "the option base is required, because mounts with the same base clear each other's items; give each its own, such as base: 'cache'. base: 'unstorage' keeps the items that were stored without this option";
+    throw invalidArgument('base', message);
+  }
+  const defaultMs = ttlMsOf(options.ttl, 'seconds');
+  const { kv, close } = keysOf(options.kv === undefined ? options.url : options.kv);
+  const base = options.base.replace(/:$/, '');
   const prefix = base === '' ? '' : `${base}:`;
   const watches = new Set<AbortController>();
-  const write = (key: string, value: string | Uint8Array, own?: ItemOptions): Promise<void> => {
-    const ttl = own?.ttl ?? options.ttl ?? 0;
-    return setFor(kv, { key: prefix + key, value, ms: ttl === 0 ? undefined : ttl * 1_000 });
-  };
+  const msOf = (own: ItemOptions | undefined, otherwise: number | undefined): number | undefined =>
+    own?.ttl === undefined ? otherwise : ttlMsOf(own.ttl, 'seconds');
+  const write = async (key: string, value: string | Uint8Array, own?: ItemOptions): Promise<void> =>
+    setFor(kv, { key: prefix + key, value, ms: msOf(own, defaultMs) });
   return {
     name: 'kvorum',
     options,
@@ -69,9 +77,10 @@ export default function kvorumDriver(options: KvorumDriverOptions = {}) {
     },
     setItem: write,
     setItems: async (items: readonly Item[], common?: ItemOptions): Promise<void> => {
+      const commonMs = msOf(common, defaultMs);
       await writeAll(
-        items,
-        (item) => write(item.key, item.value, { ...common, ...item.options }),
+        items.map((item) => ({ key: prefix + item.key, value: item.value, ms: msOf(item.options, commonMs) })),
+        (item) => setFor(kv, item),
         ({ value }) => value,
       );
     },
@@ -111,14 +120,16 @@ export default function kvorumDriver(options: KvorumDriverOptions = {}) {
   };
 }
 
-/** Refuses values that JSON turns into `{}`, such as a Blob or a Map. */
+/** Refuses values that JSON turns into `{}`, such as a Blob or a Map. If only a part is lost, it warns. */
 function rawOf(value: unknown): string | Uint8Array {
   if (typeof value === 'string') return value;
   if (value instanceof ArrayBuffer) return new Uint8Array(value);
   if (ArrayBuffer.isView(value)) return bytesOf(value);
   const json: unknown = JSON.stringify(value);
-  if (typeof json === 'string' && (json !== '{}' || Object.getPrototypeOf(value) === Object.prototype)) return json;
-  throw invalidArgument('value', 'value must be text, bytes, or serializable as JSON');
+  if (typeof json !== 'string' || (json === '{}' && Object.getPrototypeOf(value) !== Object.prototype))
+    throw invalidArgument('value', 'value must be text, bytes, or serializable as JSON');
+  reportLoss(lossOfWriting(value), false);
+  return json;
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {

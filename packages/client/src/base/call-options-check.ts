@@ -1,9 +1,15 @@
 /** Checks options for callers without TypeScript. */
 import { invalidArgument } from './errors.js';
 
+/** The options of all calls that are true or false. */
+const flags: ReadonlySet<string> = new Set([
+  ...['ifAbsent', 'keysOnly', 'reverse', 'lifetimes'],
+  ...['prevKv', 'progress', 'fragment', 'replace', 'shallow'],
+]);
+
 /**
- * Throws INVALID_ARGUMENT for unknown options, which would silently have no effect, and for a `signal` that is not an
- * AbortSignal.
+ * Throws INVALID_ARGUMENT for what would silently have no effect, or the wrong one: an unknown option, `null`, a flag
+ * that is not a boolean, and a `signal` that is not an AbortSignal. Only `error` can be anything, like what is thrown.
  */
 export function checkOptions(options: object, names: ReadonlySet<string>): void {
   if (typeof options !== 'object' || options === null) {
@@ -13,8 +19,18 @@ export function checkOptions(options: object, names: ReadonlySet<string>): void 
     );
   }
   for (const name in options) {
-    if (names.has(name)) continue;
-    throw invalidArgument(name, `unknown option ${name}; allowed: ${[...names].sort().join(', ')}`);
+    if (!names.has(name))
+      throw invalidArgument(name, `unknown option ${name}; allowed: ${[...names].sort().join(', ')}`);
+    const value: unknown = Reflect.get(options, name);
+    if (value === undefined || typeof value === 'boolean') continue;
+    if (flags.has(name)) {
+      const shown = typeof value === 'string' ? JSON.stringify(value) : String(value);
+      throw invalidArgument(name, `${name} is ${shown}; allowed: true or false`);
+    }
+    if (value !== null || name === 'error') continue;
+    const advice =
+      name === 'ifModRevision' ? 'pass a revision, or ifAbsent: true for a new key' : 'pass a value, or leave it out';
+    throw invalidArgument(name, `${name} is null; ${advice}`);
   }
   const { signal }: { readonly signal?: AbortSignal } = options;
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {

@@ -1,51 +1,129 @@
-/** Finds what `JSON.stringify` loses without an error: it writes a Set, Map or promise as `{}`, and NaN as `null`. */
-import { invalidArgument } from './errors.js';
+/** Finds what JSON changes without an error: it writes a Set as `{}` and NaN as `null`, and it rounds long integers. */
+import { type ClientError, invalidArgument } from './errors.js';
 
-const messages = {
+/** What would be lost. The message begins with the path of the field. */
+export interface Loss {
+  readonly kind: string;
+  readonly message: string;
+}
+
+interface Found {
+  readonly kind: string;
+  readonly path: (string | number)[];
+}
+
+const problems: Readonly<Record<string, string>> = {
   Set: 'is a Set, which JSON turns into {}; store [...set]',
   Map: 'is a Map, which JSON turns into {}; store Object.fromEntries(map)',
   Promise: 'is a promise, which JSON turns into {}; add await',
+  Error: 'is an Error, whose message JSON leaves out; store error.message, or the fields that you need',
+  RegExp: 'is a RegExp, which JSON turns into {}; store its source and flags',
+  Headers: 'is a Headers object, which JSON turns into {}; store Object.fromEntries(headers)',
+  URLSearchParams: 'is a URLSearchParams object, which JSON turns into {}; store params.toString()',
+  Date: 'is an invalid Date, which JSON turns into null; check how it was made',
+  bytes: 'is binary data, which JSON does not bring back; store it as base64 text, or as an array of numbers',
+  hidden: 'has no public fields, so JSON turns it into {}; store a plain object, or give its class a toJSON method',
   NaN: 'is NaN, which JSON turns into null; check how it was computed',
   Infinity: 'is infinite, which JSON turns into null; store a finite number, or null',
 };
-type Kind = keyof typeof messages;
-type Path = (string | number)[];
-
+/** JSON writes the primitive value of these. */
+const wrappers: ReadonlySet<string> = new Set(['String', 'Number', 'Boolean']);
 /** Deeper values are not checked, so that the check cannot overflow the stack. */
 const DEPTH_MAX = 1_000;
-const SHOWN_PATH_LENGTH_MAX = 200;
+const SHOWN_LENGTH_MAX = 200;
+/** A string, which is skipped, or a number. */
+const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** The kinds that this process has warned about. */
-const warned = new Set<Kind>();
+const warned = new Set<string>();
 
-/** Warns once for each kind of loss, or throws INVALID_ARGUMENT. @param json the value as JSON */
-export function checkLosses(value: unknown, json: string, isStrict: boolean): void {
-  if (json.includes('{}') || json.includes('null')) visit(value, [], isStrict);
+/** The first part of a value that `JSON.stringify` loses. */
+export function lossOfWriting(value: unknown): Loss | undefined {
+  const found = visit(value, '', 0);
+  return found && { kind: found.kind, message: `${pathOf(found)} ${problems[found.kind]}` };
 }
 
-function visit(value: unknown, path: Path, isStrict: boolean): void {
-  if (typeof value === 'number' && !Number.isFinite(value))
-    report(Number.isNaN(value) ? 'NaN' : 'Infinity', path, isStrict);
-  if (typeof value !== 'object' || value === null || path.length >= DEPTH_MAX) return;
-  const object: { readonly toJSON?: unknown; readonly [key: PropertyKey]: unknown } = value as never;
-  // A Date, for example. Such an object has chosen its form.
-  if (typeof object.toJSON === 'function') return;
-  // Unlike `instanceof`, this works for objects of another context, as under Jest.
-  const tag = object[Symbol.toStringTag];
-  if (tag === 'Set' || tag === 'Map' || tag === 'Promise') report(tag, path, isStrict);
-  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-    const item = object[key];
-    if (typeof item === 'string') continue;
-    path.push(key);
-    visit(item, path, isStrict);
-    path.pop();
+/** The first integer of valid JSON that has other digits after `JSON.parse` and `JSON.stringify`. */
+export function lossOfReading(json: string): Loss | undefined {
+  if (!/\d{16}/.test(json)) return undefined;
+  for (const { 0: digits, index } of json.matchAll(token)) {
+    if (!/^-?\d{16,}$/.test(digits) || String(Number(digits)) === digits) continue;
+    // `JSON.parse` tells no positions. So the integer is replaced by an infinite number, which `visit` finds.
+    const found = visit(JSON.parse(`${json.slice(0, index)}1e999${json.slice(index + digits.length)}`), '', 0);
+    const message = `${pathOf(found)} is stored as ${digits.slice(0, SHOWN_LENGTH_MAX)}, which JavaScript would change to ${Number(digits)}; change the text with update() instead of json.update(), or store such numbers as strings`;
+    return { kind: 'integer', message };
+  }
+  return undefined;
+}
+
+/**
+ * Throws INVALID_ARGUMENT if `isStrict`, and otherwise warns once for each kind of loss.
+ * @param tell gets the error instead, where a refusal would lose more
+ */
+export function reportLoss(loss: Loss | undefined, isStrict: boolean, tell?: (error: ClientError) => void): void {
+  if (loss === undefined) return;
+  if (isStrict) {
+    const error = invalidArgument('value', loss.message);
+    if (tell === undefined) throw error;
+    tell(error);
+  } else if (!warned.has(loss.kind)) {
+    warned.add(loss.kind);
+    process.emitWarning(`kvorum: ${loss.message}`, { code: 'KVORUM_JSON_LOSS' });
   }
 }
 
-function report(kind: Kind, path: Path, isStrict: boolean): void {
-  if (!isStrict && warned.has(kind)) return;
-  const steps = path.map((key) => (/^[a-z_$][\w$]*$/i.test(`${key}`) ? `.${key}` : `[${JSON.stringify(key)}]`));
-  const message = `value${steps.join('').slice(0, SHOWN_PATH_LENGTH_MAX)} ${messages[kind]}`;
-  if (isStrict) throw invalidArgument('value', message);
-  warned.add(kind);
-  process.emitWarning(`kvorum: ${message}. The option strictJson refuses such values`, { code: 'KVORUM_JSON_LOSS' });
+function visit(given: unknown, name: string | number, depth: number): Found | undefined {
+  const value = formOf(given, name);
+  if (typeof value === 'number' && !Number.isFinite(value))
+    return { kind: Number.isNaN(value) ? 'NaN' : 'Infinity', path: [] };
+  if (typeof value !== 'object' || value === null || depth >= DEPTH_MAX) return undefined;
+  const isArray = Array.isArray(value);
+  const kind = isArray || Object.getPrototypeOf(value) === Object.prototype ? undefined : lostKindOf(value);
+  if (kind !== undefined) return { kind, path: [] };
+  const names = isArray ? undefined : Object.keys(value);
+  const { length } = names ?? (value as unknown[]);
+  for (let at = 0; at < length; at += 1) {
+    const key = names?.[at] ?? at;
+    const item = (value as Record<string | number, unknown>)[key];
+    const found = typeof item === 'string' ? undefined : visit(item, key, depth + 1);
+    if (found !== undefined) return { kind: found.kind, path: [key, ...found.path] };
+  }
+  return undefined;
+}
+
+/** What JSON writes for an object with `toJSON`. A Buffer keeps its bytes, and an invalid Date is left to be found. */
+function formOf(value: unknown, name: string | number): unknown {
+  if (typeof value !== 'object' || value === null || !('toJSON' in value) || typeof value.toJSON !== 'function')
+    return value;
+  if (tagOf(value) === 'Date') return Number.isNaN(Number(value)) ? value : undefined;
+  return ArrayBuffer.isView(value) ? undefined : value.toJSON(String(name));
+}
+
+/** For an instance of a class. */
+function lostKindOf(value: object): string | undefined {
+  const tag = tagOf(value);
+  if (Object.hasOwn(problems, tag)) return tag;
+  if (ArrayBuffer.isView(value) || tag.endsWith('ArrayBuffer')) return 'bytes';
+  if (wrappers.has(tag) || Object.keys(value).length > 0) return undefined;
+  return tag !== 'Object' || Symbol.iterator in value || hasGetters(Object.getPrototypeOf(value))
+    ? 'hidden'
+    : undefined;
+}
+
+/** The last prototype is left out: it has the getter `__proto__`. */
+function hasGetters(prototype: object | null): boolean {
+  const next: object | null = prototype && Object.getPrototypeOf(prototype);
+  if (next === null) return false;
+  return Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get) || hasGetters(next);
+}
+
+/** Unlike `instanceof`, this works for objects of another context, as under Jest. */
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+function pathOf(found: Found | undefined): string {
+  const steps = (found?.path ?? []).map((key) =>
+    /^[a-z_$][\w$]*$/i.test(`${key}`) ? `.${key}` : `[${JSON.stringify(key)}]`,
+  );
+  return `value${steps.join('').slice(0, SHOWN_LENGTH_MAX)}`;
 }

@@ -1,7 +1,7 @@
 /** Converts values to JSON, and rows from it. */
 import { toText } from './bytes.js';
 import { ClientError } from './errors.js';
-import { checkLosses } from './json-losses.js';
+import { lossOfWriting, reportLoss } from './json-losses.js';
 import { type KeyMeta, type KeyValue, type MetaFields, metaFields } from './key-value.js';
 import { inspectAsJson, inspectSymbol, type KeyField, keyField, printed } from './printing.js';
 
@@ -49,8 +49,11 @@ export class JsonValue<T> implements KeyMeta {
   }
 }
 
-/** Throws INVALID_ARGUMENT if the value can't be written as JSON, or if `isStrict` and a part of it would be lost. */
-export function encodeJson(value: unknown, isStrict = false): string {
+/**
+ * Throws INVALID_ARGUMENT if the value can't be written as JSON, or if `isStrict` and a part of it would be lost.
+ * @param onLoss gets the error for a lost part instead
+ */
+export function encodeJson(value: unknown, isStrict: boolean, onLoss?: (error: ClientError) => void): string {
   let text: unknown;
   let cause: unknown;
   try {
@@ -59,7 +62,7 @@ export function encodeJson(value: unknown, isStrict = false): string {
     cause = error;
   }
   if (typeof text === 'string') {
-    checkLosses(value, text, isStrict);
+    reportLoss(lossOfWriting(value), isStrict, onLoss);
     return text;
   }
   const why = cause instanceof Error ? `: ${cause.message}` : '';

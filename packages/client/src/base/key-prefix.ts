@@ -4,9 +4,9 @@
  */
 import { hasTag, keyAfter, keyBytesMax, prefixEnd, slotOf } from '@kvorum/protocol';
 import { type Bytes, copyOf, toBytes } from './bytes.js';
-import { ClientError } from './errors.js';
+import { ClientError, invalidArgument } from './errors.js';
 
-/** The keys from `start` up to, but not including, `end`. A missing or empty bound is open. */
+/** The keys from `start` up to, but not including, `end`. A bound that is missing or has no bytes is open. */
 interface Range<Bound> {
   readonly start: Bound;
   readonly end: Bound;
@@ -53,6 +53,9 @@ export class KeyPrefix {
    * of only 0xff bytes has no end, and needs none: all later keys begin with it.
    */
   range({ start = empty, end = empty }: Partial<Range<Bytes | undefined>>): Range<Uint8Array> {
+    // No key is before the empty text, but servers would read it as no end.
+    if (end === '')
+      throw invalidArgument('end', 'end is empty; pass a key, or leave it out for a range without an end');
     const own = this.#bytes;
     const [from, to] = [this.#bound('start', start, keyBytesMax + 1), this.#bound('end', end, keyBytesMax + 1)];
     if (own.length === 0) return { start: from, end: to };

@@ -11,8 +11,8 @@ export interface ClientOptions {
    */
   readonly session?: boolean | undefined;
   /**
-   * Whether to refuse a JSON value with a Set, Map, promise, NaN or Infinity, which JSON cannot hold. Default false: the
-   * process gets one warning for each of these kinds.
+   * Whether to refuse a value whose content JSON would lose, such as a Set, an Error or NaN. Default true. With false, it
+   * is stored, and the process gets one warning for each kind of loss.
    */
   readonly strictJson?: boolean | undefined;
   /**
@@ -88,7 +88,7 @@ export type ResolvedClientOptions = {
 
 const defaults: ResolvedClientOptions = {
   session: true,
-  strictJson: false,
+  strictJson: true,
   spans: true,
   timeoutMs: 10_000,
   attemptTimeoutMs: 3_000,

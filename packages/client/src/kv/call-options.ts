@@ -39,7 +39,7 @@ export interface WriteOptions extends CallOptions {
   readonly ifAbsent?: boolean | undefined;
 }
 
-/** Milliseconds, or text with units: `'250ms'`, `'30s'`, `'10m'`, `'12h'`, `'7d'`, `'1h30m'`. Text without a unit means milliseconds, and causes a warning. */
+/** Milliseconds, or text with units: `'250ms'`, `'30s'`, `'10m'`, `'12h'`, `'7d'`, `'1h30m'`. Text without a unit means milliseconds, and causes a warning. A timestamp is refused. */
 export type Duration = number | string;
 
 /** How long a key lives. By default it does not expire. */
@@ -90,6 +90,10 @@ const unconditional: WriteFields = { ifModRevision: 0, ifAbsent: false };
 const STALENESS_MS_MAX = 0xffff_ffff;
 /** 100 years. */
 export const TTL_MS_MAX = 3_155_760_000_000;
+/** In 2001. Fake timers begin at 0, where every short time would be close to now. */
+const TIMESTAMP_MIN = 1e12;
+const DAY_MS = 86_400_000;
+const YEAR_MS = 366 * DAY_MS;
 
 /**
  * Throws INVALID_ARGUMENT, like all functions here.
@@ -176,12 +180,27 @@ export function durationMs(field: string, duration: Duration, msMin = 1): number
   const read = typeof duration === 'string' ? readQuantity(duration, 'ms') : duration;
   const ms = read !== undefined && Number.isFinite(read) ? Math.max(0, wholeMs(read)) : Number.NaN;
   if (ms >= msMin && ms <= TTL_MS_MAX) {
+    if (ms > TIMESTAMP_MIN) refuseTimestamp(field, duration);
     if (typeof duration === 'string' && ms > 0) warnIfWithoutUnit(field, duration, ms);
     return ms;
   }
   const given = typeof duration === 'string' ? JSON.stringify(duration) : String(duration);
   const allowed = `${msMin} ms to 100 years, in milliseconds or like '30s', '10m', '12h', '7d'`;
   throw invalidArgument(field, `${field} is ${given}; allowed: ${allowed}`);
+}
+
+/** A ttl of `Date.now() + 600_000` would last for decades. Text with a unit is never taken for a timestamp. */
+export function refuseTimestamp(field: string, given: Duration, unitMs = 1): void {
+  const ms = Number(given) * unitMs;
+  if (!(ms > TIMESTAMP_MIN && Math.abs(ms - Date.now()) < YEAR_MS)) return;
+  const days = Math.round(ms / DAY_MS);
+  const message = `${field} is ${given}, which looks like a timestamp; pass the time from now, such as '10m'. If you do mean that long, write '${days}d'`;
+  throw invalidArgument(field, message);
+}
+
+/** For a time that was checked or stored before: the next call must not take it for a timestamp. */
+export function checkedMs<Ms extends number | undefined>(ms: Ms): Ms | string {
+  return ms !== undefined && ms > TIMESTAMP_MIN ? `${ms}ms` : ms;
 }
 
 /** The options that this process has warned about. */

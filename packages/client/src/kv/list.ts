@@ -12,7 +12,7 @@ import type { AbortListeners } from '../base/abort-listeners.js';
 import { doubledLimit } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import { type Bytes, copyOf } from '../base/bytes.js';
-import { checkCursor } from '../base/call-options-check.js';
+import { checkCursor, checkOptions } from '../base/call-options-check.js';
 import { showCaller } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
 import { Deferred } from '../base/deferred.js';
@@ -124,6 +124,7 @@ export async function countKeys(list: ListDeps, options: ListOptions, shallow = 
   const keys = { ...options, keysOnly: true, reverse: false };
   let count = 0;
   try {
+    checkOptions(options, listNames);
     if (keys.cursor !== undefined) throw invalidArgument('cursor', 'count takes no cursor; use list');
     for await (const part of withRetries(list, keys, new Deferred(), attempt)) count += part;
   } catch (error) {
@@ -200,8 +201,6 @@ function listingOf(
   const { limit = 0, keysOnly = false, reverse = false } = options;
   if (!Number.isSafeInteger(limit) || limit < 0)
     throw invalidArgument('limit', `limit is ${String(limit)}; allowed: a whole number`);
-  if (typeof reverse !== 'boolean')
-    throw invalidArgument('reverse', `reverse is ${String(reverse)}; allowed: true or false`);
   checkCursor(options.cursor, list.keyspace, 'revision', read.revision);
   const timeoutMs = timeoutOf(options, list.timeoutMs);
   return {

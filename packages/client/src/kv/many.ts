@@ -1,11 +1,11 @@
 /** Calls for many keys, made of single calls that are sent in batches. */
 import { hasTag, slotOf } from '@kvorum/protocol';
 import { type Bytes, toBytes } from '../base/bytes.js';
-import { ClientError, partlyDone } from '../base/errors.js';
+import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
 import { GROWTH_MAX, StepSize } from '../base/step-size.js';
-import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
+import { type CallOptions, checkCallOptions, type ReadOptions, type WriteOptions } from './call-options.js';
 import type { DeleteResult } from './key-calls.js';
 import type { KeyList, ListPosition } from './key-list.js';
 import type { ListOptions } from './list.js';
@@ -50,6 +50,7 @@ export async function getMany(
   keys: readonly Bytes[],
   options: ReadOptions,
 ): Promise<(KeyValue | undefined)[]> {
+  if (!Array.isArray(keys)) throw invalidArgument('keys', 'getMany() needs an array of keys; for one key, use get()');
   const rows: (KeyValue | undefined)[] = [];
   // A copy, because the caller may change its list meanwhile.
   const wanted = keys.slice();
@@ -88,6 +89,7 @@ export async function deletePrefix(
 ): Promise<DeletePrefixResult> {
   // Checked first, because an undefined prefix would delete all keys.
   const begin = toBytes('prefix', prefix);
+  checkCallOptions(options);
   let deleted = 0;
   let revision = 0;
   const keys: Bytes[] = [];
@@ -102,7 +104,7 @@ export async function deletePrefix(
   };
   try {
     const list = client.list({ ...options, prefix: begin, keysOnly: true });
-    let tell = options?.[onListed];
+    let tell = options[onListed];
     for await (const { key, revision: listed } of list) {
       if (tell !== undefined) tell(listed || (await list.cursor?.()));
       tell = undefined;

@@ -56,11 +56,20 @@ for (const latencyMs of [20, 50, 200]) {
   });
 }
 
-test('a server that has become slow gets no more lists at once than before', async (t) => {
-  const { cluster, clock, client, sent } = await start(t);
+test('after the line has become slower, 1,000 counts at once still end in time', async (t) => {
+  const { cluster, clock, client } = await start(t, { timeoutMs: 1_500 });
   await clock.until(client.count());
+  cluster.latencyMs = 200;
+  const calls = times(1_000, () => codeOf(client.count()));
+  assert.deepEqual(new Set(await clock.until(Promise.all(calls))), new Set(['ok']));
+});
+
+test('a server that becomes slow under these lists gets no more at once than before', async (t) => {
+  const { cluster, clock, client, sent } = await start(t);
+  const calls = [client.count()];
+  await clock.settle();
   cluster.latencyMs = 100;
-  const calls = times(100, () => client.count());
+  calls.push(...times(100, () => client.count()));
   await clock.advance(150);
   assert.equal(sent(), 1 + 16 + 16);
   await clock.until(Promise.all(calls));

@@ -6,7 +6,8 @@
  * A list leaves with its first row. From then on its reader sets the pace, and may itself wait for another list.
  *
  * A fixed bound would limit the rate of lists to distant servers. So it grows with the time of the quickest list.
- * A client that starts during an overload takes that for distance, until one of its lists is quick.
+ * That time starts again with each list that began alone, because the line may have become slower. An overload by other
+ * clients is taken for distance, until a list is quick.
  */
 import { hasTimeForAnother } from '../base/attempt-times.js';
 import { Deferred } from '../base/deferred.js';
@@ -33,6 +34,8 @@ export interface Place {
   readonly lane: LaneIndex;
   line: Line;
   openSinceMs: number;
+  /** Whether no other list was open when it began, so that its time shows the distance. */
+  isAlone?: boolean;
   /** Set if the list has to wait. Resolves with true at its turn, or with false if it has left before. */
   turn: Deferred<boolean> | undefined;
 }
@@ -70,7 +73,8 @@ export class OpenLists {
   answered(place: Place): void {
     const { line, openSinceMs } = place;
     if (!line.open.has(place)) return;
-    line.quickestMs = Math.min(line.quickestMs ?? Number.POSITIVE_INFINITY, this.#clock.nowMs() - openSinceMs);
+    const tookMs = this.#clock.nowMs() - openSinceMs;
+    line.quickestMs = place.isAlone === true ? tookMs : Math.min(line.quickestMs ?? tookMs, tookMs);
     this.leave(place);
   }
 
@@ -99,6 +103,7 @@ export class OpenLists {
   #join(place: Place): void {
     const { open, waiting } = place.line;
     if (this.#hasRoom(place.line)) {
+      place.isAlone = open.size === 0;
       open.add(place);
       place.openSinceMs = this.#clock.nowMs();
       place.turn?.resolve(true);

@@ -28,7 +28,11 @@ class Writer {
   setMany(entries: Entries, options: SetManyOptions = {}): ReturnType<typeof setMany> {
     return setMany(
       this,
-      { prefix: KeyPrefix.none, isSharded: () => false, clock: { nowMs: () => 0 } },
+      {
+        prefix: KeyPrefix.none,
+        isSharded: () => false,
+        clock: { nowMs: () => 0, schedule: () => assert.fail(), defer: setImmediate },
+      },
       entries,
       options,
     );
@@ -106,4 +110,22 @@ test('it stops at the step that fails, and says whether keys were written', asyn
     await assert.rejects(writer.setMany(numbered(3_000)), expected);
     assert.equal(writer.sent.length, sent);
   }
+});
+
+test('many entries are checked in slices, all before the first write, and as they were at the call', async () => {
+  const writer = new Writer();
+  const entries = [...numbered(50_000)];
+  let [turns, isOver] = [0, false];
+  const count = (): void => {
+    turns += 1;
+    if (!isOver) setImmediate(count);
+  };
+  setImmediate(count);
+  await assert.rejects(writer.setMany([...entries, ['', '']]), { message: /^nothing was written; entry 50000: / });
+  isOver = true;
+  assert.deepEqual([writer.sent.length, turns > 20], [0, true]);
+  const written = writer.setMany(entries);
+  entries.pop()?.fill('changed');
+  await written;
+  assert.deepEqual([writer.sent.length, writer.sent.at(-1)?.[0]], [50_000, '49999']);
 });

@@ -2,13 +2,15 @@
 import { requestBytesCeiling, requestBytesMax, slotOf, slotOfLease } from '@kvorum/protocol';
 import { ALLOWED_REQUEST_BYTES, type Bytes, exactText, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
+import type { ClientClock } from '../base/deps.js';
 import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
+import { nextTurn } from '../base/next-turn.js';
 import { printed } from '../base/printing.js';
 import { stepsOf } from '../base/step-size.js';
 import { type CallOptions, type LifetimeOptions, lifetimeFields, timeoutOf } from './call-options.js';
 import type { KeyCalls } from './key-calls.js';
-import { BATCH_KEYS, keyOutside, shownKey, type SlotDeps, throwFirstError } from './many.js';
+import { BATCH_KEYS, shownKey, type SlotDeps, throwFirstError } from './many.js';
 
 /** Pairs of key and value, such as an array or a `Map`, or an object with a property for each key. */
 export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
@@ -23,6 +25,8 @@ export interface SetManyResult {
   readonly revision: number;
 }
 
+type SetManyDeps = SlotDeps & { readonly clock: ClientClock };
+
 interface Entry {
   readonly key: Bytes;
   readonly value: Uint8Array;
@@ -31,21 +35,36 @@ interface Entry {
 }
 
 const optionNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl', 'lease']);
+/** So much is checked in one turn of the event loop, in a few milliseconds. A key counts as at least `KEY_BYTES`. */
+const SLICE_BYTES = 2 * 1024 * 1024;
+const KEY_BYTES = 1024;
 const ENTRIES_ALLOWED = 'allowed: an array of [key, value] pairs, a Map, or an object';
 
 /** Checks everything first, then writes in steps. Stops at the first step that fails. */
 export async function setMany(
   client: Pick<KeyCalls, 'set'>,
-  slots: SlotDeps,
+  slots: SetManyDeps,
   entries: Entries,
   options: SetManyOptions,
 ): Promise<SetManyResult> {
   checkOptions(options, optionNames);
   lifetimeFields(options);
   timeoutOf(options, 0);
-  const wanted = lastOfEachKey(entries, slots.prefix);
+  const { keys, values } = copyOf(entries);
+  const wanted = new Map<string, Entry>();
+  const checking = inSlices(slots, keys, (key, at) => {
+    try {
+      const entry = entryOf(key, values[at] as Bytes, slots.prefix);
+      // Only the last value of a key is sent, because retries can reorder the writes of one step.
+      wanted.set(nameOf(key), entry);
+      return entry.bytes;
+    } catch (error) {
+      throw refusalOf(at, error);
+    }
+  });
+  if (checking !== undefined) await checking;
   const isSharded = wanted.size > 0 && slots.isSharded(options);
-  const hasOneRevision = isSharded === false || !(await isSharded) || checkSlots(wanted, slots, options);
+  const hasOneRevision = isSharded === false || !(await isSharded) || (await checkSlots(keys, slots, options));
   let written = 0;
   let revision = 0;
   try {
@@ -67,7 +86,7 @@ export async function setMany(
 }
 
 /** The cluster may refuse an entry above the default limit. Then nothing else must have been written. */
-function* largestFirst({ clock }: SlotDeps, entries: readonly Entry[]): Generator<readonly Entry[]> {
+function* largestFirst({ clock }: SetManyDeps, entries: readonly Entry[]): Generator<readonly Entry[]> {
   let largest: Entry | undefined;
   for (const entry of entries) if (entry.bytes > (largest?.bytes ?? requestBytesMax)) largest = entry;
   if (largest !== undefined) yield [largest];
@@ -76,30 +95,49 @@ function* largestFirst({ clock }: SlotDeps, entries: readonly Entry[]): Generato
 }
 
 /** Whether all keys have one slot. Throws CROSS_SLOT if there is a lease that cannot hold them all. */
-function checkSlots(entries: ReadonlyMap<string, Entry>, slots: SlotDeps, { lease }: SetManyOptions): boolean {
-  const keys = Array.from(entries.values(), ({ key }) => key);
+async function checkSlots(keys: readonly Bytes[], slots: SetManyDeps, { lease }: SetManyOptions): Promise<boolean> {
   const slot = lease === undefined ? slotOf(slots.prefix.key(keys[0] ?? '')) : slotOfLease(lease.id);
-  const other = keyOutside(slot, keys, slots);
+  let other: Bytes | undefined;
+  await inSlices(slots, keys, (key) => {
+    if (other === undefined && slotOf(slots.prefix.key(key)) !== slot) other = key;
+    return 0;
+  });
   if (other === undefined || lease === undefined) return other === undefined;
   const message = `nothing was written: the key ${shownKey(other)} is not in the slot of the lease; give all keys the same {tag}, and pass one of them as the option key of lease()`;
   throw new ClientError('CROSS_SLOT', message, { field: 'lease' });
 }
 
-/** Only the last value of a key is sent, because retries can reorder the writes of one step. */
-function lastOfEachKey(entries: Entries, prefix: KeyPrefix): Map<string, Entry> {
-  const found = new Map<string, Entry>();
-  let at = 0;
+/**
+ * Calls `check`, which returns a size, for each key. Timers run between the slices, or the program would lose its locks.
+ * Returns no promise after a single slice, so that a short call is sent before the calls that follow it.
+ */
+function inSlices(
+  slots: SetManyDeps,
+  keys: readonly Bytes[],
+  check: (key: Bytes, at: number) => number,
+  from = 0,
+): Promise<void> | undefined {
+  let at = from;
+  for (let bytes = 0; at < keys.length && bytes < SLICE_BYTES; at += 1)
+    bytes += Math.max(KEY_BYTES, check(keys[at] as Bytes, at));
+  return at === keys.length ? undefined : nextTurn(slots.clock).then(() => inSlices(slots, keys, check, at));
+}
+
+/** Takes all at once, because the caller may reuse its list, or its pair. */
+function copyOf(entries: Entries): { readonly keys: readonly Bytes[]; readonly values: readonly Bytes[] } {
+  const [keys, values]: [Bytes[], Bytes[]] = [[], []];
   for (const pair of pairsOf(entries)) {
-    try {
-      const entry = entryOf(pair, prefix);
-      found.set(nameOf(entry.key), entry);
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error;
-      throw new ClientError(error.code, `nothing was written; entry ${at}: ${error.message}`, { field: error.field });
-    }
-    at += 1;
+    if (!Array.isArray(pair) || pair.length !== 2)
+      throw refusalOf(keys.length, invalidArgument('entries', 'it is not a [key, value] pair'));
+    keys.push(pair[0]);
+    values.push(pair[1]);
   }
-  return found;
+  return { keys, values };
+}
+
+function refusalOf(at: number, error: unknown): unknown {
+  if (!(error instanceof ClientError)) return error;
+  return new ClientError(error.code, `nothing was written; entry ${at}: ${error.message}`, { field: error.field });
 }
 
 /** Refuses a promise or an async iterable, which would look like an object without keys. */
@@ -117,9 +155,7 @@ function pairsOf(entries: Entries): Iterable<readonly [Bytes, Bytes]> {
   return Object.entries(entries);
 }
 
-function entryOf(pair: readonly [Bytes, Bytes], prefix: KeyPrefix): Entry {
-  if (!Array.isArray(pair) || pair.length !== 2) throw invalidArgument('entries', 'it is not a [key, value] pair');
-  const [key, given] = pair;
+function entryOf(key: Bytes, given: Bytes, prefix: KeyPrefix): Entry {
   const keyLength = prefix.key(key).length;
   const value = valueBytes(given);
   const bytes = keyLength + value.length;

@@ -428,7 +428,7 @@ function rangeOf(keys: KeyPrefix, { prefix, start, end }: Pick<TxnListOptions, '
   }
   const begin = toBytes('prefix', prefix ?? '');
   if (begin.length > 0) return { prefix: keys.prefix(begin) };
-  const range = keys.range({ start: start ?? '', end: end ?? '' });
+  const range = keys.range({ start, end });
   // No key is below the lowest one, but in a transaction the server takes this end as open.
   if (range.end.length === 1 && range.end[0] === 0) return { start: Uint8Array.of(1), end: Uint8Array.of(1) };
   return range.start.length === 0 ? { ...range, start: firstKey } : range;

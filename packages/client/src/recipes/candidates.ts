@@ -8,8 +8,9 @@
 import { Deferred } from '../base/deferred.js';
 import { ClientError, isDenial } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
-import type { CallOptions } from '../kv/call-options.js';
+import { type CallOptions, checkedMs } from '../kv/call-options.js';
 import type { Candidate, Outcome } from './candidate.js';
+import { checkOwnKey } from './own-key.js';
 import { type Ownable, OwnershipKeys, candidatesPrefix, type Entry, type Look, withGrants } from './ownership-keys.js';
 import type { RecipeDeps } from './recipe.js';
 import { type StoredName, storedName } from './stored-name.js';
@@ -165,7 +166,7 @@ export class Candidates {
     const { kind, name, ttlMs } = this.#options;
     const ownable = { kind, ...(await storedName(this.#deps, name, this.#call())) };
     this.#ownable = ownable;
-    const lease = await kv.lease({ ttl: ttlMs, key: candidatesPrefix(ownable), ...this.#call() });
+    const lease = await kv.lease({ ttl: checkedMs(ttlMs), key: candidatesPrefix(ownable), ...this.#call() });
     this.#keys = new OwnershipKeys(kv, ownable, lease);
     if (this.#closed.signal.aborted) this.#revoke(this.#patiently());
     aborts.listen(lease.signal, () => this.#lose(lease.signal.reason));
@@ -264,6 +265,10 @@ export class Candidates {
     }
     const key = keys.keyOf(own.id);
     if (before === undefined) {
+      if (first !== this.#owner) {
+        const held = { key, ttlMs: this.#options.ttlMs, signal: first.ownership.signal };
+        checkOwnKey(this.#deps, held, () => this.#dismiss(first, { kind: 'lost' }));
+      }
       this.#owner = first;
       this.#endMs = Number.POSITIVE_INFINITY;
       this.#late.delete(first);

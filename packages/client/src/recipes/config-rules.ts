@@ -84,9 +84,6 @@ export class ConfigRules {
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function') {
       throw invalidArgument('schema', 'schema must be one Standard Schema for all settings, such as z.object({ … })');
     }
-    if (typeof isShallow !== 'boolean') {
-      throw invalidArgument('shallow', `shallow is ${show(isShallow)}; allowed: true or false`);
-    }
     this.#prefix = prefix;
     this.#defaults = new Map(Object.entries(defaults));
     this.#schema = schema;
@@ -111,7 +108,8 @@ export class ConfigRules {
       throw invalidArgument('name', `unknown setting ${String(name)}; allowed: ${allowed}`);
     }
     if (typeof this.#defaults.get(name) !== 'string') return encodeJson(value, strictJson);
-    if (typeof value === 'string' || this.#schema === undefined) return String(value);
+    const hasText = typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value);
+    if (typeof value === 'string' || (hasText && this.#schema === undefined)) return String(value);
     throw invalidArgument('value', `${this.#prefix}${name} is ${show(value)}; allowed: a string, like its default`);
   }
 

@@ -266,7 +266,7 @@ test('what is not a schema for these settings is refused', async (t) => {
   const { kv } = await setUp(t);
   const cases: readonly (readonly [schema: unknown, message: string])[] = [
     [{ max: z.number() }, 'schema must be one Standard Schema for all settings, such as z.object({ … })'],
-    [null, 'schema must be one Standard Schema for all settings, such as z.object({ … })'],
+    [null, 'schema is null; pass a value, or leave it out'],
     [z.object({ min: z.number().default(0) }), 'the schema has the setting min; add it to the defaults'],
     [z.unknown().transform(() => 1), 'the defaults do not fit the schema: the schema returned 1 instead of an object'],
   ];

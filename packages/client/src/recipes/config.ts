@@ -6,6 +6,7 @@ import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { traceMethods } from '../base/spans.js';
 import { ConfigRules, type Settings, show, type StandardSchema, type Stored, type Texts } from './config-rules.js';
 import { isSame } from './config-shape.js';
+import { frozenCopy, refuseFrozenCopy } from './config-values.js';
 import { type LiveKeys, liveKeys } from './live-keys.js';
 import type { RecipeDeps } from './recipe.js';
 import { checkConfigPrefix } from './stored-name.js';
@@ -67,7 +68,7 @@ interface ConfigParts {
 
 /** Live settings. `Input` is what `set` takes; it differs from `Values` if a schema converts them. */
 export class Config<Values extends object, Input extends object = Values> {
-  /** The current settings. This object is updated in place. */
+  /** The current settings. This object is updated in place. The plain objects and arrays in it are frozen. */
   readonly values: Readonly<Values>;
   readonly #deps: RecipeDeps;
   readonly #prefix: string;
@@ -97,7 +98,7 @@ export class Config<Values extends object, Input extends object = Values> {
     this.#rules = rules;
     this.#initial = initial;
     this.#settings = initial;
-    this.values = Object.fromEntries(initial.values) as Values;
+    this.values = Object.fromEntries([...initial.values].map(([name, value]) => [name, frozenCopy(value)])) as Values;
     this.#onInvalid = onInvalid;
   }
 
@@ -118,6 +119,7 @@ export class Config<Values extends object, Input extends object = Values> {
    * writes nothing, if the value is not valid. Fields of the default that the value lacks stay removed.
    */
   async set<Name extends keyof Input & string>(name: Name, value: Input[Name]): Promise<void> {
+    refuseFrozenCopy(name, value);
     const text = this.#rules.textOf(name, value, this.#deps.strictJson);
     const checked = this.#lastCheck.then(async () => {
       await checkConfigPrefix(this.#deps, this.#prefix, {});
@@ -223,12 +225,12 @@ export class Config<Values extends object, Input extends object = Values> {
   }
 
   #change(settings: Settings): void {
-    const { texts } = this.#settings;
+    const { texts, values } = this.#settings;
     this.#settings = settings;
-    for (const [name, value] of settings.values) {
-      const old: unknown = Reflect.get(this.values, name);
+    for (const [name, next] of settings.values) {
       // A schema returns new objects for all settings, and may compute one from another.
-      if (settings.texts.get(name)?.text === texts.get(name)?.text && isSame(value, old)) continue;
+      if (settings.texts.get(name)?.text === texts.get(name)?.text && isSame(next, values.get(name))) continue;
+      const [value, old]: unknown[] = [frozenCopy(next), Reflect.get(this.values, name)];
       Reflect.set(this.values, name, value);
       const change = { name, value, old } as ConfigChange<Values>;
       // Run separately, so that an error in one listener affects nothing else.
@@ -263,6 +265,8 @@ export async function openConfig<Values extends object, Input extends object>(
 ): Promise<Config<Values, Input>> {
   checkOptions(options, optionNames);
   const { schema, shallow = false, onInvalid = (message) => console.warn(message) } = options;
+  if (typeof onInvalid !== 'function')
+    throw invalidArgument('onInvalid', `onInvalid is of type ${typeof onInvalid}; allowed: a function`);
   const rules = new ConfigRules(prefix, defaults, schema, shallow);
   const config = new Config<Values, Input>({ deps, prefix, rules, initial: await rules.initial(), onInvalid });
   await config.start();

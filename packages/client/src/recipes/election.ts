@@ -3,7 +3,6 @@ import { valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import { durationMs } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
 import { Ownership, acquire, type OwnershipOptions, type Held, outageCodes, type Wanted } from './ownership.js';
 import { candidatesPrefix, inLine } from './ownership-keys.js';
@@ -71,9 +70,8 @@ export async function withLeadership(
   if (typeof run !== 'function') throw invalidArgument('run', `run is of type ${typeof run}; allowed: a function`);
   const { value = '', ttl, signal } = options;
   const wanted = { kind: 'election', name, value, isPatient: true } as const;
-  const acquiring = { ttl: ttl === undefined ? undefined : durationMs('ttl', ttl), signal };
   for (;;) {
-    const held = await acquire(deps, wanted, acquiring).catch((error: unknown) => {
+    const held = await acquire(deps, wanted, { ttl, signal }).catch((error: unknown) => {
       if (signal?.aborted === true && error instanceof ClientError && error.code === 'CANCELLED') return undefined;
       throw error;
     });

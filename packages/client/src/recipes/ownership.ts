@@ -82,8 +82,8 @@ export class Ownership {
 
   /**
    * Aborts when ownership ends. If the cluster is unreachable, it aborts before another program can become the owner,
-   * so that work can stop in time. A suspended process may notice too late; use {@link Ownership.guard} to block its
-   * writes.
+   * so that work can stop in time. If its key is deleted by hand, it aborts within the ttl. A suspended process may notice
+   * too late; use {@link Ownership.guard} to block its writes.
    */
   get signal(): AbortSignal {
     return this.#held.signal;

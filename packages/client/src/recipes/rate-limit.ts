@@ -14,7 +14,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { LinkedSet } from '../base/linked-set.js';
-import { type CallOptions, type Duration, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
+import { type CallOptions, checkedMs, type Duration, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
 import { checkCount, checkName, needsNewKeys, type RecipeDeps, refuseCache } from './recipe.js';
 
@@ -125,7 +125,9 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
       const resetMs = leftMs(window);
       return { allowed: false, remaining: Math.max(0, limit - count), retryAfterMs: resetMs, resetMs };
     }
-    const counted = await kv.increment(key, { by: cost, max: limit, ttl: perMs, ...wanted.call() }).catch(ifFull);
+    const counted = await kv
+      .increment(key, { by: cost, max: limit, ttl: checkedMs(perMs), ...wanted.call() })
+      .catch(ifFull);
     if (counted === undefined) continue;
     const { value } = counted;
     // If the count had gone down before this call, another window has begun.
@@ -173,14 +175,14 @@ async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): 
     const isOwnOlder = own !== undefined && (period === undefined || own.createRevision < period.createRevision);
     if (isTaken || isOwnOlder) return windowOf(ownKey, own);
     if ((period?.ttlMs ?? 0) >= Math.min(firstMs + OUTLIVE_MS, TTL_MS_MAX / 2)) return windowOf(firstKey, first);
-    const ttl = Math.min(firstMs + 2 * OUTLIVE_MS, TTL_MS_MAX);
+    const ttl = checkedMs(Math.min(firstMs + 2 * OUTLIVE_MS, TTL_MS_MAX));
     if (firstCount !== undefined && (first ?? own ?? period) === undefined) {
       const txn = kv
         .txn()
         .if(firstKey, 'version', '=', 0)
         .if(ownKey, 'version', '=', 0)
         .if(periodKey, 'version', '=', 0);
-      txn.set(periodKey, `${perMs}`, { ttl }).set(firstKey, `${firstCount}`, { ttl: perMs });
+      txn.set(periodKey, `${perMs}`, { ttl }).set(firstKey, `${firstCount}`, { ttl: checkedMs(perMs) });
       const result = await txn.commit(call()).catch((error: unknown) => {
         if (!needsNewKeys(error, deps, seen.history)) throw error;
       });

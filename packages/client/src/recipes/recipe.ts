@@ -31,6 +31,8 @@ export interface RecipeDeps {
   readonly strictJson: boolean;
   readonly spans: boolean;
   readonly clock: ClientClock;
+  /** The clock of the keep-alives. It differs only on a test node. */
+  readonly upkeep: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;
   /** The client's present history. A revision that was read in an earlier one must not be used. */

@@ -90,7 +90,7 @@ const uses: Readonly<Record<string, Use>> = {
     assert.equal(await store.delete('a'), false);
   },
   async unstorage(kv) {
-    const driver = kvorumDriver({ kv });
+    const driver = kvorumDriver({ kv, base: 'unstorage' });
     let stop = (): void => undefined;
     const changed = new Promise((resolve, reject) => {
       driver.watch((_, key) => resolve(key)).then((end) => ((stop = end), driver.setItem('a', '1', {})), reject);

@@ -44,9 +44,13 @@ export function watchRequest(
   return { keys, from };
 }
 
-function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix): KeyChoice {
+function watchedKeys(options: WatchOptions, keys: KeyPrefix): KeyChoice {
+  const { key, prefix, start, end } = options;
   const isRange = start !== undefined || end !== undefined;
-  if (Number(key !== undefined) + Number(prefix !== undefined) + Number(isRange) > 1) {
+  const choices = Number(key !== undefined) + Number(prefix !== undefined) + Number(isRange);
+  if (choices === 0 && 'key' in options)
+    throw invalidArgument('key', "key was passed as undefined; pass a key, or prefix: '' to watch all keys");
+  if (choices > 1) {
     const field = prefix === undefined ? 'key' : 'prefix';
     throw invalidArgument(field, 'key, prefix and range cannot be combined');
   }
@@ -54,7 +58,7 @@ function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix)
   if (key !== undefined) return { key: copyOf(keys.key(key)) };
   // All keys are watched as a prefix, not as a range: servers find the watches of a prefix without checking each one.
   if (!isRange) return { prefix: copyOf(keys.prefix(prefix === undefined ? '' : prefix)) };
-  const range = keys.range({ start: start ?? '', end: end ?? '' });
+  const range = keys.range({ start, end });
   return { start: copyOf(range.start), end: copyOf(range.end) };
 }
 

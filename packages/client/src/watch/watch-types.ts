@@ -75,7 +75,7 @@ export interface WatchBatch<Value = KeyValue> {
 
 /** What to watch: a `key`, a `prefix`, or a range from `start` to `end`. Default: all keys. */
 export interface WatchOptions {
-  /** Only this key. */
+  /** Only this key. An explicit undefined is refused if no prefix or range is given. */
   readonly key?: Bytes | undefined;
   /** All keys that begin with this. */
   readonly prefix?: Bytes | undefined;

@@ -5,6 +5,7 @@ import { ClientError, closedError } from '@kvorum/client/internal/base/errors.js
 import type { ResolvedClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
 import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
+import { readsOfTestNodes } from '@kvorum/client/internal/recipes/own-key.js';
 import type { Hold } from '@kvorum/client/internal/recipes/queue/hold.js';
 import { jobsOfTestNodes } from '@kvorum/client/internal/recipes/queue/test-jobs.js';
 import { assert } from '@kvorum/core/base/assert.js';
@@ -99,12 +100,14 @@ class SteppedNode extends Client implements TestNode {
   #advanced: Promise<unknown> = Promise.resolve();
   #isClosed = false;
   readonly #running = new Set<Hold>();
+  readonly #ownKeyReads = new Set<() => unknown>();
 
   constructor(parts: Parts, deps: ClientDeps, options: ResolvedClientOptions) {
     super(deps, [ADDRESS], options, neverSuspended(parts.time.upkeep));
     this.#parts = parts;
     this.#deps = deps;
     jobsOfTestNodes.set(deps.clock, this.#running);
+    readsOfTestNodes.set(deps.clock, this.#ownKeyReads);
     const { node, time } = parts;
     const { keyspaces } = node.cluster;
     this.cluster = {
@@ -137,6 +140,8 @@ class SteppedNode extends Client implements TestNode {
 
   async #advance(ms: number, jobsMs: number | undefined): Promise<void> {
     const { loop, time } = this.#parts;
+    await time.idle();
+    for (const read of this.#ownKeyReads) read();
     await time.idle();
     if (jobsMs !== undefined) await this.#waitForJobs(jobsMs);
     let leftMs = ms;

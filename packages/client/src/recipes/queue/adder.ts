@@ -21,6 +21,7 @@ import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import type { Closer } from '../../base/closer.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
+import { checkedMs } from '../../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
 import { wallMs } from '../recipe.js';
@@ -376,7 +377,7 @@ function firstOrderName(priority: number, nowMs: number): string {
 function writeJob(txn: Txn, keys: JobKeys, json: Uint8Array, { delayMs, own }: JobSettings): string | undefined {
   if (keys.pointer !== undefined) txn.set(keys.pointer, keys.name);
   if (own !== undefined) txn.set(keys.options, own);
-  if (delayMs !== undefined) txn.set(keys.mark, '', { ttl: delayMs });
+  if (delayMs !== undefined) txn.set(keys.mark, '', { ttl: checkedMs(delayMs) });
   txn.set(keys.job, json);
   return delayMs === undefined ? keys.order : undefined;
 }

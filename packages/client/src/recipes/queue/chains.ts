@@ -17,6 +17,7 @@
  * Producers extend a chain (`job-ids.ts`), and {@link tidyChain} shortens it. Both compare its key.
  */
 import type { KeyValue } from '../../base/key-value.js';
+import { checkedMs } from '../../kv/call-options.js';
 import { chainKey, type JobKeys, linkOf, pointerOf, resultOf } from './job-keys.js';
 import type { ProducerDeps, QueueCall } from './queue-prefix.js';
 import type { QueueStore } from './queue-store.js';
@@ -214,7 +215,7 @@ async function copyResult(call: QueueCall<ProducerDeps>, from: Member | undefine
     .if(linkOf(prefix, to.id), 'modRevision', '=', to.link?.modRevision ?? 0)
     .if(pointerOf(prefix, to.id), 'version', '=', 0)
     .if(resultOf(prefix, to.id), 'version', '=', 0)
-    .set(resultOf(prefix, to.id), result.value, { ttl: result.ttlMs })
+    .set(resultOf(prefix, to.id), result.value, { ttl: checkedMs(result.ttlMs) })
     .commit(deadline.step());
 }
 

@@ -1,6 +1,7 @@
 /** Ends attempts, many in one transaction. That of the next claim takes the first of them along. */
 import { isContentRefused, isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
+import { checkedMs } from '../../kv/call-options.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
 import type { Span, TxnBuilder } from '../../kv/txn.js';
 import type { RecipeDeps } from '../recipe.js';
@@ -164,8 +165,8 @@ export class Endings {
       }
       if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
-      for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
-      if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: change.result.ttl });
+      for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl: checkedMs(ttl) });
+      if (change.result !== undefined) txn.set(keys.result, change.result.json, { ttl: checkedMs(change.result.ttl) });
       for (const key of change.deletes) if (key !== undefined) deleteKey(txn, key, keys, change);
       if (!change.deletesJob || state === 'neighbours') continue;
       for (const key of [keys.job, keys.mark, keys.tries]) deleteKey(txn, key, keys, change);

@@ -7,6 +7,7 @@ import { LOOK_KEY, queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
+import { checkedMs } from '../../kv/call-options.js';
 import type { ClaimRange, ClaimResult } from '../../kv/claims.js';
 import type { IncrementResult, SetResult } from '../../kv/key-calls.js';
 import type { Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
@@ -83,7 +84,11 @@ export class Holder {
   /** The lease for the next take. */
   async lease(prefix: string): Promise<SharedLease> {
     if (this.#current?.lease.signal.aborted !== false || this.#current.prefix !== prefix) {
-      this.#current = { lease: await this.#deps.leaseForJobs({ ttl: this.#timeoutMs, key: prefix }), prefix, jobs: 0 };
+      this.#current = {
+        lease: await this.#deps.leaseForJobs({ ttl: checkedMs(this.#timeoutMs), key: prefix }),
+        prefix,
+        jobs: 0,
+      };
     }
     return this.#current;
   }

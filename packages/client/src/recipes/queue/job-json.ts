@@ -23,10 +23,15 @@ export class Unstorable {
 
 const notices = { progress: 'the job goes on, but its progress', result: 'the job is done, but its result' } as const;
 
-/** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE. */
-export function jsonBytes(value: unknown, isStrict: boolean, bytesMax = Number.POSITIVE_INFINITY): Uint8Array {
+/** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE. @param onLoss see {@link encodeJson} */
+export function jsonBytes(
+  value: unknown,
+  isStrict: boolean,
+  bytesMax = Number.POSITIVE_INFINITY,
+  onLoss?: (error: ClientError) => void,
+): Uint8Array {
   if (value instanceof Unstorable) throw value.reason;
-  const json = toBytes('value', value instanceof JsonText ? value.text : encodeJson(value, isStrict));
+  const json = toBytes('value', value instanceof JsonText ? value.text : encodeJson(value, isStrict, onLoss));
   if (json.length <= bytesMax) return json;
   const message = `it has ${json.length} bytes as JSON; allowed: up to ${bytesMax} bytes. Store the data elsewhere, and refer to it`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
@@ -37,6 +42,11 @@ export function dropped(field: keyof typeof notices, cause: unknown): ClientErro
   const { code, message } =
     cause instanceof ClientError ? cause : ({ code: 'INVALID_ARGUMENT', message: 'it cannot be read' } as const);
   return new ClientError(code, `${notices[field]} was not stored: ${message}`, { field }, cause);
+}
+
+/** The same for a value of which JSON has lost a part. It is stored, because the work cannot be refused any more. */
+export function incomplete(field: keyof typeof notices, loss: ClientError): ClientError {
+  return new ClientError(loss.code, `${notices[field]} was stored only in part: ${loss.message}`, { field }, loss);
 }
 
 export function isDropped(error: unknown): error is ClientError {

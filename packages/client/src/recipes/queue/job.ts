@@ -4,14 +4,15 @@ import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError } from '../../base/errors.js';
+import { nextTurn } from '../../base/next-turn.js';
 import { hideFromTraces, traceMethods } from '../../base/spans.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs } from '../../kv/call-options.js';
 import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
 import type { Holder } from './holder.js';
-import { jsonBytes } from './job-json.js';
-import { nextTurn, Progress } from './progress.js';
+import { dropped, incomplete, jsonBytes } from './job-json.js';
+import { Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
 
 /** Options of a job's `retry`. */
@@ -175,15 +176,17 @@ export function finishing({ hold, keeps }: JobParts<unknown>, result?: Change['r
   return { deletes, deletesJob: true, isSuccess: true, result };
 }
 
-/** Undefined if it is too large or no JSON. */
+/** Undefined if it is too large or no JSON. @param tell gets the error if it is not stored, or only in part */
 export function resultToKeep(
   { strictJson }: RecipeDeps,
   value: unknown,
   ttl: number,
-  onDrop: (error: unknown) => void,
+  tell: (error: ClientError) => void,
 ): Change['result'] {
+  const onDrop = (cause: unknown): void => tell(dropped('result', cause));
+  const onLoss = (loss: ClientError): void => tell(incomplete('result', loss));
   try {
-    const json = value === undefined ? new Uint8Array(0) : jsonBytes(value, strictJson, RESULT_BYTES_MAX);
+    const json = value === undefined ? new Uint8Array(0) : jsonBytes(value, strictJson, RESULT_BYTES_MAX, onLoss);
     return { json, ttl, onDrop };
   } catch (error) {
     onDrop(error);

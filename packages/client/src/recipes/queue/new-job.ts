@@ -64,8 +64,6 @@ const ID_BYTES_MAX = 512;
 
 export function settingsOf(options: Omit<AddOneOptions, 'id'> & { readonly id?: unknown }): JobSettings {
   const { delay, onDuplicate, replace = false } = options;
-  if (typeof replace !== 'boolean')
-    throw invalidArgument('replace', `replace is of type ${typeof replace}; allowed: true or false`);
   if (replace && options.id === undefined)
     throw invalidArgument('replace', 'replace needs the id of the job to replace; give an id, too');
   const { priority, attempts, backoff } = checkJobOptions(options);

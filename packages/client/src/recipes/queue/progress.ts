@@ -3,17 +3,16 @@
  * the worker dies. It is an ordinary write, because a transaction with a lease would use the workers' reserve.
  * See "Full nodes" in `queue.ts`.
  */
-import type { ClientClock, Scheduled } from '../../base/deps.js';
+import type { Scheduled } from '../../base/deps.js';
 import { ClientError } from '../../base/errors.js';
 import type { Lease } from '../../kv/leases.js';
 import type { RecipeDeps } from '../recipe.js';
-import { dropped, jsonBytes } from './job-json.js';
+import { dropped, incomplete, jsonBytes } from './job-json.js';
 import { jobsOfTestNodes } from './test-jobs.js';
 
 export const PROGRESS_BYTES_MAX = 16 * 1024;
 const WRITE_EVERY_MS = 250;
 const RETRY_MS = 2_000;
-const nextTurns = new WeakMap<ClientClock, Promise<void>>();
 
 export class Progress {
   readonly #deps: RecipeDeps;
@@ -55,6 +54,11 @@ export class Progress {
     return this.#isStopped || this.#lease.signal.aborted;
   }
 
+  #reportOnce(error: ClientError): void {
+    this.#report?.(error);
+    this.#report = undefined;
+  }
+
   /** Never rejects. */
   async #write(latest: { readonly value: unknown }): Promise<void> {
     const { kv, clock, strictJson } = this.#deps;
@@ -62,12 +66,14 @@ export class Progress {
     // The time of a test node stands still, so a pause would not end.
     let delayMs = jobsOfTestNodes.has(clock) ? 0 : WRITE_EVERY_MS;
     try {
-      await kv.set(this.#key, jsonBytes(latest.value, strictJson, PROGRESS_BYTES_MAX), { lease, signal: lease.signal });
+      let loss: ClientError | undefined;
+      const json = jsonBytes(latest.value, strictJson, PROGRESS_BYTES_MAX, (error) => (loss = error));
+      await kv.set(this.#key, json, { lease, signal: lease.signal });
+      if (loss !== undefined) this.#reportOnce(incomplete('progress', loss));
     } catch (error) {
       // The end of the job reports a lost lease.
       if (lease.signal.aborted) return;
-      this.#report?.(dropped('progress', error));
-      this.#report = undefined;
+      this.#reportOnce(dropped('progress', error));
       if (error instanceof ClientError && error.retryable) {
         this.#unwritten ??= latest;
         delayMs = RETRY_MS;
@@ -75,20 +81,4 @@ export class Progress {
     }
     if (!this.#isOver()) this.#timer = clock.schedule(delayMs, () => this.#next());
   }
-}
-
-/** Resolves after a turn of the event loop, in which writes and keep-alives get on. Calls in one turn share the promise. */
-export function nextTurn(clock: ClientClock): Promise<void> {
-  const shared = nextTurns.get(clock);
-  if (shared !== undefined) return shared;
-  const turn = new Promise<void>((resolve) => {
-    const end = (): void => {
-      nextTurns.delete(clock);
-      resolve();
-    };
-    if (clock.defer === undefined) clock.schedule(0, end);
-    else clock.defer(end);
-  });
-  nextTurns.set(clock, turn);
-  return turn;
 }

@@ -200,7 +200,8 @@ export class Queue<T = unknown, Result = unknown> {
 
   /**
    * Takes jobs and passes them to `run`. A job is done when `run` resolves, and tried again later when it rejects.
-   * If taking a job is denied, or the keyspace is a cache, this rejects once the running jobs have ended.
+   * If taking a job is denied, the keyspace is a cache, or `run` expects a callback, this rejects once the running jobs
+   * have ended.
    * @example
    * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
    */

@@ -10,7 +10,7 @@ import { checkOptions } from '../../base/call-options-check.js';
 import { isTransient, mayHaveHappened } from '../../base/error-kinds.js';
 import { invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
-import { type Duration, durationMs } from '../../kv/call-options.js';
+import { checkedMs, type Duration, durationMs } from '../../kv/call-options.js';
 import type { Txn } from '../../kv/txn.js';
 import { checkCount, pause, type RecipeDeps } from '../recipe.js';
 
@@ -93,7 +93,7 @@ export class RateCounter {
 
   /** Makes the transaction reject with OUT_OF_BOUNDS if the window has no room for these jobs. */
   count(txn: Txn, prefix: string, jobs: number): void {
-    txn.increment(this.#key(prefix), { by: jobs, max: this.#rate.limit, ttl: this.#rate.perMs });
+    txn.increment(this.#key(prefix), { by: jobs, max: this.#rate.limit, ttl: checkedMs(this.#rate.perMs) });
   }
 
   /** Never rejects: the jobs of the claim must run, and the next take reports an outage or a denial. */

@@ -14,6 +14,7 @@ import { Deferred } from '../../base/deferred.js';
 import type { ClientClock } from '../../base/deps.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
+import { checkedMs } from '../../kv/call-options.js';
 import { type LiveKeys, liveKeys, type Rows } from '../live-keys.js';
 import { pause, type RecipeDeps, wallMs } from '../recipe.js';
 import type { Adder } from './adder.js';
@@ -191,13 +192,16 @@ export class Ticker {
     try {
       const repeat = repeatOf(row.text());
       if (repeat === undefined) throw invalidArgument('value', 'its key has no valid value; call repeat() again');
+      const schedule = checkSchedule(
+        repeat.every === undefined ? repeat : { ...repeat, every: checkedMs(repeat.every) },
+      );
       return {
         name,
         skipsOverlap: repeat.overlap === 'skip',
         id: `${name}@${new Date(repeat.nextAtMs).toISOString()}`,
         json: toBytes('value', JSON.stringify(repeat.value)),
-        settings: settingsOf(repeat),
-        following: JSON.stringify({ ...repeat, nextAtMs: nextTick(checkSchedule(repeat), nowMs, repeat.nextAtMs) }),
+        settings: settingsOf({ ...repeat, backoff: checkedMs(repeat.backoff) }),
+        following: JSON.stringify({ ...repeat, nextAtMs: nextTick(schedule, nowMs, repeat.nextAtMs) }),
       };
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;

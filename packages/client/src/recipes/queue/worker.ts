@@ -2,12 +2,13 @@
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
 import { checkTimeout } from '../../base/integer-options.js';
-import { type Duration, durationMs } from '../../kv/call-options.js';
+import { checkedMs, type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount, isCacheRefusal, pause, type RecipeDeps } from '../recipe.js';
 import { Line } from './batches.js';
+import { refusingCallbacks } from './callback-handler.js';
 import type { Hold } from './hold.js';
 import { failing, finishing, Job, type JobParts, resultToKeep } from './job.js';
-import { dropped, isDropped } from './job-json.js';
+import { isDropped } from './job-json.js';
 import { Leftovers } from './leftovers.js';
 import type { WorkRate } from './rate.js';
 import { reasonOf } from './reason.js';
@@ -72,7 +73,7 @@ export interface WorkOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Called when a job fails, becomes a dead letter after a crash, or can't be taken. Also called, with the `field`
-   * `result` or `progress`, if that was not stored. Default: `console.warn`, which also gets this function's errors.
+   * `result` or `progress`, if that was not stored whole. Default: `console.warn`, which also gets this function's errors.
    */
   readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
 }
@@ -123,7 +124,7 @@ export function rulesOf(options: QueueOptions): Rules {
   return {
     timeoutMs: durationMs('timeout', timeout ?? '30s', 100),
     attempts: checkCount('attempts', attempts ?? 5),
-    backoff: typeof backoff === 'function' ? backoff : () => backoffMs,
+    backoff: typeof backoff === 'function' ? backoff : () => checkedMs(backoffMs),
   };
 }
 
@@ -147,10 +148,11 @@ export class Consumer<T> {
     return (await this.#take({ endMs, limitMs, signal, isWorker: false, concurrency: 1 }, timeoutMs))?.job;
   }
 
-  async work(run: (job: Job<T>) => unknown, options: WorkOptions, chores: readonly Chore[]): Promise<void> {
-    checkFunction('run', run);
+  async work(given: (job: Job<T>) => unknown, options: WorkOptions, chores: readonly Chore[]): Promise<void> {
+    checkFunction('run', given);
     checkOptions(options, workNames);
-    const { concurrency = 1, timeLimit, keep, signal, onError = warn } = options;
+    const { concurrency = 1, timeLimit, keep, onError = warn } = options;
+    const { run, signal, refused } = refusingCallbacks(given, options.signal);
     checkFunction('onError', onError);
     checkCount('concurrency', concurrency);
     const stop = new AbortController();
@@ -173,6 +175,7 @@ export class Consumer<T> {
     stop.abort();
     await Promise.all(running);
     if (worker.denial !== undefined) throw worker.denial;
+    refused?.throwIfAborted();
   }
 
   /** Never rejects. */
@@ -310,9 +313,7 @@ export class Consumer<T> {
     let drop: ClientError | undefined;
     try {
       const kept =
-        keepMs === undefined
-          ? undefined
-          : resultToKeep(this.#deps, result, keepMs, (why) => (drop = dropped('result', why)));
+        keepMs === undefined ? undefined : resultToKeep(this.#deps, result, keepMs, (error) => (drop = error));
       await this.#taker.holder.end(hold, finishing(parts, kept));
       if (drop !== undefined) worker.report(drop, job);
     } catch (error) {

@@ -1,0 +1,35 @@
+/**
+ * Stops a worker whose handler is `(job, done) => …`, as in Bull. It returns before its work ends, so each job would
+ * count as done. The number of parameters alone proves nothing, because `util.promisify` keeps it.
+ */
+import { invalidArgument } from '../../base/errors.js';
+
+interface Handler<Job> {
+  readonly run: (job: Job) => unknown;
+  /** The worker's signal. A job that throws its reason is given back, and keeps its attempts. */
+  readonly signal: AbortSignal | undefined;
+  /** Aborts with the error for `work`. */
+  readonly refused?: AbortSignal;
+}
+
+const MESSAGE =
+  'the handler has a second parameter and returns no promise, but work() passes no callback; the job stays in the queue. Write async (job) => { … }, or pass promisify(handler) from node:util';
+
+export function refusingCallbacks<Job>(given: Handler<Job>['run'], signal: AbortSignal | undefined): Handler<Job> {
+  if (given.length < 2) return { run: given, signal };
+  const refusal = new AbortController();
+  const stop = AbortSignal.any(signal === undefined ? [refusal.signal] : [refusal.signal, signal]);
+  const run = (job: Job): unknown => {
+    let cause: unknown;
+    try {
+      const result = refusal.signal.aborted ? undefined : given(job);
+      if (typeof Object(result).then === 'function') return result;
+    } catch (error) {
+      // Usually that `done` is not a function.
+      cause = error;
+    }
+    refusal.abort(invalidArgument('run', MESSAGE, cause));
+    throw stop.reason;
+  };
+  return { run, signal: stop, refused: refusal.signal };
+}
