@@ -37,8 +37,8 @@ waits for it, use setsid -f in place of nohup.
 What happens to its processes:
   - If the lock cannot be renewed, they get SIGTERM at 90% of the ttl, and
     SIGKILL at 98%.
-  - If the lock was revoked or has expired, or the cluster was restored, they get
-    SIGKILL when kvorum learns of it. The next holder may have started by then.
+  - If the lock was revoked, deleted or has expired, or the cluster was restored,
+    they get SIGKILL when kvorum learns of it. The next holder may have started.
   - If the first one is killed, or ends after a signal, the others get SIGTERM,
     and SIGKILL 10 s later. If kvorum itself is killed, they get SIGKILL.
   - After Ctrl-Z they continue, because the lock would expire. Without a

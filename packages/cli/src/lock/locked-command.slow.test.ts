@@ -1,6 +1,7 @@
 /** Further cases of `locked-command.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { rightsOf } from '@kvorum/client/internal/testing/guarded-node.js';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { PROCESS_WAIT } from '../testing/demo-process.js';
 import { CommandProcesses } from './command-processes.js';
@@ -97,6 +98,27 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
       process.kill(kvorum, 'SIGKILL');
     });
   }
+
+  test('if its key is deleted, the command is stopped', async (t) => {
+    const rig = await setUp(t, './worker first');
+    const lock = rig.plain(`${LOCK} --ttl 3s -- ./job`);
+    await rig.pidOf('first');
+    await rig.kv.deletePrefix('locks/a/');
+    await lock.printed('kvorum: a was lost: stopping ./job');
+    assert.notEqual(await lock.code, 0);
+  });
+
+  test('if its token is revoked, it says so', async (t) => {
+    const rig = await setUp(t, './worker first');
+    const rights = rightsOf(t, rig.node.clientAddress);
+    await rights.enable();
+    const { token } = await rights.addUser('cron', [{ access: 'readwrite', prefix: 'lock' }]);
+    const lock = rig.plain(`env KVORUM_AUTH_TOKEN=${token} ${LOCK} --ttl 3s -- ./job`);
+    await rig.pidOf('first');
+    await rights.remove('tokens/cron');
+    await lock.printed('kvorum: a cannot be renewed (the token');
+    assert.notEqual(await lock.code, 0);
+  });
 
   test('every signal is passed on, and ends neither kvorum nor the lock', async (t) => {
     const names = [

@@ -5,6 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import { ClientError, type Lock } from '@kvorum/client';
+import { isDenial } from '@kvorum/client/internal/base/errors.js';
 import { showOnOneLine } from '../bytes-text.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { createDeferred } from '../deferred.js';
@@ -40,7 +41,7 @@ const RESUME_MS = 250;
 
 /** After these errors of the lease, the next holder may already be running. */
 const losses: Readonly<Partial<Record<string, string>>> = {
-  // It was revoked, or expired while this process was suspended.
+  // It was revoked, its key was deleted, or it expired while this process was suspended.
   LEASE_NOT_FOUND: 'was lost',
   HISTORY_CHANGED: 'was lost, because the cluster was restored, recovered or emptied',
 };
@@ -142,8 +143,10 @@ export class LockedCommand {
 
   readonly #onLost = (): void => {
     const { held, ttlMs } = this.#options;
-    const loss = held.signal.reason instanceof ClientError ? losses[held.signal.reason.code] : undefined;
-    this.#report(`${this.#name} ${loss ?? 'is about to expire'}: stopping ${this.#program}`);
+    const reason: unknown = held.signal.reason;
+    const loss = reason instanceof ClientError ? losses[reason.code] : undefined;
+    const threat = isDenial(reason) ? `cannot be renewed (${reason.message})` : 'is about to expire';
+    this.#report(`${this.#name} ${loss ?? threat}: stopping ${this.#program}`);
     // The first process has succeeded, but the work that it left running is cut short.
     if (this.#code === exitCodes.ok.code) this.#code = exitCodes.failed.code;
     this.#hasSentTerm = false;
