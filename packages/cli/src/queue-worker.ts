@@ -28,9 +28,9 @@ export interface WorkFlags extends ClientFlags {
   readonly prefix?: string;
   readonly concurrency?: number;
   readonly attempts?: number;
-  readonly backoff?: number;
+  readonly backoff?: string;
   readonly timeLimit?: number;
-  readonly keep?: number;
+  readonly keep?: string;
   readonly rate?: WorkOptions['rate'];
   readonly ttl: number;
 }

@@ -154,13 +154,26 @@ function wrongKey(message: string): CommandError {
   return new CommandError('usage', message, { code: 'INVALID_ARGUMENT', fields: { field: 'key' } });
 }
 
+/** September 2001, in milliseconds since 1970. */
+const TIMESTAMP_MIN = 1e12;
+
 /** The ttl of a key or a lease in milliseconds. */
 export function readTtl(text: string): number {
   const ttlMs = readMsWithUnit(text);
   if (ttlMs !== undefined && ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
-  throw new InvalidArgumentError(
-    'Allowed: a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d.',
-  );
+  // With the usual advice alone, the user would append `ms`, and get 57 years.
+  const advice = Number(text) > TIMESTAMP_MIN ? 'This looks like a timestamp: give the time from now on instead. ' : '';
+  const allowed = 'a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d';
+  throw new InvalidArgumentError(`${advice}Allowed: ${allowed}.`);
+}
+
+/** A ttl for the client, which would take 20800d for a timestamp if it got a plain number. */
+export function readTtlText(text: string): string {
+  return `${readTtl(text)}ms`;
+}
+
+export function readDelayText(text: string): string {
+  return `${readDelay(text)}ms`;
 }
 
 /** A script may compute a delay of zero or less, which means now. */

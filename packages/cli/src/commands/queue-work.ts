@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { usageError } from '../command-error.js';
 import type { WorkFlags } from '../queue-worker.js';
 import type { Terminal } from '../terminal.js';
-import { limitOption, numberOption, readDelay, readTtl, sameKeyspace } from './client-flags.js';
+import { limitOption, numberOption, readDelayText, readTtl, readTtlText, sameKeyspace } from './client-flags.js';
 import { wordsAfterDashes } from './run-on-change.js';
 
 /** Each running job has two processes and up to four file descriptors. */
@@ -57,8 +57,8 @@ export function workCommand(terminal: Terminal): Command {
       readRate,
     )
     .addOption(limitOption('--attempts <n>', 'attempts until a job is a dead letter (default: 5)'))
-    .option('--backoff <duration>', 'delay after a failed attempt (default: 1s, doubling up to 5m)', readDelay)
-    .option('--keep <duration>', "store stdout as the job's result for this time (default: print it)", readTtl)
+    .option('--backoff <duration>', 'delay after a failed attempt (default: 1s, doubling up to 5m)', readDelayText)
+    .option('--keep <duration>', "store stdout as the job's result for this time (default: print it)", readTtlText)
     .option('--time-limit <duration>', 'stop an attempt after this time, and fail it (default: no limit)', readTime)
     .addOption(
       new Option('--ttl <duration>', 'if this machine dies, other workers get its jobs after this time')
@@ -79,7 +79,7 @@ export function workCommand(terminal: Terminal): Command {
 
 function readRate(text: string): WorkFlags['rate'] {
   const [, limit, per] = /^([1-9]\d{0,8})\/([\d.P].*)$/.exec(text) ?? [];
-  if (per !== undefined) return { limit: Number(limit), per: readTtl(per) };
+  if (per !== undefined) return { limit: Number(limit), per: readTtlText(per) };
   throw new InvalidArgumentError('Allowed: a number, a slash and a time, such as 10/1s or 100/1m.');
 }
 

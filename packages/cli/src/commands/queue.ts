@@ -27,7 +27,9 @@ import {
   limitOption,
   numberOption,
   readDelay,
+  readDelayText,
   readTtl,
+  readTtlText,
 } from './client-flags.js';
 import { resultOf } from './queue-result.js';
 import {
@@ -146,12 +148,12 @@ function addCommand(terminal: Terminal): Command {
     .argument('<value>', 'the job as JSON, or "-" to read it from stdin')
     .option('--id <id>', 'add nothing while a job or dead letter has this id')
     .option('--replace', 'replace the job with this --id; if that is running, add one with a new id')
-    .option('--delay <duration>', 'time until workers get the job, such as 10m', readDelay)
+    .option('--delay <duration>', 'time until workers get the job, such as 10m', readDelayText)
     .addOption(
       numberOption('--priority <n>', `0 (default) to ${PRIORITY_MAX} (first)`, integer(0, PRIORITY_MAX, 'count')),
     )
     .addOption(limitOption('--attempts <n>', 'attempts of this job (default: as the worker says)'))
-    .option('--backoff <duration>', 'delay after a failed attempt (default: as the worker says)', readDelay)
+    .option('--backoff <duration>', 'delay after a failed attempt (default: as the worker says)', readDelayText)
     .addHelpText('after', `\nExample:\n  kvorum queue add emails '{"to":"ann@example.org"}' --id welcome-ann`)
     .action(async (name: string, text: string, flags: QueueFlags & AddOneOptions) => {
       const value = readJob(text === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(text));
@@ -255,10 +257,10 @@ function retryCommand(terminal: Terminal): Command {
 
 function deleteDeadCommand(terminal: Terminal): Command {
   return namedCommand('delete-dead', 'delete dead letters')
-    .option('--older-than <duration>', 'those that failed at least this long ago, such as 7d', readTtl)
+    .option('--older-than <duration>', 'those that failed at least this long ago, such as 7d', readTtlText)
     .option('--all', 'all dead letters of the queue')
     .addHelpText('after', '\nExample:\n  kvorum queue delete-dead emails --older-than 7d')
-    .action(async (name: string, flags: QueueFlags & { readonly all?: boolean; readonly olderThan?: number }) => {
+    .action(async (name: string, flags: QueueFlags & { readonly all?: boolean; readonly olderThan?: string }) => {
       const { all, olderThan } = flags;
       if ((olderThan === undefined) === (all === undefined)) throw usageError('give either --older-than or --all');
       const deleted = await withKv(terminal, flags, (kv) => kv.queue(name).deleteDeadLetters({ olderThan }));

@@ -18,7 +18,7 @@ import {
   prefixText,
   readKey,
   readLease,
-  readTtl,
+  readTtlText,
   revisionOption,
 } from './client-flags.js';
 
@@ -44,7 +44,7 @@ export const familiarWrites: readonly (readonly [words: string, meant: string])[
 interface PutFlags extends KeyFlags {
   readonly ifRevision?: number;
   readonly ifAbsent?: boolean;
-  readonly ttl?: number | 'keep';
+  readonly ttl?: string;
   readonly lease?: bigint;
 }
 
@@ -75,7 +75,7 @@ function putCommand(terminal: Terminal): Command {
         '--ttl <time>',
         'the key expires after this time, such as 30s or 12h; with "keep", the key keeps its current expiry time',
       )
-        .argParser((text) => (text === 'keep' ? text : readTtl(text)))
+        .argParser((text) => (text === 'keep' ? text : readTtlText(text)))
         .conflicts('lease'),
     )
     .addOption(new Option('--lease <id>', 'delete the key when this lease expires or is revoked').argParser(readLease));
@@ -101,7 +101,7 @@ function putCommand(terminal: Terminal): Command {
 interface IncrFlags extends KeyFlags {
   readonly min?: number;
   readonly max?: number;
-  readonly ttl?: number;
+  readonly ttl?: string;
 }
 
 const INCR_EXAMPLES = `
@@ -120,7 +120,7 @@ function incrCommand(terminal: Terminal): Command {
     .addOption(new Option('--min <n>', 'fail if the result would be lower than this').argParser(readWhole))
     .addOption(new Option('--max <n>', 'fail if the result would be higher than this').argParser(readWhole))
     .addOption(
-      new Option('--ttl <time>', 'if the key is new, it expires after this time, such as 30s').argParser(readTtl),
+      new Option('--ttl <time>', 'if the key is new, it expires after this time, such as 30s').argParser(readTtlText),
     );
   return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText('after', INCR_EXAMPLES)
@@ -153,7 +153,7 @@ function expireCommand(terminal: Terminal): Command {
     .argument('<ttl>', 'the time from now, such as 30s or 12h, or "never"', readTtlOrNever);
   return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText('after', EXPIRE_EXAMPLES)
-    .action(async (text: string, ttl: number | 'never', flags: KeyFlags) => {
+    .action(async (text: string, ttl: string, flags: KeyFlags) => {
       const key = readKey(text, flags.base64);
       const result = await withClient(terminal, flags, (client) => client.expire(key, ttl));
       if (!result.existed) {
@@ -164,10 +164,10 @@ function expireCommand(terminal: Terminal): Command {
     });
 }
 
-function readTtlOrNever(text: string): number | 'never' {
+function readTtlOrNever(text: string): string {
   if (text === 'never') return text;
   try {
-    return readTtl(text);
+    return readTtlText(text);
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;
     throw new InvalidArgumentError(`${error.message} To remove the time to live: never.`);

@@ -43,7 +43,7 @@ export function testRoundTrip(format: string): void {
       const clear = async () => Promise.all((await node.list().toArray()).map(({ key }) => node.delete(key)));
       const startedMs = Date.now();
       await clear();
-      await Promise.all(rows.map(({ key, value, ttl }) => node.set(key, value, { ttl })));
+      await Promise.all(rows.map(({ key, value, ttl }) => node.set(key, value, { ttl: ttl && `${ttl}ms` })));
       const { out } = await kvorum(`export --format ${format}`);
       if (format === 'csv') for (const cell of parse(out).flat()) assert.doesNotMatch(cell, /^\s*([=+@]|-(?![\d.]+$))/);
       await clear();

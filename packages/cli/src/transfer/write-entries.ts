@@ -50,8 +50,10 @@ function bytesOf({ key, value }: Entry): number {
 }
 
 async function write(client: Client, { key, value, expiresAtMs }: Entry, flags: WriteFlags): Promise<Outcome> {
-  const ttl = expiresAtMs === undefined ? undefined : expiresAtMs - Date.now();
-  if (ttl !== undefined && ttl <= 0) return 'expired';
+  const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - Date.now();
+  if (leftMs !== undefined && leftMs <= 0) return 'expired';
+  // As a plain number, the client would take 57 years for a timestamp.
+  const ttl = leftMs === undefined ? undefined : `${leftMs}ms`;
   const ifAbsent = flags.skipExisting === true;
   if (flags.dryRun === true) {
     if ((await client.get(key)) === undefined) return 'created';
