@@ -1,6 +1,6 @@
 /** Reads the entries of the key list: all keys with a prefix, or only the keys and folders directly below it. */
 import { request } from './request.js';
-import { baseOf, binaryOf, bytesOf, endOf, percent, type Row, textOf } from './key.js';
+import { baseOf, binaryOf, bytesOf, endOf, rangeQuery, type Row, textOf } from './key.js';
 import { boundsOf, copyQueryOf, type KeyPlace } from './place.js';
 
 export interface Entry extends Row {
@@ -35,11 +35,11 @@ export async function readEntries(
   const folder = binaryOf({ key: prefix });
   const { end } = boundsOf({ prefix, within });
   const moment = revision === 0 ? '' : `&revision=${revision}`;
-  const range = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}${moment}${copyQueryOf({ isLocal })}&end=${percent(end)}`;
+  const query = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}${moment}${copyQueryOf({ isLocal })}`;
   const entries: Entry[] = [];
   let next: string | undefined = start;
   while (next !== undefined && entries.length < count) {
-    const response = await request(`${baseOf(keyspace)}/kv/?${range}&start=${percent(next)}`);
+    const response = await request(`${baseOf(keyspace)}/kv/?${query}&${rangeQuery(next, end)}`);
     next = undefined;
     for (const line of (await response.text()).split('\n')) {
       if (line === '') continue;

@@ -55,6 +55,11 @@ export function percent(binary: string): string {
   return binary.replace(/[^\w/.~-]/g, (letter) => `%${letter.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }
 
+/** The query for a range of keys. An empty end is open. */
+export function rangeQuery(start: string, end: string): string {
+  return `start=${percent(start)}${end === '' ? '' : `&end=${percent(end)}`}`;
+}
+
 /** What goes before the path of a route for data. */
 export function baseOf(keyspace: string): string {
   return keyspace === 'default' ? '' : `/ks/${keyspace}`;

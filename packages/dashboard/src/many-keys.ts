@@ -1,7 +1,7 @@
 /** Deletes and imports many keys, in small steps so that other writes need not wait. */
 import { exportsOpenedBy } from '@kvorum/protocol/internal/export-marks.js';
 import { isJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
-import { baseOf, binaryOf, percent, textOf } from './key.js';
+import { baseOf, binaryOf, percent, rangeQuery, textOf } from './key.js';
 import { boundsOf, type KeyPlace } from './place.js';
 import { RequestError, requestRows, sendTxn } from './request.js';
 
@@ -39,7 +39,7 @@ export async function deleteKeys(place: KeyPlace, steps: Steps): Promise<void> {
     if (last === undefined || steps.signal.aborted) return;
     const deletes = rows.map((row) => ({ deleteBase64: btoa(binaryOf(row)) }));
     await apply(place.keyspace, deletes, steps);
-    range = `end=${percent(end)}&start=${percent(`${binaryOf(last)}\0`)}`;
+    range = rangeQuery(`${binaryOf(last)}\0`, end);
   }
 }
 

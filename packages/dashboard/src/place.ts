@@ -1,5 +1,5 @@
 /** The navigation state of the pages for keys and keyspaces. It is stored in the URL, so that links, reloads and the Back button work. */
-import { binaryOf, type Bounds, endOf, percent } from './key.js';
+import { binaryOf, type Bounds, endOf, percent, rangeQuery } from './key.js';
 
 export interface KeyPlace {
   readonly keyspace: string;
@@ -39,7 +39,7 @@ export function boundsOf({ prefix, within }: Pick<KeyPlace, 'prefix' | 'within'>
 /** The same as a query. A prefix with a tag keeps the request in one slot. */
 export function rangeQueryOf(place: KeyPlace): string {
   const { start, end } = boundsOf(place);
-  return place.within === undefined ? `prefix=${percent(start)}` : `start=${percent(start)}&end=${percent(end)}`;
+  return place.within === undefined ? `prefix=${percent(start)}` : rangeQuery(start, end);
 }
 
 /** What to append to the query of a read. */

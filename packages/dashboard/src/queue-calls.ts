@@ -5,7 +5,7 @@ import { Deadline } from '@kvorum/client/internal/recipes/queue/deadline.js';
 import type { QueueCall } from '@kvorum/client/internal/recipes/queue/queue-prefix.js';
 import type { QueueStore } from '@kvorum/client/internal/recipes/queue/queue-store.js';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
-import { baseOf, binaryOf, bytesOf, endOf, percent, type Row } from './key.js';
+import { baseOf, binaryOf, bytesOf, endOf, percent, rangeQuery, type Row } from './key.js';
 import { KEYS_PER_REQUEST } from './recipes.js';
 import { request, requestJson, requestRows, rowsOf, sendTxn } from './request.js';
 
@@ -123,7 +123,7 @@ function pathOf(keyspace: string, { prefix = '', start, end, revision }: Range):
     typeof bytes === 'string'
       ? binaryOf({ key: bytes })
       : Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
-  const bounds = `start=${percent(binary(start ?? prefix))}&end=${percent(end === undefined ? endOf(binary(prefix)) : binary(end))}`;
+  const bounds = rangeQuery(binary(start ?? prefix), end === undefined ? endOf(binary(prefix)) : binary(end));
   const range = (start ?? end) === undefined ? `prefix=${percent(binary(prefix))}` : bounds;
   return `${baseOf(keyspace)}/kv/?${range}${revision === undefined ? '' : `&revision=${revision}`}`;
 }

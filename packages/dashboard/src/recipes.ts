@@ -5,7 +5,7 @@ import {
   recipeFolders,
   untaggedName,
 } from '@kvorum/protocol/internal/recipe-keys.js';
-import { baseOf, binaryOf, endOf, percent, type Row, showKey } from './key.js';
+import { baseOf, binaryOf, endOf, percent, rangeQuery, type Row, showKey } from './key.js';
 import { grantsFor, mayUse, type Me } from './me.js';
 import { requestRows } from './request.js';
 
@@ -87,7 +87,7 @@ async function findPrefixesBelow(keyspace: string, below: string, wanted: readon
   const end = endOf(first);
   let start: string | undefined = first;
   for (let step = 0; start !== undefined && step < SEARCH_REQUESTS_MAX; step += 1) {
-    const range = `keys&limit=${KEYS_PER_REQUEST}&end=${percent(end)}&start=${percent(start)}`;
+    const range = `keys&limit=${KEYS_PER_REQUEST}&${rangeQuery(start, end)}`;
     const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
     for (const { key = '' } of rows) {
       const prefix = prefixBeforeRecipe(key);

@@ -18,7 +18,7 @@ import {
   type StoredRepeat,
 } from '@kvorum/client/internal/recipes/queue/stored-values.js';
 import { queueKey, queueNameIn, recipePrefix, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
-import { baseOf, binaryOf, endOf, percent, type Row } from './key.js';
+import { baseOf, binaryOf, endOf, rangeQuery, type Row } from './key.js';
 import { callOf, type LargeRows, type Queue } from './queue-calls.js';
 import { type Folder, KEYS_PER_REQUEST, keysWith, type Listed, readAll } from './recipes.js';
 import { requestJson, requestRows, send, sendTxn } from './request.js';
@@ -65,7 +65,7 @@ export function findQueues(folder: Folder): Promise<Listed<Queue>> {
     let start: string | undefined = binaryOf({ key: part });
     const end = endOf(start);
     for (let step = 0; start !== undefined && start < end && step < SEARCH_REQUESTS_MAX; step += 1) {
-      const range = `keys&limit=${KEYS_PER_REQUEST}&end=${percent(end)}&start=${percent(start)}`;
+      const range = `keys&limit=${KEYS_PER_REQUEST}&${rangeQuery(start, end)}`;
       const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
       for (const name of rows.flatMap((row) => queueOf(row) ?? [])) names.add(name);
       const last = rows[KEYS_PER_REQUEST - 1];

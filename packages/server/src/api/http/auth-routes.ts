@@ -20,7 +20,7 @@ import type { Exchange } from './exchange.js';
 import { grantJson, readRight } from './grant-json.js';
 import { Fields } from './json-fields.js';
 import { decodePercent } from './percent.js';
-import { parseQuery, parseText, parseTtl } from './query.js';
+import { parseQuery, parseText } from './query.js';
 import type { Route } from './route.js';
 
 /** Enough for the longest keys or password, also if each byte is escaped. */
@@ -100,8 +100,7 @@ export const authRoutes: readonly Route[] = [
   })),
   post('tokens', 'root', (body) => {
     const [name, given] = [required(body, 'name'), body.text('user')];
-    const ttl = body.text('ttl', 'a string with a unit, such as "90d"');
-    const ttlMs = ttl === undefined ? undefined : parseTtl(ttl, 'ttl');
+    const ttlMs = body.ttl('ttl');
     return async ({ admin, caller }) => {
       const user = given ?? (await admin.self(caller)).user?.name;
       if (user === undefined) throw refused('user', 'user is missing, and the caller is none', 'the name of a user');

@@ -21,7 +21,7 @@ import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';
 import { invalidValue } from './invalid.js';
 import { neverIdle } from './never-idle.js';
-import { integerIn, parseFlag, parseText, parseTimeout } from './query.js';
+import { integerIn, parseFlag, parseOverride, parseText, parseTimeout } from './query.js';
 import { route } from './route.js';
 
 const PATH = '/backup';
@@ -30,7 +30,7 @@ const UPLOAD_IDLE_MS = 60_000;
 const parameters = {
   keyspace: parseText,
   serializable: parseFlag,
-  skipUnavailable: parseFlag,
+  skipUnavailable: parseOverride,
   format: integerIn(BACKUP_FORMAT, BACKUP_FORMAT),
   timeout: parseTimeout,
 };
@@ -53,7 +53,7 @@ export const restoreRoute = route(
     parameters: {
       keyspace: parseText,
       bumpRevision: integerIn(0, RAISE_BY_MAX),
-      allowMissing: parseFlag,
+      allowMissing: parseOverride,
       shard: integerIn(1, Number.MAX_SAFE_INTEGER),
     },
     access: 'root',
@@ -88,7 +88,7 @@ export const recoverRoutes = [
         keyspace: parseText,
         lostNodes: parseNodes,
         withoutCopy: parseSource,
-        acceptCorrupt: parseFlag,
+        acceptCorrupt: parseOverride,
         bumpRevision: integerIn(1, RAISE_BY_MAX),
       },
       access: 'root',

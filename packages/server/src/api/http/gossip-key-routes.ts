@@ -15,7 +15,7 @@ import { readBody } from './body.js';
 import { change, guarded, read } from './cluster-routes.js';
 import type { HttpRequest } from './exchange.js';
 import { invalid } from './invalid.js';
-import { parseFlag, parseText } from './query.js';
+import { parseOverride, parseText } from './query.js';
 import type { Route } from './route.js';
 
 export const gossipKeyRoutes: readonly Route[] = [
@@ -45,14 +45,14 @@ function firstKeyIn(body: string): string {
 }
 
 function withKey(step: 'install' | 'rotate'): Route {
-  return change(`gossip-keys/${step}`, { force: parseFlag }, async ({ cluster }, { force }, exchange) => {
+  return change(`gossip-keys/${step}`, { force: parseOverride }, async ({ cluster }, { force }, exchange) => {
     const body = new TextDecoder().decode(await readBody(exchange, requestBytesMax));
     return cluster.gossipKeys[step](firstKeyIn(body), { isForced: force });
   });
 }
 
 function withFingerprint(step: 'use' | 'remove'): Route {
-  return change(`gossip-keys/${step}`, { key: parseText, force: parseFlag }, ({ cluster }, { key = '', force }) => {
+  return change(`gossip-keys/${step}`, { key: parseText, force: parseOverride }, ({ cluster }, { key = '', force }) => {
     if (/^[0-9a-f]{12}$/.test(key)) return cluster.gossipKeys[step](key, { isForced: force });
     const allowed = 'the fingerprint of a gossip key: 12 hex digits, from /cluster/gossip-keys';
     // The error does not include the value, because it may be a key.

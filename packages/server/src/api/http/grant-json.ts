@@ -23,7 +23,9 @@ export function readRight(body: Fields): Omit<Grant, 'keyspaceId'> | { readonly 
   const permission = oneOf(body, 'access', permissions);
   if (permission === undefined)
     throw refused('access', 'the body has neither access nor ability', permissions.join(', '));
-  return { permission, keyspace: body.text('keyspace') ?? 'default', ...readKeys(body) };
+  const keyspace = body.text('keyspace') ?? 'default';
+  if (keyspace === '') throw body.refuse('keyspace', keyspace, 'the name of a keyspace; for default, omit it');
+  return { permission, keyspace, ...readKeys(body) };
 }
 
 function readKeys(body: Fields): KeyRange {

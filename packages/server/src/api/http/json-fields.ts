@@ -1,5 +1,6 @@
 /** Reads the fields of a JSON body, and says which one is wrong. */
 import { refused, refusedWith } from '../../service/refused.js';
+import { parseTtl, TIMESTAMP_MIN } from './query.js';
 
 /** One JSON object of the request. Its fields are consumed one by one; any left at the end are unknown. */
 export class Fields {
@@ -18,6 +19,10 @@ export class Fields {
     this.#left = new Map(Object.entries(value));
   }
 
+  peek(name: string): unknown {
+    return this.#left.get(name);
+  }
+
   take(name: string): unknown {
     const value = this.#left.get(name);
     this.#left.delete(name);
@@ -29,6 +34,16 @@ export class Fields {
     const value = this.take(name);
     if (value === undefined || typeof value === 'string') return value;
     throw this.refuse(name, value, allowed);
+  }
+
+  /** In milliseconds, from text with a unit. */
+  ttl(name: string): number | undefined {
+    const value = this.take(name);
+    if (value === undefined) return undefined;
+    // A timestamp is refused, too, but with better advice.
+    if (typeof value === 'string' || (typeof value === 'number' && value > TIMESTAMP_MIN))
+      return parseTtl(String(value), this.#pathOf(name));
+    throw this.refuse(name, value, 'a string with a unit, such as "30s"');
   }
 
   flag(name: string): boolean | undefined {

@@ -125,9 +125,9 @@ test('start and end limit the keys, with any bytes; pages end there, too', async
   assert.deepEqual(await keys('start=a%2f2&end=b'), ['a/2', 'a0']);
   assert.deepEqual(await keys('start=b%00'), ['Yv8=', 'c']);
   assert.deepEqual(await keys('end=a0'), ['a/1', 'a/2']);
-  assert.deepEqual(await keys('start=b%ff&end='), ['Yv8=', 'c']);
+  assert.deepEqual(await keys('start=b%ff'), ['Yv8=', 'c']);
   assert.deepEqual(await keys('start=c&end=b'), []);
-  for (const range of ['start=a%2f2&end=b', 'start=b%ff&end=', 'start=c&end=b', 'end=b']) {
+  for (const range of ['start=a%2f2&end=b', 'start=b%ff', 'start=c&end=b', 'end=b']) {
     const { length } = await keys(range);
     assert.match((await api.call('GET', `/kv/?${range}&count`)).text, new RegExp(`^\\{"count":${length},`), range);
   }

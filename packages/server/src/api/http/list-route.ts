@@ -16,7 +16,7 @@ import { checkBound } from '../../service/request-checks.js';
 import { pacedList } from '../paced-streams.js';
 import { decodeCursor, encodeCursor } from './cursor.js';
 import type { Exchange } from './exchange.js';
-import { invalidWith } from './invalid.js';
+import { invalid, invalidWith } from './invalid.js';
 import { keyTooLarge, readOptions, readParameters } from './kv-routes.js';
 import { LIST_CHUNK_CHARS } from './limits.js';
 import { previewJson, rowJson, withValues } from './ndjson.js';
@@ -60,6 +60,7 @@ export const listRoute = route(
     if (query.prefix !== undefined) refuseBeside(query, 'prefix', ['start', 'end']);
     if (query.forDelete === true) refuseBeside(query, 'forDelete', ['start', 'end', 'count', 'cursor', 'revision']);
     if (query.start !== undefined) checkBound(query.start, 'start');
+    if (query.end?.length === 0) throw invalid('end', 'end is empty', 'a key; for a range without an end, omit it');
     if (query.end !== undefined) checkBound(query.end, 'end');
     if (query.shallow === true && (query.count !== true || query.prefix === undefined))
       throw invalidWith('shallow', 'shallow works only with count and prefix', 'prefix=…&count&shallow');

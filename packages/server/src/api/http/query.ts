@@ -4,7 +4,7 @@ import { readMs, readMsWithUnit } from '@kvorum/client/internal/base/quantity.js
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { KvorumError } from '@kvorum/protocol';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
-import { invalidValue, invalidWith } from './invalid.js';
+import { invalid, invalidValue, invalidWith } from './invalid.js';
 import { LIST_LIMIT_MAX, revisionMax, TIMEOUT_MS_MIN } from './limits.js';
 import { decodePercent } from './percent.js';
 
@@ -20,6 +20,9 @@ export type QueryOf<Parsers extends Record<string, Parser<unknown>>> = {
 };
 
 const noQuery = {};
+
+/** September 2001, in milliseconds since 1970. */
+export const TIMESTAMP_MIN = 1e12;
 
 /** True if the query has this parameter, with any value. */
 export function mentions(queryText: string | undefined, name: string): boolean {
@@ -85,7 +88,11 @@ export function parseTtlOrKeep(text: string | undefined, field: string): number 
 export function parseTtl(text: string, field: string): number {
   const ttlMs = readMsWithUnit(text);
   if (ttlMs !== undefined && ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
-  throw invalidValue(field, text, 'a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d');
+  const allowed = 'a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d';
+  // With the usual advice, the caller would append `ms`, and get 57 years.
+  if (Number(text) > TIMESTAMP_MIN)
+    throw invalid(field, `${field} looks like a timestamp: give the time from now on instead`, allowed);
+  throw invalidValue(field, text, allowed);
 }
 
 /** The id of a lease. */
@@ -105,6 +112,12 @@ export function parseFlag(value: string | undefined, field: string): boolean {
   if (value === undefined || value === '' || value === 'true') return true;
   if (value === 'false') return false;
   throw invalidValue(field, value, 'true, false, or no value');
+}
+
+/** A flag that switches a check off. `force=` is refused, because an unset variable in a script looks like that. */
+export function parseOverride(value: string | undefined, field: string): boolean {
+  if (value === '') throw invalidValue(field, value, 'true, false, or the name alone, without =');
+  return parseFlag(value, field);
 }
 
 function unknownParameter(name: string, names: readonly string[]): KvorumError {

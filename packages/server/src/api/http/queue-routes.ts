@@ -27,7 +27,7 @@ import { REPLACE_JOB_MS, RESULT_WAIT_MS } from './limits.js';
 import { escaped, textPieces } from './ndjson.js';
 import { sendJsonPieces } from './paced-writer.js';
 import { nodeError, producerDeps } from './producer-deps.js';
-import { integerIn, parseBytes, parseFlag, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
+import { integerIn, parseBytes, parseOverride, parseText, parseTimeout, parseTtl, type QueryOf } from './query.js';
 import { ReplaceTurns } from './replace-turns.js';
 import { type Route, type RouteDeps, type Row, route } from './route.js';
 
@@ -42,7 +42,7 @@ const resultParameters = { ...jobParameters, wait: parseWait };
 const clearParameters = { state: parseText, ...queueParameters };
 const addParameters = {
   id: parseExactText,
-  replace: parseFlag,
+  replace: parseOverride,
   delay: parseDelay,
   priority: integerIn(0, PRIORITY_MAX),
   attempts: integerIn(1, Number.MAX_SAFE_INTEGER),
@@ -242,10 +242,10 @@ function parseExactText(encoded: string | undefined, field: string): string {
   return text;
 }
 
-/** A program may compute a delay of zero or less, which means now. */
-function parseDelay(encoded: string | undefined, field: string): number {
+/** A program may compute a delay of zero or less, which means now. The client takes any text with a unit, but not any number. */
+function parseDelay(encoded: string | undefined, field: string): string {
   const text = parseText(encoded, field);
-  return readMsWithUnit(text) === 0 ? 0 : parseTtl(text, field);
+  return `${readMsWithUnit(text) === 0 ? 0 : parseTtl(text, field)}ms`;
 }
 
 function parseWait(encoded: string | undefined, field: string): number {
