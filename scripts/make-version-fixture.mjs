@@ -39,6 +39,8 @@ const CACHE_LEVEL = 6;
 const DEFAULT_QUOTA_LEVEL = 7;
 /** From this one on, each user has a sign-in that was ended, and one that goes on. */
 const SIGN_OUT_LEVEL = 8;
+/** From this one on, transactions compare values as numbers. */
+const NUMBERS_LEVEL = 8;
 /** The byte of a hello that tells a connection for Raft from one for a call. */
 const PURPOSE_AT = 17;
 const PEER_PURPOSE = 1;
@@ -126,6 +128,7 @@ async function writeRecipes(node, part) {
   await kv.set(`${part}/for-a-day`, 'x', { ttl: kv.expire === undefined ? DAY_MS : 2 * DAY_MS });
   await kv.expire?.(`${part}/for-a-day`, DAY_MS);
   if (kv.txn().increment !== undefined) await incrementInTransactions(kv, `${part}/stock`);
+  if (shardOf(node).featureLevel >= NUMBERS_LEVEL) await compareNumbers(kv, part);
   const lease = await kv.lease({ ttl: '30m' });
   await kv.set(`${part}/leased`, 'x', { lease });
   const { token } = await kv.lock(part, { ttl: '30m' });
@@ -144,6 +147,12 @@ async function writeRecipes(node, part) {
 async function incrementInTransactions(kv, key) {
   await kv.txn().increment(key, { by: -2, ttl: DAY_MS }).commit();
   await assert.rejects(kv.txn().increment(key, { min: 0 }).commit(), { code: 'OUT_OF_BOUNDS' });
+}
+
+/** One that holds only between numbers, and one that is refused. */
+async function compareNumbers(kv, part) {
+  await kv.txn().if(`${part}/counter`, 'value', '<', 100.5).set(`${part}/below`, 'x').commit();
+  await assert.rejects(kv.txn().if(`${part}/below`, 'value', '<', 1).commit(), { code: 'NOT_A_NUMBER' });
 }
 
 /** A user and a role with everything that they can have. The password and the token are the name of the part. */

@@ -21,6 +21,7 @@ export {
   txnOperationsMax,
   waitUnclaimedMsMax,
 } from './limits.js';
+export { comparesAsNumber, digitsOf, numbersAllowed } from './number-operands.js';
 export { hasTag, slotCount, slotOf, slotOfLease, slotOfRange } from './slots.js';
 export { systemWords } from './system-words.js';
 export { encoded, type Init, type MessageCodec, type MethodShape } from './wire/message.js';

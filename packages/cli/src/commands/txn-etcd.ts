@@ -1,5 +1,5 @@
 /** Transactions with options of etcdctl that `POST /txn` lacks. They go to etcd's JSON API, and come back as ours. */
-import { prefixEnd } from '@kvorum/protocol';
+import { comparesAsNumber, prefixEnd } from '@kvorum/protocol';
 import { z } from 'zod';
 import { byteField, bytesOfField } from '../bytes-text.js';
 import { usageError } from '../command-error.js';
@@ -55,6 +55,10 @@ export function etcdRequest(txn: TxnBody, keyspace = 'default'): object | undefi
   const what = 'ranges, lease() and the options of etcdctl other than --prefix and --lease';
   if (keyspace !== 'default') throw usageError(`${what} work only in the keyspace default`);
   if (entries.some((entry) => 'ttl' in entry)) throw usageError(`--ttl cannot be in one transaction with ${what}`);
+  if (txn.if.some(({ operator, value }) => comparesAsNumber(operator, value))) {
+    const advice = 'Use only put, get, ls and del with --prefix, --ttl or --lease, or compare with = or modRevision().';
+    throw usageError(`< and > with a number cannot be in one transaction with ${what}`, advice);
+  }
   return { compare: txn.if.map(compareOf), success: txn.then.map(operationOf), failure: txn.else.map(operationOf) };
 }
 

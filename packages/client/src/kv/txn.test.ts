@@ -116,7 +116,7 @@ test('an invalid argument throws in the method that receives it', () => {
     [add('if', 'k', 'version', '=', undefined), 'version'],
     [add('if', 'k', 'version', '=', '1'), 'version'],
     [add('if', 'k', 'modRevision', '=', -1), 'modRevision'],
-    [add('if', 'k', 'value', '=', 1), 'value'],
+    [add('if', 'k', 'value', '=', 1e21), 'value'],
     [add('if', '', 'version', '=', 1), 'key'],
     [add('get', ''), 'key'],
     [add('set', 'k', 7), 'value'],

@@ -3,7 +3,7 @@
  *
  * Longer than 400 lines because the builder stands beside the interface that gives its results their types.
  */
-import type { Init } from '@kvorum/protocol';
+import { comparesAsNumber, digitsOf, type Init, numbersAllowed } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import {
@@ -41,8 +41,11 @@ import { LIFETIMES_LEVEL, type VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
 export interface TxnTargets {
-  /** Compared byte by byte. */
-  readonly value: Bytes;
+  /**
+   * Compared as a decimal number if the operand is a number or, with `<` and `>`, text such as `'99.50'` without
+   * leading zeros. Then `commit()` rejects with NOT_A_NUMBER if the value is none. Otherwise compared byte by byte.
+   */
+  readonly value: Bytes | number;
   /** The number of writes since the key was created. */
   readonly version: number;
   /** The revision that created the key. */
@@ -138,6 +141,8 @@ const lifetimeNames: ReadonlySet<string> = new Set(['ttl', 'lease']);
 const incrementNames: ReadonlySet<string> = new Set(['by', 'min', 'max', 'ttl']);
 /** The feature level from which a transaction can increment. */
 const INCREMENT_LEVEL = 4;
+/** The feature level from which it can compare a value with a number. */
+const NUMBERS_LEVEL = 8;
 
 /** A condition for the whole transaction, including `else()`. */
 export interface Guard {
@@ -200,14 +205,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
         `unknown operator ${String(operator)}; allowed: ${Object.keys(operators).join(' ')}`,
       );
     }
-    const compared = typeof operand === 'number' ? checkRevision(target, operand) : toBytes(target, operand);
-    if ((target === 'value') === (typeof compared === 'number')) {
-      throw invalidArgument(
-        target,
-        `${target} must be compared with ${target === 'value' ? 'text or bytes' : 'a number'}`,
-      );
-    }
-    this.#compares.push(compareOf({ key: this.#deps.prefix.key(key) }, target, operators[operator], compared));
+    this.#compares.push(compareOf({ key: this.#deps.prefix.key(key) }, target, operator, operand));
     return this;
   }
 
@@ -219,7 +217,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     operand: number,
   ): this {
     const range = this.#deps.prefix.range({ start: first, end: `${last}\0` });
-    this.#compares.push(compareOf(range, target, operators[operator], operand));
+    this.#compares.push(compareOf(range, target, operator, operand));
     return this;
   }
 
@@ -288,6 +286,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   list(options: TxnListOptions = {}): this {
     checkOptions(options, listNames);
     const { limit = 0, keysOnly = false } = options;
+    if (typeof keysOnly !== 'boolean') throw invalidArgument('keysOnly', 'keysOnly must be true or false');
     const { prefix, start, end } = rangeOf(this.#deps.prefix, options);
     const get = { prefix, start, end, limit: checkRevision('limit', limit), keysOnly };
     return this.#add({ get }, (result) => ({ rows: this.#rowsOf(result.get), more: result.get?.more }));
@@ -302,7 +301,9 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     });
   }
 
-  delete(key: Bytes): this {
+  delete(key: Bytes, options?: unknown): this {
+    // `Kv.delete` takes a condition here.
+    if (options !== undefined) throw invalidArgument('options', 'delete has no options here; use if() for a condition');
     return this.#add({ delete: { key: this.#deps.prefix.key(key) } }, (result) => {
       const { revision = 0, deleted = 0 } = result.delete ?? {};
       return { revision, deleted: deleted > 0 };
@@ -358,7 +359,8 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
     const hasIncrement = [...success, ...failure].some(({ operation }) => operation.increment !== undefined);
     const hasClaim = [success, failure].some((steps) => steps.at(-1)?.operation.claim !== undefined);
-    const level = hasClaim ? CLAIM_LEVEL : hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL;
+    const ofSteps = hasClaim ? CLAIM_LEVEL : hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL;
+    const level = txn.compares.some(({ number }) => number !== undefined) ? NUMBERS_LEVEL : ofSteps;
     const call = { path, lane: Lane.singleWrite, encode, level, target: guards[0]?.key ?? someKeyOf(txn) };
     const answer = response.decode(await singleCall(this.#deps, call, options));
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
@@ -384,14 +386,29 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
 function compareOf(
   { key, start, end }: Pick<Init<TxnCompare>, 'key' | 'start' | 'end'>,
   target: keyof TxnTargets,
-  result: (typeof operators)[keyof typeof operators],
-  operand: number | Uint8Array,
+  operator: keyof typeof operators,
+  operand: number | Bytes,
 ): Init<TxnCompare> {
-  const [number, value] = typeof operand === 'number' ? [operand, undefined] : [undefined, operand];
-  const version = target === 'version' ? number : undefined;
-  const modRevision = target === 'modRevision' ? number : undefined;
-  const createRevision = target === 'createRevision' ? number : undefined;
-  return { key, start, end, result, value, version, modRevision, createRevision };
+  const isNumber = typeof operand === 'number';
+  if (!isNumber && target !== 'value') throw invalidArgument(target, `${target} must be compared with a number`);
+  if (!isNumber && typeof operand !== 'string' && !ArrayBuffer.isView(operand))
+    throw invalidArgument(target, 'value must be compared with a number, text or bytes');
+  const value = isNumber ? undefined : toBytes(target, operand);
+  const number = isNumber && target === 'value' ? numberBytes(operand) : undefined;
+  const integer = isNumber && target !== 'value' ? checkRevision(target, operand) : undefined;
+  const version = target === 'version' ? integer : undefined;
+  const modRevision = target === 'modRevision' ? integer : undefined;
+  const createRevision = target === 'createRevision' ? integer : undefined;
+  // The server decides, because the feature level that this client knows may be out of date.
+  const preferNumber = comparesAsNumber(operator, operand);
+  const result = operators[operator];
+  return { key, start, end, result, value, number, preferNumber, version, modRevision, createRevision };
+}
+
+function numberBytes(operand: number): Uint8Array {
+  const digits = digitsOf(operand);
+  if (digits !== undefined) return toBytes('value', digits);
+  throw invalidArgument('value', `value cannot be compared with ${operand}; allowed: ${numbersAllowed}`);
 }
 
 /**
@@ -426,7 +443,8 @@ function rangeOf(keys: KeyPrefix, { prefix, start, end }: Pick<TxnListOptions, '
   if (prefix !== undefined && (start !== undefined || end !== undefined)) {
     throw invalidArgument('prefix', 'prefix cannot be combined with start or end');
   }
-  const begin = toBytes('prefix', prefix ?? '');
+  if (end?.length === 0) throw invalidArgument('end', 'end is empty; for a range without an end, omit it');
+  const begin = toBytes('prefix', prefix === undefined ? '' : prefix);
   if (begin.length > 0) return { prefix: keys.prefix(begin) };
   const range = keys.range({ start, end });
   // No key is below the lowest one, but in a transaction the server takes this end as open.

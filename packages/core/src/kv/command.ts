@@ -104,6 +104,8 @@ export const FLAG_EXPIRED = 128;
 export const FLAG_LEVEL_4 = 1;
 /** A transaction has a claim. This is the bit of FLAG_IF_ABSENT. */
 export const FLAG_CLAIM = 4;
+/** A transaction compares decimal numbers. This is the bit of FLAG_IF_MOD_REVISION. */
+export const FLAG_NUMBERS = 2;
 /** The cache of a setQuota evicts its oldest keys. This is the bit of FLAG_LEASE. */
 export const FLAG_OLDEST = 1;
 

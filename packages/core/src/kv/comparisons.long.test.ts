@@ -31,6 +31,7 @@ function apply(machine: StateMachine, commands: readonly Uint8Array[]): { last: 
 }
 
 function holdsForRow({ target, result, operand }: Compare, row: Row | undefined): boolean {
+  assert.ok(target !== 'number');
   if (target === 'value' && row === undefined) return false;
   const sign =
     target === 'value'

@@ -2,16 +2,21 @@
  * Evaluates the comparisons of transactions. All comparisons over ranges share one pass, which looks at each existing
  * key once, however many of them cover it.
  */
+import { assert } from '../base/assert.js';
 import { compareBytes } from '../base/bytes.js';
 import { limitOf } from './command.js';
+import { scaledDecimal } from './decimal.js';
 import type { KeyState } from './key-index.js';
 import type { KeyBudget } from './key-writer.js';
 import type { Row } from './read-types.js';
 import { leaseOf, RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
-import { type Compare, type CompareResult, countBelow } from './transaction.js';
+import { type Compare, type CompareResult, countBelow, readsValue } from './transaction.js';
 
 export type RangedCompare = Compare & { readonly rangeEnd: Uint8Array };
+
+/** Whether a comparison holds. `notANumber` refuses its transaction, whatever other keys and comparisons say. */
+export type Verdict = boolean | 'notANumber';
 
 type Target = Compare['target'];
 type Operand = Compare['operand'];
@@ -24,8 +29,8 @@ interface Check {
   readonly end: number;
   /** Of its operand; see {@link rankOf}. */
   readonly rank: number;
-  hasKeys: boolean;
-  hasFailed: boolean;
+  /** Undefined until it has met a key. */
+  verdict: Verdict | undefined;
 }
 
 /** The checks of one target. */
@@ -38,7 +43,7 @@ interface Group {
 
 /** A group within one section. Keys of equal rank compare alike, so only the first of each rank is checked. */
 interface OpenGroup extends Group {
-  readonly seenRanks: Set<number>;
+  readonly seenRanks: Set<number | undefined>;
 }
 
 /** Compares the keys of one shard. */
@@ -53,36 +58,35 @@ export class Comparisons {
   }
 
   /** @param key undefined when it doesn't exist */
-  holdsFor(compare: Compare, key: KeyState | undefined): boolean {
+  verdictFor(compare: Compare, key: KeyState | undefined): Verdict {
     if (key === undefined) return holdsForRow(compare, undefined);
-    return isResult(compare.result, order(this.#read(compare.target, key), compare.operand));
+    const found = this.#read(compare.target, key);
+    return found === undefined ? 'notANumber' : isResult(compare.result, order(found, operandOf(compare)));
   }
 
   /**
-   * The comparisons that are false for a key in their range. An empty range counts as a key that doesn't exist. Pauses
+   * A comparison holds if it does for each key in its range. An empty range counts as a key that doesn't exist. Pauses
    * when the budget is used up.
    */
-  *failingInRanges(compares: readonly RangedCompare[]): Generator<void, ReadonlySet<Compare>> {
+  *verdictsInRanges(compares: readonly RangedCompare[]): Generator<void, ReadonlyMap<Compare, Verdict>> {
     const bounds = compares.flatMap(({ key, rangeEnd }) => [key, limitOf(rangeEnd) ?? key]).sort(compareBytes);
     const targets = [...new Set(compares.map(({ target }) => target))];
     const groups = targets.map((target) => groupOf(target, compares, bounds));
     for (const [section, start] of bounds.entries()) {
-      const covers = ({ first, end, hasFailed }: Check): boolean => first <= section && section < end && !hasFailed;
+      const covers = (each: Check): boolean => each.first <= section && section < each.end && isUndecided(each);
       const open = groups.map(({ target, operands, checks }) => ({
         target,
         operands,
         checks: checks.filter(covers),
-        seenRanks: new Set<number>(),
+        seenRanks: new Set<number | undefined>(),
       }));
       if (open.some(({ checks }) => checks.length > 0)) yield* this.#scan(start, bounds[section + 1], open);
     }
-    const failing = groups
-      .flatMap(({ checks }) => checks)
-      .filter(({ compare, hasKeys, hasFailed }) => (hasKeys ? hasFailed : !this.holdsFor(compare, undefined)));
-    return new Set(failing.map(({ compare }) => compare));
+    const all = groups.flatMap(({ checks }) => checks);
+    return new Map(all.map(({ compare, verdict }) => [compare, verdict ?? holdsForRow(compare, undefined)]));
   }
 
-  /** Checks the keys of one section, until all its checks have failed. */
+  /** Checks the keys of one section, until all its checks are decided. */
   *#scan(start: Uint8Array, end: Uint8Array | undefined, groups: readonly OpenGroup[]): Generator<void, void> {
     const { index } = this.#state;
     for (let isThere = index.seek(start); isThere && index.isBelow(end); isThere = index.next()) {
@@ -97,8 +101,9 @@ export class Comparisons {
       let isOpen = false;
       for (const group of groups) {
         if (group.checks.length === 0) continue;
-        if (group.target === 'value') bytes += index.state.recordBytes;
-        check(group, rankOf(this.#read(group.target, index.state), group.operands));
+        if (readsValue(group.target)) bytes += index.state.recordBytes;
+        const found = this.#read(group.target, index.state);
+        check(group, found === undefined ? undefined : rankOf(found, group.operands));
         isOpen ||= group.checks.length > 0;
       }
       this.#budget.spend(bytes);
@@ -106,10 +111,14 @@ export class Comparisons {
     }
   }
 
-  #read(target: Target, key: KeyState): Operand {
+  /** Undefined if a number is wanted, and the value is none. */
+  #read(target: Target, key: KeyState): Operand | undefined {
     switch (target) {
       case 'value':
-        return this.#rows.read(this.#state.requireRecord(key.main, key.sub)).value;
+      case 'number': {
+        const { value } = this.#rows.read(this.#state.requireRecord(key.main, key.sub));
+        return target === 'value' ? value : scaledDecimal(value);
+      }
       case 'lease':
         return leaseOf(key.leaseLow, key.leaseHigh);
       case 'signedLease':
@@ -126,30 +135,44 @@ export class Comparisons {
 
 /** A comparison with a key that was read; undefined when it doesn't exist. */
 export function holdsForRow({ target, result, operand }: Compare, row: Row | undefined): boolean {
-  if (row === undefined) return target !== 'value' && isResult(result, order(0, operand));
+  if (row === undefined) return !readsValue(target) && isResult(result, order(0, operand));
+  assert(target !== 'number', 'numbers are compared only in the log');
   return isResult(result, order(target === 'signedLease' ? BigInt.asIntN(64, row.lease) : row[target], operand));
+}
+
+/** In the form in which the keys are read for its target. */
+function operandOf({ target, operand }: Compare): Operand {
+  const read = target === 'number' ? scaledDecimal(operand) : operand;
+  assert(read !== undefined, 'the decoder has checked the number');
+  return read;
 }
 
 function groupOf(target: Target, all: readonly RangedCompare[], bounds: readonly Uint8Array[]): Group {
   const compares = all.filter((compare) => compare.target === target);
-  const operands = compares.map(({ operand }) => operand).sort(order);
+  const operands = compares.map(operandOf).sort(order);
   const checks = compares.map((compare) => {
     const limit = limitOf(compare.rangeEnd);
     const first = countBelow(bounds, compare.key, compareBytes);
     const end = limit === undefined ? bounds.length : countBelow(bounds, limit, compareBytes);
-    return { compare, first, end, rank: rankOf(compare.operand, operands), hasKeys: false, hasFailed: false };
+    return { compare, first, end, rank: rankOf(operandOf(compare), operands), verdict: undefined };
   });
   return { target, operands, checks };
 }
 
-function check(group: OpenGroup, rank: number): void {
+/** @param rank undefined for a value that is no number */
+function check(group: OpenGroup, rank: number | undefined): void {
   if (group.seenRanks.has(rank)) return;
   group.seenRanks.add(rank);
   for (const each of group.checks) {
-    each.hasKeys = true;
-    each.hasFailed = !isResult(each.compare.result, rank - each.rank);
+    if (rank === undefined) each.verdict = 'notANumber';
+    else if (each.verdict !== false) each.verdict = isResult(each.compare.result, rank - each.rank);
   }
-  group.checks = group.checks.filter(({ hasFailed }) => !hasFailed);
+  group.checks = group.checks.filter(isUndecided);
+}
+
+/** A comparison of numbers that is false goes on, because a later value may be no number. */
+function isUndecided({ compare, verdict }: Check): boolean {
+  return verdict !== (compare.target === 'number' ? 'notANumber' : false);
 }
 
 /** A number that compares to the rank of each operand as `value` compares to that operand: odd if it equals one. */

@@ -19,6 +19,7 @@ import {
   FLAG_CLAIM,
   FLAG_EXPIRED,
   FLAG_LEVEL_4,
+  FLAG_NUMBERS,
   FLAG_SESSION,
 } from './command.js';
 import { CommandFields, decodeCaller } from './command-fields.js';
@@ -26,7 +27,7 @@ import { commandRow, levelWithFlags, roomNeeded } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
 import { CALLER_NONE } from './owners.js';
-import { hasClaim, needsLevel4, OPERATIONS_CEILING, transactionProblem } from './transaction.js';
+import { comparesNumbers, hasClaim, needsLevel4, OPERATIONS_CEILING, transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 export const BATCH_FORMAT = 1;
@@ -82,6 +83,8 @@ export function checkCommand(command: Uint8Array): void {
   const transaction = new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND');
   if (needsLevel4(transaction) !== ((flags & FLAG_LEVEL_4) !== 0)) refuse('bad transaction: wrong flag for its level');
   if (hasClaim(transaction) !== ((flags & FLAG_CLAIM) !== 0)) refuse('bad transaction: wrong flag for its claim');
+  if (comparesNumbers(transaction) !== ((flags & FLAG_NUMBERS) !== 0))
+    refuse('bad transaction: wrong flag for numbers');
   const problem = transactionProblem(transaction, (flags & FLAG_SESSION) === 0 ? OPERATIONS_CEILING : undefined);
   if (problem !== undefined) refuse(`bad transaction: ${problem}`);
 }

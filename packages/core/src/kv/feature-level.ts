@@ -12,7 +12,7 @@
  * | 5 | records with a checksum; a reserve of leases; commands 20 and 21, with quotas and children in the meta row; named tokens that expire, sign-ins that use extends, any printable name, bcrypt hashes; claims in transactions |
  * | 6 | a larger reserve for the workers of queues at a quota; caches that evict their oldest keys |
  * | 7 | a quota for the keyspace `default` |
- * | 8 | quotas that count the memory of keys; sign-ins that can be ended |
+ * | 8 | quotas that count the memory of keys; sign-ins that can be ended; comparisons of decimal numbers |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -81,6 +81,9 @@ export const KEY_MEMORY_LEVEL = 8;
 
 /** The level of the system shard from which all nodes read the ids of sign-ins, and refuse those that were ended. */
 export const SIGN_OUT_LEVEL = 8;
+
+/** The first level at which a transaction can compare values as decimal numbers. */
+export const NUMBERS_LEVEL = 8;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -42,12 +42,12 @@ export interface IncrementRefusedOutcome extends IncrementRefusal {
   readonly revision: number;
 }
 
-/** Nothing changed, because an increment of the chosen branch was refused. */
+/** Nothing changed, because an increment of the chosen branch was refused, or a compared value is no number. */
 export interface TransactionRefusedOutcome extends IncrementRefusal {
   readonly kind: 'transactionRefused';
   readonly revision: number;
-  /** The position of the first such increment in `incrementsIn` of the transaction. */
-  readonly increment: number;
+  /** The position of the first such part in `numberPartsIn` of the transaction. */
+  readonly part: number;
 }
 
 const STEP_REFUSALS = ['keyMissing', 'compacted', 'futureRevision', 'tooMuchCopied'] as const;
@@ -358,13 +358,13 @@ const storedForms = [
     kind: 'transactionRefused',
     code: 9,
     isSigned: true,
-    pack: ({ value, reason, increment }) => [value, 2 * increment + (reason === 'outOfBounds' ? 1 : 0)],
+    pack: ({ value, reason, part }) => [value, 2 * part + (reason === 'outOfBounds' ? 1 : 0)],
     unpack: (revision, value, both) => ({
       kind: 'transactionRefused',
       reason: both % 2 === 1 ? 'outOfBounds' : 'notANumber',
       revision,
       value,
-      increment: both >>> 1,
+      part: both >>> 1,
     }),
   },
   {

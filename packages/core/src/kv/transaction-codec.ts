@@ -10,7 +10,7 @@
  * | 2 | zero u16 |
  * | 4 | key length u32, 8: rangeEnd length u32, 0 for none, 12: length of the rest u32 |
  * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment, revision of a get as i64, or 0 |
- * | 24 | key, rangeEnd, rest: the value compared or put, by, min and max of an increment as i64, or a transaction |
+ * | 24 | key, rangeEnd, rest: the value or decimal number compared or put, by, min and max of an increment as i64, or a transaction |
  *
  * A claim has its limit as detail, its lease as number, `prefix` as key and `marks` as rangeEnd. Its rest is another item,
  * whose key, rangeEnd and rest are `tries`, `namesKey` and `value`.
@@ -33,6 +33,7 @@ import {
   COMMAND_TRANSACTION,
   FLAG_CLAIM,
   FLAG_LEVEL_4,
+  FLAG_NUMBERS,
   FLAG_SESSION,
   INCREMENT_BYTES,
   KEY_BYTES_MAX,
@@ -44,10 +45,12 @@ import {
   writeLease,
   writeStamp,
 } from './command.js';
+import { scaledDecimal } from './decimal.js';
 import { DecodeError } from './errors.js';
 import { leaseOf } from './row-reader.js';
 import {
   type Compare,
+  comparesNumbers,
   hasClaim,
   type IncrementOperation,
   needsLevel4,
@@ -57,7 +60,7 @@ import {
   TRANSACTION_DEPTH_MAX,
 } from './transaction.js';
 
-const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease', 'signedLease'] as const;
+const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease', 'signedLease', 'number'] as const;
 const RESULTS = ['equal', 'greater', 'less', 'notEqual'] as const;
 const OPERATIONS = ['get', 'put', 'delete', 'transaction', 'increment', 'claim'] as const;
 const EXISTING = [undefined, 'replaceValue', 'keepValue'] as const;
@@ -76,6 +79,7 @@ export function encodeTransaction(transaction: Transaction, session?: SessionSta
   const flags =
     (session === undefined ? 0 : FLAG_SESSION) |
     (needsLevel4(transaction) ? FLAG_LEVEL_4 : 0) |
+    (comparesNumbers(transaction) ? FLAG_NUMBERS : 0) |
     (hasClaim(transaction) ? FLAG_CLAIM : 0);
   const command = startCommand(COMMAND_TRANSACTION, flags, stampBytes + treeBytes(transaction), pool);
   writeTree(command, writeStamp(command, session), transaction);
@@ -265,8 +269,9 @@ export class TransactionDecoder {
     this.#check(this.#key.length > 0, 'key length out of range');
     const key = this.#key;
     const rangeEnd = this.#rangeEnd;
-    if (target === 'value') {
+    if (target === 'value' || target === 'number') {
       this.#checkNoNumber();
+      this.#check(target === 'value' || scaledDecimal(this.#value()) !== undefined, 'operand is no decimal number');
       return { target, result, key, rangeEnd, operand: this.#value() };
     }
     this.#checkNoRest();

@@ -7,7 +7,7 @@ import type { ClaimOperation } from './claims/claim.js';
 import { runClaim } from './claims/run-claim.js';
 import { limitOf } from './command.js';
 import type { Execution, Task } from './execution.js';
-import { Comparisons, type RangedCompare } from './comparisons.js';
+import { Comparisons, type RangedCompare, type Verdict } from './comparisons.js';
 import type { Counter } from './counter.js';
 import { WORKERS_RESERVE_LEVEL } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
@@ -27,8 +27,8 @@ import {
   type Compare,
   type DeleteOperation,
   type IncrementOperation,
-  incrementsIn,
   isCompactedRead,
+  numberPartsIn,
   type Operation,
   type PutOperation,
   type Transaction,
@@ -57,8 +57,9 @@ export class TransactionRunner {
   readonly #writer: KeyWriter;
   readonly #counter: Counter;
   readonly #comparisons: Comparisons;
-  /** Comparisons over ranges that did not hold. */
-  #failed: ReadonlySet<Compare> = new Set();
+  #ofRanges: ReadonlyMap<Compare, Verdict> = new Map();
+  /** The first comparison of numbers that has met another value. */
+  #notANumber: Compare | undefined;
   /** The key that was last looked up in the index, and the result. */
   #located: Uint8Array | undefined;
   #isLocatedKnown = false;
@@ -93,16 +94,20 @@ export class TransactionRunner {
   }
 
   *#compareRanges(transaction: Transaction): Task<Result> {
-    this.#failed = yield* this.#comparisons.failingInRanges(rangedIn(transaction));
+    this.#ofRanges = yield* this.#comparisons.verdictsInRanges(rangedIn(transaction));
     const rest = this.#execute(transaction);
     return rest.kind === undefined ? yield* rest : rest;
   }
 
   #execute(transaction: Transaction): Result | Task<Result> {
+    this.#notANumber = undefined;
     this.#succeeded = this.#allHold(transaction);
     this.#steps = this.#stepsOf(this.#succeeded ? transaction.success : transaction.failure);
     const refused =
-      this.#checkSteps() ?? this.#computeSums(transaction) ?? (this.#state.quota && this.#checkQuota(transaction));
+      this.#checkNumbers(transaction) ??
+      this.#checkSteps() ??
+      this.#computeSums(transaction) ??
+      (this.#state.quota && this.#checkQuota(transaction));
     if (refused !== undefined) return refused;
     this.#results = [];
     this.#reads = [];
@@ -110,6 +115,12 @@ export class TransactionRunner {
     this.#subs = 0;
     const long = this.#advance();
     return long === undefined ? this.#finish() : this.#runInSlices(long);
+  }
+
+  #checkNumbers(transaction: Transaction): TransactionRefusedOutcome | undefined {
+    if (this.#notANumber === undefined) return undefined;
+    const part = numberPartsIn(transaction).indexOf(this.#notANumber);
+    return { kind: 'transactionRefused', revision: this.#state.currentRevision, reason: 'notANumber', value: 0, part };
   }
 
   /** The first step that can't run, checked before anything is written. */
@@ -153,7 +164,7 @@ export class TransactionRunner {
       this.#located = undefined;
       const sum = this.#counter.add(index.locate(step.key), step.by, step.min, step.max);
       if (typeof sum !== 'number')
-        return { kind: 'transactionRefused', revision, ...sum, increment: incrementsIn(transaction).indexOf(step) };
+        return { kind: 'transactionRefused', revision, ...sum, part: numberPartsIn(transaction).indexOf(step) };
       this.#sums[at] = sum;
     }
     return undefined;
@@ -242,9 +253,16 @@ export class TransactionRunner {
     return { kind: 'transaction', revision: state.currentRevision, succeeded: this.#succeeded, results };
   }
 
+  /** Numbers are compared also after a false comparison, so that the order of the comparisons does not matter. */
   #allHold({ compares }: Transaction): boolean {
-    for (const compare of compares) if (!this.#holds(compare)) return false;
-    return true;
+    let holds = true;
+    for (const compare of compares) {
+      if (!holds && compare.target !== 'number') continue;
+      const verdict = this.#verdictOf(compare);
+      if (verdict === 'notANumber') this.#notANumber ??= compare;
+      holds &&= verdict === true;
+    }
+    return holds;
   }
 
   /** The operations of a branch, with nested transactions replaced by the branch that their comparisons choose. */
@@ -258,13 +276,13 @@ export class TransactionRunner {
     });
   }
 
-  #holds(compare: Compare): boolean {
-    if (compare.rangeEnd !== undefined) return !this.#failed.has(compare);
+  #verdictOf(compare: Compare): Verdict {
+    if (compare.rangeEnd !== undefined) return this.#ofRanges.get(compare) ?? false;
     const { index } = this.#state;
     const isKnown = index.locate(compare.key);
     this.#located = compare.key;
     this.#isLocatedKnown = isKnown;
-    return this.#comparisons.holdsFor(compare, isKnown && !index.state.isTombstone ? index.state : undefined);
+    return this.#comparisons.verdictFor(compare, isKnown && !index.state.isTombstone ? index.state : undefined);
   }
 
   /** Looks up a key that will be put. Often it was just compared, so the index's position is still right. */

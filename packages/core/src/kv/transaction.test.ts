@@ -291,9 +291,9 @@ test('a refused increment stops its whole transaction; sessions repeat sums and 
   const refused = { kind: 'transactionRefused', revision: 3 };
   assert.deepEqual(outcomes, [
     { kind: 'transaction', revision: 3, succeeded: true, results: [-7, Number.MAX_SAFE_INTEGER] },
-    { ...refused, reason: 'outOfBounds', value: -7, increment: 1 },
-    { ...refused, reason: 'notANumber', value: 0, increment: 0 },
-    { ...refused, reason: 'outOfBounds', value: Number.MAX_SAFE_INTEGER, increment: 0 },
+    { ...refused, reason: 'outOfBounds', value: -7, part: 1 },
+    { ...refused, reason: 'notANumber', value: 0, part: 0 },
+    { ...refused, reason: 'outOfBounds', value: Number.MAX_SAFE_INTEGER, part: 0 },
   ]);
   assert.deepEqual([machine.keyCount, machine.currentRevision], [3, 3]);
   store.commit(machine.takeFlushBatch());

@@ -102,11 +102,12 @@ export type Compare = {
 
 /**
  * What is compared, and with what. A lease is an unsigned 64-bit number; `signedLease` reads the same bits as a signed
- * one. The others are integers ≥ 0.
+ * one. `value` compares bytes, and `number` reads value and operand as decimal numbers (`decimal.ts`). The others are
+ * integers ≥ 0.
  */
 export type CompareTarget =
   | { readonly target: 'version' | 'createRevision' | 'modRevision'; readonly operand: number }
-  | { readonly target: 'value'; readonly operand: Uint8Array }
+  | { readonly target: 'value' | 'number'; readonly operand: Uint8Array }
   | { readonly target: 'lease' | 'signedLease'; readonly operand: bigint };
 
 /** Why a well-formed transaction is refused. */
@@ -154,12 +155,26 @@ export function writesKeyTwice({ success, failure }: Transaction): boolean {
 
 /** The single keys whose stored values are read when the transaction is applied, in any branch. */
 export function keysWithUsedValues({ compares, success, failure }: Transaction, keys: Uint8Array[] = []): Uint8Array[] {
-  for (const { target, key } of compares) if (target === 'value') keys.push(key);
+  for (const { target, key } of compares) if (readsValue(target)) keys.push(key);
   for (const each of [...success, ...failure]) {
     if (isNested(each)) keysWithUsedValues(each.transaction, keys);
     else if (each.kind === 'increment' || (each.kind === 'put' && each.existing === 'keepValue')) keys.push(each.key);
   }
   return keys;
+}
+
+/** Whether the target needs the key's record, and not only the index. */
+export function readsValue(target: Compare['target']): target is 'value' | 'number' {
+  return target === 'value' || target === 'number';
+}
+
+/** Whether `test` is true for a comparison at any depth. */
+export function hasCompare(transaction: Transaction, test: (compare: Compare) => boolean): boolean {
+  return transaction.compares.some(test) || nestedIn(transaction).some((nested) => hasCompare(nested, test));
+}
+
+export function comparesNumbers(transaction: Transaction): boolean {
+  return hasCompare(transaction, ({ target }) => target === 'number');
 }
 
 /** Whether any branch puts, increments or claims a key. */
@@ -182,7 +197,7 @@ export function isCompactedRead(revision: number, compactRevision: number): bool
 /** Whether replicas at feature level 3 could not execute it, or their leader would refuse it for its size. */
 export function needsLevel4(transaction: Transaction): boolean {
   const isLarge = sizeProblem(transaction) !== undefined;
-  return isLarge || transaction.compares.some(isSigned) || hasOperation(transaction, isOfLevel4);
+  return isLarge || hasCompare(transaction, isSigned) || hasOperation(transaction, isOfLevel4);
 }
 
 function isSigned({ target }: Compare): boolean {
@@ -192,19 +207,18 @@ function isSigned({ target }: Compare): boolean {
 function isOfLevel4(operation: Operation): boolean {
   if (operation.kind === 'get') return operation.revision !== undefined;
   if (operation.kind === 'put') return operation.existing !== undefined;
-  return operation.kind === 'transaction'
-    ? operation.transaction.compares.some(isSigned)
-    : operation.kind === 'increment';
+  return operation.kind === 'increment';
 }
 
-/** The increments of all branches. Sessions store positions in this list, so never change its order. */
-export function incrementsIn(
-  { success, failure }: Transaction,
-  found: IncrementOperation[] = [],
-): IncrementOperation[] {
+/** An increment, or a comparison of numbers: a stored value can make it refuse its transaction. */
+export type NumberPart = IncrementOperation | Compare;
+
+/** Those of all branches. Sessions store positions in this list, so never change its order. */
+export function numberPartsIn({ compares, success, failure }: Transaction, found: NumberPart[] = []): NumberPart[] {
+  found.push(...compares.filter(({ target }) => target === 'number'));
   for (const operation of [...success, ...failure]) {
     if (operation.kind === 'increment') found.push(operation);
-    else if (operation.kind === 'transaction') incrementsIn(operation.transaction, found);
+    else if (operation.kind === 'transaction') numberPartsIn(operation.transaction, found);
   }
   return found;
 }

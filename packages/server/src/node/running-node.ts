@@ -4,7 +4,7 @@
  * `kvorum-node.ts` see all parts.
  */
 import type { Quota } from '@kvorum/core/kv/meta.js';
-import { RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { NUMBERS_LEVEL, RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
 import { addressOf } from '../api/client-connection.js';
@@ -306,6 +306,6 @@ async function isFreeToRejoin(
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {
-  const isUpgraded = () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= RAISED_LIMITS_LEVEL;
-  return { maxRequestBytes, maxTxnOps, isUpgraded };
+  const has = (level: number) => () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= level;
+  return { maxRequestBytes, maxTxnOps, isUpgraded: has(RAISED_LIMITS_LEVEL), knowsNumbers: has(NUMBERS_LEVEL) };
 }

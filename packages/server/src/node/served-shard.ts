@@ -76,13 +76,12 @@ export class ServedShard {
   readonly #placed: Replica | undefined;
 
   constructor(name: string, shard: number, deps: ServedShardDeps, shared: SharedParts, placed?: PlacedParts) {
-    const { watchTotals, fetchMarks } = shared;
     const { cluster, env, fail, loop, membership, metrics, options } = deps;
     const { clock, log, random } = env;
     this.name = name;
     this.shard = shard;
     this.#loop = loop;
-    this.#fetchMarks = fetchMarks;
+    this.#fetchMarks = shared.fetchMarks;
     this.#placed = placed?.replica;
     const requests = loop.requests(shard, placed?.replica);
     const members =
@@ -125,7 +124,7 @@ export class ServedShard {
         shard: requests,
         clock,
         random,
-        watchTotals,
+        watchTotals: shared.watchTotals,
         readTurns: shared.readTurns,
         isPlaced: placed !== undefined,
         electionMs: LEADER_EXPECTED_TIMEOUTS * options.electionTimeoutMs,
@@ -135,6 +134,7 @@ export class ServedShard {
         readRefusal: membership.readRefusal,
         writeRefusal: membership.writeRefusal,
         settings: membership.settings,
+        clusterLevel: () => cluster.shards.featureLevel(cluster.shards.systemShard),
         compactable: (revision) => this.compactions.compactable(revision, false).then((allowed) => allowed.revision),
         rights: () => (placed === undefined ? deps.rights.forBackup() : deps.rights.markForBackup()),
         getAfterDamage: (request, untilMs) => deps.getAfterDamage(this.replica, request, untilMs),

@@ -111,10 +111,16 @@ export interface IncrementResult {
 
 /** A state machine transaction whose reads also specify which fields to return. */
 export interface Txn {
-  readonly compares: readonly Compare[];
+  readonly compares: readonly TxnCompare[];
   readonly success: readonly TxnOperation[];
   readonly failure: readonly TxnOperation[];
 }
+
+/**
+ * With `prefersNumber`, the target `value` becomes `number` if the cluster has the feature level for that. The node
+ * that proposes the transaction decides. An older one ignores the field, and rightly compares bytes.
+ */
+export type TxnCompare = Compare & { readonly prefersNumber?: true | undefined };
 
 export type TxnOperation =
   | (Omit<GetOperation, 'revision'> & { readonly limit: number; readonly keysOnly: boolean })

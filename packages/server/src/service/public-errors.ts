@@ -10,6 +10,7 @@ import type {
   SessionRefusal,
   StepRefusedOutcome,
 } from '@kvorum/core/kv/outcome.js';
+import type { NumberPart } from '@kvorum/core/kv/transaction.js';
 import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, type ErrorDetails, isKeyspaceName, keyspaceNamesAllowed, KvorumError } from '@kvorum/protocol';
@@ -201,13 +202,18 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
 }
 
 /**
- * An increment has stopped its transaction.
- * @param key undefined if the outcome is that of another transaction, which had the same sequence
+ * An increment, or a comparison of numbers, has stopped its transaction.
+ * @param part undefined if the outcome is that of another transaction, which had the same sequence
  */
-export function transactionRefused({ reason, value }: IncrementRefusal, key: Uint8Array | undefined): KvorumError {
-  if (key === undefined) return sequenceReused('different transaction', 'transaction');
-  const name = shownKey(key);
+export function transactionRefused({ reason, value }: IncrementRefusal, part: NumberPart | undefined): KvorumError {
+  if (part === undefined) return sequenceReused('different transaction', 'transaction');
+  const name = shownKey(part.key);
   const end = 'nothing of the transaction was written';
+  if ('target' in part) {
+    const key = part.rangeEnd === undefined ? `key ${name}` : `a key in the range from ${name}`;
+    const advice = 'To compare bytes, give the operand as bytes (in JSON: valueBase64)';
+    return notWritten('NOT_A_NUMBER', `the value of ${key} is not a decimal number; ${end}. ${advice}`);
+  }
   return reason === 'notANumber'
     ? notWritten('NOT_A_NUMBER', `the value of key ${name} is not a decimal integer; ${end}`)
     : notWritten(

@@ -12,12 +12,15 @@ export interface RequestLimits {
   readonly maxTxnOps: number;
   /** Whether all nodes of the cluster take the ceilings. */
   readonly isUpgraded: () => boolean;
+  /** Whether all nodes know comparisons of numbers. An older one would put a bad command into the log. */
+  readonly knowsNumbers: () => boolean;
 }
 
 export const defaultLimits: RequestLimits = {
   maxRequestBytes: requestBytesMax,
   maxTxnOps: txnOperationsMax,
   isUpgraded: () => true,
+  knowsNumbers: () => true,
 };
 
 export const ceilings: RequestLimits = {

@@ -5,7 +5,7 @@
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import type { SessionStamp } from '@kvorum/core/kv/command.js';
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
-import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
+import { FEATURE_LEVEL_MIN, LIFETIMES_LEVEL, NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -56,6 +56,8 @@ export interface ServiceOptions {
   readonly overQuota?: ((quota: Quota) => KvorumError) | undefined;
   /** How many keys one command may delete. Default: all. */
   readonly deletableKeys?: ((machine: StateMachine) => number) | undefined;
+  /** The feature level of the system shard. */
+  readonly clusterLevel?: (() => number) | undefined;
   /** The cluster's settings, for backups. Default: none. */
   readonly settings?: ((isLinearizable: boolean) => Promise<StoredSettings>) | undefined;
   /** The encoded users and rights, for backups. Called after `settings`, which waits for the system shard. */
@@ -110,6 +112,15 @@ export class ShardKvService {
     if (level > FEATURE_LEVEL_MIN && this.reader.machine().featureLevel < level)
       return this.#submitAtLevel(command, level, timeoutMs);
     return this.#submit(command, timeoutMs);
+  }
+
+  /**
+   * False only if the cluster has settled on a level without comparisons of numbers. A new cluster or shard is about to
+   * reach its level, and `propose` waits for that: comparing bytes meanwhile would give wrong answers.
+   */
+  get expectsNumbers(): boolean {
+    const level = this.#options.clusterLevel?.() ?? 0;
+    return level < LIFETIMES_LEVEL || Math.max(level, this.reader.machine().featureLevel) >= NUMBERS_LEVEL;
   }
 
   /** Counts a read of one key, if this is a cache. */

@@ -3,7 +3,7 @@
  * every revision. It is easy to see that it is right.
  */
 import type { IncrementRefusal } from '../outcome.js';
-import { type Compare, type IncrementOperation, incrementsIn, type Transaction } from '../transaction.js';
+import { type Compare, type IncrementOperation, numberPartsIn, type Transaction } from '../transaction.js';
 
 export interface ModelKey {
   readonly value: string;
@@ -171,8 +171,8 @@ export class LifetimeModel {
 
   #refusedOutcome(transaction: Transaction): Record<string, unknown> | undefined {
     if (this.#refused === undefined) return undefined;
-    const increment = incrementsIn(transaction).indexOf(this.#refused.operation);
-    return { kind: 'transactionRefused', revision: this.revision, ...this.#refused.refusal, increment };
+    const part = numberPartsIn(transaction).indexOf(this.#refused.operation);
+    return { kind: 'transactionRefused', revision: this.revision, ...this.#refused.refusal, part };
   }
 
   #add(
@@ -191,6 +191,7 @@ export class LifetimeModel {
 
   #holds(compare: Compare): boolean {
     const { target, result, operand } = compare;
+    if (target === 'number') throw new Error('the model does not compare decimal numbers');
     const start = text(compare.key);
     const end = compare.rangeEnd === undefined ? undefined : text(compare.rangeEnd);
     const found = [...this.keys].filter(([key]) => isIn(key, start, end)).map(([, key]) => key);

@@ -133,6 +133,13 @@ export interface TxnCompare {
   readonly modRevision: number | undefined;
   readonly value: Uint8Array | undefined;
   readonly lease: bigint | undefined;
+  /**
+   * A decimal number of up to 1,000 characters, such as "-7" or "99.50". The value is compared with it exactly. If a
+   * value is no such number, the call fails (`NOT_A_NUMBER`), and nothing is written. Needs feature level 8.
+   */
+  readonly number: Uint8Array | undefined;
+  /** From feature level 8 on, `value` is taken as `number`. Below it, bytes are compared. */
+  readonly preferNumber: boolean;
 }
 
 const emptyTxnCompare: TxnCompare = {
@@ -146,6 +153,8 @@ const emptyTxnCompare: TxnCompare = {
   modRevision: undefined,
   value: undefined,
   lease: undefined,
+  number: undefined,
+  preferNumber: false,
 };
 
 export function encodeTxnCompare(message: Init<TxnCompare>): Uint8Array {
@@ -154,6 +163,8 @@ export function encodeTxnCompare(message: Init<TxnCompare>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnCompare(writer: ProtoWriter, message: Init<TxnCompare>): void {
+  if (message.preferNumber) writer.bool(136, message.preferNumber);
+  if (message.number !== undefined) writer.bytes(130, message.number);
   if (message.lease !== undefined) writer.uint64(120, message.lease);
   if (message.value !== undefined) writer.bytes(114, message.value);
   if (message.modRevision !== undefined) writer.uint64Number(104, message.modRevision);
@@ -181,6 +192,8 @@ export function readTxnCompare(reader: ProtoReader, base: TxnCompare = emptyTxnC
   let modRevision: number | undefined = base.modRevision;
   let value: Uint8Array | undefined = base.value;
   let lease: bigint | undefined = base.lease;
+  let number: Uint8Array | undefined = base.number;
+  let preferNumber = base.preferNumber;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -189,15 +202,17 @@ export function readTxnCompare(reader: ProtoReader, base: TxnCompare = emptyTxnC
       case 66: start = reader.bytes(); break;
       case 74: end = reader.bytes(); break;
       case 80: result = reader.int32(); break;
-      case 88: version = reader.uint64Number(); createRevision = undefined; modRevision = undefined; value = undefined; lease = undefined; break;
-      case 96: createRevision = reader.uint64Number(); version = undefined; modRevision = undefined; value = undefined; lease = undefined; break;
-      case 104: modRevision = reader.uint64Number(); version = undefined; createRevision = undefined; value = undefined; lease = undefined; break;
-      case 114: value = reader.bytes(); version = undefined; createRevision = undefined; modRevision = undefined; lease = undefined; break;
-      case 120: lease = reader.uint64(); version = undefined; createRevision = undefined; modRevision = undefined; value = undefined; break;
+      case 88: version = reader.uint64Number(); createRevision = undefined; modRevision = undefined; value = undefined; lease = undefined; number = undefined; break;
+      case 96: createRevision = reader.uint64Number(); version = undefined; modRevision = undefined; value = undefined; lease = undefined; number = undefined; break;
+      case 104: modRevision = reader.uint64Number(); version = undefined; createRevision = undefined; value = undefined; lease = undefined; number = undefined; break;
+      case 114: value = reader.bytes(); version = undefined; createRevision = undefined; modRevision = undefined; lease = undefined; number = undefined; break;
+      case 120: lease = reader.uint64(); version = undefined; createRevision = undefined; modRevision = undefined; value = undefined; number = undefined; break;
+      case 130: number = reader.bytes(); version = undefined; createRevision = undefined; modRevision = undefined; value = undefined; lease = undefined; break;
+      case 136: preferNumber = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, prefix, start, end, result, version, createRevision, modRevision, value, lease };
+  return { key, prefix, start, end, result, version, createRevision, modRevision, value, lease, number, preferNumber };
 }
 
 export interface TxnOperation {

@@ -2,17 +2,16 @@
  * Transactions of kvorum.v1. Byte fields of a request are only valid until the first `await`, so
  * fields that are needed later are copied.
  */
-import type { Compare } from '@kvorum/core/kv/transaction.js';
 import { type Init, txnOperationsMax } from '@kvorum/protocol';
 import type {
   Txn as TxnMessage,
-  TxnCompare,
+  TxnCompare as TxnCompareMessage,
   TxnOperation as TxnOperationMessage,
   TxnRequest,
   TxnResponse,
   TxnResult as TxnResultMessage,
 } from '@kvorum/protocol/kvorum/v1/txn.js';
-import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult } from '../../service/kv-service.js';
+import type { Txn, TxnBranchResult, TxnCompare, TxnOperation, TxnOperationResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
@@ -36,7 +35,7 @@ function txnOf(message: TxnMessage | undefined): Txn {
 
 const results = ['equal', 'greater', 'less', 'notEqual'] as const;
 
-function compareOf(message: TxnCompare): Compare {
+function compareOf(message: TxnCompareMessage): TxnCompare {
   const result = results[message.result];
   if (result === undefined)
     throw refused(
@@ -45,16 +44,20 @@ function compareOf(message: TxnCompare): Compare {
       'EQUAL, GREATER, LESS, NOT_EQUAL',
     );
   const { key, rangeEnd } = rangeOf(message);
-  const { version, createRevision, modRevision, value, lease } = message;
+  const { version, createRevision, modRevision, value, lease, number } = message;
   if (version !== undefined) return { result, key, rangeEnd, target: 'version', operand: version };
   if (createRevision !== undefined) return { result, key, rangeEnd, target: 'createRevision', operand: createRevision };
   if (modRevision !== undefined) return { result, key, rangeEnd, target: 'modRevision', operand: modRevision };
+  // These keys are copied, because the error for a value that is no number names them.
+  if (number !== undefined) return { result, key: key.slice(), rangeEnd, target: 'number', operand: number };
+  if (value !== undefined && message.preferNumber)
+    return { result, key: key.slice(), rangeEnd, target: 'value', operand: value, prefersNumber: true };
   if (value !== undefined) return { result, key, rangeEnd, target: 'value', operand: value };
   if (lease !== undefined) return { result, key, rangeEnd, target: 'lease', operand: lease };
   throw refused(
     'target',
     'the comparison does not say what to compare',
-    'one of version, create_revision, mod_revision, value, lease',
+    'one of version, create_revision, mod_revision, value, lease, number',
   );
 }
 

@@ -2,14 +2,15 @@
  * A transaction as JSON. Every text can be base64 instead, under its name with `Base64` appended. Unknown fields are
  * refused, because a misspelt comparison must not be ignored.
  */
-import { type Compare, type CompareResult, TRANSACTION_OPERATIONS_MAX } from '@kvorum/core/kv/transaction.js';
-import type { Txn, TxnOperation } from '../../service/kv-service.js';
+import { type CompareResult, type CompareTarget, TRANSACTION_OPERATIONS_MAX } from '@kvorum/core/kv/transaction.js';
+import { comparesAsNumber, digitsOf, numbersAllowed } from '@kvorum/protocol';
+import type { Txn, TxnCompare, TxnOperation } from '../../service/kv-service.js';
 import { conflict, refused, refusedWith } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
 import { type TxnRange, withPrefix } from '../txn-range.js';
 import { Fields } from './json-fields.js';
 import { LIST_LIMIT_MAX, revisionMax } from './limits.js';
-import { parseLease, parseTtl } from './query.js';
+import { parseLease } from './query.js';
 
 const operators: ReadonlyMap<unknown, CompareResult> = new Map([
   ['=', 'equal'],
@@ -17,6 +18,7 @@ const operators: ReadonlyMap<unknown, CompareResult> = new Map([
   ['<', 'less'],
   ['>', 'greater'],
 ]);
+const OPERATORS = [...operators.keys()].join(' ');
 const numberTargets = ['version', 'createRevision', 'modRevision'] as const;
 
 const [QUOTE, BACKSLASH, COMMA, OPEN_LIST, OPEN_OBJECT] = Buffer.from('"\\,[{');
@@ -27,6 +29,8 @@ const VALUES_MAX = 3 * TRANSACTION_OPERATIONS_MAX * 8;
 export function readTxn(body: Uint8Array): Txn {
   checkSize(body);
   const parts = new Fields(parseJson(body), '');
+  // Programs in Go send an empty list as null. For a branch that is harmless, but here a condition may have been lost.
+  if (parts.peek('if') === null) throw parts.refuse('if', null, 'a JSON array; for no comparisons, [] or no field');
   const txn = {
     compares: parts.list('if').map(readCompare),
     success: parts.list('then').map(readOperation),
@@ -67,18 +71,18 @@ function parseJson(body: Uint8Array): unknown {
   }
 }
 
-function readCompare(fields: Fields): Compare {
+function readCompare(fields: Fields): TxnCompare {
   const key = fields.bytes('key');
   const prefix = fields.bytes('prefix');
-  const operator = fields.take('operator') ?? '=';
+  const operator = fields.text('operator', OPERATORS) ?? '=';
   const result = operators.get(operator);
-  if (result === undefined) throw fields.refuse('operator', operator, [...operators.keys()].join(' '));
-  const value = fields.bytes('value');
+  if (result === undefined) throw fields.refuse('operator', operator, OPERATORS);
+  const value = readOperand(fields, operator);
   const numbers = numberTargets.flatMap((target) => {
     const operand = fields.integer(target, 0, revisionMax);
     return operand === undefined ? [] : [{ target, operand }];
   });
-  const targets = [...(value === undefined ? [] : [{ target: 'value' as const, operand: value }]), ...numbers];
+  const targets = [...(value === undefined ? [] : [value]), ...numbers];
   fields.end();
   const [target] = targets;
   if (target === undefined || targets.length > 1)
@@ -90,6 +94,20 @@ function readCompare(fields: Fields): Compare {
   if ((key === undefined) === (prefix === undefined))
     throw refusedWith(fields.path, `${fields.path} must have either key or prefix`, 'one of key and prefix');
   return { result, ...(key === undefined ? withPrefix(prefix ?? new Uint8Array(0)) : one(key)), ...target };
+}
+
+type Operand = CompareTarget & Pick<TxnCompare, 'prefersNumber'>;
+
+function readOperand(fields: Fields, operator: unknown): Operand | undefined {
+  const given = fields.peek('value');
+  if (typeof given === 'number') {
+    const digits = digitsOf(given);
+    if (digits === undefined) throw fields.refuse('value', given, numbersAllowed);
+    fields.take('value');
+    return { target: 'number', operand: Buffer.from(digits) };
+  }
+  const operand = fields.bytes('value');
+  return operand && { target: 'value', operand, prefersNumber: comparesAsNumber(operator, given) || undefined };
 }
 
 function readOperation(fields: Fields): TxnOperation {
@@ -118,17 +136,13 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
     const value = fields.bytes('value');
     if (value === undefined)
       throw refused(`${fields.path}.value`, `${fields.path} has no value`, 'a string; use "" for an empty value');
-    const ttl = fields.text('ttl', 'a string with a unit, such as "30s"');
+    const keeps = fields.peek('ttl') === 'keep';
+    if (keeps) fields.take('ttl');
+    const ttlMs = keeps ? 'keep' : fields.ttl('ttl');
     const lease = fields.text('lease');
-    if (ttl !== undefined && lease !== undefined) throw conflict(`${fields.path}.lease`, 'ttl and lease');
-    const ttlMs = ttl === undefined || ttl === 'keep' ? ttl : parseTtl(ttl, `${fields.path}.ttl`);
-    return {
-      kind: 'put',
-      key,
-      value,
-      ttlMs,
-      lease: lease === undefined ? 0n : parseLease(lease, `${fields.path}.lease`),
-    };
+    if (ttlMs !== undefined && lease !== undefined) throw conflict(`${fields.path}.lease`, 'ttl and lease');
+    const id = lease === undefined ? 0n : parseLease(lease, `${fields.path}.lease`);
+    return { kind: 'put', key, value, ttlMs, lease: id };
   },
   delete: (key) => ({ kind: 'delete', ...one(key) }),
   deletePrefix: (prefix) => ({ kind: 'delete', ...withPrefix(prefix) }),
@@ -137,9 +151,7 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
     const by = fields.integer('by', least, most) ?? 1;
     const min = fields.integer('min', least, most) ?? least;
     const max = fields.integer('max', least, most) ?? most;
-    const ttl = fields.text('ttl', 'a string with a unit, such as "30s"');
-    const ttlMs = ttl === undefined ? ttl : parseTtl(ttl, `${fields.path}.ttl`);
-    return { kind: 'increment', key, by, min, max, ttlMs };
+    return { kind: 'increment', key, by, min, max, ttlMs: fields.ttl('ttl') };
   },
 };
 

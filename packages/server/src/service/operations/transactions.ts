@@ -3,11 +3,12 @@ import { CompactedError } from '@kvorum/core/kv/errors.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { incrementsIn, keysWithUsedValues, type Transaction } from '@kvorum/core/kv/transaction.js';
+import { hasCompare, keysWithUsedValues, numberPartsIn, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction, treeBytes } from '@kvorum/core/kv/transaction-codec.js';
 import { checkMayWait, type Receiver, roomFor } from '../answer-room.js';
 import { claimedKeys, rangesOfClaim } from './claims.js';
 import { withoutHistory } from './key-operations.js';
+import { checkNumbers, prefersNumber, withNumbers } from './number-compares.js';
 import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
 import { defineOperation, touched, type TouchedRange } from '../operation.js';
 import { notWritten, outcomeError, readsFailed, transactionRefused } from '../public-errors.js';
@@ -33,8 +34,12 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   txnOf: ({ txn }) => txn,
   // Without a key it does nothing, so it needs no session, and has no revision.
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
-  check: ({ txn, options }, limits) => checkTxn(txn, options, limits),
-  async run(service, { txn, options }, timeoutMs, owner, receiver) {
+  check({ txn, options }, limits) {
+    checkTxn(txn, options, limits);
+    checkNumbers(txn, limits);
+  },
+  async run(service, { txn: given, options }, timeoutMs, owner, receiver) {
+    const txn = hasCompare(given, prefersNumber) && service.expectsNumbers ? withNumbers(given) : given;
     service.reader.requireIntact(() => keysWithUsedValues(txn));
     service.checkDeletes(txn);
     checkMayWait(receiver, txn);
@@ -43,8 +48,7 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
       timeoutMs,
       owner,
     );
-    if (outcome.kind === 'transactionRefused')
-      throw transactionRefused(outcome, incrementsIn(txn)[outcome.increment]?.key);
+    if (outcome.kind === 'transactionRefused') throw transactionRefused(outcome, numberPartsIn(txn)[outcome.part]);
     if (outcome.kind === 'entryFull')
       throw notWritten('TOO_MANY_REQUESTS', 'too many keys are being claimed at once; try again in a moment');
     if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
