@@ -12,7 +12,8 @@ import { backupOf, reading, type Rest, Scene, whatIsThere } from './restore-scen
 test('the first start of a restored node with join can be interrupted at each failpoint, and repeated in any way', async () => {
   const scene = new Scene();
   const chunks = await backupOf(scene);
-  const joining = { ...cutNodeOptions, peerAddress: '10.0.0.1:2380', gossipAddress: '10.0.0.1:7946', bootstrap: true };
+  const onNetwork = { gossipAddress: '10.0.0.1:7946', trustNetwork: true };
+  const joining = { ...cutNodeOptions, ...onNetwork, peerAddress: '10.0.0.1:2380', bootstrap: true };
   const names = new Set<Failpoint>();
   for (let passed = 0; ; passed += 1) {
     const [disk, stores] = [new MemoryDisk(), new MemoryStoreDisk()];
@@ -35,10 +36,7 @@ test('the first start of a restored node with join can be interrupted at each fa
     const node = await scene.drive(startNode(joining, { env, storeKind: stores }));
     env.kill();
     if (rest === undefined || node !== undefined) break;
-    assert.equal(
-      await whatIsThere(scene, rest, passed % 2 === 0 ? joining : { gossipAddress: '10.0.0.1:7946' }),
-      'all',
-    );
+    assert.equal(await whatIsThere(scene, rest, passed % 2 === 0 ? joining : onNetwork), 'all');
   }
   assert.ok(
     [...names].some((name) => name.startsWith('identity')) && [...names].some((name) => name.startsWith('format')),
