@@ -64,7 +64,7 @@ export async function runWorker(
   const worker = new Worker(terminal, name, words, flags);
   const stopListening = terminal.control.onSignal((signal) => worker.onSignal(signal), suspendSignals);
   try {
-    const queue = client.prefix(prefix).queue(name, { attempts, backoff, timeout: ttl });
+    const queue = client.prefix(prefix).queue(name, { attempts, backoff, timeout: `${ttl}ms` });
     const working = queue.work((job) => worker.run(job), {
       concurrency,
       rate,

@@ -1,5 +1,6 @@
 /** `kvorum lock` and `kvorum elect`: run a command while holding a cluster-wide lock. */
 import { type Client, ClientError, type Leadership, type Lock, type LockOptions } from '@kvorum/client';
+import { checkedMs } from '@kvorum/client/internal/kv/call-options.js';
 import { Command, Option } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
@@ -133,7 +134,11 @@ async function hold(
   let release = (): Promise<void> => Promise.resolve();
   const stopListening = terminal.control.onSignal(() => stopped.abort());
   try {
-    const held = await claim(client, { ttl: flags.ttl, wait: flags.wait, signal: stopped.signal });
+    const held = await claim(client, {
+      ttl: checkedMs(flags.ttl),
+      wait: checkedMs(flags.wait),
+      signal: stopped.signal,
+    });
     release = () => held[Symbol.asyncDispose]();
     if (words.length === 0) {
       const { name, token } = held;

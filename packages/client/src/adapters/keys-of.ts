@@ -58,19 +58,15 @@ export function lifetimeOf(ms: number): LifetimeOptions {
   return ms <= TTL_MS_MAX ? { ttl: checkedMs(Math.ceil(ms)) } : {};
 }
 
-/**
- * Writes a key that expires after `ms` milliseconds. Undefined, or more than 100 years, means never; 0 or less deletes
- * the key.
- */
-export async function setFor(
-  kv: Kv,
-  {
-    key,
-    value,
-    ms = Number.POSITIVE_INFINITY,
-  }: { readonly key: string; readonly value: Bytes; readonly ms?: number | undefined },
-  condition: WriteOptions = {},
-): Promise<void> {
+export interface Write {
+  readonly key: string;
+  readonly value: Bytes;
+  /** When the key expires. Undefined, or more than 100 years, means never; 0 or less deletes the key. */
+  readonly ms?: number | undefined;
+}
+
+export async function setFor(kv: Kv, write: Write, condition: WriteOptions = {}): Promise<void> {
+  const { key, value, ms = Number.POSITIVE_INFINITY } = write;
   if (ms <= 0) await kv.delete(key, condition);
   else await kv.set(key, value, { ...condition, ...lifetimeOf(ms) });
 }

@@ -4,7 +4,16 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { TTL_MS_MAX } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
-import { checkPrefix, keysOf, type KvOrTarget, type OwnedKv, setFor, ttlMsOf, writeAll } from './keys-of.js';
+import {
+  checkPrefix,
+  keysOf,
+  type KvOrTarget,
+  type OwnedKv,
+  setFor,
+  ttlMsOf,
+  type Write,
+  writeAll,
+} from './keys-of.js';
 
 export interface KeyvKvorumOptions {
   /** The prefix of all keys. Default `keyv/`. */
@@ -17,13 +26,6 @@ interface Entry {
   readonly value: unknown;
   readonly expires?: number | undefined;
   readonly ttl?: number | string | undefined;
-}
-
-/** A checked entry, for `setFor`. */
-interface Write {
-  readonly key: string;
-  readonly value: string;
-  readonly ms: number | undefined;
 }
 
 type Listener = (...values: unknown[]) => void;

@@ -74,9 +74,9 @@ test('json.update refuses to change the digits of an integer', async (t) => {
   const kv = await testNode();
   t.after(() => kv.close());
   for (const [text, refusal] of [
-    ['{"a":[1,{"id":1234567890123456789}]}', 'value.a[1].id is stored as 1234567890123456789,'],
-    ['{"text":"\\\\","id":-9007199254740993}', 'value.id is stored as -9007199254740993,'],
-    ['1000000000000000000000', 'value is stored as 1000000000000000000000,'],
+    ['{"a":[1,{"id":1234567890123456789}]}', 'value.a[1].id is a stored integer'],
+    ['{"text":"\\\\","id":-9007199254740993}', 'value.id is a stored integer'],
+    ['1000000000000000000000', 'value is a stored integer'],
     ['[9007199254740992,1234567890123456800,0.30000000000000004,1e+21]', undefined],
     ['{"1234567890123456789":"\\"1234567890123456789"}', undefined],
     [JSON.stringify(['"'.repeat(500_000), 1234567890123456]), undefined],

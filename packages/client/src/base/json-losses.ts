@@ -1,15 +1,10 @@
 /** Finds what JSON changes without an error: it writes a Set as `{}` and NaN as `null`, and it rounds long integers. */
 import { type ClientError, invalidArgument } from './errors.js';
 
-/** What would be lost. The message begins with the path of the field. */
+/** What would be lost, and where in the value. */
 export interface Loss {
   readonly kind: string;
-  readonly message: string;
-}
-
-interface Found {
-  readonly kind: string;
-  readonly path: (string | number)[];
+  readonly path: readonly (string | number)[];
 }
 
 const problems: Readonly<Record<string, string>> = {
@@ -23,6 +18,8 @@ const problems: Readonly<Record<string, string>> = {
   Date: 'is an invalid Date, which JSON turns into null; check how it was made',
   bytes: 'is binary data, which JSON does not bring back; store it as base64 text, or as an array of numbers',
   hidden: 'has no public fields, so JSON turns it into {}; store a plain object, or give its class a toJSON method',
+  integer:
+    'is a stored integer whose digits JavaScript would change; edit the text with update(), or store it as a string',
   NaN: 'is NaN, which JSON turns into null; check how it was computed',
   Infinity: 'is infinite, which JSON turns into null; store a finite number, or null',
 };
@@ -36,21 +33,14 @@ const token = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** The kinds that this process has warned about. */
 const warned = new Set<string>();
 
-/** The first part of a value that `JSON.stringify` loses. */
-export function lossOfWriting(value: unknown): Loss | undefined {
-  const found = visit(value, '', 0);
-  return found && { kind: found.kind, message: `${pathOf(found)} ${problems[found.kind]}` };
-}
-
 /** The first integer of valid JSON that has other digits after `JSON.parse` and `JSON.stringify`. */
 export function lossOfReading(json: string): Loss | undefined {
   if (!/\d{16}/.test(json)) return undefined;
   for (const { 0: digits, index } of json.matchAll(token)) {
     if (!/^-?\d{16,}$/.test(digits) || String(Number(digits)) === digits) continue;
-    // `JSON.parse` tells no positions. So the integer is replaced by an infinite number, which `visit` finds.
-    const found = visit(JSON.parse(`${json.slice(0, index)}1e999${json.slice(index + digits.length)}`), '', 0);
-    const message = `${pathOf(found)} is stored as ${digits.slice(0, SHOWN_LENGTH_MAX)}, which JavaScript would change to ${Number(digits)}; change the text with update() instead of json.update(), or store such numbers as strings`;
-    return { kind: 'integer', message };
+    // `JSON.parse` tells no positions. So the integer is replaced by an infinite number, whose path is found.
+    const found = lossOfWriting(JSON.parse(`${json.slice(0, index)}1e999${json.slice(index + digits.length)}`));
+    return { kind: 'integer', path: found?.path ?? [] };
   }
   return undefined;
 }
@@ -61,17 +51,18 @@ export function lossOfReading(json: string): Loss | undefined {
  */
 export function reportLoss(loss: Loss | undefined, isStrict: boolean, tell?: (error: ClientError) => void): void {
   if (loss === undefined) return;
-  if (isStrict) {
-    const error = invalidArgument('value', loss.message);
-    if (tell === undefined) throw error;
-    tell(error);
-  } else if (!warned.has(loss.kind)) {
+  const steps = loss.path.map((key) => (/^[a-z_$][\w$]*$/i.test(`${key}`) ? `.${key}` : `[${JSON.stringify(key)}]`));
+  const message = `value${steps.join('').slice(0, SHOWN_LENGTH_MAX)} ${problems[loss.kind]}`;
+  if (isStrict && tell === undefined) throw invalidArgument('value', message);
+  if (isStrict) tell?.(invalidArgument('value', message));
+  else if (!warned.has(loss.kind)) {
     warned.add(loss.kind);
-    process.emitWarning(`kvorum: ${loss.message}`, { code: 'KVORUM_JSON_LOSS' });
+    process.emitWarning(`kvorum: ${message}`, { code: 'KVORUM_JSON_LOSS' });
   }
 }
 
-function visit(given: unknown, name: string | number, depth: number): Found | undefined {
+/** The first part of a value that `JSON.stringify` loses. @param name its key in its parent */
+export function lossOfWriting(given: unknown, name: string | number = '', depth = 0): Loss | undefined {
   const value = formOf(given, name);
   if (typeof value === 'number' && !Number.isFinite(value))
     return { kind: Number.isNaN(value) ? 'NaN' : 'Infinity', path: [] };
@@ -84,7 +75,7 @@ function visit(given: unknown, name: string | number, depth: number): Found | un
   for (let at = 0; at < length; at += 1) {
     const key = names?.[at] ?? at;
     const item = (value as Record<string | number, unknown>)[key];
-    const found = typeof item === 'string' ? undefined : visit(item, key, depth + 1);
+    const found = typeof item === 'string' ? undefined : lossOfWriting(item, key, depth + 1);
     if (found !== undefined) return { kind: found.kind, path: [key, ...found.path] };
   }
   return undefined;
@@ -119,11 +110,4 @@ function hasGetters(prototype: object | null): boolean {
 /** Unlike `instanceof`, this works for objects of another context, as under Jest. */
 function tagOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
-}
-
-function pathOf(found: Found | undefined): string {
-  const steps = (found?.path ?? []).map((key) =>
-    /^[a-z_$][\w$]*$/i.test(`${key}`) ? `.${key}` : `[${JSON.stringify(key)}]`,
-  );
-  return `value${steps.join('').slice(0, SHOWN_LENGTH_MAX)}`;
 }

@@ -1,5 +1,6 @@
 /** The options of a client, with their defaults and ranges. */
-import { ClientError } from './errors.js';
+import { checkOptions } from './call-options-check.js';
+import { invalidArgument } from './errors.js';
 import { HOUR_MS, integerOf, timeoutRange } from './integer-options.js';
 import { checkTls, type TlsOption } from './tls.js';
 
@@ -124,20 +125,13 @@ const ranges = [
 
 /** Fills in defaults. Throws INVALID_ARGUMENT that names the option, its value and what is allowed. */
 export function resolveClientOptions(options: ClientOptions): ResolvedClientOptions {
-  for (const name of Object.keys(options)) {
-    if (!Object.hasOwn(defaults, name))
-      throw refused(name, `unknown option ${name}; allowed: ${Object.keys(defaults).sort().join(', ')}`);
-  }
+  checkOptions(options, new Set(Object.keys(defaults)));
   const resolved = { ...defaults, ...definedOf(options) };
   for (const [name, min, max] of ranges) resolved[name] = integerOf(name, resolved[name], min, max);
-  for (const name of ['session', 'strictJson', 'spans'] as const) {
-    if (typeof resolved[name] === 'boolean') continue;
-    throw refused(name, `the option ${name} is ${String(resolved[name])}; allowed: true or false`);
-  }
   for (const name of ['keyspace', 'zone'] as const) {
     const value: unknown = resolved[name];
     if (value !== undefined && (typeof value !== 'string' || value === '')) {
-      throw refused(name, `${name} is ${JSON.stringify(value)}; allowed: a name`);
+      throw invalidArgument(name, `${name} is ${JSON.stringify(value)}; allowed: a name`);
     }
   }
   checkTls(resolved.tls);
@@ -154,7 +148,7 @@ export function isToken(text: string): boolean {
 function checkCredentials({ user, password, token, getPassword, getToken }: ResolvedClientOptions): void {
   for (const [name, value] of Object.entries({ user, password, token })) {
     if (value === undefined || (typeof value === 'string' && value !== '')) continue;
-    throw refused(
+    throw invalidArgument(
       name,
       `${name} is ${value === '' ? 'empty' : `of type ${typeof value}`}; allowed: a non-empty string`,
     );
@@ -164,27 +158,24 @@ function checkCredentials({ user, password, token, getPassword, getToken }: Reso
     ['getPassword', getPassword, 'password', password],
   ] as const) {
     if (get === undefined) continue;
-    if (typeof get !== 'function') throw refused(name, `${name} is of type ${typeof get}; allowed: a function`);
+    if (typeof get !== 'function') throw invalidArgument(name, `${name} is of type ${typeof get}; allowed: a function`);
     if (plain !== undefined)
-      throw refused(name, `${name} was given together with ${plainName}; pass only one of the two`);
+      throw invalidArgument(name, `${name} was given together with ${plainName}; pass only one of the two`);
   }
   const hasPassword = (password ?? getPassword) !== undefined;
   if ((token ?? getToken) !== undefined && (user !== undefined || hasPassword))
-    throw refused(
+    throw invalidArgument(
       token === undefined ? 'getToken' : 'token',
       'a token was given together with a user or password; pass only one of the two',
     );
   if (token !== undefined && !isToken(token.trim()))
-    throw refused('token', 'token has characters that no token has; pass it as kvorum token create printed it');
-  if (user !== undefined && !hasPassword) throw refused('password', 'user needs the option password or getPassword');
-  if (user === undefined && hasPassword) throw refused('user', 'a password needs the option user');
+    throw invalidArgument('token', 'token has characters that no token has; pass it as kvorum token create printed it');
+  if (user !== undefined && !hasPassword)
+    throw invalidArgument('password', 'user needs the option password or getPassword');
+  if (user === undefined && hasPassword) throw invalidArgument('user', 'a password needs the option user');
 }
 
 /** Drops undefined options, so that they get their defaults. */
 function definedOf(options: ClientOptions): Partial<ResolvedClientOptions> {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-}
-
-function refused(field: string, message: string): ClientError {
-  return new ClientError('INVALID_ARGUMENT', message, { field });
 }

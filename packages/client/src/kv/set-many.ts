@@ -27,6 +27,9 @@ export interface SetManyResult {
 
 type SetManyDeps = SlotDeps & { readonly clock: ClientClock };
 
+/** Returns the size of what it has checked. */
+type Check = (key: Bytes, at: number) => number;
+
 interface Entry {
   readonly key: Bytes;
   readonly value: Uint8Array;
@@ -108,15 +111,10 @@ async function checkSlots(keys: readonly Bytes[], slots: SetManyDeps, { lease }:
 }
 
 /**
- * Calls `check`, which returns a size, for each key. Timers run between the slices, or the program would lose its locks.
+ * Calls `check` for each key. Timers run between the slices, or the program would lose its locks.
  * Returns no promise after a single slice, so that a short call is sent before the calls that follow it.
  */
-function inSlices(
-  slots: SetManyDeps,
-  keys: readonly Bytes[],
-  check: (key: Bytes, at: number) => number,
-  from = 0,
-): Promise<void> | undefined {
+function inSlices(slots: SetManyDeps, keys: readonly Bytes[], check: Check, from = 0): Promise<void> | undefined {
   let at = from;
   for (let bytes = 0; at < keys.length && bytes < SLICE_BYTES; at += 1)
     bytes += Math.max(KEY_BYTES, check(keys[at] as Bytes, at));

@@ -286,7 +286,6 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   list(options: TxnListOptions = {}): this {
     checkOptions(options, listNames);
     const { limit = 0, keysOnly = false } = options;
-    if (typeof keysOnly !== 'boolean') throw invalidArgument('keysOnly', 'keysOnly must be true or false');
     const { prefix, start, end } = rangeOf(this.#deps.prefix, options);
     const get = { prefix, start, end, limit: checkRevision('limit', limit), keysOnly };
     return this.#add({ get }, (result) => ({ rows: this.#rowsOf(result.get), more: result.get?.more }));
@@ -443,8 +442,7 @@ function rangeOf(keys: KeyPrefix, { prefix, start, end }: Pick<TxnListOptions, '
   if (prefix !== undefined && (start !== undefined || end !== undefined)) {
     throw invalidArgument('prefix', 'prefix cannot be combined with start or end');
   }
-  if (end?.length === 0) throw invalidArgument('end', 'end is empty; for a range without an end, omit it');
-  const begin = toBytes('prefix', prefix === undefined ? '' : prefix);
+  const begin = toBytes('prefix', prefix ?? '');
   if (begin.length > 0) return { prefix: keys.prefix(begin) };
   const range = keys.range({ start, end });
   // No key is below the lowest one, but in a transaction the server takes this end as open.

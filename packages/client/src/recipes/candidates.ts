@@ -265,10 +265,8 @@ export class Candidates {
     }
     const key = keys.keyOf(own.id);
     if (before === undefined) {
-      if (first !== this.#owner) {
-        const held = { key, ttlMs: this.#options.ttlMs, signal: first.ownership.signal };
-        checkOwnKey(this.#deps, held, () => this.#dismiss(first, { kind: 'lost' }));
-      }
+      const onGone = (): void => this.#dismiss(first, { kind: 'lost' });
+      if (first !== this.#owner) checkOwnKey(this.#deps, key, this.#options.ttlMs, first.ownership.signal, onGone);
       this.#owner = first;
       this.#endMs = Number.POSITIVE_INFINITY;
       this.#late.delete(first);

@@ -2,13 +2,6 @@
 import type { ClientClock } from '../base/deps.js';
 import type { RecipeDeps } from './recipe.js';
 
-interface OwnKey {
-  readonly key: string;
-  readonly ttlMs: number;
-  /** Aborts when ownership ends. */
-  readonly signal: AbortSignal;
-}
-
 /** As often as the keep-alives, as a fraction of the ttl. */
 const READ_PART = 1 / 3;
 /** The largest timeout that a call supports. */
@@ -17,11 +10,9 @@ const READ_MS_MAX = 3_600_000;
 /** By a test node's clock, the reads of its owners. It runs them itself, because the clock of its keep-alives stands still. */
 export const readsOfTestNodes = new WeakMap<ClientClock, Set<() => unknown>>();
 
-export function checkOwnKey(
-  { kv, clock, upkeep }: RecipeDeps,
-  { key, ttlMs, signal }: OwnKey,
-  onGone: () => void,
-): void {
+/** @param signal aborts when ownership ends */
+export function checkOwnKey(deps: RecipeDeps, key: string, ttlMs: number, signal: AbortSignal, onGone: () => void) {
+  const { kv, clock, upkeep } = deps;
   const everyMs = Math.ceil(Math.min(ttlMs * READ_PART, READ_MS_MAX));
   const read = async (): Promise<void> => {
     // A failed read shows nothing. The lease notices an outage or a denial.

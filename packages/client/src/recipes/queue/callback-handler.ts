@@ -4,18 +4,14 @@
  */
 import { invalidArgument } from '../../base/errors.js';
 
-interface Handler<Job> {
-  readonly run: (job: Job) => unknown;
-  /** The worker's signal. A job that throws its reason is given back, and keeps its attempts. */
-  readonly signal: AbortSignal | undefined;
-  /** Aborts with the error for `work`. */
-  readonly refused?: AbortSignal;
-}
-
 const MESSAGE =
   'the handler has a second parameter and returns no promise, but work() passes no callback; the job stays in the queue. Write async (job) => { … }, or pass promisify(handler) from node:util';
 
-export function refusingCallbacks<Job>(given: Handler<Job>['run'], signal: AbortSignal | undefined): Handler<Job> {
+/**
+ * Returns the worker's handler and signal, and `refused`, which aborts with the error for `work`. A job that throws the
+ * signal's reason is given back, and keeps its attempts.
+ */
+export function refusingCallbacks<Job>(given: (job: Job) => unknown, signal: AbortSignal | undefined) {
   if (given.length < 2) return { run: given, signal };
   const refusal = new AbortController();
   const stop = AbortSignal.any(signal === undefined ? [refusal.signal] : [refusal.signal, signal]);

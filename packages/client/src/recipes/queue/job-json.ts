@@ -37,16 +37,15 @@ export function jsonBytes(
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 
-/** The error for `onError`. Its `field` tells it from a failure of the job. */
-export function dropped(field: keyof typeof notices, cause: unknown): ClientError {
+/**
+ * The error for `onError`. Its `field` tells it from a failure of the job.
+ * @param isPartly JSON has lost a part of the value. The rest is stored, because the work cannot be refused any more.
+ */
+export function dropped(field: keyof typeof notices, cause: unknown, isPartly = false): ClientError {
   const { code, message } =
     cause instanceof ClientError ? cause : ({ code: 'INVALID_ARGUMENT', message: 'it cannot be read' } as const);
-  return new ClientError(code, `${notices[field]} was not stored: ${message}`, { field }, cause);
-}
-
-/** The same for a value of which JSON has lost a part. It is stored, because the work cannot be refused any more. */
-export function incomplete(field: keyof typeof notices, loss: ClientError): ClientError {
-  return new ClientError(loss.code, `${notices[field]} was stored only in part: ${loss.message}`, { field }, loss);
+  const fate = isPartly ? 'was stored only in part' : 'was not stored';
+  return new ClientError(code, `${notices[field]} ${fate}: ${message}`, { field }, cause);
 }
 
 export function isDropped(error: unknown): error is ClientError {

@@ -11,7 +11,7 @@ import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
 import type { Holder } from './holder.js';
-import { dropped, incomplete, jsonBytes } from './job-json.js';
+import { dropped, jsonBytes } from './job-json.js';
 import { Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
 
@@ -184,7 +184,7 @@ export function resultToKeep(
   tell: (error: ClientError) => void,
 ): Change['result'] {
   const onDrop = (cause: unknown): void => tell(dropped('result', cause));
-  const onLoss = (loss: ClientError): void => tell(incomplete('result', loss));
+  const onLoss = (loss: ClientError): void => tell(dropped('result', loss, true));
   try {
     const json = value === undefined ? new Uint8Array(0) : jsonBytes(value, strictJson, RESULT_BYTES_MAX, onLoss);
     return { json, ttl, onDrop };

@@ -7,7 +7,7 @@ import type { Scheduled } from '../../base/deps.js';
 import { ClientError } from '../../base/errors.js';
 import type { Lease } from '../../kv/leases.js';
 import type { RecipeDeps } from '../recipe.js';
-import { dropped, incomplete, jsonBytes } from './job-json.js';
+import { dropped, jsonBytes } from './job-json.js';
 import { jobsOfTestNodes } from './test-jobs.js';
 
 export const PROGRESS_BYTES_MAX = 16 * 1024;
@@ -69,7 +69,7 @@ export class Progress {
       let loss: ClientError | undefined;
       const json = jsonBytes(latest.value, strictJson, PROGRESS_BYTES_MAX, (error) => (loss = error));
       await kv.set(this.#key, json, { lease, signal: lease.signal });
-      if (loss !== undefined) this.#reportOnce(incomplete('progress', loss));
+      if (loss !== undefined) this.#reportOnce(dropped('progress', loss, true));
     } catch (error) {
       // The end of the job reports a lost lease.
       if (lease.signal.aborted) return;
