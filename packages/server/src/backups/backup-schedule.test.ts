@@ -77,7 +77,7 @@ test('a node without a list adopts the files at once, so that a later copy adopt
 });
 
 test('the stored list says which files are deleted; a damaged or newer one keeps all earlier files', async () => {
-  const list = readFileSync(new URL('../../../../test/fixtures/backups/BACKUPS', import.meta.url));
+  const list = readFileSync(new URL('../../../../test/fixtures/BACKUPS', import.meta.url));
   const warning = "cannot read the list of this node's backups, so it keeps the earlier ones; delete them yourself";
   for (const [content, saved, warned] of [
     [list, '2 5', []],
