@@ -149,8 +149,8 @@ export async function main(): Promise<Kv[]> {
   // @ts-expect-error
   await kv.advance(true);
   // @ts-expect-error
-  kvorumDriver({ kv: 1 });
-  kvorumDriver({ kv });
+  kvorumDriver({ base: 'a', kv: 1 });
+  kvorumDriver({ base: 'a', kv });
   new KeyvKvorum(kv);
   return [kv, await connect(), await startNode()];
 }

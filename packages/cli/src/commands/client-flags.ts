@@ -1,5 +1,5 @@
 /** Flags and arguments that client commands share. */
-import { readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
+import { readMsWithUnit, TIMESTAMP_MIN } from '@kvorum/client/internal/base/quantity.js';
 import { isKeyspaceName, keyspaceNamesAllowed } from '@kvorum/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { integer, type OptionKind } from '@kvorum/server/options/option-kinds.js';
@@ -153,9 +153,6 @@ function readBase64(text: string): Buffer {
 function wrongKey(message: string): CommandError {
   return new CommandError('usage', message, { code: 'INVALID_ARGUMENT', fields: { field: 'key' } });
 }
-
-/** September 2001, in milliseconds since 1970. */
-const TIMESTAMP_MIN = 1e12;
 
 /** The ttl of a key or a lease in milliseconds. */
 export function readTtl(text: string): number {

@@ -121,10 +121,9 @@ export class KvorumRateLimitStore {
   }
 
   #requireWindow(): number {
-    if (this.#refusal === undefined && this.#windowMs !== undefined) return this.#windowMs;
-    throw (
-      this.#refusal ?? invalidArgument('store', 'the store has no window yet; pass it to rateLimit({ store }) first')
-    );
+    if (this.#refusal instanceof Error) throw this.#refusal;
+    if (this.#windowMs !== undefined) return this.#windowMs;
+    throw invalidArgument('store', 'the store has no window yet; pass it to rateLimit({ store }) first');
   }
 }
 

@@ -11,7 +11,7 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import { encodeJson } from '../base/json-value.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
-import { checkPrefix, keysOf, type KvOrTarget, lifetimeOf, setFor } from './keys-of.js';
+import { checkPrefix, keysOf, type KvOrTarget, lifetimeOf, setFor, type Write } from './keys-of.js';
 
 export interface KvorumStoreOptions {
   /** The prefix of all keys. Default `session/`. */
@@ -31,6 +31,9 @@ interface StoredCookie {
   /** The lifetime in milliseconds, which each request starts again. */
   readonly originalMaxAge?: unknown;
 }
+
+/** `modRevision` is only known after a read. */
+type Known = { readonly id?: string; readonly modRevision?: number | undefined; readonly cookie: StoredCookie };
 
 /** express-session's `Store`. It turns the result of `get` into `request.session`, which is another object. */
 interface BaseStore {
@@ -72,6 +75,7 @@ const optionNames: ReadonlySet<string> = new Set(['prefix', 'ttl']);
 const TOUCHED_SHARE = 0.01;
 /** How often a conditional write is tried while other requests write the session. */
 const ATTEMPTS_MAX = 100;
+const OVERTAKEN = 'the session was not saved, because other requests keep writing it; try again';
 /** Where @fastify/session keeps the generation. A session without one has its id as its generation. */
 const METADATA = '__fastifySessionMetadata';
 
@@ -139,7 +143,7 @@ class Sessions {
    * For each session object, the id and the cookie that it was read or last saved with. express-session calls `touch` both
    * for a request that changed nothing and for one that changed only the cookie; the cookie tells them apart.
    */
-  readonly #known = new WeakMap<object, { readonly id: string | undefined; readonly cookie: StoredCookie }>();
+  readonly #known = new WeakMap<object, Known>();
 
   constructor(kv: Kv, prefix: string, ttlMs: number) {
     this.#kv = kv;
@@ -148,8 +152,8 @@ class Sessions {
   }
 
   async get<Data>(id: string): Promise<Data | null> {
-    const data = (await this.#kv.json.get<Data>(this.#prefix + id))?.value ?? null;
-    this.#remember(data, id, cookieOf(data));
+    const { value: data = null, modRevision } = (await this.#kv.json.get<Data>(this.#prefix + id)) ?? {};
+    this.#remember(data, { id, modRevision, cookie: cookieOf(data) });
     return data;
   }
 
@@ -157,7 +161,7 @@ class Sessions {
   convert(data: SessionData, create: () => unknown): unknown {
     const cookie = cookieOf(data);
     const session = create();
-    this.#remember(session, this.#known.get(data)?.id, cookie);
+    this.#remember(session, { ...this.#known.get(data), cookie });
     return session;
   }
 
@@ -165,11 +169,12 @@ class Sessions {
     const [key, cookie, ms] = [this.#prefix + id, cookieOf(data), this.#msLeft(data)];
     // Not strict: a refusal would lose the whole session.
     const value = encodeJson(data, false);
-    // With a condition on the revision, parallel requests would fail each other.
-    if (ms > 0 && this.#known.get(data)?.id === id)
+    const known = this.#known.get(data);
+    if (ms <= 0 || known?.id !== id) await setFor(this.#kv, { key, value, ms });
+    // A plain write is faster. If a parallel request has written since, the session only has to exist.
+    else if (!(await this.#setIfUnchanged({ key, value, ms }, known.modRevision)))
       await this.#kv.txn().if(key, 'version', '>', 0).set(key, value, lifetimeOf(ms)).commit();
-    else await setFor(this.#kv, { key, value, ms });
-    this.#remember(data, id, cookie);
+    this.#remember(data, { id, cookie });
   }
 
   /**
@@ -194,16 +199,13 @@ class Sessions {
       else txn.set(key, value, lifetimeOf(ms));
       if ((await txn.commit()).succeeded) return;
     }
-    throw new ClientError(
-      'CONDITION_FAILED',
-      'the session was not saved, because other requests keep writing it; try again',
-    );
+    throw new ClientError('CONDITION_FAILED', OVERTAKEN);
   }
 
   async touch(id: string, session: SessionData): Promise<void> {
     const key = this.#prefix + id;
     const [before, cookie] = [this.#known.get(session)?.cookie, cookieOf(session)];
-    for (let attempt = 1; ; attempt += 1) {
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
       const found = await this.#kv.get(key);
       if (found === undefined) return;
       const stored = found.json<SessionData>();
@@ -217,18 +219,13 @@ class Sessions {
       // A cookie with a lifetime may just have run out during a long request, while others extended the session.
       const isEnded = ms <= 0 && !(Number(cookie.originalMaxAge) > 0);
       if (!isChanged && !isEnded && (ms <= 0 || ms - storedMs < ms * TOUCHED_SHARE)) return;
-      try {
-        const value = JSON.stringify({ ...stored, cookie });
-        await setFor(this.#kv, { key, value, ms }, { ifModRevision: found.modRevision });
-        this.#remember(session, id, cookie);
-        return;
-      } catch (error) {
-        const isOvertaken = error instanceof ClientError && error.code === 'CONDITION_FAILED';
-        if (!isOvertaken || attempt === ATTEMPTS_MAX) throw error;
-        // The other write has set the expiry time, so only a changed cookie is left to store.
-        if (!isChanged) return;
-      }
+      const value = JSON.stringify({ ...stored, cookie });
+      if (await this.#setIfUnchanged({ key, value, ms }, found.modRevision))
+        return this.#remember(session, { id, cookie });
+      // The other write has set the expiry time, so only a changed cookie is left to store.
+      if (!isChanged) return;
     }
+    throw new ClientError('CONDITION_FAILED', OVERTAKEN);
   }
 
   async destroy(id: string): Promise<void> {
@@ -248,8 +245,19 @@ class Sessions {
     await this.#kv.deletePrefix(this.#prefix);
   }
 
-  #remember(session: unknown, id: string | undefined, cookie: StoredCookie): void {
-    if (typeof session === 'object' && session !== null) this.#known.set(session, { id, cookie });
+  /** False if the key has another revision, or none is known. */
+  async #setIfUnchanged(write: Write, ifModRevision: number | undefined): Promise<boolean> {
+    try {
+      if (ifModRevision !== undefined) await setFor(this.#kv, write, { ifModRevision });
+      return ifModRevision !== undefined;
+    } catch (error) {
+      if (error instanceof ClientError && error.code === 'CONDITION_FAILED') return false;
+      throw error;
+    }
+  }
+
+  #remember(session: unknown, known: Known): void {
+    if (typeof session === 'object' && session !== null) this.#known.set(session, known);
   }
 
   #msLeft({ cookie }: SessionData): number {

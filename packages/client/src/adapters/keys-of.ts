@@ -1,6 +1,7 @@
 /** What the adapters share: opening a client, and writing keys that expire or many at once. */
 import { stepsOf } from '../base/step-size.js';
 import type { Bytes } from '../base/bytes.js';
+import { shownOption } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
 import { createClient } from '../connect.js';
 import { readNumber, readQuantity } from '../base/quantity.js';
@@ -43,10 +44,8 @@ export function ttlMsOf(ttl: unknown, unit: 'seconds' | 'milliseconds'): number 
   const unitMs = unit === 'seconds' ? 1_000 : 1;
   const plain = typeof ttl === 'string' ? readNumber(ttl.trim()) : ttl;
   const ms = typeof plain === 'number' ? plain * unitMs : typeof ttl === 'string' ? readQuantity(ttl, 'ms') : undefined;
-  if (ms === undefined || Number.isNaN(ms)) {
-    const shown = typeof ttl === 'string' ? JSON.stringify(ttl) : String(ttl);
-    throw invalidArgument('ttl', `ttl is ${shown}; allowed: ${unit}, text such as '10m', or 0 for never`);
-  }
+  if (ms === undefined || Number.isNaN(ms))
+    throw invalidArgument('ttl', `ttl is ${shownOption(ttl)}; allowed: ${unit}, text such as '10m', or 0 for never`);
   // In seconds, it may be a timestamp of either unit.
   if (typeof plain === 'number') for (const each of [1, unitMs]) refuseTimestamp('ttl', plain, each);
   // Only a plain 0 means never: a computed `${left}s` has run out.

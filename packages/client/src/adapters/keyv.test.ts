@@ -149,6 +149,10 @@ class Keyv extends EventEmitter {
 
 test('a second Keyv with another namespace is refused, but not a new name', async (t) => {
   const store = new KeyvKvorum(await memoryKv(t));
+  const wrapper = new (class extends EventEmitter {
+    readonly forward = (error: unknown) => this.emit('error', error);
+  })();
+  store.on('error', wrapper.forward);
   assert.ok(new Keyv(store, 'users'));
   assert.throws(() => new Keyv(store, 'pages'), { code: 'INVALID_ARGUMENT', message: /a KeyvKvorum for each Keyv/ });
   assert.equal(store.namespace, 'users');

@@ -52,6 +52,8 @@ export class KeyvKvorum extends EventEmitter {
   readonly #opts = { dialect: 'redis' };
   #isBefore6 = false;
   #namespace: string | undefined = undefined;
+  /** How many listeners passed errors on when the namespace was last set. */
+  #forwarders = 0;
   /** Read by Keyv 6. `expires` makes Keyv pass an expiry time to `set` instead of a time to live. */
   readonly capabilities = { compatible: true, store: 'keyvStorage', expires: true, methods } as const;
 
@@ -73,13 +75,14 @@ export class KeyvKvorum extends EventEmitter {
 
   set namespace(name: string | undefined) {
     // A new Keyv shows itself only by the listener that passes errors on to it, which it adds first.
-    const [, ...others] = this.listeners('error').filter((listener) => String(listener).includes('this.emit('));
-    if (others.length > 0 && name !== this.#namespace) {
-      for (const listener of others) this.off('error', listener);
+    const forwarders = this.listeners('error').filter((listener) => String(listener).includes('this.emit('));
+    const added = this.#forwarders === 0 ? undefined : forwarders[this.#forwarders];
+    if (added !== undefined && name !== this.#namespace) {
+      this.off('error', added);
       const message = `another Keyv uses this store with the namespace ${this.#namespace}, and the two would clear each other; create a KeyvKvorum for each Keyv`;
       throw invalidArgument('namespace', message);
     }
-    this.#namespace = name;
+    [this.#namespace, this.#forwarders] = [name, forwarders.length];
   }
 
   /** Only Keyv 4 and 5 read this, before any call. They support `iterator()` only for dialects that they know. */

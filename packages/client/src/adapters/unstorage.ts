@@ -37,6 +37,10 @@ interface Item {
 
 type Listener = (event: 'update' | 'remove', key: string) => unknown;
 
+/** A driver cannot see where it is mounted, and Nitro creates several for one mount. */
+const BASE_NEEDED =
+  "the option base is required, because mounts with the same base clear each other's items; give each its own, such as base: 'cache'. base: 'unstorage' keeps the items that were stored without this option";
+
 /**
  * A driver for `createStorage()`.
  * @example
@@ -46,12 +50,7 @@ type Listener = (event: 'update' | 'remove', key: string) => unknown;
 // unstorage drivers are default exports: Nitro and Nuxt import them by name.
 // oxlint-disable-next-line import/no-default-export
 export default function kvorumDriver(options: KvorumDriverOptions) {
-  // A driver cannot see where it is mounted, and Nitro creates several for one mount.
-  if (typeof options?.base !== 'string') {
-    const message =
-      "the option base is required, because mounts with the same base clear each other's items; give each its own, such as base: 'cache'. base: 'unstorage' keeps the items that were stored without this option";
-    throw invalidArgument('base', message);
-  }
+  if (typeof options?.base !== 'string') throw invalidArgument('base', BASE_NEEDED);
   const defaultMs = ttlMsOf(options.ttl, 'seconds');
   const { kv, close } = keysOf(options.kv === undefined ? options.url : options.kv);
   const base = options.base.replace(/:$/, '');

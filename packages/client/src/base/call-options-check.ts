@@ -24,8 +24,7 @@ export function checkOptions(options: object, names: ReadonlySet<string>): void 
     const value: unknown = Reflect.get(options, name);
     if (value === undefined || typeof value === 'boolean') continue;
     if (flags.has(name)) {
-      const shown = typeof value === 'string' ? JSON.stringify(value) : String(value);
-      throw invalidArgument(name, `${name} is ${shown}; allowed: true or false`);
+      throw invalidArgument(name, `${name} is ${shownOption(value)}; allowed: true or false`);
     }
     if (value !== null || name === 'error') continue;
     const advice =
@@ -36,6 +35,10 @@ export function checkOptions(options: object, names: ReadonlySet<string>): void 
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
     throw invalidArgument('signal', 'signal must be an AbortSignal');
   }
+}
+
+export function shownOption(value: unknown): string {
+  return typeof value === 'string' ? JSON.stringify(value) : String(value);
 }
 
 /** For lists and watches. @param revisionName the option that a cursor replaces */

@@ -1,4 +1,5 @@
 /** Checks the options that are integers. Unlike `options.ts`, it needs no module of Node, so the dashboard can use it. */
+import { shownOption } from './call-options-check.js';
 import { invalidArgument } from './errors.js';
 import { readQuantity, wholeMs } from './quantity.js';
 
@@ -16,7 +17,6 @@ export function integerOf(name: string, given: number | string, min: number, max
   const read = isText ? readQuantity(given, 'ms') : given;
   const value = typeof read === 'number' && name.endsWith('Ms') ? wholeMs(read) : read;
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
-  const shown = typeof given === 'string' ? JSON.stringify(given) : String(given);
   const units = isText ? ", in milliseconds or like '5s'" : '';
-  throw invalidArgument(name, `${name} is ${shown}; allowed: an integer from ${min} to ${max}${units}`);
+  throw invalidArgument(name, `${name} is ${shownOption(given)}; allowed: an integer from ${min} to ${max}${units}`);
 }

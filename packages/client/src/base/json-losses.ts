@@ -104,7 +104,7 @@ function lostKindOf(value: object): string | undefined {
 function hasGetters(prototype: object | null): boolean {
   const next: object | null = prototype && Object.getPrototypeOf(prototype);
   if (next === null) return false;
-  return Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get) || hasGetters(next);
+  return Object.values(Object.getOwnPropertyDescriptors(prototype)).some((field) => 'get' in field) || hasGetters(next);
 }
 
 /** Unlike `instanceof`, this works for objects of another context, as under Jest. */

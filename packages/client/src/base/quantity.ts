@@ -5,6 +5,9 @@
 
 export type Unit = 'bytes' | 'bytesPerSecond' | 'ms' | 'count';
 
+/** A lower number is never taken for a timestamp. It is in 2001; fake timers begin at 0, close to every short time. */
+export const TIMESTAMP_MIN = 1e12;
+
 /** If two forms are equally short, the first is shown. */
 const shownByteUnits: readonly (readonly [name: string, factor: number])[] = [
   ['TiB', 1024 ** 4],

@@ -2,9 +2,9 @@
 import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { IncrementRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 import { checkRevision } from '../base/bytes.js';
-import { checkOptions } from '../base/call-options-check.js';
+import { checkOptions, shownOption } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
-import { readNumber, readQuantity, wholeMs } from '../base/quantity.js';
+import { readNumber, readQuantity, TIMESTAMP_MIN, wholeMs } from '../base/quantity.js';
 import { checkTimeout } from '../base/integer-options.js';
 import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
@@ -90,8 +90,6 @@ const unconditional: WriteFields = { ifModRevision: 0, ifAbsent: false };
 const STALENESS_MS_MAX = 0xffff_ffff;
 /** 100 years. */
 export const TTL_MS_MAX = 3_155_760_000_000;
-/** In 2001. Fake timers begin at 0, where every short time would be close to now. */
-const TIMESTAMP_MIN = 1e12;
 const DAY_MS = 86_400_000;
 const YEAR_MS = 366 * DAY_MS;
 
@@ -184,9 +182,8 @@ export function durationMs(field: string, duration: Duration, msMin = 1): number
     if (typeof duration === 'string' && ms > 0) warnIfWithoutUnit(field, duration, ms);
     return ms;
   }
-  const given = typeof duration === 'string' ? JSON.stringify(duration) : String(duration);
   const allowed = `${msMin} ms to 100 years, in milliseconds or like '30s', '10m', '12h', '7d'`;
-  throw invalidArgument(field, `${field} is ${given}; allowed: ${allowed}`);
+  throw invalidArgument(field, `${field} is ${shownOption(duration)}; allowed: ${allowed}`);
 }
 
 /** A ttl of `Date.now() + 600_000` would last for decades. Text with a unit is never taken for a timestamp. */

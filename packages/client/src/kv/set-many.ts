@@ -124,7 +124,13 @@ function inSlices(slots: SetManyDeps, keys: readonly Bytes[], check: Check, from
 /** Takes all at once, because the caller may reuse its list, or its pair. */
 function copyOf(entries: Entries): { readonly keys: readonly Bytes[]; readonly values: readonly Bytes[] } {
   const [keys, values]: [Bytes[], Bytes[]] = [[], []];
-  for (const pair of pairsOf(entries)) {
+  checkEntries(entries);
+  if (!(Symbol.iterator in entries)) {
+    // For a large object, `Object.entries` takes several times as long.
+    const names = Object.keys(entries);
+    return { keys: names, values: names.map((name) => entries[name] as Bytes) };
+  }
+  for (const pair of entries) {
     if (!Array.isArray(pair) || pair.length !== 2)
       throw refusalOf(keys.length, invalidArgument('entries', 'it is not a [key, value] pair'));
     keys.push(pair[0]);
@@ -139,18 +145,15 @@ function refusalOf(at: number, error: unknown): unknown {
 }
 
 /** Refuses a promise or an async iterable, which would look like an object without keys. */
-function pairsOf(entries: Entries): Iterable<readonly [Bytes, Bytes]> {
+function checkEntries(entries: Entries): void {
   if (typeof entries !== 'object' || entries === null) {
     throw invalidArgument(
       'entries',
       `entries is of type ${entries === null ? 'null' : typeof entries}; ${ENTRIES_ALLOWED}`,
     );
   }
-  if (Symbol.iterator in entries) return entries;
-  if (Symbol.asyncIterator in entries || typeof entries['then'] === 'function') {
+  if (!(Symbol.iterator in entries) && (Symbol.asyncIterator in entries || typeof entries['then'] === 'function'))
     throw invalidArgument('entries', `entries is a promise or an async iterable; ${ENTRIES_ALLOWED}`);
-  }
-  return Object.entries(entries);
 }
 
 function entryOf(key: Bytes, given: Bytes, prefix: KeyPrefix): Entry {

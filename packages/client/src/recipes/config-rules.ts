@@ -108,7 +108,7 @@ export class ConfigRules {
       throw invalidArgument('name', `unknown setting ${String(name)}; allowed: ${allowed}`);
     }
     if (typeof this.#defaults.get(name) !== 'string') return encodeJson(value, strictJson);
-    const hasText = typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value);
+    const hasText = !/^(undefined|null|NaN|\[object .*)$/.test(String(value));
     if (typeof value === 'string' || (hasText && this.#schema === undefined)) return String(value);
     throw invalidArgument('value', `${this.#prefix}${name} is ${show(value)}; allowed: a string, like its default`);
   }

@@ -4,14 +4,16 @@
  */
 import { invalidArgument } from '../../base/errors.js';
 
+type Handler<Job> = { run: (job: Job) => unknown; signal: AbortSignal | undefined; refused?: AbortSignal };
+
 const MESSAGE =
-  'the handler has a second parameter and returns no promise, but work() passes no callback; the job stays in the queue. Write async (job) => { … }, or pass promisify(handler) from node:util';
+  'the handler has a second parameter and returns no promise, but work() passes no callback; the job stays in the queue. Remove that parameter and return a promise, or pass promisify(handler) from node:util';
 
 /**
  * Returns the worker's handler and signal, and `refused`, which aborts with the error for `work`. A job that throws the
  * signal's reason is given back, and keeps its attempts.
  */
-export function refusingCallbacks<Job>(given: (job: Job) => unknown, signal: AbortSignal | undefined) {
+export function refusingCallbacks<Job>(given: (job: Job) => unknown, signal: AbortSignal | undefined): Handler<Job> {
   if (given.length < 2) return { run: given, signal };
   const refusal = new AbortController();
   const stop = AbortSignal.any(signal === undefined ? [refusal.signal] : [refusal.signal, signal]);

@@ -84,11 +84,8 @@ export class Holder {
   /** The lease for the next take. */
   async lease(prefix: string): Promise<SharedLease> {
     if (this.#current?.lease.signal.aborted !== false || this.#current.prefix !== prefix) {
-      this.#current = {
-        lease: await this.#deps.leaseForJobs({ ttl: checkedMs(this.#timeoutMs), key: prefix }),
-        prefix,
-        jobs: 0,
-      };
+      const lease = await this.#deps.leaseForJobs({ ttl: checkedMs(this.#timeoutMs), key: prefix });
+      this.#current = { lease, prefix, jobs: 0 };
     }
     return this.#current;
   }

@@ -1,6 +1,7 @@
 /** Reads the fields of a JSON body, and says which one is wrong. */
+import { TIMESTAMP_MIN } from '@kvorum/client/internal/base/quantity.js';
 import { refused, refusedWith } from '../../service/refused.js';
-import { parseTtl, TIMESTAMP_MIN } from './query.js';
+import { parseTtl } from './query.js';
 
 /** One JSON object of the request. Its fields are consumed one by one; any left at the end are unknown. */
 export class Fields {

@@ -1,6 +1,6 @@
 /** Strict parser for query strings: each route lists its parameters, and others are errors. */
 import { Buffer } from 'node:buffer';
-import { readMs, readMsWithUnit } from '@kvorum/client/internal/base/quantity.js';
+import { readMs, readMsWithUnit, TIMESTAMP_MIN } from '@kvorum/client/internal/base/quantity.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { KvorumError } from '@kvorum/protocol';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -20,9 +20,6 @@ export type QueryOf<Parsers extends Record<string, Parser<unknown>>> = {
 };
 
 const noQuery = {};
-
-/** September 2001, in milliseconds since 1970. */
-export const TIMESTAMP_MIN = 1e12;
 
 /** True if the query has this parameter, with any value. */
 export function mentions(queryText: string | undefined, name: string): boolean {
