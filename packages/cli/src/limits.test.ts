@@ -47,7 +47,7 @@ test('a committed transaction is reported as committed, whatever its input and i
   for (const [stdin, out] of [
     ['\nput a 1\nget big', `big\t"${'\\u0001'.repeat(requestBytesMax - 3)}"\nok, revision 3\n`],
     ['\ufeff{"then":[{"set":"a","value":"1"}]}', 'ok, revision 4\n'],
-    ['{"if":null,"then":[{"set":"a","value":"1"}]}', 'ok, revision 5\n'],
+    ['{"else":null,"then":[{"set":"a","value":"1"}]}', 'ok, revision 5\n'],
   ] as const) {
     const ran = await run(['txn', '-', ...at], { stdin });
     assert.deepEqual([ran.code, ran.err, ran.out === out], [0, '', true], stdin);

@@ -197,7 +197,7 @@ export const errorTable = {
    */
   KEY_HAS_LEASE: { http: 409, grpc: 9, retryable: false, isResult: true },
   /**
-   * The value to increment is not an integer in decimal digits.
+   * An incremented value is no integer, or a compared one no number.
    * @advice Set the key to a number, or delete it.
    */
   NOT_A_NUMBER: { http: 409, grpc: 9, retryable: false, isResult: true },
