@@ -55,7 +55,7 @@ test('other forms of these kinds are refused, too', () => {
   for (const value of [
     ...[new ArrayBuffer(1), new Float32Array(1), new DataView(new ArrayBuffer(1)), new Blob(['a']), new Response('a')],
     ...[new WeakMap(), new Set([1]).values(), new (class extends Money {})(), runInNewContext('new TypeError()')],
-    { toJSON: () => ({ roles: new Set() }) },
+    ...[{ toJSON: () => ({ roles: new Set() }) }, 1n],
   ])
     assert.throws(() => encodeJson({ value }, true), { code: 'INVALID_ARGUMENT', message: /^value\.value/ });
 });

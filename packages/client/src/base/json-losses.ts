@@ -20,6 +20,7 @@ const problems: Readonly<Record<string, string>> = {
   hidden: 'has no public fields, so JSON turns it into {}; store a plain object, or give its class a toJSON method',
   integer:
     'is a stored integer whose digits JavaScript would change; edit the text with update(), or store it as a string',
+  bigint: 'is a BigInt, which JSON cannot hold; store it as a string',
   NaN: 'is NaN, which JSON turns into null; check how it was computed',
   Infinity: 'is infinite, which JSON turns into null; store a finite number, or null',
 };
@@ -66,6 +67,7 @@ export function lossOfWriting(given: unknown, name: string | number = '', depth 
   const value = formOf(given, name);
   if (typeof value === 'number' && !Number.isFinite(value))
     return { kind: Number.isNaN(value) ? 'NaN' : 'Infinity', path: [] };
+  if (typeof value === 'bigint' && !('toJSON' in Object(value))) return { kind: 'bigint', path: [] };
   if (typeof value !== 'object' || value === null || depth >= DEPTH_MAX) return undefined;
   const isArray = Array.isArray(value);
   const kind = isArray || Object.getPrototypeOf(value) === Object.prototype ? undefined : lostKindOf(value);

@@ -65,6 +65,8 @@ export function encodeJson(value: unknown, isStrict: boolean, onLoss?: (error: C
     reportLoss(lossOfWriting(value), isStrict, onLoss);
     return text;
   }
+  // No other cause is searched for: a cycle would make the search very slow.
+  if (String(cause).includes('BigInt')) reportLoss(lossOfWriting(value), true);
   const why = cause instanceof Error ? `: ${cause.message}` : '';
   throw new ClientError(
     'INVALID_ARGUMENT',

@@ -129,7 +129,7 @@ function listedGrants(keyspace: string, before: string): Map<string, Grant[]> {
       const name = keyspace === 'default' || what === '`rateLimit`' ? 'n' : '{n}';
       const grants = [...prefixes.matchAll(/`(.+?)`/g)].flatMap(([, listed = '']) =>
         [...new Set(['60000', '3600000'].map((ms) => listed.replace('MS', ms)))].map((prefix): Grant => {
-          const own = prefix.replace('NAME', name).replace('PREFIX', CONFIG);
+          const own = prefix.replace('NAME', name).replace('PREFIX', CONFIG).replace('BASE', 'unstorage');
           return { access: right === 'read' ? 'read' : 'readwrite', keyspace, prefix: before + own };
         }),
       );

@@ -7,6 +7,9 @@ type Done = (error?: Error) => void;
 
 for (const [name, handler] of Object.entries({
   later: (_job: unknown, _done: Done): void => undefined,
+  'from an async function': async (_job: unknown, done: Done): Promise<void> => {
+    setImmediate(done);
+  },
   'at once': (_job: unknown, done: Done): void => done(),
 })) {
   for (const concurrency of [1, 2, 8]) {
@@ -22,6 +25,14 @@ for (const [name, handler] of Object.entries({
     });
   }
 }
+
+test('an async handler may have an optional second parameter', async (t) => {
+  const { queue } = await start(t);
+  await queue.add(1);
+  const stop = new AbortController();
+  await queue.work(async (_job: unknown, reason?: string) => stop.abort(reason), { signal: stop.signal });
+  assert.deepEqual(await queue.counts(), { waiting: 0, delayed: 0, active: 0, dead: 0 });
+});
 
 test('with promisify, such a handler finishes and fails jobs, and the signal stops its worker', async (t) => {
   const { kv, queue } = await start(t);

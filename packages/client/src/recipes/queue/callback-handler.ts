@@ -6,8 +6,10 @@ import { invalidArgument } from '../../base/errors.js';
 
 type Handler<Job> = { run: (job: Job) => unknown; signal: AbortSignal | undefined; refused?: AbortSignal };
 
+/** An async function always returns a promise, so only the name of its parameter shows what it expects. */
+const ASYNC_WITH_CALLBACK = /^async[^(]*\([^()]*,\s*(done|cb|callback)\s*\)/;
 const MESSAGE =
-  'the handler has a second parameter and returns no promise, but work() passes no callback; the job stays in the queue. Remove that parameter and return a promise, or pass promisify(handler) from node:util';
+  'the handler seems to expect a callback as its second parameter, but work() passes none; the job stays in the queue. Remove that parameter and return a promise, or pass promisify(handler) from node:util';
 
 /**
  * Returns the worker's handler and signal, and `refused`, which aborts with the error for `work`. A job that throws the
@@ -15,6 +17,7 @@ const MESSAGE =
  */
 export function refusingCallbacks<Job>(given: (job: Job) => unknown, signal: AbortSignal | undefined): Handler<Job> {
   if (given.length < 2) return { run: given, signal };
+  if (ASYNC_WITH_CALLBACK.test(String(given))) throw invalidArgument('run', MESSAGE);
   const refusal = new AbortController();
   const stop = AbortSignal.any(signal === undefined ? [refusal.signal] : [refusal.signal, signal]);
   const run = (job: Job): unknown => {

@@ -101,7 +101,7 @@ test('a result that is too large or no JSON is reported, and its job is done', a
     errors.map((error) => error.replace('ClientError: the job is done, but its result was not stored: ', '')),
     [
       'it has 1048577 bytes as JSON; allowed: up to 1048576 bytes. Store the data elsewhere, and refer to it',
-      "a value of type bigint can't be written as JSON: Do not know how to serialize a BigInt",
+      'value is a BigInt, which JSON cannot hold; store it as a string',
       "a value of type function can't be written as JSON",
     ],
   );
