@@ -4,7 +4,7 @@
 import { fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { startNode } from '../packages/server/dist/index.js';
+import { startServer } from '../packages/server/dist/index.js';
 import { usedBy } from './lib/cpu.mjs';
 import { keyAt, makeKeys, VALUE } from './lib/puts.mjs';
 import { figure, median } from './lib/report.mjs';
@@ -56,7 +56,7 @@ function inProcess(...args) {
 }
 
 function startOn(path) {
-  return startNode({ dataDir: path, clientAddress: 'off' });
+  return startServer({ dataDir: path, clientAddress: 'off' });
 }
 
 async function fill(path) {

@@ -16,7 +16,7 @@ const ROWS = {
   'nested transactions': ['core/src/kv/transaction.ts', 'TRANSACTION_DEPTH_MAX'],
   'keys that the reads of a transaction return': ['server/src/service/operations/transactions.ts', 'ROWS_MAX'],
   'data that the reads of a transaction return': ['server/src/service/operations/transactions.ts', 'BYTES_MAX'],
-  "rows of one answer of [etcd's API](etcd.md)": ['server/src/service/read-turns.ts', 'ANSWER_BYTES_MAX'],
+  "rows of one answer of [etcd's API](etcd.md)": ['server/src/service/read-scheduler.ts', 'ANSWER_BYTES_MAX'],
   'a gRPC request message': ['server/src/api/grpc/limits.ts', 'MESSAGE_BYTES_MAX'],
   'keys in one answer of `GetLease`': ['server/src/api/grpc/limits.ts', 'LEASE_KEYS_BYTES_MAX'],
   'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'HEADER_BYTES_MAX'],

@@ -20,7 +20,8 @@ if (commit === undefined) throw new Error('usage: node scripts/make-application-
 const { folder, script, problem } = await prepareOldVersion(commit);
 if (problem !== undefined) throw new Error(problem);
 const load = (part, path) => import(join(folder, 'packages', part, 'dist', path));
-const { startNode } = await load('server', 'node/start.js');
+// Up to 0.6.0, it is called startNode.
+const { startNode, startServer = startNode } = await load('server', 'node/start.js');
 const { connect } = await load('client', 'index.js');
 const { kvorumStore } = await load('client', 'adapters/express-session.js');
 const { KvorumRateLimitStore } = await load('client', 'adapters/express-rate-limit.js');
@@ -189,7 +190,7 @@ async function write(node, part) {
 }
 
 writeFileSync(rootPasswordFile, PASSWORD, { mode: 0o600 });
-const first = await startNode(options, { savePace: { lookMs: 50, keysMin: 1, partBytes: 1024, pauseMs: 0 } });
+const first = await startServer(options, { savePace: { lookMs: 50, keysMin: 1, partBytes: 1024, pauseMs: 0 } });
 await first.ready();
 await kvorum(first, 'keyspace create plain --replicas 1');
 await kvorum(first, 'keyspace create sharded --replicas 1 --shards 2');
@@ -208,7 +209,7 @@ while (readdirSync(dataDir, { recursive: true }).filter((path) => path.endsWith(
 await first.close();
 
 // Without a look, the indexes stay although they are small.
-const node = await startNode(options, {
+const node = await startServer(options, {
   flushPolicy: { rows: 1_000_000, bytes: 1 << 30, ageMsMax: 86_400_000 },
   savePace: { lookMs: 86_400_000 },
 });

@@ -6,8 +6,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { executeOf } from '../packages/server/dist/node/kvorum-node.js';
-import { startNode } from '../packages/server/dist/node/start.js';
+import { executeOf } from '../packages/server/dist/node/server.js';
+import { startServer } from '../packages/server/dist/node/start.js';
 import { createKv } from '../packages/server/dist/service/kv-facade.js';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 
@@ -19,7 +19,7 @@ function put(node, text) {
   return createKv(executeOf(node), 'kept').put(bytes, bytes);
 }
 
-const first = await startNode(options);
+const first = await startServer(options);
 await first.ready();
 for (const name of ['dropped', 'kept']) await first.cluster.keyspaces.create(name, { replicas: 1 });
 await put(first, 'flushed');
@@ -27,7 +27,7 @@ await first.cluster.keyspaces.drop('dropped');
 while (existsSync(join(dataDir, 'shards', 'shard-2'))) await sleep(20);
 await first.close();
 
-const node = await startNode(options, { flushPolicy: { rows: 1_000_000, bytes: 1 << 30, ageMsMax: 86_400_000 } });
+const node = await startServer(options, { flushPolicy: { rows: 1_000_000, bytes: 1 << 30, ageMsMax: 86_400_000 } });
 await node.ready();
 await put(node, 'logged');
 writeFixture('placed', readDataFiles(dataDir));

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ReplicaStorage } from '../packages/server/dist/node/replicas/replica-storage.js';
-import { startNode } from '../packages/server/dist/node/start.js';
+import { startServer } from '../packages/server/dist/node/start.js';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'kvorum-fixture-'));
-const node = await startNode({
+const node = await startServer({
   dataDir,
   clusterName: 'fixture',
   clientAddress: 'off',

@@ -26,7 +26,11 @@ const load = (part, path) => import(pathOf(part, path));
 const { createRealEnv } = await load('server', 'env/real-env.js');
 const { silentLog } = await load('server', 'env/silent-log.js');
 const { MemoryNetwork } = await load('server', 'env/testing/memory-network.js');
-const { startNode } = await load('server', existsSync(pathOf('server', 'node.js')) ? 'node.js' : 'node/start.js');
+// Up to 0.6.0, it is called startNode.
+const { startNode, startServer = startNode } = await load(
+  'server',
+  existsSync(pathOf('server', 'node.js')) ? 'node.js' : 'node/start.js',
+);
 
 const { restoreBackup } = await load('server', 'index.js');
 const { optionTable } = await load('server', 'options/option-table.js');
@@ -83,7 +87,7 @@ function start(id, deps) {
   const inspect = (_, store) => {
     if (id === 1) rights = store;
   };
-  return startNode(optionsOf(id), { env, inspect, ...deps });
+  return startServer(optionsOf(id), { env, inspect, ...deps });
 }
 
 async function backupOf(node, options) {
@@ -116,10 +120,9 @@ async function writeRecipes(node, part) {
   const { Client } = await load('client', 'client.js');
   const { resolveClientOptions } = await load('client', 'base/options.js');
   const { ADDRESS, ownClientDeps } = await load('server', 'embedded/own-client.js');
-  // Older commits have no `executeOf`, and take `kv`.
-  const { executeOf } = existsSync(pathOf('server', 'node/kvorum-node.js'))
-    ? await load('server', 'node/kvorum-node.js')
-    : {};
+  // Older commits have another file, or no `executeOf`, and take `kv`.
+  const file = ['node/server.js', 'node/kvorum-node.js'].find((name) => existsSync(pathOf('server', name)));
+  const { executeOf } = file === undefined ? {} : await load('server', file);
   const execute = executeOf?.(node);
   const deps = ownClientDeps({ execute, kv: node.kv, info: node, env: createRealEnv({ log: silentLog }) });
   const kv = new Client(deps, [ADDRESS], resolveClientOptions({}));

@@ -19,7 +19,8 @@ const peerPorts = await freePorts(3);
 const lockstep = await Lockstep.install();
 process.once('disconnect', () => process.exit());
 
-const { startNode } = await importFrom('server', 'index.js');
+// Up to 0.6.0, it is called startNode.
+const { startNode, startServer = startNode } = await importFrom('server', 'index.js');
 const { createRealEnv } = await importFrom('server', 'real-env.js');
 const { silentLog } = await importFrom('server', 'silent-log.js');
 const { lmdbStoreKind } = await importFrom('server', 'lmdb-revision-store.js');
@@ -53,7 +54,7 @@ async function startNodes() {
   const start = (nodeId) => {
     const env = { ...createRealEnv({ log: silentLog }), random: createSeededRandom(nodeId) };
     const options = { nodeId, peers, dataDir: join(folder, `${nodeId}`), clientAddress: '127.0.0.1:0' };
-    return startNode(options, { env: { ...env, disk: orderedDisk(env.disk) }, storeKind });
+    return startServer(options, { env: { ...env, disk: orderedDisk(env.disk) }, storeKind });
   };
   const all = await lockstep.run(Promise.all([1, 2, 3].map(start)));
   await lockstep.pass(REST_MS);

@@ -2,7 +2,7 @@
  * One node of a measured cluster. Ends on request or with its parent. Between the messages `begin` and `end` it
  * measures its event loop and memory. It answers `memory` with its resident set and the size of its indexes.
  */
-import { dedicateHeap, startNode } from '../../packages/server/dist/index.js';
+import { dedicateHeap, startServer } from '../../packages/server/dist/index.js';
 import { sampleLoopDelay } from './loop-delay.mjs';
 
 // As in `kvorum serve`.
@@ -38,7 +38,7 @@ try {
   const inspect = (loop) => {
     shards = loop;
   };
-  const node = await startNode(JSON.parse(process.argv[2]), { inspect });
+  const node = await startServer(JSON.parse(process.argv[2]), { inspect });
   process.send({ clientAddress: node.clientAddress });
   const end = async () => {
     await node.close();

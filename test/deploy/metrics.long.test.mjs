@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { startNode } from '../../packages/server/dist/index.js';
+import { startServer } from '../../packages/server/dist/index.js';
 import { queueMetricRows } from '../../packages/server/dist/ops/queue-metric-rows.js';
 import { root } from '../../scripts/lib/root.mjs';
 
@@ -15,7 +15,7 @@ const ADDED = ['job', 'instance', 'namespace', 'le'];
 /** The metrics of a node in a cluster, with their label names. */
 async function scrape(t) {
   const anyPort = '127.0.0.1:0';
-  const node = await startNode({
+  const node = await startServer({
     storage: 'memory',
     bootstrap: true,
     clientAddress: anyPort,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { startNode } from '../../packages/server/dist/node/start.js';
+import { startServer } from '../../packages/server/dist/node/start.js';
 import { createChance } from '../lib/chance.mjs';
 import { ApiClient } from './etcd/api-client.mjs';
 import { RandomRequests } from './etcd/random-requests.mjs';
@@ -174,7 +174,7 @@ class Comparison {
 test('random requests get the same answers, events and hashes as from etcd', { skip }, async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'kvorum-etcd-'));
   const server = await startEtcd(program, folder);
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const clients = [node.status().clientAddress.split(':').at(-1), server.port].map(
     (port) => new ApiClient(Number(port)),
   );

@@ -12,7 +12,7 @@ import { KvorumRateLimitStore } from '@kvorum/client/internal/adapters/express-r
 import { kvorumStore } from '@kvorum/client/internal/adapters/express-session.js';
 import { KeyvKvorum } from '@kvorum/client/internal/adapters/keyv.js';
 import kvorumDriver from '@kvorum/client/internal/adapters/unstorage.js';
-import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
+import { type StartOptions, startServer } from '@kvorum/server/internal/node/start.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
 import { fixturesUrl, readFixture, unpackFiles } from '@kvorum/server/internal/testing/fixtures.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
@@ -118,7 +118,7 @@ async function requireImported(t: TestContext, fixture: Fixture, callOf: (keyspa
 async function start(t: TestContext, options: StartOptions) {
   const loops: ShardLoop[] = [];
   const inspect = (loop: ShardLoop): void => void loops.push(loop);
-  const node = await startNode(
+  const node = await startServer(
     { ...options, clientAddress: '127.0.0.1:0', diskReserveBytes: 0 },
     { inspect, savePace },
   );

@@ -96,7 +96,7 @@ for (const [file, name, table] of [
 
 async function program(): Promise<Command> {
   const { terminal } = createTestTerminal();
-  const deps = { terminal, loadStartNode: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
+  const deps = { terminal, loadStartServer: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
   return createProgram(terminal, await loadCommands(deps, undefined), false);
 }
 

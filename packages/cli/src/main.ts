@@ -7,11 +7,11 @@ import { processTerminal } from './terminal.js';
 const output = guardOutput();
 const code = await runProgram(process.argv.slice(2), {
   terminal: processTerminal(output),
-  loadStartNode: async ({ tuneV8 }) => {
+  loadStartServer: async ({ tuneV8 }) => {
     // First, because loading the server would already grow the young generation.
     if (tuneV8) (await import('@kvorum/server/internal/env/dedicated-heap.js')).dedicateHeap();
-    const { startNode } = await import('@kvorum/server');
-    return startNode;
+    const { startServer } = await import('@kvorum/server');
+    return startServer;
   },
   nodeScript: fileURLToPath(import.meta.url),
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect, type Kv } from '@kvorum/client';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import { type KvorumNode, startNode } from '@kvorum/server';
+import { type Server, startServer } from '@kvorum/server';
 import { startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from './testing/run.js';
@@ -43,7 +43,7 @@ test('backup and restore: a new node has the keys of the backup, and none that c
   const later = await client.set('later', '');
   await kvorum('restore', file, '--data-dir', dataDir);
 
-  const node = await startNode({ ...options, dataDir });
+  const node = await startServer({ ...options, dataDir });
   t.after(() => node.close());
   const restored = await clientOf(t, [node]);
   await requireFilled(restored);
@@ -72,14 +72,14 @@ async function started(t: TestContext, size: number) {
   return { cluster, client, flags: ['-e', addressesOf(nodes), '--timeout', `${WAIT_MS}ms`] };
 }
 
-async function clientOf(t: TestContext, nodes: readonly KvorumNode[]) {
+async function clientOf(t: TestContext, nodes: readonly Server[]) {
   await Promise.all(nodes.map((node) => node.ready(WAIT_MS)));
   const client = await connect(addressesOf(nodes), { timeoutMs: WAIT_MS });
   t.after(() => client.close());
   return client;
 }
 
-function addressesOf(nodes: readonly KvorumNode[]): string {
+function addressesOf(nodes: readonly Server[]): string {
   return nodes.map(({ clientAddress }) => clientAddress).join();
 }
 

@@ -68,7 +68,7 @@ test('put, whose name is in no list, loads only the commands that write', async 
 
 test('the list of names has all names and aliases of the commands', async () => {
   const { terminal } = createTestTerminal();
-  const deps = { terminal, loadStartNode: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
+  const deps = { terminal, loadStartServer: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
   for (const { names, load } of commandGroups) {
     if (names === undefined) continue;
     const commands = await load(deps);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import type { Client } from './client.js';
 import { createClient } from './connect.js';
 
@@ -15,7 +15,7 @@ test('a client opens no connection and starts no timer before its first call', a
 
 test('any call can be the first, also under fake timers', async (t) => {
   t.mock.timers.enable();
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.cluster.keyspaces.create('shop', { shards: 2 });
   const firstCalls: [(kv: Client) => Promise<unknown>, unknown][] = [

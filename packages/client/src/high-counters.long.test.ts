@@ -7,8 +7,8 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Log } from '@kvorum/server/internal/env/env.js';
 import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
-import { startNode } from '@kvorum/server/internal/node/start.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
+import { startServer } from '@kvorum/server/internal/node/start.js';
 import { restoreFrom } from '@kvorum/server/internal/recovery/restore.js';
 import { backupOrigin } from '@kvorum/server/internal/storage/directory/restored-cluster-id.js';
 import { verifyParts } from '@kvorum/server/internal/storage/snapshots/verify-backup.js';
@@ -23,7 +23,7 @@ const NODE_IDS = [1, 2, 3];
 
 /** Creates three data directories. Resolves with the function that starts a node. */
 async function agedCluster(t: TestContext, bound: number, lines: string[]) {
-  const empty = await startNode({ storage: 'memory', clientAddress: 'off' });
+  const empty = await startServer({ storage: 'memory', clientAddress: 'off' });
   t.after(() => empty.close());
   const { content, ofDefault } = await verifyParts((await empty.kv.backup()).chunks);
   assert.ok(ofDefault !== undefined);
@@ -55,14 +55,14 @@ async function agedCluster(t: TestContext, bound: number, lines: string[]) {
     const env = createRealEnv({ log });
     const aheadMs = ageMs - env.clock.nowMs();
     const clock = { ...env.clock, nowMs: () => env.clock.nowMs() + aheadMs };
-    const node = await startNode(optionsOf(nodeId), { env: { ...env, clock } });
+    const node = await startServer(optionsOf(nodeId), { env: { ...env, clock } });
     t.after(() => node.close());
     return node;
   };
 }
 
 /** Repeats the write if the leader changes; the session makes that safe. */
-async function incrementOnce(node: KvorumNode, id: number, sequence: number, firstUnacknowledged: number) {
+async function incrementOnce(node: Server, id: number, sequence: number, firstUnacknowledged: number) {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await node.kv.increment(Buffer.from('count'), { session: { id, sequence, firstUnacknowledged } });

@@ -12,7 +12,7 @@ import { Dispatcher } from './calls/dispatcher.js';
 import { type CallOptions, timeoutOf } from './kv/call-options.js';
 import type { Leases } from './kv/leases.js';
 import { OpenLists } from './kv/open-lists.js';
-import { Turns } from './kv/turns.js';
+import { KeyedMutex } from './kv/keyed-mutex.js';
 import type { VerbDeps } from './kv/verb-deps.js';
 import { Resolver } from './servers/resolver.js';
 import type { Servers } from './servers/servers.js';
@@ -40,7 +40,7 @@ export class KeyspaceParts {
   readonly dispatcher: Dispatcher;
   readonly openLists: OpenLists;
   readonly watches: Watches;
-  readonly turns: Turns;
+  readonly turns: KeyedMutex;
   /** For calls that only the client's close ends. */
   readonly verbs: VerbDeps;
 
@@ -55,7 +55,7 @@ export class KeyspaceParts {
     this.dispatcher = dispatcher;
     this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
     this.watches = new Watches(upkeep, servers, options);
-    this.turns = new Turns(deps.clock);
+    this.turns = new KeyedMutex(deps.clock);
     const untilLevel: VerbDeps['untilLevel'] = (level, limitMs, signal) =>
       servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
     const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import { startNode as startServerNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
 import type { ClientClock } from './base/deps.js';
 import { resolveClientOptions } from './base/options.js';
@@ -15,7 +15,7 @@ import { follow } from './testing/kv-steps.js';
 import { inspected, keyspacesOf, reportEscapes } from './testing/requested-keys.js';
 
 test('the client implements the interface', async (t) => {
-  const node = await startServerNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const client = await connect(node.clientAddress ?? '');
   t.after(() => client.close());
@@ -29,7 +29,7 @@ test('the embedded node returns the same', async (t) => {
 });
 
 test('the result of prefix() returns the same, and none of its requests reaches a key outside the prefix', async (t) => {
-  const node = await startServerNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const seeds = [node.clientAddress ?? ''];
   const deps = createNodeDeps({ ...resolveClientOptions({}), seeds, tls: undefined });
@@ -52,7 +52,7 @@ test('so does the result of prefix() on an embedded node', async (t) => {
 });
 
 test('the result of keyspace() returns the same, and each of its requests names the keyspace and its id', async (t) => {
-  const node = await startServerNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.cluster.keyspaces.create('app');
   const seeds = [node.clientAddress ?? ''];

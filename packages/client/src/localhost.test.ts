@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect } from './connect.js';
 
@@ -15,7 +15,7 @@ test('nodes at localhost find each other, and can be reached at each of its addr
   const [gossip, peer] = [ports.slice(0, 3), ports.slice(3)];
   const nodes = await Promise.all(
     [0, 1, 2].map((at) =>
-      startNode({
+      startServer({
         storage: 'memory',
         clientAddress: 'localhost:0',
         peerAddress: `localhost:${peer[at]}`,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect } from './connect.js';
 import { failure } from './testing/client-error.js';
@@ -11,7 +11,7 @@ test('without a quorum, a write fails with the reason, and is reported as not do
   ignorePauses(t);
   const [own, ...dead] = (await freePorts(5)).map((port) => `127.0.0.1:${port}`);
   const peers = { 1: own ?? '', 2: dead[0] ?? '', 3: dead[1] ?? '' };
-  const node = await startNode({ nodeId: 1, peers, storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ nodeId: 1, peers, storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const target = [dead[2] ?? '', node.status().clientAddress ?? '', dead[3] ?? ''];
   for (const session of [true, false]) {

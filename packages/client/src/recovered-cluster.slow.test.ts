@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { applyRecovery, type KvorumNode, startNode, type StartOptions } from '@kvorum/server';
+import { applyRecovery, type Server, startServer, type StartOptions } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { connect } from './connect.js';
@@ -13,11 +13,11 @@ test('a client finds the nodes that join after a recovery, although the lost nod
   const ports = await freePorts(8);
   const address = (at: number): string => `127.0.0.1:${ports[at]}`;
   const peers = { 1: address(1), 2: address(2), 3: address(3) };
-  const nodes = new Map<number, KvorumNode>();
-  const start = async (id: number, options: StartOptions = { nodeId: id, peers }): Promise<KvorumNode> => {
+  const nodes = new Map<number, Server>();
+  const start = async (id: number, options: StartOptions = { nodeId: id, peers }): Promise<Server> => {
     const small = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, heartbeatMs: 20, electionTimeoutMs: 150 };
     const common = { clientAddress: address(3 + id), ...small };
-    const node = await startNode({ dataDir: join(root, String(id)), gossipPreset: 'local', ...common, ...options });
+    const node = await startServer({ dataDir: join(root, String(id)), gossipPreset: 'local', ...common, ...options });
     nodes.set(id, node);
     return node;
   };

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { inspect } from 'node:util';
 import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
-import { restoreBackup, startNode } from '@kvorum/server';
+import { restoreBackup, startServer } from '@kvorum/server';
 import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
 import { createRealRandom } from '@kvorum/server/internal/env/real-random.js';
@@ -143,7 +143,7 @@ test('a client signs in to its restored cluster, and its workers go on', async (
   const root = await temporaryDirectory();
   const [clientAddress, peerAddress] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const small = { clientAddress, peerAddress, diskReserveBytes: 0, walSegmentBytes: 1 << 20, drainTimeoutMs: 0 };
-  let node = await startNode({ ...small, dataDir: join(root, 'old') });
+  let node = await startServer({ ...small, dataDir: join(root, 'old') });
   const rights = rightsOf(t, clientAddress);
   await rights.enable();
   const kv = (await rights.connect(await rights.addUser('ann', [all], PASSWORD))).prefix('app/');
@@ -158,7 +158,7 @@ test('a client signs in to its restored cluster, and its workers go on', async (
   const stop = new AbortController();
   const working = kv.queue('q').work(() => stop.abort(), { signal: stop.signal, onError: () => undefined });
   await node.close();
-  node = await startNode(restored);
+  node = await startServer(restored);
   await assert.rejects(watch.next(), { code: 'HISTORY_CHANGED' });
   assert.equal((await kv.get('a'))?.text(), 'kept');
   await assert.rejects(rights.connect({}), { code: 'UNAUTHENTICATED' });

@@ -1,7 +1,7 @@
 /** Servers that advertise addresses where packets are dropped, such as behind a port-forward, a NAT or a firewall. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { silentPort } from '@kvorum/server/internal/testing/silent-port.js';
 import { connect, createClient } from './connect.js';
@@ -12,7 +12,7 @@ test('no call waits for an address that does not answer', async (t) => {
   const peers = Object.fromEntries(others.map((address, at) => [at + 1, address]));
   const nodes = await Promise.all(
     [1, 2, 3].map(async (nodeId) =>
-      startNode({
+      startServer({
         nodeId,
         peers,
         storage: 'memory',

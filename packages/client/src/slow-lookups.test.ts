@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { HELD_NAME, holdLookups } from '@kvorum/grpc/internal/node/testing/held-lookups.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect, createClient } from './connect.js';
 import { createNodeDeps } from './node/node-deps.js';
@@ -12,7 +12,7 @@ import { createNodeDeps } from './node/node-deps.js';
 const IN_LOOKUP = /; timed out during the DNS lookup for held\.invalid:\d+; check the name servers$/;
 
 async function start(t: TestContext) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   const address = node.clientAddress ?? assert.fail();

@@ -49,7 +49,7 @@ function pagesOf(me: Me): readonly Page[] {
   return (Object.keys(pages) as Page[]).filter((page) => me.isRoot || mayOpen(page));
 }
 
-interface Place {
+interface Route {
   /** Undefined if the user may open none. */
   readonly page: Page | undefined;
   readonly keys: KeyPlace;
@@ -62,7 +62,7 @@ interface Place {
   readonly state: string | undefined;
 }
 
-function placeOf(hash: string, me: Me): Place {
+function placeOf(hash: string, me: Me): Route {
   const [name, query] = hash.slice(1).split('?');
   const given = new URLSearchParams(query);
   const allowed = pagesOf(me);
@@ -128,7 +128,7 @@ function useCluster(
 }
 
 /** @param place undefined for the sign-in */
-function Pages({ session, place }: { readonly session: Session; readonly place: Place | undefined }): JSX.Element {
+function Pages({ session, place }: { readonly session: Session; readonly place: Route | undefined }): JSX.Element {
   const me = useMe();
   const { cluster, problem, other, runner, isReadOnly } = useCluster(
     place !== undefined && me.abilities.includes('observe'),
@@ -191,7 +191,7 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
 }
 
 interface ContentProps {
-  readonly place: Place;
+  readonly place: Route;
   readonly cluster: Cluster | undefined;
   readonly runner: Runner | undefined;
   readonly onLateFailure: (text: string) => void;

@@ -7,13 +7,13 @@ const WIDTH = 640;
 const HEIGHT = 330;
 const RADIUS = 34;
 
-interface Place {
+interface Point {
   readonly x: number;
   readonly y: number;
 }
 
 /** A node's position does not depend on which node is the leader. */
-function placeOf(at: number, total: number): Place {
+function placeOf(at: number, total: number): Point {
   if (total === 1) return { x: WIDTH / 2, y: HEIGHT / 2 };
   const angle = (2 * Math.PI * at) / total - Math.PI / 2;
   return { x: WIDTH / 2 + Math.cos(angle) * 230, y: HEIGHT / 2 - 12 + Math.sin(angle) * 105 };
@@ -46,9 +46,9 @@ export function Picture({ nodes }: { readonly nodes: readonly Node[] }): JSX.Ele
 }
 
 /** The line from the leader to a node that it replicates to. */
-function Link({ from, to, node }: { readonly from: Place; readonly to: Place; readonly node: Node }): JSX.Element {
+function Link({ from, to, node }: { readonly from: Point; readonly to: Point; readonly node: Node }): JSX.Element {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
-  const at = (distance: number): Place => ({
+  const at = (distance: number): Point => ({
     x: from.x + ((to.x - from.x) * distance) / length,
     y: from.y + ((to.y - from.y) * distance) / length,
   });
@@ -65,7 +65,7 @@ function Link({ from, to, node }: { readonly from: Place; readonly to: Place; re
   );
 }
 
-function Circle({ place, node }: { readonly place: Place; readonly node: Node }): JSX.Element {
+function Circle({ place, node }: { readonly place: Point; readonly node: Node }): JSX.Element {
   const kind = node.isAlive ? (node.isLeader ? 'leader' : node.membership) : 'away';
   return (
     <g class={`node ${kind}`} transform={`translate(${place.x} ${place.y})`}>

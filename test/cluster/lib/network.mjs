@@ -75,7 +75,7 @@ export class Network {
     const link = `node${this.#places.length + FIRST_HOST}`;
     // Keeps the namespace open, and ends when its input closes: with this process at the latest.
     const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
-    const place = new Place(host, link, holder);
+    const place = new Namespace(host, link, holder);
     this.#places.push(place);
     await Promise.race([once(holder.stdout, 'data'), once(holder, 'exit')]);
     const peer = ['name', 'eth0', 'netns', String(holder.pid)];
@@ -94,7 +94,7 @@ export class Network {
 }
 
 /** The place of one node: its address, its link to the bridge, and how to start a program there. */
-class Place {
+class Namespace {
   #holder;
   #exited;
 

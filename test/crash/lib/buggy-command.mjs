@@ -6,14 +6,14 @@ import { fileURLToPath } from 'node:url';
 import { guardOutput } from '../../../packages/cli/dist/process-output.js';
 import { runProgram } from '../../../packages/cli/dist/program.js';
 import { processTerminal } from '../../../packages/cli/dist/terminal.js';
-import { startNode } from '../../../packages/server/dist/index.js';
+import { startServer } from '../../../packages/server/dist/index.js';
 import { BUGS } from './bugs.mjs';
 
 const testing = BUGS.get(process.env.KVORUM_TEST_SWITCH);
 const output = guardOutput();
 const code = await runProgram(process.argv.slice(2), {
   terminal: processTerminal(output),
-  loadStartNode: () => Promise.resolve((options) => startNode(options, { testing })),
+  loadStartServer: () => Promise.resolve((options) => startServer(options, { testing })),
   nodeScript: fileURLToPath(import.meta.url),
 });
 await output.exit(code);

@@ -1,5 +1,5 @@
 // A whole node, as started by `kvorum serve`, as a member of a mixed cluster.
-import { startNode } from '../../../packages/server/dist/node/start.js';
+import { startServer } from '../../../packages/server/dist/node/start.js';
 import { freePorts } from '../../../packages/server/dist/testing/free-ports.js';
 
 /** For news to reach another member. */
@@ -12,7 +12,7 @@ export const GOSSIP_WAIT = { timeoutMs: 30_000 };
 export async function startWholeNode(t, gossipProtocol) {
   const [port] = await freePorts(1);
   const addresses = { peerAddress: '127.0.0.1:0', clientAddress: '127.0.0.1:0', gossipAddress: `127.0.0.1:${port}` };
-  const node = await startNode({
+  const node = await startServer({
     ...addresses,
     storage: 'memory',
     bootstrap: true,

@@ -7,7 +7,7 @@ import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import fc from 'fast-check';
-import { type KvorumNode, startNode } from '@kvorum/server';
+import { type Server, startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from '../exit-codes.js';
 import { run, start } from '../testing/run.js';
@@ -17,8 +17,8 @@ import { showBytes, showProgress } from '../progress.js';
 const options = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, heartbeatMs: 20, electionTimeoutMs: 100 } as const;
 
 /** The endpoint of a node in memory with 50 writes. */
-async function source(t: TestContext): Promise<{ node: KvorumNode; endpoint: string }> {
-  const node = await startNode({ ...options, storage: 'memory', clientAddress: '127.0.0.1:0' });
+async function source(t: TestContext): Promise<{ node: Server; endpoint: string }> {
+  const node = await startServer({ ...options, storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   for (let i = 0; i < 50; i += 1) await node.put(`key-${i % 10}`, `value-${i}`);
@@ -64,7 +64,7 @@ test('backup, verify, restore on three nodes: keys, old revisions and the next r
   }
   assert.equal(clusterIds.size, 1);
   const nodes = await Promise.all(
-    [1, 2, 3].map((nodeId) => startNode({ ...options, nodeId, peers, dataDir: dirOf(nodeId), clientAddress: 'off' })),
+    [1, 2, 3].map((nodeId) => startServer({ ...options, nodeId, peers, dataDir: dirOf(nodeId), clientAddress: 'off' })),
   );
   t.after(() => Promise.all(nodes.map((node) => node.close())));
   for (const node of nodes) {

@@ -6,7 +6,7 @@ import type { Terminal } from '../terminal.js';
 export interface CommandDeps {
   readonly terminal: Terminal;
   /** Loads the server, which only the commands that run a node need. */
-  readonly loadStartNode: (options: Pick<ProcessOptions, 'tuneV8'>) => Promise<StartNode>;
+  readonly loadStartServer: (options: Pick<ProcessOptions, 'tuneV8'>) => Promise<StartNode>;
   /** The script that runs the nodes of a demo. */
   readonly nodeScript: string;
   /** Called with the exit code. */

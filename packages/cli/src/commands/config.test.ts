@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { requireConfig } from '../config/read-config.js';
 import { exitCodes } from '../exit-codes.js';
 import { runProgram } from '../program.js';
@@ -207,7 +207,11 @@ test('config check refuses the same files as serve, with the same message and ex
     const where = ['--storage', 'memory', '--client-address', 'off', '--peer-address', '127.0.0.1:0'];
     const serve = createTestTerminal();
     const ports = flags.includes('--bootstrap') ? ['--gossip-address', '127.0.0.1:0'] : [];
-    const deps = { terminal: serve.terminal, loadStartNode: () => Promise.resolve(startNode), nodeScript: 'unused' };
+    const deps = {
+      terminal: serve.terminal,
+      loadStartServer: () => Promise.resolve(startServer),
+      nodeScript: 'unused',
+    };
     assert.equal(await runProgram(['serve', ...where, ...ports, ...flags], deps), exitCodes.usage.code, serve.err());
     const [shown = ''] = check.err.split('\n').filter((line) => line.startsWith('kvorum: '));
     assert.ok(serve.err().includes(shown), `${serve.err()} has not ${shown}`);

@@ -1,11 +1,11 @@
 /** `--keyspace` and KVORUM_KEYSPACE, against a real node. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { run } from '../testing/run.js';
 
 async function startWithKeyspace(context: TestContext): Promise<readonly string[]> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   context.after(() => node.close());
   await node.cluster.keyspaces.create('app');
   return ['-e', node.clientAddress ?? ''];

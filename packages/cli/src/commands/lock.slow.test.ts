@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 
@@ -62,7 +62,7 @@ test('after it was suspended for too long, lock says that it lost the lock, and 
 test('in a new history the lock is free, so its command is killed at once, whatever the ttl', async (context) => {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const options = { storage: 'memory', clientAddress: address, peerAddress: '127.0.0.1:0' } as const;
-  let node = await startNode(options);
+  let node = await startServer(options);
   context.after(() => node.close());
   const stubborn = "process.on('SIGTERM', () => {}); setTimeout(() => {}, 30_000); console.log('runs')";
   const args = [bin, 'lock', 'a', '--ttl', '1h', '-e', address, '--', process.execPath, '-e', stubborn];
@@ -71,7 +71,7 @@ test('in a new history the lock is free, so its command is killed at once, whate
   await once(child.stdout, 'data');
   const [said, exit] = [once(child.stderr, 'data'), once(child, 'exit')];
   await node.close();
-  node = await startNode(options);
+  node = await startServer(options);
   const why = 'because the cluster was restored, recovered or emptied';
   assert.equal(String(await said), `kvorum: a was lost, ${why}: stopping ${process.execPath}\n`);
   assert.deepEqual(await exit, [137, null]);

@@ -101,7 +101,7 @@ async function serve(deps: CommandDeps, flags: ServeFlags, defaults: Record<stri
       log.info(
         `V8's flags stay as they are above Node.js ${TUNED_NODE_MAX}; to save CPU and memory, try the option tuneV8`,
       );
-    const startNode = await deps.loadStartNode({ tuneV8 });
+    const startNode = await deps.loadStartServer({ tuneV8 });
     const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
     const runner =
       typeof supervised === 'string' ? (await import('../demo/demo-runner.js')).demoRunner(supervised) : undefined;

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { KvorumError } from '@kvorum/protocol';
-import { type KvorumNode, startNode } from '@kvorum/server';
+import { type Server, startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from '../exit-codes.js';
 import { startFakeKv } from '../testing/fake-kv.js';
@@ -115,8 +115,8 @@ test('a watch continues if any node fails, with each change once', async (contex
   const [port = 0] = await freePorts(6);
   const ids = [1, 2, 3];
   const peers = Object.fromEntries(ids.map((id) => [id, `127.0.0.1:${port + id - 1}`]));
-  const startOne = (nodeId: number): Promise<KvorumNode> =>
-    startNode({
+  const startOne = (nodeId: number): Promise<Server> =>
+    startServer({
       nodeId,
       peers,
       dataDir: join(folder, `node-${nodeId}`),

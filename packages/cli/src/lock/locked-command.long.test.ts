@@ -1,7 +1,7 @@
 /** `kvorum lock` as a real process, with commands of many processes, without and with a terminal. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { family, FAMILY, LOCK, setUp, skip } from '../testing/lock-rig.js';
 
 describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
@@ -22,7 +22,7 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     await rig.pidOf('first');
     const { clientAddress = assert.fail() } = rig.node;
     await rig.node.close();
-    const emptied = await startNode({ storage: 'memory', clientAddress, peerAddress: '127.0.0.1:0' });
+    const emptied = await startServer({ storage: 'memory', clientAddress, peerAddress: '127.0.0.1:0' });
     t.after(() => emptied.close());
     await lock.printed('kvorum: a was lost, because the cluster was restored');
     assert.equal(await lock.code, 137);

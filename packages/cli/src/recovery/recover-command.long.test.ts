@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from '../exit-codes.js';
 import { run } from '../testing/run.js';
@@ -12,7 +12,7 @@ const options = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, clientAddress: 
 /** Creates the data directory of a stopped node with ten keys. */
 async function stopped(): Promise<string> {
   const dataDir = join(await temporaryDirectory(), 'data');
-  const node = await startNode({ ...options, dataDir });
+  const node = await startServer({ ...options, dataDir });
   await node.ready();
   for (let i = 0; i < 10; i += 1) await node.put(`key-${i}`, 'x');
   await node.close();
@@ -61,7 +61,7 @@ test('recover: errors say what to do', async (t) => {
     assert.match(err, message);
   }
   const dataDir = await stopped();
-  const node = await startNode({ ...options, dataDir });
+  const node = await startServer({ ...options, dataDir });
   t.after(() => node.close());
   const { code, err } = await run(['recover', '--plan', '--data-dir', dataDir]);
   assert.equal(code, exitCodes.cannotStart.code);

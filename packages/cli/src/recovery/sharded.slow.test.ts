@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { slotOf } from '@kvorum/protocol';
-import { type KvorumNode, type StartOptions, startNode } from '@kvorum/server';
+import { type Server, type StartOptions, startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from '../testing/run.js';
@@ -11,8 +11,8 @@ import { run } from '../testing/run.js';
 const options = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, heartbeatMs: 20, electionTimeoutMs: 500 } as const;
 const keys = Array.from({ length: 60 }, (_, at) => Buffer.from(`k${at}`));
 
-async function serve(t: TestContext, more: StartOptions): Promise<KvorumNode> {
-  const node = await startNode({ ...options, clientAddress: '127.0.0.1:0', ...more });
+async function serve(t: TestContext, more: StartOptions): Promise<Server> {
+  const node = await startServer({ ...options, clientAddress: '127.0.0.1:0', ...more });
   t.after(() => node.close());
   return node;
 }
@@ -44,7 +44,7 @@ async function threeNodes(t: TestContext) {
   return { nodes, peers, clientAddress, pathOf, kept };
 }
 
-const countOf = async (node: KvorumNode): Promise<number> => (await node.keyspace('a').count()).count;
+const countOf = async (node: Server): Promise<number> => (await node.keyspace('a').count()).count;
 
 test('recover --keyspace asks first, and takes a backup for shards without a copy', async (t) => {
   const {

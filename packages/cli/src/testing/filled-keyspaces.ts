@@ -1,13 +1,13 @@
 /** Real nodes with filled keyspaces, and the commands that kvorum prints for them. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { type KvorumNode, type StartOptions, startNode } from '@kvorum/server';
+import { type Server, type StartOptions, startServer } from '@kvorum/server';
 import { run } from './run.js';
 
 const options = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, heartbeatMs: 20, electionTimeoutMs: 500 } as const;
 
-export async function serve(t: TestContext, more: StartOptions): Promise<KvorumNode> {
-  const node = await startNode({ ...options, clientAddress: '127.0.0.1:0', ...more });
+export async function serve(t: TestContext, more: StartOptions): Promise<Server> {
+  const node = await startServer({ ...options, clientAddress: '127.0.0.1:0', ...more });
   t.after(() => node.close());
   return node;
 }
@@ -22,13 +22,13 @@ export async function type(line: string, exitCode = 0, env: Record<string, strin
 export const lineIn = (output: string, pattern: RegExp): string => pattern.exec(output)?.[1] ?? assert.fail(output);
 
 /** Key `number` of a keyspace has a value of 20 kB that begins with the keyspace's name. */
-export async function fill(node: KvorumNode, name: string, from: number, to: number): Promise<void> {
+export async function fill(node: Server, name: string, from: number, to: number): Promise<void> {
   const numbers = Array.from({ length: to - from }, (_, at) => from + at);
   const value = Buffer.from(name.padEnd(20_000));
   await Promise.all(numbers.map((number) => node.keyspace(name).put(Buffer.from(`${number}`), value)));
 }
 
-export async function contentOf(node: KvorumNode, name: string): Promise<readonly unknown[]> {
+export async function contentOf(node: Server, name: string): Promise<readonly unknown[]> {
   const { count, revision } = await node.keyspace(name).count();
   const { kv } = await node.keyspace(name).get(Buffer.from('0'));
   return [

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { connect } from '@kvorum/client';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { PROCESS_WAIT, script } from './demo-process.js';
 import { hasProc, rowFromProc } from '../lock/process-table.js';
@@ -36,7 +36,7 @@ export const isRunning = (pid: number): boolean => rowFromProc(pid) !== undefine
 
 /** A node, and a folder in which `command` is the script `./job`. */
 export async function setUp(t: TestContext, command: string) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
   const address = node.clientAddress ?? assert.fail();
   const kv = await connect(address);
   const cwd = await temporaryDirectory();

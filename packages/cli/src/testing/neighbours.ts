@@ -6,7 +6,7 @@ import { Agent, get } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import type { TestContext } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import { type StartOptions, startNode } from '@kvorum/server';
+import { type StartOptions, startServer } from '@kvorum/server';
 import { addUser, enable, tokenOf } from '@kvorum/server/internal/rights/testing/closed-node.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
@@ -15,7 +15,7 @@ import { run } from './run.js';
 export async function start(t: TestContext, options: StartOptions = {}, ca?: string) {
   let inner: [ShardLoop, RightsStore] | undefined;
   const ports = { clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' };
-  const node = await startNode(
+  const node = await startServer(
     { storage: 'memory', ...ports, ...options },
     { inspect: (...all) => void (inner = all) },
   );

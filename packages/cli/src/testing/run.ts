@@ -25,7 +25,7 @@ export async function run(
 export function start(args: readonly string[], test: TestTerminal, faults: FakeFaults = {}): Promise<number> {
   return runProgram(args, {
     terminal: test.terminal,
-    loadStartNode: () => Promise.resolve(fakeStartNode(faults)),
+    loadStartServer: () => Promise.resolve(fakeStartNode(faults)),
     nodeScript: 'unused',
   });
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { run } from './run.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 
@@ -27,7 +27,7 @@ export async function makeCertificateFolder(host = '10.0.0.1'): Promise<Certific
 
 /** Starts a node that requires client certificates. Resolves with its address. */
 export async function startTlsNode(context: TestContext, { ca, node: files }: CertificateFolder): Promise<string> {
-  const node = await startNode({
+  const node = await startServer({
     storage: 'memory',
     clientAddress: '127.0.0.1:0',
     peerAddress: '127.0.0.1:0',

@@ -127,7 +127,7 @@ test('commands of other tools work if they mean the same', async (context) => {
 
 test('suggested commands exist, and no real command has a hint', async () => {
   const { terminal } = createTestTerminal();
-  const deps = { terminal, loadStartNode: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
+  const deps = { terminal, loadStartServer: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
   const program = createProgram(terminal, await loadCommands(deps, undefined), false);
   const optionsOf = (command: Command): string[] => command.options.flatMap(({ long }) => long ?? []);
   const suggestions = [...familiarCommands.values(), ...familiarOptions.values()];

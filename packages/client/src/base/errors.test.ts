@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect } from '../connect.js';
 import { ClientError } from './errors.js';
@@ -16,7 +16,7 @@ function printed(error: Error): string {
 
 test('errors print their message, their code and the fields that have a value', async (t) => {
   ignorePauses(t);
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const address = node.clientAddress ?? assert.fail();
   const client = await connect(address);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { connect } from '../connect.js';
 import type { Kv } from '../kv-interface.js';
 import { memoryNode, shardedKeyspace } from '../testing/suite-node.js';
@@ -32,7 +32,7 @@ test('a claim stays below the prefix of its Kv: embedded, remote and sharded', a
 });
 
 test('a claim whose answer is lost returns the same keys, or says that they are compacted', async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const tap = tappedClient(node.clientAddress ?? '');
   t.after(() => tap.client.close());

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import type { Client } from '../client.js';
 import { connect, createClient } from '../connect.js';
@@ -12,7 +12,7 @@ import { TTL_MS_MAX } from './call-options.js';
 
 async function open(t: TestContext, dataDir?: string): Promise<{ client: Client; close: () => Promise<void> }> {
   const storage = dataDir === undefined ? ({ storage: 'memory' } as const) : { dataDir, diskReserveBytes: 0 };
-  const node = await startNode({ ...storage, clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ ...storage, clientAddress: '127.0.0.1:0' });
   const client = await connect(node.clientAddress ?? '', { timeoutMs: 60_000 });
   const close = (): Promise<void> => client.close().then(() => node.close());
   t.after(close);

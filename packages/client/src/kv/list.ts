@@ -30,7 +30,7 @@ import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { type KeyValue, listedRow, pageOf } from '../base/key-value.js';
 import { KeyList, type ListPosition } from './key-list.js';
-import type { OpenLists, Place } from './open-lists.js';
+import type { OpenLists, ListTicket } from './open-lists.js';
 import { StallTimer } from './stall-timer.js';
 
 /** Which keys `list` reads, and how. Default: all, in ascending order. */
@@ -177,7 +177,7 @@ async function* withRetries<Part>(
 }
 
 /** The wait counts towards the time for the first row. */
-async function waitInLine(list: ListDeps, listing: Listing, place: Place): Promise<void> {
+async function waitInLine(list: ListDeps, listing: Listing, place: ListTicket): Promise<void> {
   const { clock } = list.deps;
   const leave = (): void => list.openLists.leave(place);
   const timer = clock.schedule(listing.untilMs - clock.nowMs(), leave);

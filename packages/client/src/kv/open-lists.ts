@@ -29,7 +29,7 @@ export interface WantedList extends KeyChoice {
 }
 
 /** Of one list, from `enter` to `leave`. */
-export interface Place {
+export interface ListTicket {
   readonly list: WantedList;
   readonly lane: LaneIndex;
   line: Line;
@@ -41,10 +41,10 @@ export interface Place {
 }
 
 interface Line {
-  readonly open: Set<Place>;
-  readonly waiting: LinkedSet<Place>;
+  readonly open: Set<ListTicket>;
+  readonly waiting: LinkedSet<ListTicket>;
   /** Close to their deadline, so they go last. Otherwise, in an overload, every list would start too late. */
-  readonly late: LinkedSet<Place>;
+  readonly late: LinkedSet<ListTicket>;
   /** The least time from a list's start to its first row. */
   quickestMs?: number;
 }
@@ -63,14 +63,14 @@ export class OpenLists {
     servers.onSharded = () => this.#sortByShard();
   }
 
-  enter(list: WantedList, lane: LaneIndex): Place {
-    const place: Place = { list, lane, line: this.#lineOf(list, lane), openSinceMs: 0, turn: undefined };
+  enter(list: WantedList, lane: LaneIndex): ListTicket {
+    const place: ListTicket = { list, lane, line: this.#lineOf(list, lane), openSinceMs: 0, turn: undefined };
     this.#join(place);
     return place;
   }
 
   /** Its first row has come, or its end. Idempotent. */
-  answered(place: Place): void {
+  answered(place: ListTicket): void {
     const { line, openSinceMs } = place;
     if (!line.open.has(place)) return;
     const tookMs = this.#clock.nowMs() - openSinceMs;
@@ -79,7 +79,7 @@ export class OpenLists {
   }
 
   /** Idempotent. */
-  leave(place: Place): void {
+  leave(place: ListTicket): void {
     const { open, waiting, late } = place.line;
     if (waiting.delete(place) || late.delete(place)) place.turn?.resolve(false);
     if (!open.delete(place)) return;
@@ -100,7 +100,7 @@ export class OpenLists {
     return open.size < this.#openMax * Math.min(Math.max(1, quickestMs / NEAR_MS), FACTOR_MAX);
   }
 
-  #join(place: Place): void {
+  #join(place: ListTicket): void {
     const { open, waiting } = place.line;
     if (this.#hasRoom(place.line)) {
       place.isAlone = open.size === 0;
@@ -113,7 +113,7 @@ export class OpenLists {
     }
   }
 
-  #move(place: Place, line: Line): void {
+  #move(place: ListTicket, line: Line): void {
     place.line.waiting.delete(place);
     place.line.late.delete(place);
     place.line = line;

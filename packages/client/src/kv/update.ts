@@ -6,7 +6,7 @@ import type { KeyValue } from '../base/key-value.js';
 import type { History } from '../servers/history.js';
 import { checkUpdateOptions, type ReadOptions, type SetOptions, type UpdateOptions } from './call-options.js';
 import type { SetResult } from './key-calls.js';
-import type { Turns } from './turns.js';
+import type { KeyedMutex } from './keyed-mutex.js';
 
 /** The revision of the write, and the value that was written. */
 export type UpdateResult<Value> = SetResult & { readonly value: Value };
@@ -25,10 +25,10 @@ const ATTEMPTS_MAX = 1_000;
 export class Updates {
   readonly #client: UpdateDeps;
   /** Updates of the same stored key by this client run one after the other, whatever their prefix. */
-  readonly #turns: Turns;
+  readonly #turns: KeyedMutex;
   readonly #history: () => History;
 
-  constructor(client: UpdateDeps, turns: Turns, history: () => History) {
+  constructor(client: UpdateDeps, turns: KeyedMutex, history: () => History) {
     this.#history = history;
     this.#client = client;
     this.#turns = turns;

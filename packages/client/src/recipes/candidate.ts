@@ -1,6 +1,6 @@
 /** One call that waits for a lock or a leadership. */
 import { Deferred } from '../base/deferred.js';
-import type { Place } from './ownership-keys.js';
+import type { Registration } from './ownership-keys.js';
 
 /** How the wait of a candidate ends. */
 export type Outcome =
@@ -18,7 +18,7 @@ export class Candidate {
   /** Aborts when its ownership ends. */
   readonly ownership = new AbortController();
   /** Undefined until its key is written. */
-  place: Place | undefined = undefined;
+  place: Registration | undefined = undefined;
   /** Set when it leaves. Settles when its key is gone. */
   removal: Deferred<void> | undefined = undefined;
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { tappedClient } from '../testing/tapped-client.js';
 
 test('a hand-over takes one round trip, also if the last holder queues again', async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const tap = tappedClient(node.clientAddress ?? '');
   t.after(() => tap.client.close().then(() => node.close()));
   let [open, trips] = [0, 0];

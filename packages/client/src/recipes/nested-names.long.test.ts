@@ -1,12 +1,12 @@
 /** A recipe named `m/X` has its keys among those of `m`. Neither may see or change the other's, whatever X is. */
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { connect, createClient } from '../connect.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { type Tap, tappedClient } from '../testing/tapped-client.js';
 
-const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
 const kv = await connect(node.clientAddress ?? '');
 after(async () => {
   await kv.close();

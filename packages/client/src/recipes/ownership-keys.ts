@@ -40,7 +40,7 @@ export interface Ownable {
 }
 
 /** A candidate whose key is written. */
-export interface Place {
+export interface Registration {
   readonly id: string;
   /** The create revision of its key. */
   readonly token: number;
@@ -58,7 +58,7 @@ export interface Entry {
 export interface Look {
   readonly revision: number;
   /** Its own key; undefined if that is gone. */
-  readonly own: Place | undefined;
+  readonly own: Registration | undefined;
   /** The key of an earlier candidate. Undefined if there is none, so this one is the owner. */
   readonly before: string | undefined;
 }
@@ -117,7 +117,7 @@ export class OwnershipKeys {
     return { key: indexKey(this.#index, 'new', id), id, isNew: true };
   }
 
-  entryAt({ id, token }: Place): Entry {
+  entryAt({ id, token }: Registration): Entry {
     return { key: indexKey(this.#index, 'at', sortableHex(Number.MAX_SAFE_INTEGER - token)), id, isNew: false };
   }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import { Deferred } from '../base/deferred.js';
 import type { Client } from '../client.js';
@@ -137,7 +137,7 @@ async function afterRead(tap: Tap, call: () => Promise<unknown>): Promise<() => 
 
 for (const race of ['the later reader counts first', 'the earlier reader counts first', 'a window ends']) {
   test(`all programs agree on a counter when the reservation of another period ends: ${race}`, async (t) => {
-    const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+    const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
     const [early, late] = [tappedClient(node.clientAddress ?? ''), tappedClient(node.clientAddress ?? '')];
     t.after(async () => {
       await Promise.all([early.client.close(), late.client.close()]);

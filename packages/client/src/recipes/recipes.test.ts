@@ -1,12 +1,12 @@
 /** What recipes guarantee when programs die, are slow, or compete. Runs on real nodes. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import type { Client } from '../client.js';
 import { connect } from '../connect.js';
 import { failure } from '../testing/client-error.js';
 
-const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
 const kv = await connect(node.clientAddress ?? '');
 after(async () => {
   await kv.close();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect as dial, createServer, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { connect } from '../connect.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
 import { Servers } from './servers.js';
@@ -66,7 +66,7 @@ test('all kinds of calls work through a tunnel, and the advertised address gets 
     strays += 1;
     socket.destroy();
   });
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', advertiseClientAddress });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', advertiseClientAddress });
   t.after(() => node.close());
   await node.ready();
   await node.cluster.keyspaces.create('wide', { shards: 4 });

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect as dial, createServer, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect } from '../connect.js';
 
@@ -31,7 +31,7 @@ export async function behindNat(t: TestContext, size: number) {
   const nodes = await Promise.all(
     places.map((at) => {
       const addresses = { clientAddress: address(1, at), advertiseClientAddress: address(2, at) };
-      return startNode({ nodeId: at + 1, peers, storage: 'memory', ...addresses });
+      return startServer({ nodeId: at + 1, peers, storage: 'memory', ...addresses });
     }),
   );
   await Promise.all(nodes.map((node) => node.ready()));

@@ -1,11 +1,11 @@
 /** Many programs on one real node in memory, without sockets. Their traffic is counted, and can be cut off. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { ADDRESS, ownClientDeps } from '@kvorum/server/internal/embedded/own-client.js';
 import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
-import { executeOf } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf } from '@kvorum/server/internal/node/server.js';
 import type { Channel } from '../base/deps.js';
 import { type ClientOptions, resolveClientOptions } from '../base/options.js';
 import { Client } from '../client.js';
@@ -24,7 +24,7 @@ const PATIENCE_MS = 60_000;
 
 export async function programsOnNode(t: TestContext): Promise<Programs> {
   const env = createRealEnv({ log: silentLog });
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' }, { env });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' }, { env });
   await node.ready();
   if (suite.keyspace === 'sharded') await node.cluster.keyspaces.create('sharded', { shards: 4 });
   const deps = ownClientDeps({ execute: executeOf(node), info: node, env });

@@ -5,7 +5,7 @@ import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import { applyRecovery, type KvorumNode, restoreBackup, startNode } from '@kvorum/server';
+import { applyRecovery, type Server, restoreBackup, startServer } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { connect } from '../connect.js';
@@ -21,13 +21,13 @@ export async function setUp(t: TestContext, way: (typeof ways)[number]) {
     const small = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, drainTimeoutMs: 0 };
     return { dataDir: join(root, name), clientAddress: address, peerAddress, ...small };
   };
-  let node = await startNode(options('old'));
+  let node = await startServer(options('old'));
   await node.put('shop/max', '1');
   if (way === 'recovered') {
     await node.close();
     await cp(join(root, 'old'), join(root, 'new'), { recursive: true });
     await applyRecovery({ dataDirs: [join(root, 'new')] });
-    node = await startNode(options('old'));
+    node = await startServer(options('old'));
   } else if (way !== 'emptied') {
     const chunks: Uint8Array[] = [];
     for await (const chunk of (await node.kv.backup()).chunks) chunks.push(chunk.slice());
@@ -43,10 +43,10 @@ export async function setUp(t: TestContext, way: (typeof ways)[number]) {
     await node.close();
     await rm(root, { recursive: true, force: true });
   });
-  const replace = async (): Promise<KvorumNode> => {
+  const replace = async (): Promise<Server> => {
     const before = node.historyId();
     await node.close();
-    node = await startNode({ ...options('new'), ...(way === 'recovered' && { gossipAddress: '127.0.0.1:0' }) });
+    node = await startServer({ ...options('new'), ...(way === 'recovered' && { gossipAddress: '127.0.0.1:0' }) });
     await node.ready();
     assert.ok(![0, before].includes(node.historyId()), 'a node that is ready has its new id');
     return node;
@@ -112,7 +112,7 @@ export function testNewHistory(way: (typeof ways)[number]): void {
     const { kv, address, replace } = await setUp(t, way);
     await kv.set('before', 'x');
     const seen: (string | undefined)[] = [];
-    let node: KvorumNode | undefined;
+    let node: Server | undefined;
     await kv.update('shop/max', async (old) => {
       seen.push(old?.text());
       if (node === undefined) {

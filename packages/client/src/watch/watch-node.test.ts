@@ -1,14 +1,14 @@
 /** Watches on a real node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { ClientError } from '../base/errors.js';
 import { connect } from '../connect.js';
 import type { WatchEvent } from './watch-types.js';
 
 test('a watch of a real node: new changes, old changes, and compacted ones', async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const client = await connect(node.status().clientAddress ?? '');
   t.after(() => client.close());
@@ -52,7 +52,7 @@ test('a watch of a real node: new changes, old changes, and compacted ones', asy
 
 test('a watch without changes survives a compaction and a restart of its node', async (t) => {
   const dataDir = await temporaryDirectory();
-  const first = await startNode({ dataDir, clientAddress: '127.0.0.1:0' });
+  const first = await startServer({ dataDir, clientAddress: '127.0.0.1:0' });
   t.after(() => first.close());
   const { clientAddress = '' } = first.status();
   const client = await connect(clientAddress);
@@ -64,7 +64,7 @@ test('a watch without changes survives a compaction and a restart of its node', 
   for (const value of ['1', '2', '3']) ({ revision } = await client.set('busy', value));
   await first.kv.compact(revision);
   await first.close();
-  const second = await startNode({ dataDir, clientAddress });
+  const second = await startServer({ dataDir, clientAddress });
   t.after(() => second.close());
   await client.set('quiet/a', '1');
   assert.equal((await quiet).value?.revision, revision + 1);
@@ -72,7 +72,7 @@ test('a watch without changes survives a compaction and a restart of its node', 
 });
 
 test("more watches than fit on a connection all begin, and don't block other calls", async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const client = await connect(node.clientAddress);
   t.after(() => client.close());

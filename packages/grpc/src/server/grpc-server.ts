@@ -6,7 +6,7 @@ import type { Runtime } from '../base/runtime.js';
 import { acceptedEncodings } from '../grpc/encoding.js';
 import type { Admit, CallDeps, TakeMemory } from './call-deps.js';
 import { completeServerOptions, type GrpcServerOptions } from './options.js';
-import { ReadTurns } from './read-turns.js';
+import { SocketPacer } from './socket-pacer.js';
 import type { ServerCall } from './server-call.js';
 import { type OnRequest, ServerConnection, type ServerConnectionDeps } from './server-connection.js';
 import type { ServiceTable } from './service.js';
@@ -63,7 +63,7 @@ export class GrpcServer {
     this.#deps = {
       ...calls,
       services: deps.services,
-      reads: new ReadTurns(deps.runtime.clock),
+      reads: new SocketPacer(deps.runtime.clock),
       onRequest: deps.onRequest,
       onClosed: (connection, error) => {
         this.#connections.delete(connection);

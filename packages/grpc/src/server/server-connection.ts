@@ -11,7 +11,7 @@ import type { Http2Stream, StreamHandler } from '../http2/http2-stream.js';
 import { ActiveCall, type ClientEnd } from './active-call.js';
 import type { CallDeps } from './call-deps.js';
 import type { MethodGate } from './method-gate.js';
-import { Reading, type ReadTurns } from './read-turns.js';
+import { Reading, type SocketPacer } from './socket-pacer.js';
 import { type ForeignRequest, isForeign, readRequestHead, type RequestHead } from './request-head.js';
 import { refusalHeaders } from './response-headers.js';
 import type { ServiceTable } from './service.js';
@@ -21,7 +21,7 @@ export type OnRequest = (stream: Http2Stream, headers: HeaderList, isEnd: boolea
 
 export interface ServerConnectionDeps extends CallDeps {
   readonly services: ServiceTable;
-  readonly reads: ReadTurns;
+  readonly reads: SocketPacer;
   /** Undefined: such requests are refused. */
   readonly onRequest: OnRequest | undefined;
   /** Called once, when the connection is closed. */

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { encodeWatchRequest } from '@kvorum/protocol/etcd/watch.js';
 import { silentLog } from '../env/silent-log.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { actingAs, addUser, enable, startWithRights } from '../rights/testing/closed-node.js';
 import { operations } from '../service/operations/operations.js';
 
@@ -23,7 +23,7 @@ async function smallNode(t: TestContext) {
   return { node, rights, warnings, url: `http://${node.status().clientAddress}` };
 }
 
-async function fill(node: KvorumNode): Promise<void> {
+async function fill(node: Server): Promise<void> {
   for (let number = 0; number < 24; number += 1) await node.put(`large/${number}`, Buffer.alloc(1024 * 1024));
 }
 

@@ -6,14 +6,14 @@ import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { historyIdHeader } from '@kvorum/protocol';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 import { startCluster } from '../testing/cluster.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 
 const KV = 'kvorum.v1.KV';
 
 async function start(t: TestContext) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   await node.cluster.keyspaces.create('a', { replicas: 1 });

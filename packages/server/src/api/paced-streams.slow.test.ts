@@ -9,7 +9,7 @@ import { runInNewContext } from 'node:vm';
 import { encodeWatchRequest as encodeEtcdWatch } from '@kvorum/protocol/etcd/watch.js';
 import { encodeGetRequest, encodeListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { encodeWatchRequest } from '@kvorum/protocol/kvorum/v1/watch.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { actingAs } from '../rights/testing/closed-node.js';
 import { operations } from '../service/operations/operations.js';
 import { KEYS, MIB, prefix, smallNodes, write } from './testing/small-nodes.js';
@@ -19,7 +19,7 @@ const ignore = () => undefined;
 
 type Call = readonly [method: string, path: string, message?: Uint8Array | string];
 
-function open(t: TestContext, node: KvorumNode, [method, path, message = '']: Call): ClientHttp2Stream {
+function open(t: TestContext, node: Server, [method, path, message = '']: Call): ClientHttp2Stream {
   const session = connect(`http://${node.status().clientAddress}`).on('error', ignore);
   t.after(() => session.destroy());
   if (method !== 'gRPC')
@@ -46,7 +46,7 @@ async function numbersIn(stream: ClientHttp2Stream, count: number): Promise<numb
   return numbers;
 }
 
-async function untilUsed(t: TestContext, node: KvorumNode, isReached: (bytes: number) => boolean): Promise<number> {
+async function untilUsed(t: TestContext, node: Server, isReached: (bytes: number) => boolean): Promise<number> {
   for (;;) {
     const bytes = Number(/memory_used_bytes\{part="answers"\} (\d+)/.exec(await node.metricsText())?.[1]);
     if (isReached(bytes)) return bytes;

@@ -4,8 +4,8 @@ import { Buffer } from 'node:buffer';
 import { test, type TestContext } from 'node:test';
 import { cursorHeader } from '@kvorum/protocol';
 import { bytes, keyIn, rowsOf } from '../forwarding/testing/sharded-rig.js';
-import { executeOf } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import { executeOf } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import type { KeyValue, Listing } from '../service/kv-service.js';
 import { type ListRequest, MERGED_BYTES_KEPT, mergedList } from '../service/merged/merged-list.js';
 import { operations } from '../service/operations/operations.js';
@@ -15,7 +15,7 @@ import { TestEventSource } from './http/testing/event-source.js';
 const KV = 'kvorum.v1.KV';
 
 async function start(t: TestContext, shards = 4) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   const port = Number(node.clientAddress?.split(':')[1]);

@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { keyIn, text } from '../forwarding/testing/sharded-rig.js';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 
 test('writes over HTTP happen once, and scheduled backups stay whole, while shards split', async (t) => {
   const backupDir = await mkdtemp(join(tmpdir(), 'kvorum-splits-'));
   const addresses = { clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' };
-  const node = await startNode({ storage: 'memory', ...addresses, backupDir, backupEvery: 1_000, backupKeep: 100 });
+  const node = await startServer({ storage: 'memory', ...addresses, backupDir, backupEvery: 1_000, backupKeep: 100 });
   t.after(() => node.close().then(() => rm(backupDir, { recursive: true })));
   await node.ready();
   await node.cluster.keyspaces.create('s', { replicas: 1, shards: 1 });

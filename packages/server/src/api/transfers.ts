@@ -2,7 +2,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../env/env.js';
 import { AnswerRoom } from '../service/answer-room.js';
-import type { Place } from '../service/gate/place.js';
+import type { Ticket } from '../service/gate/ticket.js';
 import { ignore } from '../service/streams.js';
 import type { NodeBudget } from '../shard/node-budget.js';
 import { type Release, ROOM_MS_MAX, secondAccount, TransferPool } from '../shard/transfer-pool.js';
@@ -13,7 +13,7 @@ export const RUNNING_MS_MAX = 5_000;
 /** A gRPC call, or an HTTP exchange. */
 export interface ClientCall {
   readonly connection: object;
-  readonly place?: Pick<Place, 'leave'> | undefined;
+  readonly place?: Pick<Ticket, 'leave'> | undefined;
 }
 
 /** A request whose body is arriving. */

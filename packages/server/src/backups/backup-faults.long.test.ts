@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import { executeOf } from '../node/kvorum-node.js';
+import { executeOf } from '../node/server.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import { type BackupDeps, openBackup } from './open-backup.js';
 import { setUp } from './testing/interrupted-backup.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import type { BackupOptions } from '../service/kv-service.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
@@ -31,15 +31,15 @@ async function collect(chunks: AsyncIterable<Uint8Array>): Promise<readonly Uint
   return all;
 }
 
-async function backupOf(node: KvorumNode, options?: BackupOptions): Promise<readonly Uint8Array[]> {
+async function backupOf(node: Server, options?: BackupOptions): Promise<readonly Uint8Array[]> {
   return collect((await node.kv.backup(options)).chunks);
 }
 
-async function valueOf(node: KvorumNode, keyspace: string, revision?: number): Promise<string> {
+async function valueOf(node: Server, keyspace: string, revision?: number): Promise<string> {
   return new TextDecoder().decode((await node.keyspace(keyspace).get(key, revision ? { revision } : {})).kv?.value);
 }
 
-async function opened({ clock }: World, node: KvorumNode, name: string): Promise<readonly number[] | undefined> {
+async function opened({ clock }: World, node: Server, name: string): Promise<readonly number[] | undefined> {
   for (;;) {
     const { state, shards } = await node.cluster.keyspaces.describe(name);
     if (state === 'active') return shards[0]?.replicas.toSorted();
@@ -48,7 +48,7 @@ async function opened({ clock }: World, node: KvorumNode, name: string): Promise
 }
 
 /** Three nodes; `a` is on all, `b` and `c` on one each. Each has `key` with its name. */
-async function withKeyspaces(world: JoiningWorld): Promise<readonly [KvorumNode, KvorumNode, KvorumNode]> {
+async function withKeyspaces(world: JoiningWorld): Promise<readonly [Server, Server, Server]> {
   const [one, two, three] = await world.cluster(3);
   assert.ok(one !== undefined && two !== undefined && three !== undefined);
   for (const name of ['a', 'b', 'c']) {
@@ -162,7 +162,7 @@ test('after a broken upload the keyspace waits, and can be loaded again or dropp
 
 test('a restore founds no more replicas on a node than its open file limit allows', () =>
   inWorld(async (world) => {
-    const restartWith = async (openFilesMax: number): Promise<KvorumNode> => {
+    const restartWith = async (openFilesMax: number): Promise<Server> => {
       await world.machine(1).stop();
       world.machine(1).openFilesMax = openFilesMax;
       const node = await world.start(1, {});

@@ -12,7 +12,7 @@ import {
   type CompactionAnswer,
   type CompactionQuestion,
   type Hold,
-  type Holder,
+  type Blocker,
   type Lack,
   type Lacking,
   lowestOf,
@@ -36,7 +36,7 @@ export interface CompactionCallsDeps {
   readonly lack: () => Lack | undefined;
   /** The node and the resource for which this one refuses writes as a leader, if deleted history could help. */
   readonly refusal: () => Lacking | undefined;
-  readonly onGaveWay: (holder: Holder, lacking: Lacking) => void;
+  readonly onGaveWay: (holder: Blocker, lacking: Lacking) => void;
   readonly compactRevision: () => number;
 }
 
@@ -46,7 +46,7 @@ export interface Compactable {
   readonly isUrgent: boolean;
 }
 
-type NodeHold = Hold & Holder;
+type NodeHold = Hold & Blocker;
 
 export class CompactionCalls {
   readonly #deps: CompactionCallsDeps;
@@ -56,7 +56,7 @@ export class CompactionCalls {
   #etcdCallMs = Number.NEGATIVE_INFINITY;
   #etcdAnswerMs = Number.NEGATIVE_INFINITY;
   /** Whom the last automatic compaction had to wait for. */
-  #waitsFor: Holder | undefined;
+  #waitsFor: Blocker | undefined;
   #lacksRoom = false;
   #wasUrgent = false;
 

@@ -3,7 +3,7 @@
  * what the wait costs this node; the history that the settings keep is no part of it. Pure.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { CompactionQuestion, Holder } from '../membership/history-holds.js';
+import type { CompactionQuestion, Blocker } from '../membership/history-holds.js';
 import { ASK_MS_MAX } from './limits.js';
 
 type Machine = Pick<StateMachine, 'compactRevision' | 'isCompacting' | 'memoryBytes' | 'sizes'>;
@@ -22,7 +22,7 @@ export class WaitingHistory {
   }
 
   /** Whom the compaction waits for, by the leader's last question. */
-  get holder(): Holder | undefined {
+  get holder(): Blocker | undefined {
     return this.#last?.waitsFor;
   }
 

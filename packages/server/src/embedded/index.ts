@@ -1,8 +1,5 @@
-/**
- * The package `kvorum`: a node in the program's own process, with the key methods of a client. `../index.ts` is
- * `@kvorum/server`, whose `get`, `delete` and `list` return other results.
- */
-export * from '../index.js';
+/** The package `kvorum`: a node in the program's own process, with the key methods of a client. */
+export * from '../public.js';
 export type * from '@kvorum/client/internal/kv/key-calls.js';
 export { type KvorumNode, startNode, type StartOptions } from './node.js';
 export {

@@ -5,8 +5,8 @@ import { Client } from '@kvorum/client/internal/client.js';
 import { createRealEnv } from '../env/real-env.js';
 import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
-import { auditOf, executeOf, gateOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
-import { startNode as startServerNode, type StartOptions as ServerOptions } from '../node/start.js';
+import { auditOf, executeOf, gateOf, type Server } from '../node/server.js';
+import { startServer, type StartOptions as ServerOptions } from '../node/start.js';
 import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
 import { startUnlessOpen } from './open-directories.js';
 
@@ -34,7 +34,7 @@ type NodeParts =
   | 'peerAddress';
 
 /** A running node in this process. */
-export interface KvorumNode extends Kv, Pick<ServerNode, NodeParts> {
+export interface KvorumNode extends Kv, Pick<Server, NodeParts> {
   /** Alias of {@link Kv.set}. */
   put(...args: Parameters<Kv['set']>): ReturnType<Kv['set']>;
   /** Ends running calls with CANCELLED, flushes, and closes everything. Idempotent. */
@@ -60,7 +60,7 @@ export async function startNode(options: StartOptions = {}): Promise<KvorumNode>
   if (others.advertiseClientAddress === undefined) others.clientAddress ??= 'off';
   const clientOptions = ownClientOptions({ strictJson, spans });
   const env = createRealEnv({ log: log === undefined ? silentLog : logOver(log) });
-  const node = await startUnlessOpen(others, () => startServerNode(others, { env }));
+  const node = await startUnlessOpen(others, () => startServer(others, { env }));
   let whyClosed = 'close() was called on this embedded node';
   node.closed.catch((error: Error) => {
     whyClosed = `the node has stopped: ${error.message}`;
@@ -72,14 +72,14 @@ export async function startNode(options: StartOptions = {}): Promise<KvorumNode>
 
 /** A client whose only server is the node. */
 class EmbeddedNode extends Client implements KvorumNode {
-  readonly #node: ServerNode;
-  readonly cluster: ServerNode['cluster'];
-  readonly kv: ServerNode['kv'];
+  readonly #node: Server;
+  readonly cluster: Server['cluster'];
+  readonly kv: Server['kv'];
   readonly closed: Promise<void>;
   readonly clientAddress: string | undefined;
   readonly peerAddress: string | undefined;
 
-  constructor(node: ServerNode, deps: ClientDeps, options: ResolvedClientOptions) {
+  constructor(node: Server, deps: ClientDeps, options: ResolvedClientOptions) {
     super(deps, [ADDRESS], options);
     this.#node = node;
     this.cluster = withAuditedDrop(node);
@@ -95,7 +95,7 @@ class EmbeddedNode extends Client implements KvorumNode {
     return this.set(...args);
   }
 
-  status(): ReturnType<ServerNode['status']> {
+  status(): ReturnType<Server['status']> {
     return this.#node.status();
   }
 
@@ -103,7 +103,7 @@ class EmbeddedNode extends Client implements KvorumNode {
     return this.#node.ready(timeoutMs);
   }
 
-  restoreKeyspace(...args: Parameters<ServerNode['restoreKeyspace']>): ReturnType<ServerNode['restoreKeyspace']> {
+  restoreKeyspace(...args: Parameters<Server['restoreKeyspace']>): ReturnType<Server['restoreKeyspace']> {
     return this.#node.restoreKeyspace(...args);
   }
 
@@ -118,7 +118,7 @@ class EmbeddedNode extends Client implements KvorumNode {
 }
 
 /** The client port uses the same service, and logs its own drops with their user. */
-function withAuditedDrop(node: ServerNode): ServerNode['cluster'] {
+function withAuditedDrop(node: Server): Server['cluster'] {
   const { keyspaces } = node.cluster;
   const drop: typeof keyspaces.drop = (name, options) => auditOf(node).followDrop(name, keyspaces.drop(name, options));
   return replacing(node.cluster, 'keyspaces', replacing(keyspaces, 'drop', drop));

@@ -1,6 +1,6 @@
 /** Explains a second `startNode` for one directory. Development servers cause that when they load a module again. */
 import { resolve } from 'node:path';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { optionTable } from '../options/option-table.js';
 import { DataDirectoryError } from '../storage/directory/data-directory.js';
@@ -17,8 +17,8 @@ const shared: typeof globalThis & { [USES]?: Set<Use> } = globalThis;
 /** Rejects with DATA_DIR_LOCKED if another node of this process has the directory. */
 export async function startUnlessOpen(
   { storage, dataDir = optionTable.dataDir.default }: NodeOptions,
-  start: () => Promise<KvorumNode>,
-): Promise<KvorumNode> {
+  start: () => Promise<Server>,
+): Promise<Server> {
   if (storage === 'memory' || typeof dataDir !== 'string') return start();
   const uses = (shared[USES] ??= new Set());
   const own = { path: resolve(dataDir), isStarting: true };

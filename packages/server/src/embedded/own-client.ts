@@ -24,10 +24,10 @@ import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/serv
 import { clientClock } from '../env/client-clock.js';
 import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import type { Call, Execute } from '../service/execute.js';
-import type { Gate } from '../service/gate/gate.js';
-import { Place } from '../service/gate/place.js';
+import type { Admission } from '../service/gate/admission.js';
+import { Ticket } from '../service/gate/ticket.js';
 import { noChecks } from '../service/authorizer.js';
 import { defaultLimits } from '../service/request-limits.js';
 import type { Listing, ListOptions, NodeStatus } from '../service/kv-service.js';
@@ -42,8 +42,8 @@ const noMetadata = new Metadata();
 export interface OwnNode {
   readonly execute: Execute;
   /** Default: every call starts at once. */
-  readonly gate?: Gate | undefined;
-  readonly info: Pick<KvorumNode, 'status' | 'historyId'>;
+  readonly gate?: Admission | undefined;
+  readonly info: Pick<Server, 'status' | 'historyId'>;
   readonly env: Pick<Env, 'clock' | 'random' | 'log'>;
 }
 
@@ -83,7 +83,7 @@ function alone(status: NodeStatus): NodeStatus {
   return { ...status, members: self.map((member) => ({ ...member, clientAddress: ADDRESS, isLeader: true })) };
 }
 
-type OwnCall = ServerCall & { readonly place: Place | undefined };
+type OwnCall = ServerCall & { readonly place: Ticket | undefined };
 
 /** The node's methods as a server that is always available. */
 class OwnChannel implements Channel {
@@ -185,7 +185,7 @@ class OwnChannel implements Channel {
     const leftMs = timeoutMs === undefined ? undefined : timeoutMs - answerMarginMs;
     const place = gate?.enter(this, request, request.length, leftMs);
     return {
-      place: place instanceof Place ? place : undefined,
+      place: place instanceof Ticket ? place : undefined,
       path,
       peer: ADDRESS,
       authority: undefined,

@@ -19,8 +19,8 @@ import { createRealNetwork } from '../env/real-network.js';
 import { createRealRandom } from '../env/real-random.js';
 import { silentLog } from '../env/silent-log.js';
 import type { KeyspaceService } from '../membership/keyspace-service.js';
-import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import { executeOf, type Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { ADDRESS, ownClientDeps, ownClientOptions } from './own-client.js';
@@ -28,7 +28,7 @@ import { TestTime, TICK_MS } from './test-time.js';
 
 /** A `Kv` whose time stands still between calls of `advance`. */
 export interface TestNode extends Kv {
-  /** As on a node from `startNode`. These calls need no `advance`, and take none of the node's time. */
+  /** As on a node from `startServer`. These calls need no `advance`, and take none of the node's time. */
   readonly cluster: { readonly keyspaces: Pick<KeyspaceService, 'create' | 'drop' | 'list'> };
   /**
    * Moves the time of all keyspaces forward. Resolves when everything that was due has happened, in order: keys have
@@ -72,7 +72,7 @@ export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'span
     log: silentLog,
   };
   let loop: ShardLoop | undefined;
-  const node = await startNode(
+  const node = await startServer(
     { storage: 'memory', clientAddress: 'off', heartbeatMs: TICK_MS },
     { env, probe: noProbe, inspect: (opened) => (loop = opened) },
   );
@@ -87,7 +87,7 @@ export async function testNode(options: Pick<ClientOptions, 'strictJson' | 'span
 }
 
 interface Parts {
-  readonly node: KvorumNode;
+  readonly node: Server;
   readonly loop: ShardLoop;
   readonly time: TestTime;
 }

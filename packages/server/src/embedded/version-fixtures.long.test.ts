@@ -18,8 +18,8 @@ import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
-import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../node/start.js';
+import { executeOf, type Server } from '../node/server.js';
+import { type StartOptions, startServer } from '../node/start.js';
 import { restoreBackup } from '../recovery/restore.js';
 import type { User } from '../rights/rights.js';
 import type { RightsStore } from '../rights/rights-store.js';
@@ -75,7 +75,7 @@ interface Change {
   readonly version: number;
 }
 
-const rightsOf = new WeakMap<KvorumNode, RightsStore>();
+const rightsOf = new WeakMap<Server, RightsStore>();
 const HOUR_MS = 3_600_000;
 const WAIT_MS = 30_000;
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
@@ -154,12 +154,12 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
   });
 }
 
-async function requireQuota(node: KvorumNode, { maxBytes }: Fixture): Promise<void> {
+async function requireQuota(node: Server, { maxBytes }: Fixture): Promise<void> {
   const { quota } = await node.cluster.keyspaces.describe('default');
   assert.deepEqual([quota?.maxBytes, defaultShardOf(node).maxBytes], [maxBytes, maxBytes]);
 }
 
-async function requireCache(node: KvorumNode): Promise<void> {
+async function requireCache(node: Server): Promise<void> {
   assert.deepEqual((await node.cluster.keyspaces.describe('pages')).quota, {
     maxBytes: 2_048,
     whenFull: 'evict-oldest',
@@ -171,7 +171,7 @@ async function requireCache(node: KvorumNode): Promise<void> {
   assert.equal(found.map(({ kv }) => (kv === undefined ? '-' : text(kv.key))).join(''), '--345');
 }
 
-async function requireNewKeyspace(node: KvorumNode, replicas: readonly number[]): Promise<void> {
+async function requireNewKeyspace(node: Server, replicas: readonly number[]): Promise<void> {
   // Only connected nodes get a replica at once.
   const areConnected = () => node.status().members.every(({ isConnected }) => isConnected) || undefined;
   await waitFor(areConnected, 'all connections', { timeoutMs: WAIT_MS });
@@ -189,16 +189,16 @@ function envAfter({ writtenAtMs }: Fixture): Env {
   return env;
 }
 
-async function start(options: StartOptions, env: Env): Promise<KvorumNode> {
+async function start(options: StartOptions, env: Env): Promise<Server> {
   const stores: RightsStore[] = [];
-  const node = await startNode(options, { env, inspect: (_, store) => void stores.push(store) });
+  const node = await startServer(options, { env, inspect: (_, store) => void stores.push(store) });
   for (const store of stores) rightsOf.set(node, store);
   return node;
 }
 
-async function startCluster(t: TestContext, root: string, fixture: Fixture): Promise<KvorumNode[]> {
+async function startCluster(t: TestContext, root: string, fixture: Fixture): Promise<Server[]> {
   const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
-  const startOne = async (id: number): Promise<KvorumNode> => {
+  const startOne = async (id: number): Promise<Server> => {
     const host = `10.0.0.${id}`;
     const own = { dataDir: join(root, `${id}`), peerAddress: `${host}:2380`, gossipAddress: `${host}:7946` };
     const env = { ...envAfter(fixture), network: network.host(host) };
@@ -210,7 +210,7 @@ async function startCluster(t: TestContext, root: string, fixture: Fixture): Pro
 }
 
 /** Every version of every key, and the results that sessions remember. Changes nothing. */
-async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
+async function requireData(node: Server, fixture: Fixture): Promise<void> {
   const { revision, compactRevision, count, parts } = fixture;
   await node.ready(WAIT_MS);
   assert.deepEqual(await node.kv.count({ revision }), { count, revision });
@@ -228,7 +228,7 @@ async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
   }
 }
 
-async function requireRights(node: KvorumNode, { part, user }: Part): Promise<void> {
+async function requireRights(node: Server, { part, user }: Part): Promise<void> {
   const store = rightsOf.get(node);
   assert.ok(store !== undefined);
   await store.whenFresh(WAIT_MS);
@@ -241,7 +241,7 @@ async function requireRights(node: KvorumNode, { part, user }: Part): Promise<vo
   assert.equal(tokens.get(createHash('sha256').update(part).digest('hex'))?.userId, user.id);
 }
 
-function requireSignIns(node: KvorumNode, { parts }: Fixture, expected: readonly string[]): void {
+function requireSignIns(node: Server, { parts }: Fixture, expected: readonly string[]): void {
   const rights = rightsOf.get(node)?.local() ?? assert.fail('no rights');
   const stateOf = (token: string): string => {
     const found = readSignInToken(rights, token);
@@ -252,7 +252,7 @@ function requireSignIns(node: KvorumNode, { parts }: Fixture, expected: readonly
   if (signIns !== undefined) assert.deepEqual(signIns.map(stateOf), expected);
 }
 
-async function requireEvents(node: KvorumNode, events: readonly Change[]): Promise<void> {
+async function requireEvents(node: Server, events: readonly Change[]): Promise<void> {
   const found: Change[] = [];
   for await (const batch of (await node.kv.watch({ fromRevision: events[0]?.modRevision })).batches) {
     for (const { type, kv } of batch.events) {
@@ -269,7 +269,7 @@ async function requireEvents(node: KvorumNode, events: readonly Change[]): Promi
 }
 
 /** A program of this version continues where the writer's program died. */
-async function requireWork(t: TestContext, node: KvorumNode, fixture: Fixture): Promise<void> {
+async function requireWork(t: TestContext, node: Server, fixture: Fixture): Promise<void> {
   const env = createRealEnv({ log: silentLog });
   const kv = new Client(
     ownClientDeps({ execute: executeOf(node), info: node, env }),

@@ -1,7 +1,7 @@
 /** The authorizer on several nodes: forwarded and merged requests, and copies of the rights that are old. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeOf } from '../node/kvorum-node.js';
+import { executeOf } from '../node/server.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { actingAs, addUser, bytes, enable, prefixed } from '../rights/testing/closed-node.js';
 import { WAITING_BYTES_MAX } from '../service/authorizer.js';

@@ -1,12 +1,12 @@
 /** Calls for a shard without a quorum must leave the gate's room to those of other shards. Those for a slow one must not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeOf, gateOf, type KvorumNode } from '../node/kvorum-node.js';
+import { executeOf, gateOf, type Server } from '../node/server.js';
 import { operations } from '../service/operations/operations.js';
 import { bytes, ShardedRig } from './testing/sharded-rig.js';
 
 /** How many operations count right after a put has started. */
-function countedWithPut(node: KvorumNode, keyspace: string): number {
+function countedWithPut(node: Server, keyspace: string): number {
   const place = gateOf(node).enter('client', 1, 0, undefined);
   const call = { keyspace, caller: 'local', timeoutMs: 5_000, place } as const;
   const end = () => place.end(false);

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test, type TestContext } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { executeOf } from '../node/kvorum-node.js';
+import { executeOf } from '../node/server.js';
 import { WriteOrder } from '../service/batch.js';
 import type * as Kv from '../service/kv-service.js';
 import type { Operation } from '../service/operation.js';

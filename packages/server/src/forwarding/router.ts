@@ -49,7 +49,7 @@ import {
   type LookupDeps,
   type Wanted,
 } from './find-shard.js';
-import { Holders, type HoldersDeps, type Route } from './holders.js';
+import { ReplicaPicker, type ReplicaPickerDeps, type Route } from './replica-picker.js';
 import { viewOfKeyspace } from './keyspace-view.js';
 import { budgetOf, type ReadBudget, withBudget } from './local-replicas.js';
 import { type AnyOperation, failureOf, isWrite, mayRepeat, ReplicaFailure } from './replica-failure.js';
@@ -76,7 +76,7 @@ const SILENT_MS = 1_000;
 /** How long GetShards waits for the replicas of one shard: the clients of all other shards wait, too. */
 const SHARD_VIEW_MS = 250;
 
-export interface RouterDeps extends HoldersDeps, LookupDeps {
+export interface RouterDeps extends ReplicaPickerDeps, LookupDeps {
   readonly metrics: ForwardingMetrics;
   readonly memory: MemoryPlan;
   readonly watchMemory?: WatchMemory | undefined;
@@ -113,7 +113,7 @@ interface Routed extends Wanted {
 /** One per node. */
 export class Router {
   readonly #deps: RouterDeps;
-  readonly #holders: Holders;
+  readonly #holders: ReplicaPicker;
   readonly #views: ShardViews;
   readonly #writer = new ValueWriter('omit');
   readonly #pool = new BytePool();
@@ -131,7 +131,7 @@ export class Router {
     this.watchTotals = new WatchTotals(deps.watchMemory, deps.memory.buffer);
     this.#limits = deps.limits;
     this.#bytesMax = Math.min(ROUTED_BYTES_MAX, Math.max(2 * deps.memory.buffer, 3 * this.#limits.maxRequestBytes));
-    this.#holders = new Holders(deps);
+    this.#holders = new ReplicaPicker(deps);
     this.#views = new ShardViews(deps, this.#holders);
   }
 

@@ -1,7 +1,7 @@
 /** What a node tells clients about the shards of a keyspace, and what that costs, in virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { executeOf } from '../node/kvorum-node.js';
+import { executeOf } from '../node/server.js';
 import { awaitShards } from '../node/replicas/testing/split-keyspace.js';
 import { operations } from '../service/operations/operations.js';
 import { hostOf } from '../testing/machines/world.js';

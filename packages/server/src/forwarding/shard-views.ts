@@ -9,7 +9,7 @@ import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { ShardRow } from '../registry/placement.js';
 import { type KeyspaceView, operations } from '../service/operations/operations.js';
 import type { AllShards } from './find-shard.js';
-import type { Holders, HoldersDeps } from './holders.js';
+import type { ReplicaPicker, ReplicaPickerDeps } from './replica-picker.js';
 import type { ReplicaViews } from './local-replicas.js';
 import { type AnyOperation, ReplicaFailure } from './replica-failure.js';
 import { ValueWriter } from './value-codec.js';
@@ -20,19 +20,19 @@ const REQUEST_MS = 1_000;
 /** `old`: the node has a version that answers for one shard only. */
 type Answer = ReplicaViews | 'old';
 
-interface ShardViewsDeps extends Pick<HoldersDeps, 'clock' | 'replicas'> {
+interface ShardViewsDeps extends Pick<ReplicaPickerDeps, 'clock' | 'replicas'> {
   readonly metrics: ForwardingMetrics;
 }
 
 /** One per node. */
 export class ShardViews {
   readonly #deps: ShardViewsDeps;
-  readonly #holders: Holders;
+  readonly #holders: ReplicaPicker;
   readonly #writer = new ValueWriter('omit');
   /** By keyspace id and node. */
   readonly #requests = new Map<string, Promise<Answer>>();
 
-  constructor(deps: ShardViewsDeps, holders: Holders) {
+  constructor(deps: ShardViewsDeps, holders: ReplicaPicker) {
     this.#deps = deps;
     this.#holders = holders;
   }

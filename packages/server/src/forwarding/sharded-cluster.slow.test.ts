@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { KvorumError, keyAfter } from '@kvorum/protocol';
 import type { Random } from '../env/env.js';
 import { below, createSeededRandom } from '../env/testing/seeded-random.js';
-import { executeOf } from '../node/kvorum-node.js';
+import { executeOf } from '../node/server.js';
 import type * as Kv from '../service/kv-service.js';
 import { operations } from '../service/operations/operations.js';
 import { ROUTED_BYTES_MAX } from './router.js';

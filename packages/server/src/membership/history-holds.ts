@@ -4,12 +4,12 @@ import { boolean, count, list, type Message, object, oneOf, optional, orElse } f
 /** `node`: one that does not answer. `reader`: a watch or list on a node of an older version, which does not say more. */
 const holderKinds = ['watch', 'list', 'node', 'reader'] as const;
 
-export interface Holder {
+export interface Blocker {
   readonly nodeId: number;
   readonly kind: (typeof holderKinds)[number];
 }
 
-export interface Hold extends Pick<Holder, 'kind'> {
+export interface Hold extends Pick<Blocker, 'kind'> {
   /** The first revision that it needs. */
   readonly from: number;
   /** It has not advanced for a while, so it gives way if writes need the room. */
@@ -69,12 +69,12 @@ export function lowestOf<T extends Hold>(holds: readonly T[]): T | undefined {
 }
 
 /** `a watch on node 2`, or `node 2`. */
-export function holderText({ nodeId, kind }: Holder): string {
+export function holderText({ nodeId, kind }: Blocker): string {
   return kind === 'node' ? `node ${nodeId}` : `a ${kind === 'reader' ? 'watch or list' : kind} on node ${nodeId}`;
 }
 
 /** For `health`, in place of the advice to add room. */
-export function holderAdvice(holder: Holder): string {
+export function holderAdvice(holder: Blocker): string {
   const wayOut =
     holder.kind === 'node'
       ? 'It does not answer, and the wait ends within seconds'

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
+import type { Server } from './server.js';
+import { type StartOptions, startServer } from './start.js';
 import { fastTimings } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 
@@ -42,7 +42,7 @@ function startInProcess(node: StartOptions): Promise<ProcessEnd> {
   return new Promise((resolve) => child.once('close', (_code, signal) => resolve({ signal, said: said.trim() })));
 }
 
-async function fill(node: KvorumNode): Promise<void> {
+async function fill(node: Server): Promise<void> {
   await node.ready(20_000);
   for (let i = 0; i < KEYS; i += 1) await node.put(`key-${i}`, `value-${i}.`.padEnd(500, 'x'));
 }
@@ -77,7 +77,7 @@ test(
   () =>
     withRoot(async (root) => {
       const dataDir = join(root, 'a');
-      const node = await startNode({ ...common, dataDir, bootstrap: true });
+      const node = await startServer({ ...common, dataDir, bootstrap: true });
       await fill(node);
       await node.close();
       const again = { ...common, dataDir };
@@ -99,11 +99,11 @@ test('a member whose store crashes the process joins anew beside its data', opti
   withRoot(async (root) => {
     const [port] = await freePorts(1);
     const seed = `127.0.0.1:${port}`;
-    const first = await startNode({ ...common, dataDir: join(root, 'a'), bootstrap: true, gossipAddress: seed });
+    const first = await startServer({ ...common, dataDir: join(root, 'a'), bootstrap: true, gossipAddress: seed });
     try {
       const dataDir = join(root, 'b');
       const second = { ...common, dataDir, join: seed };
-      const node = await startNode(second);
+      const node = await startServer(second);
       await fill(node);
       await node.close();
       await damageStore(dataDir);
@@ -118,7 +118,7 @@ test('a member whose store crashes the process joins anew beside its data', opti
 test('an intact store whose reading was interrupted is tested once, and the node starts', options, () =>
   withRoot(async (root) => {
     const dataDir = join(root, 'a');
-    const node = await startNode({ ...common, dataDir, bootstrap: true });
+    const node = await startServer({ ...common, dataDir, bootstrap: true });
     await fill(node);
     await node.close();
     const folder = join(dataDir, 'shards/shard-1');

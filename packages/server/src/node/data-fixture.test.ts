@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import { startNode } from './start.js';
+import { startServer } from './start.js';
 import { defaultShardOf } from '../testing/cluster.js';
 
 const fixtures = new URL('../../../../test/fixtures/', import.meta.url);
@@ -19,11 +19,11 @@ for (const name of (await readdir(fixtures)).filter((file) => file.startsWith('d
       await cp(new URL(name, fixtures), dataDir, { recursive: true });
       const options = { dataDir, clusterName: 'fixture', clientAddress: 'off', diskReserveBytes: 0 } as const;
       // Like the version of that time, which supports only level 1.
-      const old = await startNode(options, { protocolMax: 2 });
+      const old = await startServer(options, { protocolMax: 2 });
       await old.ready();
       assert.equal(defaultShardOf(old).featureLevel, 1);
       await old.close();
-      const node = await startNode(options);
+      const node = await startServer(options);
       try {
         const valueOf = async (key: string, revision?: number) => text((await node.get(key, { revision })).kv?.value);
         await node.ready();

@@ -8,7 +8,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { checkFiles } from './check-files.js';
-import { type StartOptions, startNode } from './start.js';
+import { type StartOptions, startServer } from './start.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { applyRecovery, planRecovery } from '../recovery/recover.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -50,7 +50,7 @@ const optionsOf = (dataDir: string): StartOptions => ({
 /** The directory of a stopped node with one key. */
 async function stopped(): Promise<string> {
   const dataDir = join(await temporaryDirectory(), 'data');
-  const node = await startNode(optionsOf(dataDir));
+  const node = await startServer(optionsOf(dataDir));
   await node.ready();
   await node.put('precious', 'data');
   await node.close();
@@ -58,7 +58,7 @@ async function stopped(): Promise<string> {
 }
 
 async function requireData(dataDir: string): Promise<void> {
-  const node = await startNode(optionsOf(dataDir));
+  const node = await startServer(optionsOf(dataDir));
   await node.ready();
   assert.equal(new TextDecoder().decode((await node.get('precious')).kv?.value), 'data');
   await node.close();
@@ -98,7 +98,7 @@ check(
       const found = await stat(path);
       for (const [mode, missing] of lacks[found.isDirectory() ? 'folder' : 'file']) {
         await chmod(path, mode);
-        await assert.rejects(startNode(optionsOf(dataDir)), tells(path, missing));
+        await assert.rejects(startServer(optionsOf(dataDir)), tells(path, missing));
         await assert.rejects(planRecovery([dataDir]), tells(path, missing));
         const { warnings, problems } = await checkFiles(resolveOptions(optionsOf(dataDir)));
         assert.match([...warnings].join(), new RegExp(`no permission to ${missing} ${path} `));

@@ -7,8 +7,8 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
+import type { Server } from './server.js';
+import { type StartOptions, startServer } from './start.js';
 import { TestAuthority, writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { RING_MS } from '../membership/gossip-keys/ring-exchange.js';
 import { fastTimings } from '../testing/cluster.js';
@@ -31,7 +31,7 @@ function statusOf(send: typeof httpRequest, options: RequestOptions): Promise<nu
 
 test('over mutual TLS, a node that was down during a rotation gets the new key automatically', async () => {
   const root = await mkdtemp(join(tmpdir(), 'kvorum-gossip-keys-tls-'));
-  const running = new Set<KvorumNode>();
+  const running = new Set<Server>();
   const [port] = await freePorts(1);
   const seed = `127.0.0.1:${port}`;
   try {
@@ -39,8 +39,8 @@ test('over mutual TLS, a node that was down during a rotation gets the new key a
     const files = await writePair(root, 'node', await authority.issueForNode());
     const ca = join(root, 'ca.crt');
     await writeFile(ca, authority.cert);
-    const start = async (name: string, options: StartOptions): Promise<KvorumNode> => {
-      const node = await startNode({
+    const start = async (name: string, options: StartOptions): Promise<Server> => {
+      const node = await startServer({
         ...{ clientAddress: 'off', peerAddress: '127.0.0.1:0', diskReserveBytes: 0, walSegmentBytes: 1 << 20 },
         ...{ peerTlsCert: files.cert, peerTlsKey: files.key, peerTlsCa: ca },
         ...{ ...fastTimings, gossipPreset: 'local', dataDir: join(root, name), gossipKeys: [oldKey] },
@@ -85,7 +85,7 @@ test('from other machines, gossip keys are accessible over TLS only', async (t) 
     [{ tlsCert: files.cert, tlsKey: files.key }, httpsRequest, 200],
   ] as const) {
     const gossip = { bootstrap: true, gossipAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0', gossipKeys: [oldKey] };
-    const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...gossip, ...tls });
+    const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', ...gossip, ...tls });
     try {
       const port = Number(node.clientAddress?.split(':').at(-1));
       // For the node, an address that is neither loopback nor the one it listens on is another machine.

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
+import type { Server } from './server.js';
+import { type StartOptions, startServer } from './start.js';
 import { fastTimings } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 
@@ -23,19 +23,19 @@ async function filesBelow(folder: string): Promise<readonly string[]> {
 
 test('three nodes get a new key over HTTP, keep it after a restart, and have it in one file of mode 0600 only', async () => {
   const root = await mkdtemp(join(tmpdir(), 'kvorum-gossip-keys-'));
-  const running = new Map<string, KvorumNode>();
+  const running = new Map<string, Server>();
   const [port] = await freePorts(1);
   const seed = `127.0.0.1:${port}`;
   const gossipKeysFile = join(root, 'gossip.key');
-  const start = async (name: string, options: StartOptions): Promise<KvorumNode> => {
+  const start = async (name: string, options: StartOptions): Promise<Server> => {
     const common = { clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0', diskReserveBytes: 0 };
     const dataDir = join(root, 'data', name);
     const timings = { ...fastTimings, gossipPreset: 'local', walSegmentBytes: 1 << 20 } as const;
-    const node = await startNode({ ...common, ...timings, dataDir, gossipKeysFile, ...options });
+    const node = await startServer({ ...common, ...timings, dataDir, gossipKeysFile, ...options });
     running.set(name, node);
     return node;
   };
-  const inGossip = async (node: KvorumNode) => {
+  const inGossip = async (node: Server) => {
     let alive = 0;
     await waitFor(() => {
       void node.cluster.members().then(({ members }) => {

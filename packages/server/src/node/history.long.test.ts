@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { startNode } from './start.js';
+import type { Server } from './server.js';
+import { startServer } from './start.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 import { restoreBackup } from '../recovery/restore.js';
 import { defaultShardOf, fastTimings, startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
-async function waitForSettings(node: KvorumNode): Promise<string> {
+async function waitForSettings(node: Server): Promise<string> {
   await node.ready();
   // A cluster creates its registry some time after its start.
   for (;;) {
@@ -25,7 +25,7 @@ async function waitForSettings(node: KvorumNode): Promise<string> {
 }
 
 /** Versions of keys that the node has stored. */
-async function storedVersions(node: KvorumNode): Promise<number> {
+async function storedVersions(node: Server): Promise<number> {
   return (await verifyBackup((await node.kv.backup()).chunks)).records;
 }
 
@@ -33,7 +33,7 @@ test('clusters created in any way limit their history', async (t) => {
   const common = { clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20, ...fastTimings } as const;
   const [first = 0, second = 0, third = 0, fourth = 0] = await freePorts(4);
   const folder = temporaryDirectory;
-  const source = await startNode({ ...common, dataDir: await folder() });
+  const source = await startServer({ ...common, dataDir: await folder() });
   t.after(() => source.close());
   await source.ready();
   await source.put('key', 'value');
@@ -45,17 +45,17 @@ test('clusters created in any way limit their history', async (t) => {
   }, restored);
   const ways = {
     'without options': source,
-    'in memory': await startNode({ ...common, storage: 'memory' }),
-    'as kvorum dev does': await startNode({ ...common, dataDir: await folder(), peerAddress: '127.0.0.1:0' }),
-    bootstrap: await startNode({
+    'in memory': await startServer({ ...common, storage: 'memory' }),
+    'as kvorum dev does': await startServer({ ...common, dataDir: await folder(), peerAddress: '127.0.0.1:0' }),
+    bootstrap: await startServer({
       ...common,
       dataDir: await folder(),
       bootstrap: true,
       peerAddress: `127.0.0.1:${second}`,
       gossipAddress: `127.0.0.1:${third}`,
     }),
-    restore: await startNode(restored),
-    peers: await startNode({ ...common, dataDir: await folder(), peers: { 1: `127.0.0.1:${fourth}` } }),
+    restore: await startServer(restored),
+    peers: await startServer({ ...common, dataDir: await folder(), peers: { 1: `127.0.0.1:${fourth}` } }),
   };
   for (const node of Object.values(ways)) t.after(() => node.close());
   for (const [way, node] of Object.entries(ways)) {

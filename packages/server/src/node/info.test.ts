@@ -8,11 +8,11 @@ import { Replica } from '../shard/replica.js';
 import { CorruptionGuard } from '../shard/state-comparison/corruption-guard.js';
 import { CatchUp } from './catch-up.js';
 import { RunningNodeInfo } from './info.js';
-import { infoOf } from './kvorum-node.js';
+import { infoOf } from './server.js';
 import { Lifecycle } from './lifecycle.js';
 import { NodeMembership } from './membership.js';
 import { RepairWait } from './repair-wait.js';
-import { startNode } from './start.js';
+import { startServer } from './start.js';
 
 const unavailable = (message: string) => new KvorumError('UNAVAILABLE', message);
 
@@ -66,7 +66,7 @@ function answerOf(check: Promise<void>): Promise<string> {
 test('each reason not to be ready has its answers', async (t) => {
   const { mock } = t;
   const started = mock.method(Lifecycle.prototype, 'whenFailed');
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
   t.after(() => node.close());
   await node.ready();
   const [info, lifecycle] = [infoOf(node), started.mock.calls[0]?.this];

@@ -26,7 +26,7 @@ import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { HistoryOutlook, MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
-import type { Gate } from '../service/gate/gate.js';
+import type { Admission } from '../service/gate/admission.js';
 import { LEADER_EXPECTED_TIMEOUTS } from '../service/node-position.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
@@ -71,7 +71,7 @@ export interface NodeInfoDeps extends NodeParts, Pick<CollectDeps, 'audit' | 'qu
   readonly placed: (recent: Survey | undefined) => KeyspacesHealth;
   readonly recentHealth: RecentHealth;
   readonly faults: LastingFaults;
-  readonly gate: Pick<Gate, 'warnings'>;
+  readonly gate: Pick<Admission, 'warnings'>;
   readonly replicas: Pick<ReplicaSet, 'lostWritesWarning'>;
   readonly catchUp: CatchUp;
   readonly repairWait: RepairWait;

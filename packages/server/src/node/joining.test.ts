@@ -8,18 +8,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
+import type { Server } from './server.js';
+import { type StartOptions, startServer } from './start.js';
 import { fastTimings } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 
 test('three nodes join each other, vote, serve, and return as themselves on other ports', async () => {
   const root = await mkdtemp(join(tmpdir(), 'kvorum-joining-'));
-  const running = new Set<KvorumNode>();
+  const running = new Set<Server>();
   const [port] = await freePorts(1);
-  const start = async (name: string, options: StartOptions): Promise<KvorumNode> => {
+  const start = async (name: string, options: StartOptions): Promise<Server> => {
     const common = { clientAddress: 'off', peerAddress: '127.0.0.1:0', diskReserveBytes: 0, walSegmentBytes: 1 << 20 };
-    const node = await startNode({
+    const node = await startServer({
       ...common,
       ...fastTimings,
       dataDir: join(root, name),
@@ -29,7 +29,7 @@ test('three nodes join each other, vote, serve, and return as themselves on othe
     running.add(node);
     return node;
   };
-  const voters = (node: KvorumNode) => node.status().members.filter(({ membership }) => membership === 'voter').length;
+  const voters = (node: Server) => node.status().members.filter(({ membership }) => membership === 'voter').length;
   try {
     const seed = `127.0.0.1:${port}`;
     const first = await start('a', { bootstrap: true, gossipAddress: seed });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { silentLog } from '../env/silent-log.js';
-import { startNode } from './start.js';
+import { startServer } from './start.js';
 import { freePorts } from '../testing/free-ports.js';
 import { silentPort } from '../testing/silent-port.js';
 
@@ -12,13 +12,13 @@ const at = (port = 0): string => `127.0.0.1:${port}`;
 
 test('health, readiness, status and log name the node that a new cluster waits for', async (t) => {
   const [closed, foreign, ...ports] = await freePorts(8);
-  const unknownPeer = await startNode({ ...small, nodeId: 3, peers: { 3: at(foreign), 9: at(closed) } });
+  const unknownPeer = await startServer({ ...small, nodeId: 3, peers: { 3: at(foreign), 9: at(closed) } });
   t.after(() => unknownPeer.close());
   const check = async (what: string, third: string, why: string): Promise<void> => {
     const peers = { 1: at(ports.pop()), 2: at(ports.pop()), 3: third };
     const lines: string[] = [];
     const log = { ...silentLog, warn: (line: string) => void lines.push(line) };
-    const nodes = await Promise.all([1, 2].map((nodeId) => startNode({ ...small, nodeId, peers, log })));
+    const nodes = await Promise.all([1, 2].map((nodeId) => startServer({ ...small, nodeId, peers, log })));
     t.after(() => Promise.all(nodes.map((node) => node.close())));
     const [node = assert.fail()] = nodes;
     const names = new RegExp(`node 3 \\(${third}.*${why}`);

@@ -6,7 +6,7 @@ import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { messagesOf } from '../testing/warnings.js';
 import { NO_RIGHTS } from '../rights/rights.js';
 import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
-import { startNode } from './start.js';
+import { startServer } from './start.js';
 
 const memory = { storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' } as const;
 
@@ -49,7 +49,7 @@ test('shards are reported from nine tenths of a limit on, in one sentence for ea
 });
 
 test('sessions that nobody closes never block a new client, and health reports them', async (t) => {
-  const node = await startNode(memory);
+  const node = await startServer(memory);
   t.after(() => node.close());
   const first = await node.kv.openSession();
   for (let opened = 0; opened < SESSIONS_MAX; opened += 1_000)
@@ -59,7 +59,7 @@ test('sessions that nobody closes never block a new client, and health reports t
 });
 
 test('health counts connections and dashboards while they are open', async (t) => {
-  const node = await startNode({ ...memory, maxConnections: 100 });
+  const node = await startServer({ ...memory, maxConnections: 100 });
   t.after(() => node.close());
   await node.ready();
   const gone = new AbortController();

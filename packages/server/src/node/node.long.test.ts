@@ -9,17 +9,17 @@ import { messagesOf } from '../testing/warnings.js';
 import { type Disk, DiskError } from '../env/disk.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import type { KvorumNode } from './kvorum-node.js';
+import type { Server } from './server.js';
 import { PlacedCluster } from './replicas/testing/placed-cluster.js';
-import { startNode } from './start.js';
+import { startServer } from './start.js';
 import { NodeFailedError } from './errors.js';
 import { defaultShardOf, startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));
-const valueOf = async (node: KvorumNode, key: string) => text((await node.get(key)).kv?.value);
+const valueOf = async (node: Server, key: string) => text((await node.get(key)).kv?.value);
 
-async function keysOf(node: KvorumNode): Promise<string[]> {
+async function keysOf(node: Server): Promise<string[]> {
   const keys: string[] = [];
   const listing = await node.list();
   for await (const page of listing.pages) for (const row of page) keys.push(text(row.key) ?? '');
@@ -27,7 +27,7 @@ async function keysOf(node: KvorumNode): Promise<string[]> {
 }
 
 /** Waits until all nodes have applied the same index, and checks that their states are equal. */
-async function assertConverged(nodes: Iterable<KvorumNode>): Promise<void> {
+async function assertConverged(nodes: Iterable<Server>): Promise<void> {
   const all = [...nodes];
   await waitFor(
     () => new Set(all.map((node) => defaultShardOf(node).appliedIndex)).size === 1 || undefined,
@@ -41,7 +41,7 @@ async function assertConverged(nodes: Iterable<KvorumNode>): Promise<void> {
 }
 
 test('one node in memory: put, get, conditions, delete, list, old revisions, compaction', async () => {
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
   try {
     await node.ready();
     assert.deepEqual(await node.put('a', '1'), { revision: 2, createRevision: 2, version: 1 });
@@ -73,7 +73,7 @@ test('one node in memory: put, get, conditions, delete, list, old revisions, com
 
 test('a node tells clients its advertised address, as it tells the others', async () => {
   const advertiseClientAddress = 'a.example:2379';
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', advertiseClientAddress });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', advertiseClientAddress });
   try {
     assert.equal(node.status().members[0]?.clientAddress, advertiseClientAddress);
     assert.equal(node.status().clientAddress, node.clientAddress);
@@ -224,7 +224,7 @@ test('an unusable data directory is named, with the reason', async () => {
   const file = join(await mkdtemp(join(tmpdir(), 'kvorum-test-')), 'file');
   await writeFile(file, '');
   for (const dataDir of [file, join(file, 'below')]) {
-    await assert.rejects(startNode({ dataDir, clientAddress: 'off' }), (error: Error & { code?: string }) => {
+    await assert.rejects(startServer({ dataDir, clientAddress: 'off' }), (error: Error & { code?: string }) => {
       assert.equal(error.code, 'DATA_DIR_UNUSABLE');
       assert.match(
         error.message,
@@ -265,7 +265,7 @@ test('a new cluster does not start before all nodes have connected', async () =>
     await cluster.close();
   }
   const ports = await freePorts(3);
-  const alone = await startNode({
+  const alone = await startServer({
     storage: 'memory',
     clientAddress: 'off',
     nodeId: 1,
@@ -304,7 +304,7 @@ test('ready() waits for the first election, even if that takes longer than the r
 
 test('a leader without a possible successor stops at once', async () => {
   // Waiting for a successor would take an election timeout, which is longer than this test's limit.
-  const node = await startNode({ storage: 'memory', clientAddress: 'off', electionTimeoutMs: 100_000 });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off', electionTimeoutMs: 100_000 });
   await node.ready();
   await node.close();
 });

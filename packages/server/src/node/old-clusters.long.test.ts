@@ -11,8 +11,8 @@ import type { Failpoint } from '../env/failpoints.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
+import type { Server } from './server.js';
+import { type StartOptions, startServer } from './start.js';
 import { decodeChecksummed } from '../storage/checksummed-file.js';
 import { copyCrashImage } from '../testing/crash-image.js';
 import { readFixture, unpackFiles } from '../testing/fixtures.js';
@@ -45,7 +45,7 @@ const STEP_COUNT = 15;
 class OldCluster {
   /** The session that wrote the key `once`. */
   readonly session: number;
-  readonly nodes = new Map<number, KvorumNode>();
+  readonly nodes = new Map<number, Server>();
   readonly #root: string;
   readonly #options: readonly StartOptions[];
   readonly #network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
@@ -76,7 +76,7 @@ class OldCluster {
     let isUp = false;
     const failpoints = { hit: (name: Failpoint) => isUp && steps.test(name) && onStep(name) };
     const env = { ...createRealEnv({ log: silentLog }), network: this.#network.host(`10.0.0.${id}`), failpoints };
-    const node = await startNode(
+    const node = await startServer(
       { ...common, ...this.#options[id - 1], trustNetwork: true, dataDir: this.pathOf(id) },
       { env },
     );
@@ -135,7 +135,7 @@ const writes: readonly { readonly key: string; readonly value?: string }[] = [
 ];
 
 /** Checks every key, revision and session of the fixtures. */
-async function requireWhole(node: KvorumNode, session: number): Promise<void> {
+async function requireWhole(node: Server, session: number): Promise<void> {
   await node.ready(20_000);
   assert.deepEqual(await node.kv.count(), { count: 15, revision: 28 });
   const checks = writes.map(async ({ key, value }, at) => {

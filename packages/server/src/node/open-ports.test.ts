@@ -7,7 +7,7 @@ import { resolveForStart } from '../options/resolve-options.js';
 import { enable, startWithRights } from '../rights/testing/closed-node.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { checkFiles } from './check-files.js';
-import { type StartOptions, startNode } from './start.js';
+import { type StartOptions, startServer } from './start.js';
 
 const TRUST = ', or set trustNetwork (KVORUM_TRUST_NETWORK=true) if only trusted machines can connect';
 const RIGHTS_OFF = 'rights are off, so any machine that reaches the client port could read and change everything.\n';
@@ -28,7 +28,7 @@ async function files() {
 /** Undefined if the node starts. */
 async function refusalOf(options: StartOptions): Promise<string | undefined> {
   try {
-    await (await startNode({ storage: 'memory', clientAddress: 'off', ...options })).close();
+    await (await startServer({ storage: 'memory', clientAddress: 'off', ...options })).close();
     return undefined;
   } catch (error) {
     assert.ok(error instanceof Error && 'code' in error && error.code === 'INVALID_OPTION', String(error));

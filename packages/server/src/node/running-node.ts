@@ -1,7 +1,7 @@
 /**
  * Creates the parts of a node in stages: {@link createNode} lists them. A stage gets the parts of those before it. Where
  * a part must call one that is created after it, the call is in {@link laterCalls}. Only `start.ts`, `shutdown.ts` and
- * `kvorum-node.ts` see all parts.
+ * `server.ts` see all parts.
  */
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import { NUMBERS_LEVEL, RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
@@ -25,7 +25,7 @@ import type { RightsStore } from '../rights/rights-store.js';
 import { Audit } from '../service/audit/audit.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Authorizer } from '../service/authorizer.js';
-import { Gate } from '../service/gate/gate.js';
+import { Admission } from '../service/gate/admission.js';
 import { ClusterLoad } from '../service/load/cluster-load.js';
 import { LoadMeter } from '../service/load/load-meter.js';
 import type { RequestLimits } from '../service/request-limits.js';
@@ -62,7 +62,7 @@ export interface RunningNode extends NodeParts {
   readonly authorizer: Authorizer;
   readonly limits: RequestLimits;
   readonly passwords: Passwords;
-  readonly gate: Gate;
+  readonly gate: Admission;
   readonly meter: LoadMeter;
   readonly load: ClusterLoad;
   readonly execute: Execute;
@@ -228,9 +228,9 @@ function addRequests(node: ReturnType<typeof addShards>, tracer: CallTracer | un
   return { ...node, ...parts, queueReporter };
 }
 
-function createGate({ deps, env, loop, metrics, options }: NodeParts, meter: LoadMeter): Gate {
+function createGate({ deps, env, loop, metrics, options }: NodeParts, meter: LoadMeter): Admission {
   const lastSyncMs = (): number => metrics.wal.lastSyncMs ?? 0;
-  return new Gate(
+  return new Admission(
     { ...env, meter, metrics: metrics.gate, lastSyncMs, outages: loop.outages },
     options,
     deps.gateLimits,

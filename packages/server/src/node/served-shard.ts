@@ -17,7 +17,7 @@ import type { Registry } from '../registry/registry.js';
 import { historyLimits } from '../registry/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { overQuota } from '../service/public-errors.js';
-import type { ReadTurns } from '../service/read-turns.js';
+import type { ReadScheduler } from '../service/read-scheduler.js';
 import { LEADER_EXPECTED_TIMEOUTS } from '../service/node-position.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import type { WatchTotals } from '../service/watch/watch-memory.js';
@@ -50,7 +50,7 @@ export interface ServedShardDeps extends Pick<NodeParts, 'budget' | 'loop' | 'me
 /** What all shards of a node share. */
 export interface SharedParts {
   readonly watchTotals: WatchTotals;
-  readonly readTurns: ReadTurns;
+  readonly readTurns: ReadScheduler;
   readonly fetchMarks: FetchMarks;
   readonly ask: AskNode;
   readonly room: HistoryRoom;

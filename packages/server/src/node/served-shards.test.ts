@@ -16,14 +16,14 @@ import { NodeBudget } from '../shard/node-budget.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { FreeSpace } from '../storage/free-space.js';
 import { ServedShards } from './served-shards.js';
-import { startNode } from './start.js';
+import { startServer } from './start.js';
 
 const key = new TextEncoder().encode('a');
 
 /** Keyspaces with a clock of their own, on the shards of a real node. Two of three voters report a full disk. */
 async function keyspacesOfNode(t: TestContext) {
   const loops: ShardLoop[] = [];
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' }, { inspect: (loop) => loops.push(loop) });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' }, { inspect: (loop) => loops.push(loop) });
   t.after(() => node.close());
   await node.ready();
   const [loop] = loops;

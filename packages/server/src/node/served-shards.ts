@@ -11,7 +11,7 @@ import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import { holderAdvice, type Lack } from '../membership/history-holds.js';
 import { isFull } from '../placement/node-choice.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
-import { ReadTurns } from '../service/read-turns.js';
+import { ReadScheduler } from '../service/read-scheduler.js';
 import { WatchMemory, WatchTotals } from '../service/watch/watch-memory.js';
 import type { Replica } from '../shard/replica.js';
 import { hasReserve, isNodeFull } from './budget.js';
@@ -44,7 +44,7 @@ export class ServedShards {
     this.#answers = new SharedAnswers({ ...cluster, clock });
     this.#shared = {
       watchTotals: this.watchTotals,
-      readTurns: new ReadTurns(clock),
+      readTurns: new ReadScheduler(clock),
       fetchMarks: createMarkFetcher({ clock, fail, call }),
       ask: shareCalls({ clock, fail, call }),
       room: new HistoryRoom(deps),

@@ -3,7 +3,7 @@ import type { Env } from '../env/env.js';
 import type { ProcessProbe } from '../env/process-probe.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import type { RightsStore } from '../rights/rights-store.js';
-import type { GateLimits } from '../service/gate/gate.js';
+import type { GateLimits } from '../service/gate/admission.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import type { SavePace } from '../shard/state/index-saver.js';
 import type { CheckPace } from '../shard/state/store-checker.js';
@@ -36,7 +36,7 @@ export interface StartDeps {
   readonly checkPace?: CheckPace | undefined;
   /** When key indexes are saved. Default: the constants in `index-saver.ts`. */
   readonly savePace?: SavePace | undefined;
-  /** How many operations may run at once. Default: the constants in `gate.ts`. */
+  /** How many operations may run at once. Default: the constants in `admission.ts`. */
   readonly gateLimits?: GateLimits | undefined;
   /** Called with the open shards, which it must not change, and the store of users and rights. */
   readonly inspect?: ((loop: ShardLoop, rights: RightsStore) => void) | undefined;

@@ -22,7 +22,7 @@ import { isNodeFull, withinMemory } from './budget.js';
 import { checkDescriptors, connectionsBeside } from './descriptors.js';
 import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
-import { type KvorumNode, LocalNode } from './kvorum-node.js';
+import { type Server, LocalNode } from './server.js';
 import { Lifecycle } from './lifecycle.js';
 import { rejoinAfter } from './rejoin.js';
 import type { NodeParts } from './node-parts.js';
@@ -52,7 +52,7 @@ import { requireAccess } from '../storage/directory/directory-access.js';
 export interface StartOptions extends NodeOptions {
   /** Where log lines go; default: none. */
   readonly log?: Log | undefined;
-  /** Cancels the search for a cluster (`join`): `startNode` then rejects with the signal's reason. */
+  /** Cancels the search for a cluster (`join`): `startServer` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** Lets dashboard users start and stop nodes. Default: not available. */
   readonly runner?: NodeRunner | undefined;
@@ -66,11 +66,11 @@ export interface StartOptions extends NodeOptions {
  * process may open too few files, the error has the code `OPEN_FILES_LIMIT`.
  *
  * @example
- * const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+ * const node = await startServer({ storage: 'memory', clientAddress: 'off' });
  * await node.put('greeting', 'hello');
  * await node.close();
  */
-export async function startNode(options: StartOptions = {}, deps: StartDeps = {}): Promise<KvorumNode> {
+export async function startServer(options: StartOptions = {}, deps: StartDeps = {}): Promise<Server> {
   const { log, signal, runner = deps.runner, ...given } = options;
   const world = deps.env ?? createRealEnv({ log: log ?? silentLog });
   const telemetry = new Telemetry(world.clock);
@@ -100,7 +100,7 @@ async function startOnce(
   { security, rootPassword, telemetry, deps }: Pick<NodeParts, 'security' | 'rootPassword' | 'telemetry' | 'deps'>,
   given: ResolvedNodeOptions,
   signal: AbortSignal | undefined,
-): Promise<KvorumNode> {
+): Promise<Server> {
   const { env } = security;
   const lifecycle = new Lifecycle(env.log);
   const metrics = createNodeMetrics();

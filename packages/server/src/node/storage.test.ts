@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type StartOptions, startNode } from './start.js';
+import { type StartOptions, startServer } from './start.js';
 import { startCluster } from '../testing/cluster.js';
 
 const KIB = 1024;
@@ -42,20 +42,20 @@ test('a node whose log was deleted does not start, whatever else is left: it cou
     for (const [name, way] of Object.entries(ways)) {
       const dataDir = join(root, name);
       const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KIB, ...way };
-      const node = await startNode(options);
+      const node = await startServer(options);
       await node.ready();
       await node.put('key', 'value');
       await node.close();
-      const again = await startNode(options);
+      const again = await startServer(options);
       await again.ready();
       await again.close();
       for (const folder of ['wal', 'shards']) {
         await rm(join(dataDir, folder), { recursive: true });
-        await assert.rejects(startNode(options), { code: 'DATA_DIR_DAMAGED' }, `${name} without ${folder}`);
+        await assert.rejects(startServer(options), { code: 'DATA_DIR_DAMAGED' }, `${name} without ${folder}`);
       }
       await mkdir(join(dataDir, 'wal', 'lost+found'), { recursive: true });
       await assert.rejects(
-        startNode(options),
+        startServer(options),
         { code: 'DATA_DIR_DAMAGED', message: /not mounted, put it back/ },
         `${name} with a new disk for the log`,
       );

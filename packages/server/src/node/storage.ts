@@ -15,7 +15,7 @@ import type { StartDeps } from './start-deps.js';
 import { MemoryNodeLog, type NodeLog } from '../shard/log/node-log.js';
 import { DataDirectoryError, STARTED } from '../storage/directory/data-directory.js';
 import { FreeSpace } from '../storage/free-space.js';
-import { FlushGate } from '../storage/stores/flush-gate.js';
+import { FlushMutex } from '../storage/stores/flush-mutex.js';
 import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
 import { MemoryShardStores } from '../storage/stores/memory-shard-stores.js';
 import { isNameOfDisk } from '../storage/directory/names-of-disk.js';
@@ -45,7 +45,7 @@ export interface NodeStorage {
   readonly stores: ShardStores;
   readonly space: FreeSpace;
   /** At most one flush at a time per node. */
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   /** Log first, so that no flush is ahead of it; then stores and data directory. Idempotent. */
   close(): Promise<void>;
 }
@@ -82,7 +82,7 @@ export async function openNodeStorage(
     const hasStarted = await disk.exists(startedFile);
     if (hasStarted && !(await hasFiles(disk, paths.wal))) throw missingLog(paths.wal);
     await disk.makeDir(paths.wal);
-    const gate = new FlushGate();
+    const gate = new FlushMutex();
     await data.directory.lookForKeptData();
     const keepReplica = async (shard: number): Promise<void> => {
       await data.directory.keepReplica(shard);
@@ -158,7 +158,7 @@ function openMemory(env: Env, data: NodeData, space: FreeSpace): NodeStorage {
     hasStarted: () => Promise.resolve(),
     stores,
     space,
-    gate: new FlushGate(),
+    gate: new FlushMutex(),
     close: closeOnce([() => stores.close(), () => data.close()]),
   };
 }

@@ -16,8 +16,8 @@ import type { Env, Log } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { gossipCall } from '../membership/calls/call-table.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { type StartOptions, startNode } from './start.js';
+import type { Server } from './server.js';
+import { type StartOptions, startServer } from './start.js';
 import { type KeyPair, TestAuthority, writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { startCluster } from '../testing/cluster.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -64,7 +64,7 @@ function portOf(address: string | undefined): number {
   return Number(address?.split(':').at(-1));
 }
 
-function clientOf(node: KvorumNode, tls: ConnectionOptions): GrpcClient {
+function clientOf(node: Server, tls: ConnectionOptions): GrpcClient {
   const port = portOf(node.clientAddress);
   const connector = socketConnector({ host: '127.0.0.1', port, tls });
   return new GrpcClient({ runtime, connector }, { connectTimeoutMs: 10_000 });
@@ -209,7 +209,7 @@ test('a request to a node with TLS says so if this node has none', async (t) => 
   const authority = await TestAuthority.create();
   const options = await secured(path, authority, await authority.issueForNode());
   const alone = { storage: 'memory', clientAddress: 'off', bootstrap: true, gossipAddress: '127.0.0.1:0' } as const;
-  const node = await startNode({ ...alone, peerAddress: '127.0.0.1:0', ...options });
+  const node = await startServer({ ...alone, peerAddress: '127.0.0.1:0', ...options });
   t.after(() => node.close());
   const ask = askPeer(createRealEnv({ log: recorder().log }), 10_000);
   await assert.rejects(ask(node.peerAddress ?? '', gossipCall, {}), {
@@ -223,7 +223,7 @@ test('an expired certificate is logged when a node starts', async () => {
   const past = { notBefore: new Date(0), notAfter: new Date('2020-01-01') };
   const options = await secured(path, authority, await authority.issueForNode('kvorum', past));
   const { log, lines } = recorder();
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options, log });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options, log });
   await node.close();
   for (const [port, others] of [
     ['client', 'clients'],
@@ -239,7 +239,7 @@ test('a client without TLS, without a certificate or with an unknown authority i
   const [authority, other] = [await TestAuthority.create(), await TestAuthority.create()];
   const options = await secured(path, authority, await authority.issueForNode());
   const { log, lines } = recorder();
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options, log });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options, log });
   t.after(() => node.close());
   const { cert: ca } = authority;
   const good = clientOf(node, { ca, ...(await authority.issueForClient()) });
@@ -268,7 +268,7 @@ test('probes and Prometheus need no certificate on the ops port, which has no ke
   const options = await secured(path, authority, await authority.issueForNode());
   const { log, lines } = recorder();
   const more = { storage: 'memory', clientAddress: '127.0.0.1:0', opsAddress: '127.0.0.1:0', log } as const;
-  const node = await startNode({ ...options, ...more });
+  const node = await startServer({ ...options, ...more });
   t.after(() => node.close());
   await node.ready();
   const port = /port for probes and metrics opened.*:(\d+)"/.exec(lines.join('\n'))?.[1];
@@ -297,7 +297,7 @@ test('invalid certificates end the start with an error that names the option', a
   const authority = await TestAuthority.create();
   const options = await secured(path, authority, await authority.issueForNode());
   const start = (more: StartOptions, env?: Env) =>
-    startNode({ storage: 'memory', clientAddress: 'off', ...options, ...more }, { env });
+    startServer({ storage: 'memory', clientAddress: 'off', ...options, ...more }, { env });
   await assert.rejects(start({ tlsKey: join(path, 'none') }), { code: 'INVALID_OPTION', option: 'tlsKey' });
   await assert.rejects(start({ clusterName: 'other' }), { code: 'INVALID_OPTION', option: 'peerTlsCert' });
   const simulated = { ...createRealEnv({ log: recorder().log }), tls: undefined };
@@ -315,7 +315,7 @@ test("the client port obeys Node.js's minimum version of TLS, but never goes bel
     ['TLSv1', 'TLSv1.1', 'TLSv1.2'],
   ] as const) {
     nodeTls.DEFAULT_MIN_VERSION = minimum;
-    const node = await startNode({ ...options, storage: 'memory', clientAddress: '127.0.0.1:0' });
+    const node = await startServer({ ...options, storage: 'memory', clientAddress: '127.0.0.1:0' });
     t.after(() => node.close());
     const shake = async (version: ConnectionOptions['minVersion']): Promise<void> => {
       const to = { host: '127.0.0.1', port: portOf(node.clientAddress) };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { ClientError, connect } from '@kvorum/client';
-import { type StartOptions, startNode } from './start.js';
+import { type StartOptions, startServer } from './start.js';
 import { silentLog } from '../env/silent-log.js';
 import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
 import type { StoreKind } from '../storage/revision-store.js';
@@ -55,7 +55,7 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
     },
   };
   const options = { ...(await joining(seed, client, ops)), log, signal: ended.signal };
-  const starting = startNode(options, { storeKind: slowStores });
+  const starting = startServer(options, { storeKind: slowStores });
   context.after(async () => {
     ended.abort();
     open();
@@ -98,7 +98,7 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
     return true;
   });
 
-  const first = await startNode({
+  const first = await startServer({
     ...(await joining(seed, 0, 0)),
     join: [],
     bootstrap: true,
@@ -120,7 +120,7 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
 });
 
 test('a port in use is reported before the node joins a cluster', async (context) => {
-  const other = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const other = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
   context.after(() => other.close());
   const [seed = 0, ops = 0] = await freePorts(2);
   const taken = Number(other.clientAddress?.split(':')[1]);
@@ -128,7 +128,7 @@ test('a port in use is reported before the node joins a cluster', async (context
     [taken, ops],
     [0, taken],
   ] as const) {
-    await assert.rejects(startNode(await joining(seed, client, probes)), {
+    await assert.rejects(startServer(await joining(seed, client, probes)), {
       code: 'INVALID_ARGUMENT',
       message: /is already in use/,
     });

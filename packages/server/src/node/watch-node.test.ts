@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { TestEventSource } from '../api/http/testing/event-source.js';
-import type { KvorumNode } from './kvorum-node.js';
-import { startNode } from './start.js';
+import type { Server } from './server.js';
+import { startServer } from './start.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
-async function start(t: TestContext): Promise<{ readonly node: KvorumNode; readonly port: number }> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+async function start(t: TestContext): Promise<{ readonly node: Server; readonly port: number }> {
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   return { node, port: Number(node.clientAddress?.split(':').at(-1)) };
@@ -78,8 +78,8 @@ test('a stopping node ends its EventSources with STOPPED', async (t) => {
 
 test('a watch of unchanged keys continues after a compaction and a restart of its node', async (t) => {
   const dataDir = await temporaryDirectory();
-  const begin = async (clientAddress: string): Promise<KvorumNode> => {
-    const node = await startNode({ dataDir, clientAddress });
+  const begin = async (clientAddress: string): Promise<Server> => {
+    const node = await startServer({ dataDir, clientAddress });
     t.after(() => node.close());
     await node.ready();
     return node;

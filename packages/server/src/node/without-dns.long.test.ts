@@ -9,7 +9,7 @@ import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { startCluster } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
-import { type StartOptions, startNode } from './start.js';
+import { type StartOptions, startServer } from './start.js';
 
 const KEY = Buffer.from('k');
 
@@ -72,7 +72,7 @@ test('a node of another cluster at the last address of a peer is not taken for i
   assert.equal(await errorOfThird(), undefined);
   await cluster.stop(3);
   const peers = { 3: listenOf(3).peerAddress, 4: `127.0.0.1:${(await freePorts(1))[0]}` };
-  const other = await startNode({
+  const other = await startServer({
     nodeId: 3,
     peers,
     dataDir: cluster.dataDir(4),

@@ -13,7 +13,7 @@ import { randomId } from '../env/random-ids.js';
 import { replaceFile } from '../env/replace-file.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { NEXT, placeNext, retireOldData, settleMoves } from '../storage/directory/directory-moves.js';
-import { FlushGate } from '../storage/stores/flush-gate.js';
+import { FlushMutex } from '../storage/stores/flush-mutex.js';
 import { completeMemberDirectory } from '../storage/directory/member-files.js';
 import { StoreError } from '../storage/revision-store.js';
 import { StoreGenerations } from '../storage/stores/store-generations.js';
@@ -108,7 +108,7 @@ async function fillStores(
       : [];
     return [...registryCommands(built, identity.nodeId), ...reset, ...moreCommands(machine)];
   };
-  const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log }, path);
+  const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushMutex(), log }, path);
   try {
     for (const [shard, node] of sources) {
       const left = await node.openShard(shard);

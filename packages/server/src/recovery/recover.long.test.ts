@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { type StartOptions, startServer } from '../node/start.js';
 import { applyRecovery, planRecovery } from './recover.js';
 import { writeCorruption } from '../storage/stores/corruption-mark.js';
 import { fastTimings } from '../testing/cluster.js';
@@ -18,11 +18,11 @@ test('after a recovery, a node with data of the earlier epoch joins as a new one
   const root = await temporaryDirectory();
   const [port, peerPort] = await freePorts(2);
   const seed = `127.0.0.1:${port}`;
-  const running: KvorumNode[] = [];
-  const start = async (name: string, options: StartOptions): Promise<KvorumNode> => {
+  const running: Server[] = [];
+  const start = async (name: string, options: StartOptions): Promise<Server> => {
     const addresses = { clientAddress: 'off', peerAddress: '127.0.0.1:0', gossipAddress: '127.0.0.1:0' };
     const common = { ...addresses, diskReserveBytes: 0, walSegmentBytes: 1 << 20, gossipPreset: 'local' } as const;
-    const node = await startNode({ dataDir: join(root, name), ...common, ...fastTimings, ...options });
+    const node = await startServer({ dataDir: join(root, name), ...common, ...fastTimings, ...options });
     running.push(node);
     return node;
   };
@@ -52,7 +52,7 @@ test('after a recovery, a node with data of the earlier epoch joins as a new one
 
 test('a corrupt copy is shown as such, and used only if accepted', async () => {
   const dataDir = join(await temporaryDirectory(), 'data');
-  const node = await startNode({ dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20 });
+  const node = await startServer({ dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20 });
   await node.ready();
   await node.put('key', 'value');
   await node.close();
@@ -69,7 +69,7 @@ test('a corrupt copy is shown as such, and used only if accepted', async () => {
 
 test('a recovery can start again from the data that the last one moved away, or from the folder next', async () => {
   const dataDir = join(await temporaryDirectory(), 'data');
-  const node = await startNode({ dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20 });
+  const node = await startServer({ dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20 });
   await node.ready();
   await node.put('key', 'value');
   await node.close();
@@ -97,7 +97,7 @@ test('a recovery can start again from the data that the last one moved away, or 
 
 test('a recovery uses the path in the plan, even if interrupted moves are completed first', async () => {
   const dataDir = join(await temporaryDirectory(), 'data');
-  const node = await startNode({ dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20 });
+  const node = await startServer({ dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 1 << 20 });
   await node.ready();
   await node.put('key', 'value');
   await node.close();
@@ -118,12 +118,12 @@ test("the recovered node encrypts gossip with its cluster's last key, whatever i
   const dataDir = join(await temporaryDirectory(), 'data');
   const [before, after] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64'));
   assert.ok(before !== undefined && after !== undefined);
-  const start = (...gossipKeys: readonly string[]): Promise<KvorumNode> => {
+  const start = (...gossipKeys: readonly string[]): Promise<Server> => {
     const addresses = { clientAddress: 'off', peerAddress: '127.0.0.1:0', gossipAddress: '127.0.0.1:0' };
     const small = { diskReserveBytes: 0, walSegmentBytes: 1 << 20, ...fastTimings };
-    return startNode({ dataDir, bootstrap: true, gossipKeys, ...addresses, ...small });
+    return startServer({ dataDir, bootstrap: true, gossipKeys, ...addresses, ...small });
   };
-  const keysOf = async (node: KvorumNode) => (await node.cluster.gossipKeys.list()).nodes.map(({ keys }) => keys);
+  const keysOf = async (node: Server) => (await node.cluster.gossipKeys.list()).nodes.map(({ keys }) => keys);
   const first = await start(after);
   await first.ready();
   const keys = await keysOf(first);

@@ -8,8 +8,8 @@ import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { DiskError } from '../env/disk.js';
 import type { Disk } from '../env/disk.js';
 import type { Env } from '../env/env.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { type StartOptions, startServer } from '../node/start.js';
 import { raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { applyRecovery, planRecovery } from './recover.js';
 import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
@@ -19,7 +19,7 @@ import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { quickEnv, text } from './testing/quick-env.js';
 
 /** Everything in the node's own data. */
-async function heldBy(node: KvorumNode): Promise<Map<string, string>> {
+async function heldBy(node: Server): Promise<Map<string, string>> {
   const held = new Map<string, string>();
   const { pages } = await node.list({ consistency: 'serializable' });
   for await (const page of pages) for (const { key, value } of page) held.set(text(key) ?? '', text(value) ?? '');
@@ -91,10 +91,10 @@ test('3 of 5 nodes are lost: the best survivor continues with everything that an
   );
   assert.deepEqual(await applyRecovery({ dataDirs: [five] }), { ...recovered, oldData: undefined, wasRecovered: true });
 
-  const running: KvorumNode[] = [];
-  const start = async (options: StartOptions): Promise<KvorumNode> => {
+  const running: Server[] = [];
+  const start = async (options: StartOptions): Promise<Server> => {
     const common = { clientAddress: 'off', peerAddress: '127.0.0.1:0', diskReserveBytes: 0, walSegmentBytes: 1 << 20 };
-    const node = await startNode({ ...common, ...fastTimings, gossipPreset: 'local', ...options });
+    const node = await startServer({ ...common, ...fastTimings, gossipPreset: 'local', ...options });
     running.push(node);
     return node;
   };

@@ -8,8 +8,8 @@ import { clusterIdOf } from '../membership/bootstrap/founder.js';
 import type { LogFields } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 import { type ReadBackup, restoreBackup } from './restore.js';
 import { createRestoredDirectory } from '../storage/directory/founding-directory.js';
@@ -19,7 +19,7 @@ import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));
-const valueOf = async (node: KvorumNode, key: string, revision?: number) =>
+const valueOf = async (node: Server, key: string, revision?: number) =>
   text((await node.get(key, revision === undefined ? {} : { revision })).kv?.value);
 
 /** Reads pieces of an odd size, like a file. */
@@ -28,7 +28,7 @@ const reading = (bytes: Uint8Array): ReadBackup =>
     for (let at = 0; at < bytes.length; at += 1000) yield bytes.slice(at, at + 1000);
   };
 
-async function backupOf(node: KvorumNode): Promise<Uint8Array> {
+async function backupOf(node: Server): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of (await node.kv.backup()).chunks) chunks.push(chunk);
   return new Uint8Array(Buffer.concat(chunks));
@@ -50,7 +50,7 @@ async function sourceBackup(): Promise<{ backup: Uint8Array; clusterId: string }
   }
 }
 
-async function assertState(node: KvorumNode): Promise<void> {
+async function assertState(node: Server): Promise<void> {
   assert.equal((await node.kv.count({ prefix: new TextEncoder().encode('key-') })).count, 19);
   assert.equal(await valueOf(node, 'key-3'), 'value-183');
   assert.equal(await valueOf(node, 'key-3', 150), 'value-143');
@@ -67,7 +67,7 @@ test('a restored value that is damaged later is not served, and the node starts 
   const names = await readdir(dataDir, { recursive: true });
   const file = join(dataDir, names.find((name) => /shard-1.*data\.mdb$/.test(name)) ?? assert.fail());
   await writeFile(file, (await readFile(file, 'latin1')).replaceAll('value-183', 'value-999'), 'latin1');
-  const node = await startNode({ ...single, dataDir });
+  const node = await startServer({ ...single, dataDir });
   try {
     await node.ready();
     await assert.rejects(node.get('key-3'), { code: 'CORRUPT', message: /^no node has an intact copy/ });
@@ -86,7 +86,7 @@ test('one restored node: keys, history and revision are there, writes work, and 
   assert.equal(restored.compactRevision, 100);
   assert.notEqual(restored.clusterId, clusterId);
   for (const revision of [restored.bumpedRevision + 1, restored.bumpedRevision + 2]) {
-    const node = await startNode({ ...single, dataDir });
+    const node = await startServer({ ...single, dataDir });
     try {
       await node.ready();
       assert.equal(node.status().clusterId, restored.clusterId);
@@ -109,7 +109,7 @@ test('three nodes restored from one file form a new cluster with equal states, w
     ids.add((await restoreBackup(reading(backup), { ...optionsOf(nodeId), bumpRevision: 1e9 })).clusterId);
   assert.equal(ids.size, 1);
   assert.ok(!ids.has(clusterIdOf('kvorum', [1, 2, 3])), 'never the id of a cluster that was not restored');
-  const nodes = await Promise.all([1, 2, 3].map((nodeId) => startNode(optionsOf(nodeId))));
+  const nodes = await Promise.all([1, 2, 3].map((nodeId) => startServer(optionsOf(nodeId))));
   t.after(() => Promise.all(nodes.map((node) => node.close())));
   const [first, second, third] = nodes;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
@@ -146,7 +146,7 @@ test('a restored node refuses nodes that were not restored, or from another back
     await restoreBackup(reading(other.backup), { ...optionsOf(2), bumpRevision: 1e9 }),
   ];
   assert.notEqual(ids[0]?.clusterId, ids[1]?.clusterId);
-  const nodes = await Promise.all([1, 2, 3].map((nodeId) => startNode({ ...optionsOf(nodeId), log: logOf(nodeId) })));
+  const nodes = await Promise.all([1, 2, 3].map((nodeId) => startServer({ ...optionsOf(nodeId), log: logOf(nodeId) })));
   t.after(() => Promise.all(nodes.map((node) => node.close())));
   await waitFor(() => (pairs.size === 3 ? true : undefined), 'a refusal between each two nodes');
   assert.deepEqual([...reasons], ['otherCluster']);
@@ -202,7 +202,7 @@ test('a restore needs an empty directory, and an interrupted one leaves no valid
     origin: '00000000000000aa',
     fill: async (storesPath: string) => {
       await mkdir(storesPath);
-      await assert.rejects(startNode({ ...single, dataDir: cut }), { code: 'DATA_DIR_FOREIGN' });
+      await assert.rejects(startServer({ ...single, dataDir: cut }), { code: 'DATA_DIR_FOREIGN' });
       throw new Error('cut');
     },
   };

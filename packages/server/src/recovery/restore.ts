@@ -34,7 +34,7 @@ import { type BackupDetails, encodeBackupDetails } from '../storage/snapshots/ba
 import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { asUnusable } from '../storage/directory/data-directory.js';
 import { requireRestorable } from '../storage/directory/restore-leftovers.js';
-import { FlushGate } from '../storage/stores/flush-gate.js';
+import { FlushMutex } from '../storage/stores/flush-mutex.js';
 import type { ClockReading } from '../storage/directory/clock-reading.js';
 import { createRestoredDirectory, type RestoredContent } from '../storage/directory/founding-directory.js';
 import { backupOrigin } from '../storage/directory/restored-cluster-id.js';
@@ -171,7 +171,7 @@ async function fillStores(
   const { dataDir, diskReserveBytes, bumpRevision } = options;
   const hasRoom = async (bytes = 0) =>
     (await disk.space(dataDir)).freeBytes - bytes >= Math.min(diskReserveBytes, FREE_BYTES_MIN);
-  const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
+  const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushMutex(), log, failpoints }, storesPath);
   try {
     const target = await stores.open(DEFAULT_SHARD);
     const { store } = target;

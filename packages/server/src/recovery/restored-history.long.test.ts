@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { inWorld, type JoiningWorld } from '../testing/joining/joining-world.js';
 import type { RestoreOptions } from './restore.js';
 
@@ -22,11 +22,11 @@ async function restored(world: JoiningWorld, backup: readonly Uint8Array[], opti
   return node;
 }
 
-async function valueAt(world: JoiningWorld, node: KvorumNode, revision: number): Promise<string | undefined> {
+async function valueAt(world: JoiningWorld, node: Server, revision: number): Promise<string | undefined> {
   return text((await world.drive(node.get(key, { revision }))).kv?.value);
 }
 
-async function assertInGap(world: JoiningWorld, node: KvorumNode, revision: number, end: number): Promise<void> {
+async function assertInGap(world: JoiningWorld, node: Server, revision: number, end: number): Promise<void> {
   const calls = [
     () => node.get(key, { revision }),
     () => node.get('missing', { revision }),
@@ -46,7 +46,7 @@ async function assertInGap(world: JoiningWorld, node: KvorumNode, revision: numb
 }
 
 /** The revisions of the first `count` changes of `a`. */
-function watched(world: JoiningWorld, node: KvorumNode, fromRevision: number, count: number): Promise<number[]> {
+function watched(world: JoiningWorld, node: Server, fromRevision: number, count: number): Promise<number[]> {
   const read = async () => {
     const revisions: number[] = [];
     for await (const { events } of (await node.kv.watch({ key, fromRevision })).batches) {
@@ -82,7 +82,7 @@ test('a backup of format 2 keeps its settings and its gap, and a second restore 
 test('only revisions inside a gap are refused, also after a restart, on a node that joined, and in a backup of that', () =>
   inWorld(async (world) => {
     const end = BILLION + 6;
-    const check = async (node: KvorumNode) => {
+    const check = async (node: Server) => {
       for (const revision of [7, 1_000, end - 1]) await assertInGap(world, node, revision, end);
       for (const revision of [6, end]) assert.equal(await valueAt(world, node, revision), 'v3');
       assert.deepEqual(await watched(world, node, 4, 2), [4, end + 1]);

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { defaultBump } from '../storage/snapshots/restored-state.js';
 import { inWorld, type JoiningWorld } from '../testing/joining/joining-world.js';
 
 const YEAR_MS = 365 * 86_400_000;
 const ABSURD = /^the backup seems to be more than 15 years old.* add --bump-revision/;
 
-async function loadKeyspace(world: JoiningWorld, node: KvorumNode, name: string, backup: readonly Uint8Array[]) {
+async function loadKeyspace(world: JoiningWorld, node: Server, name: string, backup: readonly Uint8Array[]) {
   const loaded = await world.drive(node.restoreKeyspace(name, Readable.from(backup)));
   while ((await world.drive(node.cluster.keyspaces.describe(name))).state === 'restoring') await world.pass(200);
   return loaded;

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 import { applyRecovery } from '../recovery/recover.js';
 import { restoreBackup } from '../recovery/restore.js';
 import { Authorizer } from '../service/authorizer.js';
@@ -73,7 +73,7 @@ test('a restored node that never had a majority is closed after its recovery, an
   const dataDir = await temporaryDirectory();
   const peers = await threePeers();
   await restoreBackup(() => Readable.from(backup), { dataDir, nodeId: 1, peers, bumpRevision: 1e9 });
-  await (await startNode({ ...onDisk, dataDir, nodeId: 1, peers })).close();
+  await (await startServer({ ...onDisk, dataDir, nodeId: 1, peers })).close();
   await applyRecovery({ dataDirs: [dataDir] });
   const recovered = await startWithRights(t, { ...onDisk, storage: 'disk', dataDir, gossipAddress: '127.0.0.1:0' });
   assert.deepEqual([recovered.rights.local().isEnabled, recovered.rights.local().users], [true, rights.local().users]);
@@ -137,7 +137,7 @@ test('a node that cannot tell yet whether rights are on says so in its status, a
   const rootPasswordFile = `${await temporaryDirectory()}/root.txt`;
   await writeFile(rootPasswordFile, 'secret');
   const options = { storage: 'memory', clientAddress: '127.0.0.1:0', nodeId: 1, rootPasswordFile } as const;
-  const node = await startNode({ ...options, peers: await threePeers() });
+  const node = await startServer({ ...options, peers: await threePeers() });
   t.after(() => node.close());
   const answer = await fetch(`http://${node.clientAddress}/health`);
   const { health, nodeId, shards, members, warnings } = Object(await answer.json());

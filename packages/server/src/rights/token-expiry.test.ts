@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 import { messagesOf } from '../testing/warnings.js';
 import { cheapScrypt } from './passwords.js';
 
@@ -15,7 +15,7 @@ test('health warns of a token, which then ends with its watches and cookies, and
   const real = createRealEnv({ log: silentLog });
   let wallMs = Date.UTC(2030, 0, 1);
   const env = { ...real, clock: { ...real.clock, wallMs: () => wallMs }, scrypt: cheapScrypt };
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' }, { env });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' }, { env });
   t.after(() => node.close());
   await node.ready();
   const root = { authorization: `Basic ${btoa('root:secret')}` };
@@ -61,7 +61,7 @@ test('when a clock that was ahead is corrected, tokens work again, also on conne
   const startMs = Date.UTC(2030, 0, 1);
   let wallMs = startMs;
   const env = { ...real, clock: { ...real.clock, wallMs: () => wallMs }, scrypt: cheapScrypt };
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' }, { env });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' }, { env });
   t.after(() => node.close());
   await node.ready();
   const post = async (path: string, body: object) => {

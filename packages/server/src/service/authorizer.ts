@@ -224,7 +224,7 @@ export class Authorizer {
     request: Request,
     call: Call,
     start: Start,
-    owner: Holder | undefined,
+    owner: GrantedCaller | undefined,
   ): Promise<Result> {
     const { streaming } = operation;
     if (streaming !== undefined && call.caller !== 'local') {
@@ -252,25 +252,25 @@ export class Authorizer {
     operation: Operation<Request, unknown>,
     request: Request,
     call: Call,
-  ): Holder | undefined {
+  ): GrantedCaller | undefined {
     const { caller } = call;
     if (!rights.isEnabled || caller === 'local') return undefined;
     const known = this.#lookUp(rights, caller);
     if (known === undefined) throw credentialsEnded();
     const { user, permissions } = known;
     const id = user?.id ?? NO_OWNER;
-    if (permissions.isRoot) return new Holder(id, true, undefined, undefined);
+    if (permissions.isRoot) return new GrantedCaller(id, true, undefined, undefined);
     const { needs } = operation;
     const isAbility = needs === 'backup' || needs === 'operate';
     const refusal = this.#refusalOf(known, isAbility ? needs : 'user');
     if (refusal !== undefined) throw refusal;
-    if (isAbility) return new Holder(id, false, undefined, undefined);
+    if (isAbility) return new GrantedCaller(id, false, undefined, undefined);
     const keyspace = call.keyspace || 'default';
     const keyspaceId = this.#deps.rights.keyspaceId(keyspace);
     const ranges = keyspaceId === undefined ? undefined : permissions.keyspaces.get(keyspaceId);
     const key = operation.onlyKey?.(request);
     if (key !== undefined && ranges?.[operation.access === 'read' ? 'read' : 'write'].rangeWith(key) !== undefined)
-      return new Holder(id, false, ranges, keyspaceId);
+      return new GrantedCaller(id, false, ranges, keyspaceId);
     for (const range of operation.ranges(request)) {
       if (ranges?.[range.access].covers(range) === true) continue;
       const other = range.access === 'read' ? 'write' : 'read';
@@ -287,7 +287,7 @@ export class Authorizer {
       (operation.access !== 'read' || permissions.abilities.size === 0)
     )
       throw keyspaceDenied(user, keyspace);
-    return new Holder(id, false, ranges, ranges && keyspaceId);
+    return new GrantedCaller(id, false, ranges, ranges && keyspaceId);
   }
 
   #refusalOf({ caller, user, permissions }: KnownCaller, access: Exclude<Access, 'open'>): KvorumError | undefined {
@@ -338,7 +338,7 @@ export class Authorizer {
 }
 
 /** A caller with their grants in one keyspace. */
-class Holder implements Owner {
+class GrantedCaller implements Owner {
   readonly id: number;
   readonly isRoot: boolean;
   readonly ranges: GrantedRanges | undefined;

@@ -8,7 +8,7 @@ import type { Receiver } from './answer-room.js';
 import type { AuditedRequest } from './audit/audited-request.js';
 import type { WriteOrder } from './batch.js';
 import type { Checks, Start } from './authorizer.js';
-import type { Place } from './gate/place.js';
+import type { Ticket } from './gate/ticket.js';
 import type { LoadMeter } from './load/load-meter.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
@@ -38,7 +38,7 @@ export interface Call {
   /** Undefined: it comes from this process. */
   readonly origin?: Origin | undefined;
   /** Undefined: the request does not count at the gate. */
-  readonly place?: Place | undefined;
+  readonly place?: Ticket | undefined;
   /** For a list: the caller will delete its keys. */
   readonly isForDelete?: boolean | undefined;
 }

@@ -1,7 +1,7 @@
 /** Ends open streams whose right is gone, also those that were opened while rights were off. */
 import type { Rights } from '../rights/rights.js';
 import type { AuthorizerDeps } from './authorizer.js';
-import { type Gate, ignore } from './streams.js';
+import { type RightsCheck, ignore } from './streams.js';
 
 const RETRY_MS = 100;
 /** Ending thousands of watches in one turn would block the node for longer than an election timeout. */
@@ -37,7 +37,7 @@ export class GuardedStreams {
   }
 
   /** @param recheck throws if the stream is no longer allowed */
-  gate(recheck: (rights: Rights) => void): Gate {
+  gate(recheck: (rights: Rights) => void): RightsCheck {
     return (items, watch) => new GuardedItems(this.#deps, this.#waiting, recheck, items, watch);
   }
 
@@ -58,7 +58,7 @@ class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
   readonly #listeners: Set<Listener>;
   readonly #recheck: (rights: Rights) => void;
   readonly #source: AsyncIterator<Item>;
-  readonly #watch: Parameters<Gate>[1];
+  readonly #watch: Parameters<RightsCheck>[1];
   #checked: Rights | undefined;
   #failure: { readonly cause: unknown } | undefined;
 
@@ -67,7 +67,7 @@ class GuardedItems<Item> implements AsyncIterableIterator<Item>, Listener {
     listeners: Set<Listener>,
     recheck: (rights: Rights) => void,
     items: AsyncIterable<Item>,
-    watch: Parameters<Gate>[1],
+    watch: Parameters<RightsCheck>[1],
   ) {
     this.#deps = deps;
     this.#listeners = listeners;

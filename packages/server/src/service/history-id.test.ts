@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 import { checkHistoryId } from './history-id.js';
 
 async function start(t: TestContext) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   return node;
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 import type { BatchOperation, KvService, Watch, WriteSession } from './kv-service.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -11,7 +11,7 @@ const text = (value: Uint8Array | undefined): string | undefined =>
 
 function nodeTest(title: string, run: (kv: KvService) => Promise<void>): void {
   test(title, async (t) => {
-    const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+    const node = await startServer({ storage: 'memory', clientAddress: 'off' });
     t.after(() => node.close());
     await node.ready();
     await run(node.kv);

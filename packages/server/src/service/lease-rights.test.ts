@@ -1,8 +1,8 @@
 /** What callers may do with the leases and sessions of others, and with their own after a grant is gone. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import { executeOf, type Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import { createKv } from './kv-facade.js';
 import type { KvService, Txn, TxnOperation } from './kv-service.js';
 import { endLease, REVOKE_BYTES_MAX } from './lease-rights.js';
@@ -14,9 +14,9 @@ const text = (key: Uint8Array): string => new TextDecoder().decode(key);
 const value = bytes('1');
 const TTL_MS = 600_000;
 
-let node: KvorumNode;
+let node: Server;
 before(async () => {
-  node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  node = await startServer({ storage: 'memory', clientAddress: 'off' });
   await node.ready();
 });
 after(() => node.close());

@@ -12,7 +12,7 @@ import type { Compare, GetOperation } from '@kvorum/core/kv/transaction.js';
 import { keyAfter } from '@kvorum/protocol';
 import { touched } from './operation.js';
 import { type PackedRows, RowPacker } from './packed-rows.js';
-import { ANSWER_BYTES_MAX, type Sliced } from './read-turns.js';
+import { ANSWER_BYTES_MAX, type Sliced } from './read-scheduler.js';
 import { refusedWith } from './refused.js';
 
 /** Filters come first, then the order, then the limit. */

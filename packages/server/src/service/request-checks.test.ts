@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import { BATCH_OPERATIONS_MAX } from './request-checks.js';
 
 /** Calls as from JavaScript, without types. */
 type Loose = (method: 'get' | 'put' | 'delete' | 'list', ...args: unknown[]) => Promise<unknown>;
 
-async function withNode(run: (node: KvorumNode, loose: Loose) => Promise<void>): Promise<void> {
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+async function withNode(run: (node: Server, loose: Loose) => Promise<void>): Promise<void> {
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
   const loose: Loose = (method, ...args) => Promise.resolve(Reflect.apply(Reflect.get(node, method), node, args));
   try {
     await run(node, loose);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
 import { post, startEtcdNode } from '../api/etcd/testing/gateway-client.js';
-import { startNode } from '../node/start.js';
+import { startServer } from '../node/start.js';
 
 const [maxRequestBytes, maxTxnOps] = [requestBytesMax + 10, 10_000];
 const key = Buffer.from('k');
@@ -21,7 +21,7 @@ test('raised limits hold at their value, and refuse one more', async (t) => {
 
 test('below feature level 5, a request must be one that older nodes take', async (t) => {
   const addresses = { clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' };
-  const node = await startNode({ storage: 'memory', ...addresses, maxRequestBytes, maxTxnOps }, { protocolMax: 5 });
+  const node = await startServer({ storage: 'memory', ...addresses, maxRequestBytes, maxTxnOps }, { protocolMax: 5 });
   t.after(() => node.close());
   await node.ready();
   await node.put(key, new Uint8Array(requestBytesMax - 1));

@@ -25,7 +25,7 @@ import { failureError, tooOldNodes } from './public-errors.js';
 import { touched } from './operation.js';
 import { refusedWith } from './refused.js';
 import { checkTimeout } from './request-checks.js';
-import type { ReadTurns } from './read-turns.js';
+import type { ReadScheduler } from './read-scheduler.js';
 import { ShardReader } from './shard-reader.js';
 import { UnclaimedWaits } from './unclaimed-waits.js';
 import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
@@ -89,7 +89,7 @@ export class ShardKvService {
   #lastBackup: Pick<ShardBackup, 'isStalled' | 'close'> | undefined;
 
   constructor(
-    deps: WatchHubDeps & { readonly shard: ShardAccess; readonly random: Random; readonly readTurns?: ReadTurns },
+    deps: WatchHubDeps & { readonly shard: ShardAccess; readonly random: Random; readonly readTurns?: ReadScheduler },
     options: ServiceOptions,
   ) {
     const { shard, clock } = deps;

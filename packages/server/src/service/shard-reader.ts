@@ -16,7 +16,7 @@ import type { ShardAccess } from '../shard/shard-requests.js';
 import { callerHasLeft, type Receiver } from './answer-room.js';
 import type { KeyValue, ReadOptions } from './kv-service.js';
 import { damageError, failureError, readError, staleError } from './public-errors.js';
-import { ReadTurns, type Sliced } from './read-turns.js';
+import { ReadScheduler, type Sliced } from './read-scheduler.js';
 
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
 const POLL_MS = 5;
@@ -40,7 +40,7 @@ export interface Reading<Found, Result> {
 export class ShardReader {
   readonly #shard: ShardAccess;
   readonly #clock: Clock;
-  readonly #turns: ReadTurns;
+  readonly #turns: ReadScheduler;
   readonly #requestTimeoutMs: number;
   readonly #refusal: (() => KvorumError | undefined) | undefined;
 
@@ -54,7 +54,7 @@ export class ShardReader {
     clock: Clock,
     requestTimeoutMs: number,
     refusal?: () => KvorumError | undefined,
-    turns = new ReadTurns(clock),
+    turns = new ReadScheduler(clock),
   ) {
     this.#refusal = refusal;
     this.#shard = shard;

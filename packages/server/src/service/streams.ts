@@ -40,13 +40,16 @@ export interface RoutedSource<Request, Head, Item> {
 }
 
 /** Makes items fail when the caller's right to them is gone. A watch passes itself, so that it ends while idle. */
-export type Gate = <Item>(items: AsyncIterable<Item>, watch?: Pick<Kv.Watch, 'close' | 'state'>) => AsyncIterable<Item>;
+export type RightsCheck = <Item>(
+  items: AsyncIterable<Item>,
+  watch?: Pick<Kv.Watch, 'close' | 'state'>,
+) => AsyncIterable<Item>;
 
 export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The request without what cannot leave this node. Default: all of it. */
   portable?(request: Request): Request;
   /** The same result, with its items behind the gate. */
-  guarded(result: Result, gate: Gate): Result;
+  guarded(result: Result, gate: RightsCheck): Result;
   /** On the replica's node. */
   split(result: Result): Source<Head, Item>;
   /** On the caller's node. `request` is a copy; only `connection` may be used of the `original`. */

@@ -10,7 +10,7 @@
 import { DELETED_KEY_BYTES } from '@kvorum/core/kv/lease-keys.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { MemoryPart } from '../env/node-metrics.js';
-import type { FlushGate } from '../storage/stores/flush-gate.js';
+import type { FlushMutex } from '../storage/stores/flush-mutex.js';
 import type { MemoryPlan } from './memory-plan.js';
 import { TransferPool } from './transfer-pool.js';
 
@@ -83,10 +83,10 @@ export class NodeBudget {
   /** The most replicas that were open at once. It rises during the start. */
   #openMax = 0;
   readonly #totals: () => Resources;
-  readonly #gate: Pick<FlushGate, 'ageFactor'>;
+  readonly #gate: Pick<FlushMutex, 'ageFactor'>;
   #share: Resources | undefined;
 
-  constructor(totals: () => Resources, gate: Pick<FlushGate, 'ageFactor'>, plan: MemoryPlan) {
+  constructor(totals: () => Resources, gate: Pick<FlushMutex, 'ageFactor'>, plan: MemoryPlan) {
     this.plan = plan;
     this.uploads = new TransferPool(plan.transfers);
     this.answers = new TransferPool(plan.transfers);

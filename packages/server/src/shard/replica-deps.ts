@@ -3,7 +3,7 @@ import type { StateMachineOptions } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log } from '../env/env.js';
 import type { Failpoints } from '../env/failpoints.js';
 import type { ShardMetrics, StoreMetrics } from '../env/node-metrics.js';
-import type { FlushGate } from '../storage/stores/flush-gate.js';
+import type { FlushMutex } from '../storage/stores/flush-mutex.js';
 import type { FlushPolicy } from '../storage/stores/flush-policy.js';
 import type { ShardStore } from '../storage/stores/shard-stores.js';
 import type { Transport } from '../transport/transport.js';
@@ -22,7 +22,7 @@ export interface ReplicaDeps {
   readonly nodeLog: NodeLog;
   readonly store: ShardStore;
   /** Shared by all shards of the node. */
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   /** Undefined while the node has none. */
   readonly transport: () => Transport | undefined;
   readonly metrics: ShardMetrics;

@@ -8,7 +8,7 @@ import { DiskError } from '../env/disk.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import { FlushGate } from '../storage/stores/flush-gate.js';
+import { FlushMutex } from '../storage/stores/flush-mutex.js';
 import { MemoryShardStores } from '../storage/stores/memory-shard-stores.js';
 import type { ShardStore } from '../storage/stores/shard-stores.js';
 import { snapshotSendMsMax } from '../storage/snapshots/send-limit.js';
@@ -54,7 +54,7 @@ async function setup(change: (store: ShardStore) => ShardStore, transport?: Tran
     random: () => 0.5,
     loop: { schedule: () => undefined, turnEnd: () => Promise.resolve(), roleChanged: () => undefined },
     nodeLog: new MemoryNodeLog(clock),
-    gate: new FlushGate(),
+    gate: new FlushMutex(),
     storeMetrics: metrics.store,
     metrics: metrics.shard,
     store,

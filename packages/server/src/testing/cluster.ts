@@ -6,20 +6,20 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { type StartOptions, startServer } from '../node/start.js';
 import type { StartDeps } from '../node/start-deps.js';
 import { freePorts } from './free-ports.js';
 
 export interface TestCluster {
-  readonly nodes: Map<number, KvorumNode>;
+  readonly nodes: Map<number, Server>;
   /** The leader of the default keyspace once one is known to all running nodes. */
-  leader(): Promise<KvorumNode>;
-  followers(): Promise<KvorumNode[]>;
+  leader(): Promise<Server>;
+  followers(): Promise<Server[]>;
   /** Dependencies of the nodes started from now on. */
   depsOf: (id: number) => StartDeps;
   /** Starts a node that is not running. */
-  start(id: number): Promise<KvorumNode>;
+  start(id: number): Promise<Server>;
   /** Closes one node. */
   stop(id: number): Promise<void>;
   dataDir(id: number): string;
@@ -38,10 +38,10 @@ export async function startCluster(
   const root = await mkdtemp(join(tmpdir(), 'kvorum-test-'));
   const ports = await freePorts(size);
   const peers = Object.fromEntries(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]));
-  const nodes = new Map<number, KvorumNode>();
+  const nodes = new Map<number, Server>();
   const dataDir = (id: number): string => join(root, `node-${id}`);
-  const start = async (id: number): Promise<KvorumNode> => {
-    const node = await startNode(
+  const start = async (id: number): Promise<Server> => {
+    const node = await startServer(
       {
         nodeId: id,
         peers,
@@ -83,7 +83,7 @@ export async function startCluster(
   return cluster;
 }
 
-function agreedLeader(nodes: ReadonlyMap<number, KvorumNode>): KvorumNode | undefined {
+function agreedLeader(nodes: ReadonlyMap<number, Server>): Server | undefined {
   const leaders = new Set([...nodes.values()].map((node) => defaultShardOf(node).leader));
   const [leader] = leaders;
   if (leaders.size !== 1 || leader === undefined) return undefined;
@@ -92,7 +92,7 @@ function agreedLeader(nodes: ReadonlyMap<number, KvorumNode>): KvorumNode | unde
 }
 
 /** The default keyspace's shard in a node's status. */
-export function defaultShardOf(node: KvorumNode) {
+export function defaultShardOf(node: Server) {
   const shard = node.status().shards.find(({ keyspace }) => keyspace === 'default');
   if (shard === undefined) throw new Error('no default shard');
   return shard;

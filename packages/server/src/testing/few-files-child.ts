@@ -13,7 +13,7 @@ import { silentLog } from '../env/silent-log.js';
 await import('../service/operations/operations.js');
 await import('../api/client-port.js');
 await import('../node/membership.js');
-const { startNode } = await import('../node/start.js');
+const { startServer } = await import('../node/start.js');
 
 const KIB = 1024;
 const warnings: string[] = [];
@@ -30,7 +30,7 @@ const limits = {
   logRetainBytesNode: 64 * KIB,
   diskReserveBytes: 0,
 };
-const node = await startNode({ dataDir: process.argv[2] ?? '', clientAddress: '127.0.0.1:0', ...limits, log });
+const node = await startServer({ dataDir: process.argv[2] ?? '', clientAddress: '127.0.0.1:0', ...limits, log });
 await node.ready();
 const port = Number(node.clientAddress?.split(':').at(-1));
 

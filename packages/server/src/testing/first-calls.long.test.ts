@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { type StartOptions, startNode } from '../node/start.js';
+import { type StartOptions, startServer } from '../node/start.js';
 import { freePorts } from './free-ports.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
@@ -30,7 +30,7 @@ async function startAll(t: TestContext, size: number, hasGossip: boolean, setUp:
   const gossipKeysFile = join(root, 'gossip.key');
   await writeFile(gossipKeysFile, gossipKey('old'), { mode: 0o600 });
   const starts = all.map(({ peer: peerAddress, gossip: gossipAddress }, at) =>
-    startNode({
+    startServer({
       ...{ dataDir: join(root, String(at)), diskReserveBytes: 0, walSegmentBytes: 1 << 20 },
       ...{ clientAddress: '127.0.0.1:0', peerAddress, signal: t.signal },
       ...(hasGossip ? { gossipAddress, gossipKeysFile } : {}),

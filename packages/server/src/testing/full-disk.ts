@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { type Dirent, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import type { StartOptions } from '../node/start.js';
 import type { RewriteOptions } from '../storage/stores/store-rewriter.js';
 import { type TestCluster } from './cluster.js';
@@ -91,7 +91,7 @@ async function lead(cluster: TestCluster, nodeId: number): Promise<void> {
 }
 
 /** Writes keys until the disk is full; returns their number. */
-async function fill(node: KvorumNode): Promise<number> {
+async function fill(node: Server): Promise<number> {
   for (let key = 0; key < PUTS_MAX; key += 1) {
     if (!(await putIfRoom(node, `key-${key}`))) return key;
   }
@@ -99,7 +99,7 @@ async function fill(node: KvorumNode): Promise<number> {
 }
 
 /** Whether there was room for it. */
-async function putIfRoom(node: KvorumNode, key: string): Promise<boolean> {
+async function putIfRoom(node: Server, key: string): Promise<boolean> {
   try {
     await node.put(key, randomBytes(VALUE_BYTES));
     return true;

@@ -4,7 +4,7 @@ import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { hasWarning } from '../env/warnings.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { startCluster } from './cluster.js';
 
 const WAIT = { timeoutMs: 15_000, pollMs: 50 };
@@ -25,7 +25,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
     const leader = await cluster.leader();
     const [second, third] = await cluster.followers();
     assert.ok(second !== undefined && third !== undefined);
-    const warningsOf = async (node: KvorumNode) => {
+    const warningsOf = async (node: Server) => {
       const { nodes } = await leader.cluster.health();
       return nodes.find(({ nodeId }) => nodeId === node.status().nodeId)?.warnings.join() ?? '';
     };
@@ -82,7 +82,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
 });
 
 /** The error of a put when there is not enough space; undefined if it succeeds. */
-async function refusalOf(node: KvorumNode): Promise<string | undefined> {
+async function refusalOf(node: Server): Promise<string | undefined> {
   try {
     await node.put('more', value);
     return undefined;

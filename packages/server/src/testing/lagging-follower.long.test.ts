@@ -9,8 +9,8 @@ import type { Env, Log } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import { NodeFailedError } from '../node/errors.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
@@ -41,7 +41,7 @@ async function setup(options: object = {}): Promise<Setup> {
 }
 
 /** Stops a follower and writes more than fits into a window. */
-async function leaveBehind({ cluster }: Setup): Promise<{ readonly leader: KvorumNode; readonly away: number }> {
+async function leaveBehind({ cluster }: Setup): Promise<{ readonly leader: Server; readonly away: number }> {
   const leader = await cluster.leader();
   const away = (await cluster.followers())[0]?.status().nodeId ?? 0;
   await cluster.stop(away);
@@ -49,14 +49,14 @@ async function leaveBehind({ cluster }: Setup): Promise<{ readonly leader: Kvoru
   return { leader, away };
 }
 
-async function caughtUp(node: KvorumNode, revision: number): Promise<void> {
+async function caughtUp(node: Server, revision: number): Promise<void> {
   await waitFor(() => defaultShardOf(node).revision >= revision || undefined, 'the follower to catch up');
 }
 
 const snapshotsIn = (said: readonly string[]): number => said.filter((message) => /snapshot/.test(message)).length;
 const windowsOf = (loops: readonly ShardLoop[]) => loops.flatMap((loop) => [...loop.all].map((replica) => replica.log));
 
-async function readsOf(node: KvorumNode): Promise<number> {
+async function readsOf(node: Server): Promise<number> {
   return Number(/^kvorum_shard_log_reads_total (\d+)$/m.exec(await node.metricsText())?.[1]);
 }
 
@@ -200,13 +200,13 @@ test('entries committed but not applied before a stop are applied from disk if t
   const options = { dataDir: 'data', clientAddress: 'off', diskReserveBytes: 0, logWindowBytes: 4096 } as const;
   // Nothing is ever flushed: the log has everything.
   const flushPolicy = { rows: 1e9, bytes: 1e9, ageMsMax: 1e9 };
-  const node = await startNode(options, { env, storeKind: new MemoryStoreDisk(), flushPolicy });
+  const node = await startServer(options, { env, storeKind: new MemoryStoreDisk(), flushPolicy });
   // More than is applied at once.
   const large = 'v'.repeat(100_000);
   for (let i = 0; i < 80; i += 1) await node.put(`key-${i}`, large);
   await node.put('last', 'x');
   const left = disk.copy();
-  const again = await startNode(options, {
+  const again = await startServer(options, {
     env: { ...env, disk: left },
     storeKind: new MemoryStoreDisk(),
     flushPolicy,

@@ -8,8 +8,8 @@ import { silentLog } from '../env/silent-log.js';
 import type { DiskOperation } from '../env/testing/disk-faults.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import { NodeFailedError } from '../node/errors.js';
 import { PLACED_FORMAT } from '../storage/directory/member-files.js';
 import { MemoryStoreDisk } from '../storage/testing/memory-store-disk.js';
@@ -34,12 +34,12 @@ class CountingDisk extends MemoryDisk {
   }
 }
 
-function start(disk: MemoryDisk, storeKind: StoreKind = new MemoryStoreDisk(), extra = {}): Promise<KvorumNode> {
+function start(disk: MemoryDisk, storeKind: StoreKind = new MemoryStoreDisk(), extra = {}): Promise<Server> {
   const env: Env = { ...createRealEnv({ log: silentLog }), disk, random: createSeededRandom(1) };
-  return startNode({ ...options, ...extra }, { env, storeKind });
+  return startServer({ ...options, ...extra }, { env, storeKind });
 }
 
-async function endsBy(node: KvorumNode, kind: string): Promise<void> {
+async function endsBy(node: Server, kind: string): Promise<void> {
   await assert.rejects(node.closed, (error) => error instanceof NodeFailedError && error.kind === kind);
   assert.equal(node.status().state, 'failed');
   await assert.rejects(node.put('later', 'x'), { code: 'STOPPED' });
@@ -107,7 +107,7 @@ test('with a full disk, puts return NO_SPACE before anything fails, deletes and 
   await node.close();
 });
 
-function noSpaceOf(node: KvorumNode): string | undefined {
+function noSpaceOf(node: Server): string | undefined {
   return node.status().problems.find(({ code }) => code === 'DISK_FULL')?.message;
 }
 

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import type { NodeStatus } from '../service/kv-service.js';
 import { hasWarning, type WarningCode } from '../env/warnings.js';
 import { messagesOf } from './warnings.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import type { Server } from '../node/server.js';
 import { advise } from '../recovery/advice.js';
 import { planRecovery } from '../recovery/recover.js';
 import { restoreBackup } from '../recovery/restore.js';
@@ -54,11 +54,11 @@ class Rig extends JoiningWorld {
     await this.pass(1_000);
   }
 
-  join(id: number, zone = 'a', storage: 'disk' | 'memory' = 'disk'): Promise<KvorumNode> {
+  join(id: number, zone = 'a', storage: 'disk' | 'memory' = 'disk'): Promise<Server> {
     return this.start(id, { ...options, zone, storage, join: ['10.0.0.1', '10.0.0.2', '10.0.0.3'] });
   }
 
-  node(id: number): KvorumNode {
+  node(id: number): Server {
     return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
   }
 

@@ -6,8 +6,8 @@ import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { startServer } from '../node/start.js';
 import type { FirstMembers } from '../node/start-deps.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
@@ -73,15 +73,15 @@ async function corruptCluster(
   }
 }
 
-function nodeOf(cluster: TestCluster, id: number): KvorumNode {
+function nodeOf(cluster: TestCluster, id: number): Server {
   const node = cluster.nodes.get(id);
   assert.ok(node !== undefined, `node ${id} runs`);
   return node;
 }
 
-const isCorrupt = (node: KvorumNode): boolean => defaultShardOf(node).corruption !== undefined;
+const isCorrupt = (node: Server): boolean => defaultShardOf(node).corruption !== undefined;
 
-async function isStopped(node: KvorumNode): Promise<void> {
+async function isStopped(node: Server): Promise<void> {
   await waitFor(() => (isCorrupt(node) ? true : undefined), 'a corrupt replica to stop');
   await assert.rejects(node.get('key'), { code: 'CORRUPT' });
   await assert.rejects(node.get('key', { consistency: 'serializable' }), { code: 'CORRUPT' });
@@ -95,7 +95,7 @@ async function isStopped(node: KvorumNode): Promise<void> {
 }
 
 /** Repeats a put until it succeeds, because leadership may be changing. */
-async function putSoon(node: KvorumNode, value: string, key = 'key'): Promise<void> {
+async function putSoon(node: Server, value: string, key = 'key'): Promise<void> {
   for (let attempt = 0; ; attempt += 1) {
     try {
       await node.put(key, value, { timeoutMs: 2000 });
@@ -106,7 +106,7 @@ async function putSoon(node: KvorumNode, value: string, key = 'key'): Promise<vo
   }
 }
 
-async function serves(node: KvorumNode, value: string): Promise<void> {
+async function serves(node: Server, value: string): Promise<void> {
   await putSoon(node, value);
   assert.equal(Buffer.from((await node.get('key')).kv?.value ?? []).toString(), value);
   assert.equal(isCorrupt(node), false);
@@ -234,12 +234,12 @@ async function comparisons(cluster: TestCluster): Promise<number> {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-function isFlushed(node: KvorumNode): boolean {
+function isFlushed(node: Server): boolean {
   const { flushedIndex, lastIndex } = defaultShardOf(node);
   return flushedIndex === lastIndex;
 }
 
-function valueIn(node: KvorumNode): string | undefined {
+function valueIn(node: Server): string | undefined {
   return defaultShardOf(node).revision > 2 ? 'applied' : undefined;
 }
 
@@ -258,7 +258,7 @@ test('a read that finds a contradiction stops the replica, also after a restart'
   };
   const env = { ...createRealEnv({ log: silentLog }), disk, random: createSeededRandom(1) };
   const options = { dataDir: 'data', clientAddress: 'off', diskReserveBytes: 0, ringBytes: 4 << 20 } as const;
-  const node = await startNode(options, { env, storeKind });
+  const node = await startServer(options, { env, storeKind });
   await node.put('key', 'early');
   // Enough to remove the first record from memory.
   for (let i = 0; i < 12; i += 1) await node.put(`filler ${i}`, 'x'.repeat(512 * 1024));
@@ -267,7 +267,7 @@ test('a read that finds a contradiction stops the replica, also after a restart'
   await isStopped(node);
   await node.close();
   isBroken = false;
-  const again = await startNode(options, { env, storeKind });
+  const again = await startServer(options, { env, storeKind });
   await isStopped(again);
   await again.close();
 });

@@ -4,8 +4,8 @@ import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { RegistryShard } from '../registry/registry-shard.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../node/start.js';
+import type { Server } from '../node/server.js';
+import { type StartOptions, startServer } from '../node/start.js';
 import { applyRecovery } from '../recovery/recover.js';
 import type { RightsChange } from '../rights/changes.js';
 import { ACKNOWLEDGE_MS } from '../rights/local-rights.js';
@@ -42,7 +42,7 @@ function isolate({ network }: JoiningWorld, number: number): void {
 }
 
 /** Turns rights on, with one of each thing, and a grant in the keyspace `a`. */
-async function fill(node: KvorumNode, store: RightsStore): Promise<Rights> {
+async function fill(node: Server, store: RightsStore): Promise<Rights> {
   await node.cluster.keyspaces.create('a');
   await store.enable(TRUSTED);
   const changes: readonly RightsChange[] = [
@@ -306,7 +306,7 @@ test('rights survive the recovery from a lost majority', async (t) => {
 
   const { dataDir, saved } = await applyRecovery({ dataDirs: [cluster.dataDir(1)] });
   const options = { ...fastTimings, dataDir, clientAddress: 'off', diskReserveBytes: 0 };
-  const recovered = await startNode(
+  const recovered = await startServer(
     { ...options, peerAddress: '127.0.0.1:0', gossipAddress: '127.0.0.1:0' },
     depsOf(0),
   );

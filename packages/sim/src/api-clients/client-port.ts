@@ -3,7 +3,7 @@ import type { Env } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import { createNodeMetrics } from '@kvorum/server/internal/env/node-metrics.js';
 import { GrpcApi } from '@kvorum/server/internal/api/grpc/grpc-api.js';
-import { executeOf, gateOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, gateOf, type Server } from '@kvorum/server/internal/node/server.js';
 import { Authenticator } from '@kvorum/server/internal/rights/authenticator.js';
 import { Passwords } from '@kvorum/server/internal/rights/passwords.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
@@ -16,7 +16,7 @@ import { trustedExecute } from './trusted-execute.js';
 export const CLIENT_PORT = 2379;
 
 export interface ClientPortDeps {
-  readonly node: KvorumNode;
+  readonly node: Server;
   readonly network: Network;
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   /** Only in runs with rights. */

@@ -3,7 +3,7 @@
  * nothing soon after an election, so the faults begin only when calls have waited, and were refused and dropped.
  */
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import { AllRecipes, DRAIN_MS_MAX } from '../all-recipes.js';
 import { newClient } from '../api-clients/client-host.js';
 import { type BurstNotes, checkBursts, type StoredKeys } from '../checkers/bursts.js';
@@ -50,7 +50,7 @@ export class BurstRun {
   readonly #faults = new Tally();
   readonly #counts = new Tally();
   /** What the counters of each process have added to the counts. */
-  readonly #counted = new WeakMap<KvorumNode, Tally>();
+  readonly #counted = new WeakMap<Server, Tally>();
   readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
 
   constructor(seed: number, options: RunOptions) {
@@ -165,7 +165,7 @@ export class BurstRun {
     this.#cluster.queue.after(LOOK_EVERY_MS, () => this.#lookEvery());
   }
 
-  async #countCalls(node: KvorumNode): Promise<void> {
+  async #countCalls(node: Server): Promise<void> {
     const text = await node.metricsText();
     const counted = this.#counted.get(node) ?? new Tally();
     this.#counted.set(node, counted);

@@ -6,7 +6,7 @@ import { ClientError } from '@kvorum/client';
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { KeyspaceRow, Placement } from '@kvorum/server/internal/registry/placement.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import { verifyBackup } from '@kvorum/server/internal/storage/snapshots/verify-backup.js';
 import { askApi } from '../api-clients/ask-api.js';
 import type { Violate } from '../run-report.js';
@@ -154,7 +154,7 @@ export class KeyspaceLoad {
   }
 
   /** Must be refused. If it is not, a shard ends up with a key of another. */
-  async #writeTwoShards(node: KvorumNode): Promise<void> {
+  async #writeTwoShards(node: Server): Promise<void> {
     const { cluster, counts, violate } = this.#deps;
     const shards = shuffled(this.#random, this.shards).slice(0, 2);
     if (shards.length < 2) return;
@@ -166,7 +166,7 @@ export class KeyspaceLoad {
   }
 
   /** It must have each slot once, with all that was applied before the call. */
-  async #backUp(node: KvorumNode): Promise<void> {
+  async #backUp(node: Server): Promise<void> {
     const { counts, violate } = this.#deps;
     const { name, id } = this.row;
     const due = this.shards.map(({ slots, revision }) => ({ slots, revision }));

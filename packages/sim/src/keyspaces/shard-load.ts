@@ -5,7 +5,7 @@
 import type { Client as RealClient } from '@kvorum/client';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { KeyspaceRow, ShardRow } from '@kvorum/server/internal/registry/placement.js';
-import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, type Server } from '@kvorum/server/internal/node/server.js';
 import type { Execute } from '@kvorum/server/internal/service/execute.js';
 import { createKv } from '@kvorum/server/internal/service/kv-facade.js';
 import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
@@ -92,7 +92,7 @@ export class ShardLoad {
     this.#deps = { ...deps, knobs };
     const whole = deps.client.keyspace(row.name);
     const client = isSharded ? whole.prefix(this.tag) : whole;
-    const kvOf = (node: KvorumNode): KvService => this.#kvOf(node);
+    const kvOf = (node: Server): KvService => this.#kvOf(node);
     const randomOf = (name: string) => stream(seed, `${name} of shard ${shard}`);
     const logOf = (name: string) => (what: string) => cluster.log.add(`${name}/${row.name}${this.tag}`, what);
     const log = (who: string, what: string): void => logOf(who)(what);
@@ -251,7 +251,7 @@ export class ShardLoad {
     return { revision, compactRevision: revision, get: (key) => keys.get(key) };
   }
 
-  #kvOf(node: KvorumNode): KvService {
+  #kvOf(node: Server): KvService {
     const { cluster, counts } = this.#deps;
     const kv = serviceOf(node, this.#row, (execute) => async (operation, request, call) => {
       const hasReplica = cluster.machines.some((one) => one.node === node && one.shards?.shard(this.id) !== undefined);
@@ -266,11 +266,7 @@ export class ShardLoad {
 }
 
 /** The node's service for this keyspace, and for no other of the same name. */
-export function serviceOf(
-  node: KvorumNode,
-  { name, id }: KeyspaceRow,
-  wrap = (execute: Execute) => execute,
-): KvService {
+export function serviceOf(node: Server, { name, id }: KeyspaceRow, wrap = (execute: Execute) => execute): KvService {
   return createKv(
     wrap((operation, request, call) =>
       executeOf(node)(operation, request, { ...call, keyspace: name, historyId: `${id}` }),

@@ -11,8 +11,8 @@ import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { MemoryDisk } from '@kvorum/server/internal/env/testing/memory-disk.js';
 import type { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-network.js';
 import { noProbe } from '@kvorum/server/internal/env/no-probe.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
-import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
+import { type StartOptions, startServer } from '@kvorum/server/internal/node/start.js';
 import { restoreBackup } from '@kvorum/server/internal/recovery/restore.js';
 import { raiseByDefault } from '@kvorum/server/internal/storage/snapshots/restored-state.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
@@ -104,7 +104,7 @@ export class Machine {
   readonly pace: Pace;
   readonly traffic: Traffic = { messages: 0, connections: 0 };
   disk = new MemoryDisk();
-  node: KvorumNode | undefined;
+  node: Server | undefined;
   shards: ShardLoop | undefined;
   rights: RightsStore | undefined;
   /** By shard, everything in the logs of the running process. */
@@ -199,7 +199,7 @@ export class Machine {
     const whenMine = (run: () => void): void => {
       if (this.processor === processor) run();
     };
-    startNode(this.#options(), {
+    startServer(this.#options(), {
       env: this.#env(processor, random),
       storeKind: this.#storeKind(processor),
       flushPolicy: {
@@ -440,7 +440,7 @@ export class Machine {
     return this.#deps.knobs.apiClients > 0;
   }
 
-  #serveClients(node: KvorumNode, processor: Processor, random: Random): void {
+  #serveClients(node: Server, processor: Processor, random: Random): void {
     const { misreader } = this;
     const { requestTimeoutMs, rightsEveryMs } = this.#deps.knobs;
     const env = { clock: processor, log: this.#log({}, processor), random };

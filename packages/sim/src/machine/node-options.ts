@@ -1,6 +1,6 @@
 /** The options of a machine's node, from the knobs of the run: how it finds its cluster, and all settings. */
 import type { StartOptions } from '@kvorum/server/internal/node/start.js';
-import type { GateLimits } from '@kvorum/server/internal/service/gate/gate.js';
+import type { GateLimits } from '@kvorum/server/internal/service/gate/admission.js';
 import { CLIENT_PORT } from '../api-clients/client-port.js';
 import type { Knobs } from '../knobs.js';
 import { hasPeers } from '../membership/draw-founding.js';

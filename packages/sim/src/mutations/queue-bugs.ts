@@ -8,11 +8,11 @@ export const queueBugs = {
     story: 'client: a job is taken without checking that it is still free',
     changes: [
       {
-        file: `${QUEUE}holder.ts`,
+        file: `${QUEUE}claimer.ts`,
         find: "txn.if(mark, 'version', '=', 0);",
         replace: "txn.if(planted ? `${mark}?` : mark, 'version', '=', 0);",
       },
-      { file: `${QUEUE}holder.ts`, find: 'else txn.ifAll(', replace: 'else if (!planted) txn.ifAll(' },
+      { file: `${QUEUE}claimer.ts`, find: 'else txn.ifAll(', replace: 'else if (!planted) txn.ifAll(' },
       // Only a worker that chooses its jobs has this check.
       { file: `${QUEUE}taker.ts`, find: 'const isClaiming = ', replace: 'const isClaiming = !planted && ' },
     ],

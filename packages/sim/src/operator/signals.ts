@@ -1,6 +1,6 @@
 /** What an operator can see of a cluster: `/readyz`, `can-stop` and `health`. */
 import type { ClusterHealth } from '@kvorum/server/internal/membership/cluster-service.js';
-import { infoOf } from '@kvorum/server/internal/node/kvorum-node.js';
+import { infoOf } from '@kvorum/server/internal/node/server.js';
 import type { Machine } from '../machine/machine.js';
 import type { NodeCalls } from '../rights/node-calls.js';
 import type { Script } from '../script.js';

@@ -9,13 +9,13 @@ import type { Answered, AtNode, NodeCalls } from '../rights/node-calls.js';
 import { pick } from '../world/chance.js';
 
 /** The keys with this prefix are in one shard. */
-export interface Place {
+export interface ShardPrefix {
   readonly keyspace: string;
   readonly prefix: string;
 }
 
 export interface Write {
-  readonly place: Place;
+  readonly place: ShardPrefix;
   readonly key: string;
   readonly answeredMs: number;
 }
@@ -24,7 +24,7 @@ export class Writes {
   sent = 0;
   /** Stops `keepWriting` for a while. */
   isPaused = false;
-  readonly places: Place[] = [];
+  readonly places: ShardPrefix[] = [];
   acknowledged: Write[] = [];
   readonly #calls: NodeCalls;
 
@@ -41,12 +41,12 @@ export class Writes {
   }
 
   /** Resolves with the problem, if any. */
-  async write(place: Place): Promise<string | undefined> {
+  async write(place: ShardPrefix): Promise<string | undefined> {
     return (await this.#put(place, ({ node }, key) => node.keyspace(place.keyspace).put(key, key))).problem;
   }
 
   /** If rights are on, the node must know the newest. */
-  writeAsUser(place: Place, at: Machine): Promise<Answered<unknown>> {
+  writeAsUser(place: ShardPrefix, at: Machine): Promise<Answered<unknown>> {
     const put = ({ as, rights }: AtNode, key: Uint8Array) => {
       const { isEnabled, users } = rights.local();
       const caller = isEnabled ? { userId: users.get(ROOT)?.id ?? 0 } : 'anonymous';
@@ -60,14 +60,14 @@ export class Writes {
     this.acknowledged = this.acknowledged.filter((write) => !lost.includes(write));
   }
 
-  shardOf({ keyspace, prefix }: Place, { placement }: Registry): number {
+  shardOf({ keyspace, prefix }: ShardPrefix, { placement }: Registry): number {
     const slot = slotOf(Buffer.from(prefix));
     const rows = placement.keyspaces.get(keyspace)?.shards.flatMap((id) => placement.shards.get(id) ?? []);
     return rows?.find(({ slots: [first, end] }) => first <= slot && slot < end)?.id ?? DEFAULT_SHARD;
   }
 
   /** Calls `onLost` for each acknowledged write that a list lacks. Resolves with the problem, if there is no list. */
-  async check(place: Place, onLost: (message: string, write: Write) => void): Promise<string | undefined> {
+  async check(place: ShardPrefix, onLost: (message: string, write: Write) => void): Promise<string | undefined> {
     const { keyspace, prefix } = place;
     const missing = new Map(
       this.acknowledged.filter((write) => write.place === place).map((write) => [write.key, write]),
@@ -81,7 +81,7 @@ export class Writes {
     return problem;
   }
 
-  async #put(place: Place, put: (node: AtNode, key: Uint8Array) => Promise<unknown>, at?: Machine) {
+  async #put(place: ShardPrefix, put: (node: AtNode, key: Uint8Array) => Promise<unknown>, at?: Machine) {
     this.sent += 1;
     const key = `${place.prefix}${this.sent}`;
     const told = await this.#calls.call(`put ${key} in ${place.keyspace}`, (node) => put(node, Buffer.from(key)), at);

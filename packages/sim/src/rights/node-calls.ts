@@ -1,7 +1,7 @@
 /** Calls of users and operators at the nodes, whose processes may pause or end at any time. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, type Server } from '@kvorum/server/internal/node/server.js';
 import type { Caller } from '@kvorum/server/internal/rights/caller.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import { createKv } from '@kvorum/server/internal/service/kv-facade.js';
@@ -33,7 +33,7 @@ export interface NodeCallsDeps {
 
 /** What a call can use of its node. */
 export interface AtNode {
-  readonly node: KvorumNode;
+  readonly node: Server;
   readonly rights: RightsStore;
   readonly as: (caller: Caller, keyspace?: string) => KvService;
 }

@@ -3,7 +3,7 @@
  * repair, a recovery or a restore. Its replicas are chosen so that no acknowledged write may be lost.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import { saveRecoverable } from '@kvorum/server/internal/recovery/recover.js';
 import { type Content, differenceOf } from '../checkers/slot-histories.js';
 import { callsOfNode } from '../keyspaces/merged-calls.js';
@@ -169,7 +169,7 @@ export class LastSplit {
     return this.#repeat('drop', async ({ cluster }) => exists() && cluster.keyspaces.drop(KEYSPACE));
   }
 
-  #repeat(what: string, work: (node: KvorumNode) => Promise<unknown>): Promise<void> {
+  #repeat(what: string, work: (node: Server) => Promise<unknown>): Promise<void> {
     const { calls, signals } = this.#deps;
     return signals.reach('calls end', async () => (await calls.call(what, ({ node }) => work(node))).problem);
   }

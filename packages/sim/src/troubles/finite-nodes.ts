@@ -6,7 +6,7 @@ import type { Incident } from '../incidents/incident.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { KIB, MIB } from '../room/room-knobs.js';
-import type { Place } from '../operator/writes.js';
+import type { ShardPrefix } from '../operator/writes.js';
 import type { NodeCalls } from '../rights/node-calls.js';
 import { integerIn, spread } from '../world/chance.js';
 import { isRefusedTooLong, type LoadName, movesReplicas, ODD_MACHINE, shapeOf } from './trouble-knobs.js';
@@ -49,7 +49,7 @@ export function finiteOptions(random: Random, knobs: Knobs, { id }: Machine): St
 }
 
 /** Writes keys that stay, to these places in turn, until one of the machines is well filled. */
-export async function fillMemory(incident: Incident, machines: readonly Machine[], places: readonly Place[]) {
+export async function fillMemory(incident: Incident, machines: readonly Machine[], places: readonly ShardPrefix[]) {
   const { cluster, knobs, random } = incident.deps;
   // The last round comes on top.
   const { shareMin = SHARE_MIN * MEMORY_SPREAD, shareMax = SHARE_MAX - 0.04 } = shapeOf(knobs) ?? {};
@@ -67,7 +67,7 @@ export async function fillMemory(incident: Incident, machines: readonly Machine[
  * Adds keys that stay, slowly enough for replicas to move meanwhile.
  * @param bytes what one replica of each placed shard grows by in all, in this part of its node
  */
-export async function grow(incident: Incident, part: Part, bytes: number, placeOf: (number: number) => Place) {
+export async function grow(incident: Incident, part: Part, bytes: number, placeOf: (number: number) => ShardPrefix) {
   const { checks, cluster } = incident.deps;
   const sizeOf = (shard: number): number =>
     Math.max(...cluster.machines.map(({ shards }) => liveBytesOf(shards?.shard(shard)?.machine)[part]));
@@ -80,7 +80,7 @@ export async function grow(incident: Incident, part: Part, bytes: number, placeO
 }
 
 /** Beyond the 2 MiB that a node whose disk hangs can receive, so that a copy of the shard stalls. */
-export async function enlargeShard(incident: Incident, place: Place): Promise<void> {
+export async function enlargeShard(incident: Incident, place: ShardPrefix): Promise<void> {
   for (let at = 0; at < 24; at += 1) await put(incident, place, `large/${at}`, 128 * KIB);
 }
 
@@ -127,11 +127,11 @@ function sumOfReplicas({ shards }: Machine, bytesOf: (state: StateMachine) => nu
   return [...(shards?.all ?? [])].reduce((sum, { machine: state }) => sum + (state ? bytesOf(state) : 0), 0);
 }
 
-function putStock(incident: Incident, place: Place): Promise<void> {
+function putStock(incident: Incident, place: ShardPrefix): Promise<void> {
   return put(incident, place, `stock/${incident.deps.cluster.queue.nowMs}`.padEnd(KEY_BYTES, '.'), 1);
 }
 
-function put({ deps }: Incident, { keyspace, prefix }: Place, name: string, valueBytes: number): Promise<void> {
+function put({ deps }: Incident, { keyspace, prefix }: ShardPrefix, name: string, valueBytes: number): Promise<void> {
   const [key, value] = [Buffer.from(`${prefix}/${name}`), new Uint8Array(valueBytes)];
   let refusedSinceMs: number | undefined;
   return deps.signals.reach('shards serve', async () => {

@@ -2,7 +2,7 @@
 import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
 import type { Incident } from '../incidents/incident.js';
 import type { Machine } from '../machine/machine.js';
-import type { Place } from '../operator/writes.js';
+import type { ShardPrefix } from '../operator/writes.js';
 import type { Answered } from '../rights/node-calls.js';
 import { KIB } from '../room/room-knobs.js';
 import { pick } from '../world/chance.js';
@@ -22,7 +22,7 @@ const shapes: Record<LoadName, { readonly keyBytes: number; readonly valueBytes:
 };
 
 export class Load {
-  readonly place: Place;
+  readonly place: ShardPrefix;
   readonly shard: number;
   /** The nodes that have no trouble. The load calls only these. */
   healthy: readonly Machine[];
@@ -38,7 +38,7 @@ export class Load {
   readonly #revisions: number[] = [];
   readonly #incident: Incident;
 
-  constructor(incident: Incident, place: Place) {
+  constructor(incident: Incident, place: ShardPrefix) {
     const { writes, checks } = incident.deps;
     this.#incident = incident;
     this.place = place;

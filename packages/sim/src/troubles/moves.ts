@@ -6,7 +6,7 @@ import { hasWarning } from '@kvorum/server/internal/env/warnings.js';
 import { shardsHeldBy } from '@kvorum/server/internal/registry/placement.js';
 import type { Incident } from '../incidents/incident.js';
 import type { Machine } from '../machine/machine.js';
-import type { Place } from '../operator/writes.js';
+import type { ShardPrefix } from '../operator/writes.js';
 import { MIB } from '../room/room-knobs.js';
 import { chance, pick, shuffled } from '../world/chance.js';
 import { DISK_RESERVE_BYTES, diskOf, fillMemory, grow, memoryOf } from './finite-nodes.js';
@@ -205,7 +205,7 @@ async function outgrowOddOne(incident: Incident): Promise<Moves> {
   const part = incident.deps.knobs.load === 'large values' ? 'disk' : 'memory';
   const { usedBytes, limitBytes } = part === 'disk' ? diskOf(odd) : await memoryOf(incident.deps.calls, odd);
   const [bytes, disk] = [GROWN_SHARE * limitBytes - usedBytes, diskOf(odd)];
-  await grow(incident, part, bytes, (number) => places[number % places.length] as Place);
+  await grow(incident, part, bytes, (number) => places[number % places.length] as ShardPrefix);
   // A key takes half as much again in memory. Until new keys are flushed, their log takes about a reserve of the disk.
   const diskBytes = disk.usedBytes + (part === 'disk' ? bytes : bytes / 1.5) + DISK_RESERVE_BYTES;
   const peak = Math.max(GROWN_SHARE, diskBytes / disk.limitBytes);
@@ -232,7 +232,7 @@ function oddOne({ members, deps }: Incident): Machine {
   return members.find(({ id }) => id === ODD_MACHINE) ?? deps.script.end('enough happens', 'there are too few nodes');
 }
 
-function holds(incident: Incident, machine: Machine, place: Place): boolean {
+function holds(incident: Incident, machine: Machine, place: ShardPrefix): boolean {
   const { checks, writes } = incident.deps;
   return incident.votersOf(writes.shardOf(place, checks.registry)).includes(machine);
 }

@@ -2,7 +2,7 @@
  * One client that calls nodes' services directly, one request after the other. It stays with a node until that fails.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import type { KvService, WriteSession } from '@kvorum/server/internal/service/kv-service.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Knobs } from '../knobs.js';
@@ -20,7 +20,7 @@ export interface ClientDeps {
   readonly history: History;
   readonly machines: readonly Machine[];
   /** Default: the default keyspace. */
-  readonly kvOf?: (node: KvorumNode) => KvService;
+  readonly kvOf?: (node: Server) => KvService;
   readonly log: (who: string, what: string) => void;
   /** Whether the run has had too little activity so far; if so, clients pause less. */
   readonly isQuiet: () => boolean;
@@ -209,7 +209,7 @@ export class Client {
     });
   }
 
-  #kvOf(node: KvorumNode): KvService {
+  #kvOf(node: Server): KvService {
     return this.#deps.kvOf?.(node) ?? node.kv;
   }
 

@@ -4,7 +4,7 @@
  */
 import { WatchStream, type WatchStreamRequest } from '@kvorum/server/internal/api/etcd/watch-stream.js';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import type { Watch, WatchBatch, WatchOptions } from '@kvorum/server/internal/service/kv-service.js';
 import { chance } from '../world/chance.js';
 
@@ -12,7 +12,7 @@ const [OWN_ID, OTHER_ID] = [1n, 2n];
 
 /** @param progressShare how many of the answers are followed by a progress request */
 export async function etcdWatch(
-  node: KvorumNode,
+  node: Server,
   options: WatchOptions,
   random: Random,
   progressShare: number,

@@ -2,7 +2,7 @@
  * Calls nodes' services for expiring keys. Each request goes to another node, because all must give the same answers.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
 import type { Machine } from '../machine/machine.js';
 import { pick } from '../world/chance.js';
@@ -16,7 +16,7 @@ export interface LifeNodesDeps {
   readonly random: Random;
   readonly machines: readonly Machine[];
   /** Default: the default keyspace. */
-  readonly kvOf?: (node: KvorumNode) => KvService;
+  readonly kvOf?: (node: Server) => KvService;
   readonly log: (what: string) => void;
 }
 

@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Server } from '@kvorum/server/internal/node/server.js';
 import type { KvService, Watch, WatchBatch } from '@kvorum/server/internal/service/kv-service.js';
 import type { Machine } from '../machine/machine.js';
 import { textOf } from '../words.js';
@@ -18,7 +18,7 @@ export interface WatchClientDeps {
   readonly random: Random;
   readonly machines: readonly Machine[];
   /** Default: the default keyspace. */
-  readonly kvOf?: (node: KvorumNode) => KvService;
+  readonly kvOf?: (node: Server) => KvService;
   /** Above 0: it watches through the stream of etcd's API, see {@link etcdWatch}. */
   readonly progressShare?: number;
   readonly log: (who: string, what: string) => void;
@@ -114,7 +114,7 @@ export class WatchClient {
   }
 
   /** Reads one watch to its end. Never rejects. */
-  async #follow(machine: Machine, node: KvorumNode, isMine: () => boolean): Promise<void> {
+  async #follow(machine: Machine, node: Server, isMine: () => boolean): Promise<void> {
     const { random, queue, kvOf, progressShare = 0 } = this.#deps;
     try {
       const options = { prefix: new TextEncoder().encode(this.#prefix), fromRevision: this.#notes.next };

@@ -1,6 +1,6 @@
 /** Executes a transaction as etcd's API does: with whole reads, and outside the log if it has no writes. */
 import { keyValuesOf } from '@kvorum/server/internal/api/etcd/kv.js';
-import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, type Server } from '@kvorum/server/internal/node/server.js';
 import { operations } from '@kvorum/server/internal/service/operations/operations.js';
 import type { WholeOperation, WholeResult } from '@kvorum/server/internal/service/operations/whole-txn.js';
 import type { Answer } from './history.js';
@@ -8,7 +8,7 @@ import { compareOf, failure, operationOf, seen } from './perform.js';
 import type { TxnRequest, TxnResult, TxnStep } from './txn-words.js';
 
 /** Never rejects, like `perform`. */
-export async function performWhole(node: KvorumNode, request: TxnRequest): Promise<Answer> {
+export async function performWhole(node: Server, request: TxnRequest): Promise<Answer> {
   const txn = {
     compares: request.compares.map(compareOf),
     success: request.success.map(wholeOf),

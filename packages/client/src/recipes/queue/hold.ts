@@ -66,7 +66,7 @@ export class Hold {
   readonly hasCrashed: boolean;
   /** How many of its attempts left no result. */
   readonly crashes: number;
-  /** Whether one further crash was not counted; see `turns.ts`. */
+  /** Whether one further crash was not counted; see `crash-isolation.ts`. */
   readonly wasSpared: boolean;
   /** The modRevision of the job's `mark` and `tries`. */
   readonly revision: number;

@@ -10,7 +10,7 @@ import { type CallOptions, checkCallOptions, type Duration, durationMs } from '.
 import { type RecipeDeps, wallMs } from '../recipe.js';
 import { Deadline } from './deadline.js';
 import type { Change, Hold } from './hold.js';
-import type { Holder } from './holder.js';
+import type { Claimer } from './claimer.js';
 import { dropped, jsonBytes } from './job-json.js';
 import { Progress } from './progress.js';
 import { reasonOf, shortReason, stackOf } from './reason.js';
@@ -25,7 +25,7 @@ export interface RetryOptions extends CallOptions {
 
 export interface JobParts<T> {
   readonly deps: RecipeDeps;
-  readonly holder: Holder;
+  readonly holder: Claimer;
   readonly hold: Hold;
   readonly value: T;
   /** False if the stored value is not JSON. `value` is then its text. */
@@ -139,7 +139,7 @@ export class Job<T = unknown> {
     await this.#end(() => burying(this.#parts, reason, stackOf(error)), limitsIn(options));
   }
 
-  #end(change: Parameters<Holder['end']>[1], options: CallOptions): Promise<void> {
+  #end(change: Parameters<Claimer['end']>[1], options: CallOptions): Promise<void> {
     const { deps, holder, hold } = this.#parts;
     if (hold.overdue !== undefined) {
       throw new ClientError('CONDITION_FAILED', `this attempt has already failed: ${hold.overdue.message}`);

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test, type TestContext } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import fc from 'fast-check';
 import { Deferred } from '../../base/deferred.js';
@@ -17,7 +17,7 @@ import { type Tap, tappedClient } from '../../testing/tapped-client.js';
 import type { Job } from './job.js';
 import type { Queue } from './queue.js';
 
-const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
 const kv = await connect(node.clientAddress ?? '');
 after(async () => {
   await kv.close();

@@ -1,7 +1,7 @@
 /** Adding, reading and retrying jobs. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { connect } from '../../connect.js';
 import { failure } from '../../testing/client-error.js';
 import { tappedClient } from '../../testing/tapped-client.js';
@@ -10,7 +10,7 @@ import type { Queue } from './queue.js';
 import { next, start, valuesIn } from '../../testing/queue-rig.js';
 
 async function tapped(t: TestContext) {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const tap = tappedClient(node.clientAddress ?? '');
   t.after(() => tap.client.close().then(() => node.close()));
   return { node, tap, queue: tap.client.queue('q') };

@@ -7,7 +7,7 @@
  * | add | `adder.ts` | `pointer` and its chain, if any; or no later `order` | `job`, `pointer`, `options`; `order` or a `mark` with a ttl | `result`; in a chain, `link` |
  * | replace | `job-ids.ts` | `pointer`, the old `tries` | as add | the old job, `result` |
  * | replace in a chain | the same | also the chain, a held job's `mark` | as add, the chain, each `link` | the old job if it is free, `result` |
- * | claim | `holder.ts` | no pause, no `mark` | `mark` and `active` with a lease, `tries` | |
+ * | claim | `claimer.ts` | no pause, no `mark` | `mark` and `active` with a lease, `tries` | |
  * | done | `job.ts`, `endings.ts` | its own `mark` | `result` | the job, `pointer`, `link` |
  * | fail | the same | its own `mark`, `link` | `uncounted`, a `mark` with a ttl | without a delay, `mark` |
  * | bury | the same | its own `mark`, `link` | `dead` | the job, but not `options` |

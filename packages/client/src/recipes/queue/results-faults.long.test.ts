@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ownClientDeps } from '@kvorum/server/internal/embedded/own-client.js';
 import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
-import { executeOf } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf } from '@kvorum/server/internal/node/server.js';
 import { Rig, SMALL } from '@kvorum/server/internal/node/space/testing/memory-rig.js';
 import type { Channel } from '../../base/deps.js';
 import type { ClientError } from '../../base/errors.js';

@@ -1,7 +1,7 @@
 /** The calls of a worker. Unless an answer is lost, jobs start in order, and only for callers that wait. */
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
-import { startNode } from '@kvorum/server';
+import { startServer } from '@kvorum/server';
 import { Deferred } from '../../base/deferred.js';
 import type { ClientOptions } from '../../base/options.js';
 import { connect } from '../../connect.js';
@@ -9,7 +9,7 @@ import { failure } from '../../testing/client-error.js';
 import { type Tap, tappedClient } from '../../testing/tapped-client.js';
 import type { Job } from './job.js';
 
-const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
 const kv = await connect(node.clientAddress ?? '');
 after(async () => {
   await kv.close();

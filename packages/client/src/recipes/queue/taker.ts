@@ -20,7 +20,7 @@ import { ClaimSize } from './claim-size.js';
 import { RUN_JOBS_MIN } from './endings.js';
 import { FreeJobs } from './free-jobs.js';
 import type { Claim, Hold, SharedLease } from './hold.js';
-import { Holder, type Outcome, rangeOf, type Take } from './holder.js';
+import { Claimer, type Outcome, rangeOf, type Take } from './claimer.js';
 import { keysOf } from './job-keys.js';
 import { queuePrefix } from './queue-prefix.js';
 import { type Rate, RateCounter } from './rate.js';
@@ -76,7 +76,7 @@ const EMPTY_CLAIMS_MAX = 8;
 const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
 export class Taker {
-  readonly holder: Holder;
+  readonly holder: Claimer;
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #rate: RateCounter | undefined;
@@ -116,7 +116,7 @@ export class Taker {
     this.#rate = rate && new RateCounter(deps, rate);
     this.#size = new ClaimSize(rate !== undefined);
     this.#prefix = recipePrefix('queue', name);
-    this.holder = new Holder(deps, timeoutMs, {
+    this.holder = new Claimer(deps, timeoutMs, {
       isRunning: () => this.#isRunning,
       isClaiming: () => this.#isClaiming,
       hasWaiters: () => this.#waiters.size > 0,

@@ -14,7 +14,7 @@ import type { WorkRate } from './rate.js';
 import { reasonOf } from './reason.js';
 import type { Taker, Wish } from './taker.js';
 import { jobsOfTestNodes } from './test-jobs.js';
-import { Turns } from './turns.js';
+import { CrashIsolation } from './crash-isolation.js';
 
 /** Options of `queue`. They are not stored: each worker applies its own. */
 export interface QueueOptions {
@@ -88,7 +88,7 @@ interface Worker<T> {
   readonly timeLimitMs: number | undefined;
   readonly keepMs: number | undefined;
   /** Undefined if it runs one job at a time anyway. */
-  readonly turns: Turns | undefined;
+  readonly turns: CrashIsolation | undefined;
   /** Aborts when its loops have ended. */
   readonly ended: AbortSignal;
   readonly leftovers: Leftovers;
@@ -163,7 +163,7 @@ export class Consumer<T> {
       starts: new Line(),
       timeLimitMs: timeLimit === undefined ? undefined : durationMs('timeLimit', timeLimit),
       keepMs: keep === undefined ? undefined : durationMs('keep', keep),
-      turns: concurrency === 1 ? undefined : new Turns(this.#deps, this.#taker, this.#rules),
+      turns: concurrency === 1 ? undefined : new CrashIsolation(this.#deps, this.#taker, this.#rules),
       ended: stop.signal,
       leftovers: new Leftovers(this.#deps),
       sweepMs: Number.NEGATIVE_INFINITY,

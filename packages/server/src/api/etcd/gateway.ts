@@ -9,7 +9,7 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvorum/grpc';
 import { KvorumError } from '@kvorum/protocol';
-import { isGated } from '../../service/gate/place.js';
+import { isGated } from '../../service/gate/ticket.js';
 import { isObject } from '../../storage/checksummed-file.js';
 import { auditRowOf } from '../grpc/method-row.js';
 import { admitCall } from '../grpc/served-calls.js';

@@ -7,7 +7,7 @@ import { type RangeRequest, SortOrder, SortTarget } from '@kvorum/protocol/etcd/
 import { CompareResult, CompareTarget, kvMethods, type RequestOp } from '@kvorum/protocol/etcd/kv.js';
 import { maintenanceMethods } from '@kvorum/protocol/etcd/maintenance.js';
 import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
-import { executeOf } from '../../node/kvorum-node.js';
+import { executeOf } from '../../node/server.js';
 import { operations } from '../../service/operations/operations.js';
 import { keyValuesOf } from './kv.js';
 import { bytes, startWithClient, text } from './testing/stream-client.js';

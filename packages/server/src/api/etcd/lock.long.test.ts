@@ -6,7 +6,7 @@ import { electionMethods } from '@kvorum/protocol/etcd/election.js';
 import { leaseMethods } from '@kvorum/protocol/etcd/lease.js';
 import { lockMethods } from '@kvorum/protocol/etcd/lock.js';
 import { watchMethods } from '@kvorum/protocol/etcd/watch.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { defaultShardOf, startCluster } from '../../testing/cluster.js';
 import { LongCall } from './long-call.js';
 import { bytes, startWithClient, StreamClient, text } from './testing/stream-client.js';
@@ -26,7 +26,7 @@ async function start(t: TestContext) {
 }
 
 /** Resolves when the store has reached this revision. */
-async function reached(node: KvorumNode, revision: number): Promise<void> {
+async function reached(node: Server, revision: number): Promise<void> {
   const { batches } = await node.kv.watch({ fromRevision: revision });
   for await (const { events } of batches) if (events.length > 0) return;
 }

@@ -5,7 +5,7 @@ import { Metadata, type ServerCall } from '@kvorum/grpc';
 import { watchMethods } from '@kvorum/protocol/etcd/watch.js';
 import { createNodeMetrics } from '../../env/node-metrics.js';
 import { silentLog } from '../../env/silent-log.js';
-import { executeOf, infoOf, type KvorumNode } from '../../node/kvorum-node.js';
+import { executeOf, infoOf, type Server } from '../../node/server.js';
 import type { Caller } from '../../rights/caller.js';
 import { addUser, bytes, enable } from '../../rights/testing/closed-node.js';
 import { noChecks } from '../../service/authorizer.js';
@@ -17,7 +17,7 @@ import { ELECTION_WAIT_MS } from './long-call.js';
 import { watchRows } from './watch.js';
 
 /** Watches the key `k`, and collects what happens except for progress. */
-function follow({ clock }: JoiningWorld, node: KvorumNode, caller: Caller, headers: string[] = []): string[] {
+function follow({ clock }: JoiningWorld, node: Server, caller: Caller, headers: string[] = []): string[] {
   const deps = {
     execute: executeOf(node),
     authorizer: noChecks,
@@ -70,10 +70,10 @@ test('with rights on, old and new watches wait through a lost quorum, unless the
   }));
 
 /** Kills the leader, and its followers up to `victims` in all. Resolves with a node that has just noticed. */
-async function loseLeader(world: JoiningWorld, victims: number): Promise<KvorumNode> {
+async function loseLeader(world: JoiningWorld, victims: number): Promise<Server> {
   const nodes = await world.cluster(3);
-  const leaderOf = (node: KvorumNode) => infoOf(node).position().leader;
-  const leads = (node: KvorumNode) => Number(leaderOf(node) === node.status().nodeId);
+  const leaderOf = (node: Server) => infoOf(node).position().leader;
+  const leads = (node: Server) => Number(leaderOf(node) === node.status().nodeId);
   // Until all nodes know that they vote.
   await world.pass(1_000);
   const sorted = nodes.toSorted((a, b) => leads(b) - leads(a));

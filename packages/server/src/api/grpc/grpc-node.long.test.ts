@@ -5,8 +5,8 @@ import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { decodeWatchResponse, encodeWatchRequest } from '@kvorum/protocol/kvorum/v1/watch.js';
 import { failureOf, ForeignClient } from './testing/foreign-client.js';
 import { startTestApi } from '../http/testing/test-api.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import { startNode } from '../../node/start.js';
+import type { Server } from '../../node/server.js';
+import { startServer } from '../../node/start.js';
 import { WATCHES_PER_CONNECTION_MAX } from '../../service/watch/limits.js';
 import type { NodeOptions } from '../../options/node-options.js';
 
@@ -16,8 +16,8 @@ const bytes = (text: string) => Buffer.from(text);
 async function start(
   t: TestContext,
   options: NodeOptions = {},
-): Promise<{ readonly node: KvorumNode; readonly client: ForeignClient }> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options });
+): Promise<{ readonly node: Server; readonly client: ForeignClient }> {
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options });
   const client = new ForeignClient(Number(node.status().clientAddress?.split(':').at(-1)));
   t.after(async () => {
     client.close();

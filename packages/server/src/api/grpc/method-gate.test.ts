@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeBatchRequest, encodeBatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import fc from 'fast-check';
-import { isGated } from '../../service/gate/place.js';
+import { isGated } from '../../service/gate/ticket.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { operationsOf } from './method-gate.js';
 import { methodTable } from './method-table.js';

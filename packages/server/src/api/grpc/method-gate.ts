@@ -1,8 +1,8 @@
 /** Leads the calls of a gRPC method through the node's gate. Their requests are not decoded before they start. */
 import { type MethodGate, type ServerCall, Status } from '@kvorum/grpc';
 import type { GrpcMethodMetrics } from '../../env/node-metrics.js';
-import type { Gate } from '../../service/gate/gate.js';
-import { Place, refusal } from '../../service/gate/place.js';
+import type { Admission } from '../../service/gate/admission.js';
+import { Ticket, refusal } from '../../service/gate/ticket.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import type { MethodRow, ServedInfo } from './method-row.js';
 
@@ -10,7 +10,7 @@ import type { MethodRow, ServedInfo } from './method-row.js';
 const TAG_OPERATION = 0x0a;
 const TAG_KEEP_ALIVE = 0x2a;
 
-export function methodGate(gate: Gate, row: MethodRow, counts: GrpcMethodMetrics, info: ServedInfo): MethodGate {
+export function methodGate(gate: Admission, row: MethodRow, counts: GrpcMethodMetrics, info: ServedInfo): MethodGate {
   const isBatch = row.hasItems === true;
   const { answers } = counts;
   return {
@@ -29,8 +29,8 @@ export function methodGate(gate: Gate, row: MethodRow, counts: GrpcMethodMetrics
 }
 
 /** Undefined if the call has not entered the gate. */
-export function placeOf(call: ServerCall): Place | undefined {
-  return 'place' in call && call.place instanceof Place ? call.place : undefined;
+export function placeOf(call: ServerCall): Ticket | undefined {
+  return 'place' in call && call.place instanceof Ticket ? call.place : undefined;
 }
 
 /** The operations of an encoded batch, without keep-alives. One that cannot be read this quickly counts as full. */

@@ -9,7 +9,7 @@ import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { AuditedRequest, AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
-import type { GatedRow, Place } from '../../service/gate/place.js';
+import type { GatedRow, Ticket } from '../../service/gate/ticket.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
@@ -43,7 +43,7 @@ export interface MethodCall extends StreamReceiver {
   readonly admin: RightsAdmin;
   readonly caller: Caller;
   /** Undefined if the call does not count at the gate. One that begins to wait for others must leave it. */
-  readonly place: Place | undefined;
+  readonly place: Ticket | undefined;
   /** Undefined if the call gets no line of its own in the audit log. */
   readonly audited: AuditedRequest | undefined;
   /** Only on the client port. */

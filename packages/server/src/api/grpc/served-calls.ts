@@ -18,8 +18,8 @@ import type { AuditedRequest, AuditRow } from '../../service/audit/audited-reque
 import { WriteOrder } from '../../service/batch.js';
 import { type Execute, isDefaultKeyspace, type Origin } from '../../service/execute.js';
 import type { Checks } from '../../service/authorizer.js';
-import type { Gate } from '../../service/gate/gate.js';
-import { isGated, type Place } from '../../service/gate/place.js';
+import type { Admission } from '../../service/gate/admission.js';
+import { isGated, type Ticket } from '../../service/gate/ticket.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { LoadMeter } from '../../service/load/load-meter.js';
 import type { Operation } from '../../service/operation.js';
@@ -60,7 +60,7 @@ export interface ServedCallsDeps {
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
   /** Undefined: every call starts at once. */
-  readonly gate?: Gate | undefined;
+  readonly gate?: Admission | undefined;
   readonly meter?: LoadMeter | undefined;
   readonly limits: RequestLimits;
 }
@@ -148,7 +148,7 @@ class ServedCall implements MethodCall, Receiver, Origin {
   readonly server: ServerCall;
   readonly api: Origin['api'];
   readonly audited: AuditedRequest | undefined;
-  readonly place: Place | undefined;
+  readonly place: Ticket | undefined;
   caller: Caller = 'anonymous';
   readonly #calls: ServedCalls;
   readonly #row: MethodRow;

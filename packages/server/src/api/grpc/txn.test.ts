@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { LEASE_TTL_MS_MAX, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { ForeignClient } from './testing/foreign-client.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import { startNode } from '../../node/start.js';
+import type { Server } from '../../node/server.js';
+import { startServer } from '../../node/start.js';
 
 const KV = 'kvorum.v1.KV';
 const bytes = (text: string) => Buffer.from(text);
 const key = bytes('k');
 
 /** A node whose cluster has the feature level for all of this. */
-async function start(t: TestContext): Promise<{ readonly node: KvorumNode; readonly client: ForeignClient }> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+async function start(t: TestContext): Promise<{ readonly node: Server; readonly client: ForeignClient }> {
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const client = new ForeignClient(Number(node.status().clientAddress?.split(':').at(-1)));
   t.after(async () => {
     client.close();

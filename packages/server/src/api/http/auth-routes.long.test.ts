@@ -8,7 +8,7 @@ import { SIGN_OUT_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import type { Log } from '../../env/env.js';
 import { createRealEnv } from '../../env/real-env.js';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { cheapScrypt } from '../../rights/passwords.js';
 import { protocolFor } from '../../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../../transport/handshake-codec.js';
@@ -25,7 +25,7 @@ async function start(t: TestContext, tracing = false, protocolMax = PROTOCOL_MAX
   const write = (...line: unknown[]) => void lines.push(line);
   const log: Log = { debug: write, info: write, warn: write, error: write, isDebug: true, child: () => log };
   const env = { ...createRealEnv({ log }), scrypt: cheapScrypt };
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing }, { env, protocolMax });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing }, { env, protocolMax });
   t.after(() => node.close());
   await node.ready();
   const call = async (request: string, headers: Record<string, string> = {}, sent?: object | string) => {

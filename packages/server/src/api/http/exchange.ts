@@ -13,8 +13,8 @@ import type { Caller } from '../../rights/caller.js';
 import type { AnswerRoom, Receiver } from '../../service/answer-room.js';
 import type { AuditedRequest } from '../../service/audit/audited-request.js';
 import type { Execute, Origin } from '../../service/execute.js';
-import type { Gate } from '../../service/gate/gate.js';
-import type { Place } from '../../service/gate/place.js';
+import type { Admission } from '../../service/gate/admission.js';
+import type { Ticket } from '../../service/gate/ticket.js';
 import type { LoadMeter } from '../../service/load/load-meter.js';
 import type { Operation } from '../../service/operation.js';
 import type { RequestLimits } from '../../service/request-limits.js';
@@ -66,7 +66,7 @@ export interface ExchangeContext {
   /** Undefined: no limit across connections. */
   readonly transfers?: Transfers | undefined;
   /** Undefined: every request starts at once. */
-  readonly gate?: Gate | undefined;
+  readonly gate?: Admission | undefined;
   readonly meter?: LoadMeter | undefined;
   readonly limits: RequestLimits;
   /** While true, every response closes its connection. */
@@ -117,7 +117,7 @@ export class Exchange implements Receiver, Origin {
   isGated = false;
   bodyBytes = 0;
   /** Set once it has entered. It counts until its response begins. */
-  place: Place | undefined;
+  place: Ticket | undefined;
   /** Settles when the gate lets it start, or does not. Undefined unless it has to wait for that. */
   #starting: Promise<void> | undefined;
   readonly #context: ExchangeContext;

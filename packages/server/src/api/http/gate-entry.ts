@@ -1,13 +1,18 @@
 /** How an HTTP request enters the node's gate, and what a refused one is told. */
 import { KvorumError } from '@kvorum/protocol';
-import type { Gate } from '../../service/gate/gate.js';
-import type { Place } from '../../service/gate/place.js';
+import type { Admission } from '../../service/gate/admission.js';
+import type { Ticket } from '../../service/gate/ticket.js';
 import type { HeaderList, HttpRequest } from './exchange.js';
 
 /** The memory of a request over HTTP/2, beyond that of a gRPC call. With HTTP/1, that counts for its connection. */
 const STREAM_BYTES = 2 * 1024;
 
-export function enterGate(gate: Gate, request: HttpRequest, bodyBytes: number, timeoutMs: number | undefined): Place {
+export function enterGate(
+  gate: Admission,
+  request: HttpRequest,
+  bodyBytes: number,
+  timeoutMs: number | undefined,
+): Ticket {
   const { httpVersion, url = '', headers, socket } = request;
   let bytes = bodyBytes + url.length;
   for (const name in headers) bytes += name.length + (headers[name]?.length ?? 0);

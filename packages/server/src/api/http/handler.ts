@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { historyIdHeader } from '@kvorum/protocol';
 import type { Caller, Credentials } from '../../rights/caller.js';
 import { isDefaultKeyspace } from '../../service/execute.js';
-import { isGated } from '../../service/gate/place.js';
+import { isGated } from '../../service/gate/ticket.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
 import { beginAudit } from './audited-routes.js';

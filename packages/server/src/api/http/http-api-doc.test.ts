@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { errorTable } from '@kvorum/protocol';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 
 const doc = readFileSync(new URL('../../../../../docs/http-api.md', import.meta.url), 'utf8');
 
@@ -50,7 +50,7 @@ test('every example in docs/http-api.md returns what it shows', async (t) => {
     t.skip('curl is not installed');
     return;
   }
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', demoRoutes: true });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', demoRoutes: true });
   t.after(() => node.close());
   await node.ready();
   const all = examples();
@@ -66,7 +66,7 @@ test('every example in docs/http-api.md returns what it shows', async (t) => {
 });
 
 test('docs/http-api.md has the fields of /cluster/members', async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: 'off', peerAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off', peerAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const { members, ...view } = await node.cluster.members();
   const shown: unknown = JSON.parse(/```json\n([\s\S]*?)```/.exec(doc)?.[1] ?? '');

@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { ignorePauses } from '@kvorum/grpc/internal/node/testing/ignore-pauses.js';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { TestAuthority } from '@kvorum/grpc/internal/node/testing/certificates.js';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { callOn, openSession } from './testing/http2-call.js';
@@ -112,7 +112,7 @@ test('with TLS, a client that supports both versions gets HTTP/2, and others HTT
   const authority = await TestAuthority.create();
   const files = await writePair(await temporaryDirectory(), 'node', await authority.issueForNode());
   const tls = { tlsCert: files.cert, tlsKey: files.key };
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...tls });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', ...tls });
   t.after(() => node.close());
   const port = Number(node.clientAddress?.split(':').at(-1));
   for (const [ALPNProtocols, chosen] of [

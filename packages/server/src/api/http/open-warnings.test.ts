@@ -4,7 +4,7 @@ import { withoutNames } from './open-warnings.js';
 import { warn, warningFields } from '../../env/warnings.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { cheapScrypt } from '../../rights/passwords.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
 
@@ -28,7 +28,7 @@ test('warnings name users and tokens on the client port, but not on the ops port
   const log: typeof silentLog = { ...silentLog, info, child: () => log };
   const real = createRealEnv({ log });
   const env = { ...real, clock: { ...real.clock, wallMs: () => wallMs }, scrypt: cheapScrypt };
-  const node = await startNode(
+  const node = await startServer(
     { storage: 'memory', clientAddress: '127.0.0.1:0', opsAddress: '127.0.0.1:0' },
     { env, inspect: (inner) => void (loop = inner) },
   );

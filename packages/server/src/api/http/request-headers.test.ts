@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { weightOf } from './request-headers.js';
 import { callOn, openSession } from './testing/http2-call.js';
 import { startTestApi } from './testing/test-api.js';
@@ -41,7 +41,7 @@ test('a header that a route cannot honour is refused, and nothing is written', a
 });
 
 test('whatever the Content-Encoding, a value is stored as sent, and other routes read what they can', async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   const send = async (request: string, coding: string, body: Uint8Array | string | null = null) => {

@@ -11,7 +11,7 @@ import type { Access } from '../../service/access.js';
 import type { Audit } from '../../service/audit/audit.js';
 import type { AuditRow, RequestLevel } from '../../service/audit/audited-request.js';
 import type { Checks } from '../../service/authorizer.js';
-import type { GatedRow } from '../../service/gate/place.js';
+import type { GatedRow } from '../../service/gate/ticket.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { ClusterLoad } from '../../service/load/cluster-load.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';

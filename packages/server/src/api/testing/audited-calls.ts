@@ -5,7 +5,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { bytesCodec, Metadata, Status } from '@kvorum/grpc';
 import type { MethodShape } from '@kvorum/protocol';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { addUser, enable, startWithRights, tokenOf } from '../../rights/testing/closed-node.js';
 import { AuditLines } from '../../service/audit/testing/audit-lines.js';
 import { gatewayPaths } from '../etcd/gateway.js';
@@ -44,7 +44,7 @@ const bodies: Record<string, string> = {
   '/cluster/gossip-keys/install': SECRET,
 };
 
-export function ask(node: KvorumNode, method: string, path: string, user?: string, body?: string): Promise<unknown> {
+export function ask(node: Server, method: string, path: string, user?: string, body?: string): Promise<unknown> {
   const headers = user === undefined ? {} : { Authorization: `Bearer ${tokenOf(user)}` };
   return new Promise((resolve, reject) => {
     const onResponse = (response: IncomingMessage): void => {
@@ -58,7 +58,7 @@ export function ask(node: KvorumNode, method: string, path: string, user?: strin
   });
 }
 
-export function askRoute(node: KvorumNode, route: Route, method: string, user?: string, at = ''): Promise<unknown> {
+export function askRoute(node: Server, route: Route, method: string, user?: string, at = ''): Promise<unknown> {
   const { path, selector, secretPart } = route;
   const part = secretPart === 'path' && path.startsWith('/auth') ? SECRET : '7';
   const target = path.replace('{key}/{value}', `k/${SECRET}`).replaceAll(/\{\w+\}/g, part);

@@ -1,7 +1,7 @@
 /** Two real nodes with little memory for answers. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { actingAs } from '../../rights/testing/closed-node.js';
 import { operations } from '../../service/operations/operations.js';
 import { startCluster } from '../../testing/cluster.js';
@@ -23,7 +23,7 @@ export async function smallNodes(t: TestContext) {
 }
 
 /** Every second value is small. Each begins with its number, which is found also in base64. */
-export async function write(node: KvorumNode, keyspace: string): Promise<void> {
+export async function write(node: Server, keyspace: string): Promise<void> {
   for (const number of KEYS) {
     const value = Buffer.alloc(number % 2 === 0 ? MIB : 10, 'x').fill(`<<${number}>>>`, 0, 6);
     await actingAs(node, 'local', keyspace)(operations.put, { key: Buffer.from(`k${number}`), value, options: {} });

@@ -7,8 +7,8 @@ import { TestAuthority, writePair } from '@kvorum/grpc/internal/node/testing/cer
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { ForeignClient } from '../grpc/testing/foreign-client.js';
 import { registerTracing, type TestSpan } from './testing/test-tracing.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import { startNode } from '../../node/start.js';
+import type { Server } from '../../node/server.js';
+import { startServer } from '../../node/start.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { version } from '../../node/version.js';
 
@@ -18,13 +18,13 @@ const TRACEPARENT = `00-${TRACE_ID}-00f067aa0ba902b7-01`;
 const bytes = (text: string) => Buffer.from(text);
 
 interface Rig {
-  readonly node: KvorumNode;
+  readonly node: Server;
   readonly client: ForeignClient;
   readonly http: (method: string, path: string, headers?: Record<string, string>) => Promise<Response>;
 }
 
 async function start(t: TestContext, tracing: boolean): Promise<Rig> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing });
   await node.ready();
   const client = new ForeignClient(Number(node.clientAddress?.split(':').at(-1)));
   t.after(async () => {
@@ -43,7 +43,7 @@ async function start(t: TestContext, tracing: boolean): Promise<Rig> {
   return { node, client, http };
 }
 
-function shown(span: TestSpan, node: KvorumNode): unknown {
+function shown(span: TestSpan, node: Server): unknown {
   const { 'network.peer.port': clientPort, 'server.port': serverPort, ...attributes } = span.attributes;
   assert.ok(Number.isInteger(clientPort) && clientPort !== serverPort);
   assert.equal(`127.0.0.1:${String(serverPort)}`, node.clientAddress);
@@ -199,7 +199,7 @@ test('status of gRPC spans: client errors are not server errors; streams end the
 
 test('a span never contains values of demo routes, but names the reason of a refused commit', async (t) => {
   const tracing = registerTracing(t);
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: true, demoRoutes: true });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: true, demoRoutes: true });
   t.after(() => node.close());
   await node.ready();
   await fetch(`http://${node.clientAddress ?? ''}/Set/name/secret`);
@@ -288,7 +288,7 @@ test('over TLS the scheme is https, whatever the protocol', async (t) => {
   const authority = await TestAuthority.create();
   const { cert, key } = await writePair(folder, 'node', await authority.issueForNode());
   const tls = { tlsCert: cert, tlsKey: key };
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: true, ...tls });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: true, ...tls });
   t.after(() => node.close());
   await node.ready();
   const port = Number(node.clientAddress?.split(':').at(-1));

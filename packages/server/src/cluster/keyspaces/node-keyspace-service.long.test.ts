@@ -4,23 +4,23 @@ import { type TestContext, test } from 'node:test';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import { messagesOf } from '../../testing/warnings.js';
 import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { startCluster } from '../../testing/cluster.js';
 import { REGISTRY_WAIT_MS } from '../limits.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { requireKeyspaceLevel } from './required-levels.js';
 
-async function startOne(t: TestContext): Promise<KvorumNode> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+async function startOne(t: TestContext): Promise<Server> {
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   return node;
 }
 
 const WAIT = { timeoutMs: 120_000, pollMs: 20 };
 
-const isConnectedToAll = async (node: KvorumNode) =>
+const isConnectedToAll = async (node: Server) =>
   (await node.cluster.members()).members.every(({ isConnected }) => isConnected);
 const replicasOf = ({ shards }: KeyspaceInfo) => shards.flatMap(({ replicas }) => replicas);
 

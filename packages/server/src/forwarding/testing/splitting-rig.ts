@@ -1,7 +1,7 @@
 /** Four simulated nodes with rights on, whose keyspace `s` has three replicas and splits when the test says so. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { executeOf } from '../../node/kvorum-node.js';
+import { executeOf } from '../../node/server.js';
 import { awaitShards } from '../../node/replicas/testing/split-keyspace.js';
 import type { WantedPlacementChange } from '../../registry/changes.js';
 import { isReplaced } from '../../registry/placement.js';

@@ -9,13 +9,13 @@ import { createKv } from '../../service/kv-facade.js';
 import { readLog } from '../../storage/wal/recover.js';
 import { readFixture, unpackFiles } from '../../testing/fixtures.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
-import { executeOf } from '../kvorum-node.js';
-import { startNode } from '../start.js';
+import { executeOf } from '../server.js';
+import { startServer } from '../start.js';
 
 test('a directory of format 3 opens, with flushed keys, keys only in the log, and a tombstone', async () => {
   const dataDir = await temporaryDirectory();
   await unpackFiles(dataDir, JSON.parse(await readFixture('placed.json.gz')) as Record<string, string>);
-  const node = await startNode({ dataDir, clusterName: 'fixture', clientAddress: 'off', diskReserveBytes: 0 });
+  const node = await startServer({ dataDir, clusterName: 'fixture', clientAddress: 'off', diskReserveBytes: 0 });
   try {
     await node.ready();
     for (const key of ['flushed', 'logged'].map((text) => new TextEncoder().encode(text)))
@@ -31,7 +31,7 @@ test('a directory of format 3 opens, with flushed keys, keys only in the log, an
 test('a directory with a shard that a split has sealed opens, and both children serve', async (t) => {
   const dataDir = await temporaryDirectory();
   await unpackFiles(dataDir, JSON.parse(await readFixture('split.json.gz')) as Record<string, string>);
-  const node = await startNode({ dataDir, clusterName: 'fixture', clientAddress: 'off', diskReserveBytes: 0 });
+  const node = await startServer({ dataDir, clusterName: 'fixture', clientAddress: 'off', diskReserveBytes: 0 });
   t.after(() => node.close());
   await node.ready();
   for (const key of ['a', 'b'].map((text) => new TextEncoder().encode(text)))
@@ -46,7 +46,7 @@ test('a folder that was set aside gives the keys in its file LOG', async (t) => 
   await unpackFiles(folder, files);
   await assert.rejects(saveRecoverable({ dataDirs: [folder, `${folder}-2`], file }), { code: 'INVALID_ARGUMENT' });
   await saveRecoverable({ dataDirs: [folder], file });
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
   t.after(() => node.close());
   await node.ready();
   await node.restoreKeyspace('kept-orders', createReadStream(file));

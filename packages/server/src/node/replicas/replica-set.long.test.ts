@@ -10,7 +10,7 @@ import { createKv } from '../../service/kv-facade.js';
 import type { Failure } from '../../shard/outcome.js';
 import { openFixture } from '../../storage/wal/testing/wal-fixture.js';
 import { misreadPut } from '../../testing/misread.js';
-import { executeOf } from '../kvorum-node.js';
+import { executeOf } from '../server.js';
 import { PlacedCluster } from './testing/placed-cluster.js';
 
 test('a new shard gets the newest level, and its first founder leads long before an election timeout', async (t) => {

@@ -35,7 +35,7 @@ import type { Replica } from '../../shard/replica.js';
 import { PLACED_SNAPSHOTS_MAX, SnapshotSlots } from '../../shard/snapshots/snapshot-slots.js';
 import type { ClockReading } from '../../storage/directory/clock-reading.js';
 import { isOutvoted } from '../../storage/stores/corruption-mark.js';
-import { FlushGate } from '../../storage/stores/flush-gate.js';
+import { FlushMutex } from '../../storage/stores/flush-mutex.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import { installSnapshot } from '../../storage/snapshots/snapshot-decoder.js';
@@ -72,7 +72,7 @@ export class ReplicaSet implements PlacedInbox {
   readonly #storage: ReplicaStorage;
   readonly #slots: SnapshotSlots;
   /** Stores are read one at a time: after a crash, each is first read by a child process. */
-  readonly #opening = new FlushGate();
+  readonly #opening = new FlushMutex();
   readonly #held = new Map<number, Held>();
   readonly #tombstones = new Map<number, Tombstone>();
   /** Stores of an interrupted beginning or deletion. */

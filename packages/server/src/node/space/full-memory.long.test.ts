@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { infoOf } from '../kvorum-node.js';
+import { infoOf } from '../server.js';
 import { LARGE, Rig, SMALL, value } from './testing/memory-rig.js';
 
 test('nodes warn, then refuse only what adds data, and take it again after deletes', async (t) => {

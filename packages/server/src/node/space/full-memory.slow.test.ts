@@ -1,7 +1,7 @@
 /** Further cases of `full-memory.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '../start.js';
+import { startServer } from '../start.js';
 import { LARGE, Rig, SMALL } from './testing/memory-rig.js';
 
 for (const memories of [
@@ -80,7 +80,7 @@ test('a paused follower that is needed again gets deletes, but no more puts', as
 });
 
 test('without a disk, values count too', async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: 'off', memoryBytes: SMALL });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off', memoryBytes: SMALL });
   t.after(() => node.close());
   await assert.rejects(
     async () => {

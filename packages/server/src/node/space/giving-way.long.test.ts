@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { operations } from '../../service/operations/operations.js';
-import { executeOf } from '../kvorum-node.js';
+import { executeOf } from '../server.js';
 import { ChurnRig } from './testing/churn-rig.js';
 import { FILLING, idleReadersGiveWay, prefix } from './testing/giving-way.js';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { DEFAULT_SHARD } from '../../registry/placement.js';
-import { infoOf } from '../kvorum-node.js';
+import { infoOf } from '../server.js';
 import { PlacedCluster } from '../replicas/testing/placed-cluster.js';
 
 const MIB = 1 << 20;

@@ -6,7 +6,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { DISK_PER_HISTORY_BYTE, isFillingUp } from '../../compaction/shortage.js';
 import type { WaitingHistory } from '../../compaction/waiting-history.js';
 import type { Env } from '../../env/env.js';
-import { type Holder, holderText, type Lack, type Lacking } from '../../membership/history-holds.js';
+import { type Blocker, holderText, type Lack, type Lacking } from '../../membership/history-holds.js';
 import type { Replica } from '../../shard/replica.js';
 import type { NodeParts } from '../node-parts.js';
 
@@ -35,7 +35,7 @@ const ofWatch = [
   'It fails with COMPACTED if it goes on. Read it without long pauses, or close it',
 ] as const;
 
-const explanations: Readonly<Record<Holder['kind'], readonly [why: string, effect: string]>> = {
+const explanations: Readonly<Record<Blocker['kind'], readonly [why: string, effect: string]>> = {
   node: ['does not answer', 'Its watches and lists may fail with COMPACTED. Start that node'],
   watch: ofWatch,
   reader: ofWatch,
@@ -50,7 +50,7 @@ export class HistoryRoom {
   /** As of the last tick. */
   lack: Lack | undefined;
   /** Whom the compaction waits for whose history has grown most. */
-  holder: Holder | undefined;
+  holder: Blocker | undefined;
   /** The history of the shards whose compactions wait. */
   #allBytes = 0;
   readonly #deps: HistoryRoomDeps;
@@ -121,7 +121,7 @@ export class HistoryRoom {
   }
 
   /** Logs it once, also if it happens in many shards, or again and again. */
-  noteGaveWay(keyspace: string, holder: Holder, { nodeId, lack }: Lacking): void {
+  noteGaveWay(keyspace: string, holder: Blocker, { nodeId, lack }: Lacking): void {
     const { clock, log } = this.#deps.env;
     const nowMs = clock.nowMs();
     for (const [key, atMs] of this.#gaveWayMs) if (nowMs - atMs >= LOG_AGAIN_MS) this.#gaveWayMs.delete(key);

@@ -9,7 +9,7 @@
  * | `shard/node-budget.ts` | counts the memory, against the parts of `shard/memory-plan.ts` |
  * | this file | decides which replicas pause, and whether the registry shows the node as full |
  * | `cluster/health/voter-space.ts` | decides on a leader whether a majority has room |
- * | `shard/proposals/room-gate.ts` | refuses commands on a leader |
+ * | `shard/proposals/space-check.ts` | refuses commands on a leader |
  * | `shard/intake.ts` | refuses entries on a follower |
  * | `own-room.ts` | tells the planner how full the node is |
  * | `incoming-copies.ts` | refuses snapshots |

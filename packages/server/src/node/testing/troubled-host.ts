@@ -3,8 +3,8 @@ import type { Env } from '../../env/env.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
-import type { KvorumNode } from '../kvorum-node.js';
-import { type StartOptions, startNode } from '../start.js';
+import type { Server } from '../server.js';
+import { type StartOptions, startServer } from '../start.js';
 import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { fastTimings } from '../../testing/cluster.js';
 
@@ -44,9 +44,9 @@ export class Host {
     this.#options = { dataDir: 'data', clientAddress: 'off', ...fastTimings, ...limits, ...way };
   }
 
-  start(): Promise<KvorumNode> {
+  start(): Promise<Server> {
     const env: Env = { ...createRealEnv({ log: silentLog }), disk: this.disk };
-    return startNode(this.#options, { env, storeKind: this.#stores });
+    return startServer(this.#options, { env, storeKind: this.#stores });
   }
 
   /** From call number `first` on, the disk answers all of them with `code`. */

@@ -8,7 +8,7 @@ import { encodeKeyValue, type KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
 import { encodePermission } from '@kvorum/protocol/etcd/permission.js';
 import { post } from '../../api/etcd/testing/gateway-client.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
-import { type StartOptions, startNode } from '../../node/start.js';
+import { type StartOptions, startServer } from '../../node/start.js';
 import { bytes } from '../../rights/testing/closed-node.js';
 import { isStoredRights, levelOfRights } from '../../storage/snapshots/backup-rights.js';
 import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
@@ -33,7 +33,7 @@ async function newOptions() {
 }
 
 async function started(t: TestContext, options: StartOptions) {
-  const node = await startNode(options);
+  const node = await startServer(options);
   t.after(() => node.close());
   await node.ready();
   return node;

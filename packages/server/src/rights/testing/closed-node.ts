@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import type { TestContext } from 'node:test';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { prefixEnd } from '@kvorum/protocol';
-import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../../node/start.js';
+import { executeOf, type Server } from '../../node/server.js';
+import { type StartOptions, startServer } from '../../node/start.js';
 import type { Operation } from '../../service/operation.js';
 import type { Caller, UserCaller } from '../caller.js';
 import type { RightsStore } from '../rights-store.js';
@@ -24,7 +24,7 @@ export type Given = readonly [Permission, string, string?] | Ability;
 export async function startWithRights(t: TestContext, options: StartOptions = {}) {
   let found: RightsStore | undefined;
   const inspect = (_loop: unknown, store: RightsStore): void => void (found = store);
-  const node = await startNode({ storage: 'memory', clientAddress: 'off', ...options }, { inspect });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off', ...options }, { inspect });
   t.after(() => node.close());
   await node.ready();
   return { node, rights: found ?? assert.fail('no rights') };
@@ -59,7 +59,7 @@ export async function give(rights: RightsStore, role: string, ...given: readonly
 }
 
 /** Runs operations for a caller. */
-export function actingAs(node: KvorumNode, caller: Caller, keyspace = '') {
+export function actingAs(node: Server, caller: Caller, keyspace = '') {
   return <Request, Result>(operation: Operation<Request, Result>, request: NoInfer<Request>): Promise<Result> =>
     executeOf(node)(operation, request, { keyspace, caller, timeoutMs: undefined });
 }

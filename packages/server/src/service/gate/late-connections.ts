@@ -7,7 +7,7 @@
  * Misses right after an outage do not count, because the calls that have piled up are soon served. After the loss or
  * the start of a node that takes longer: nodes have new roles, and V8 must compile the code for them.
  */
-import type { Place, Source } from './place.js';
+import type { Ticket, Source } from './ticket.js';
 
 const LATE_MS = 1_000;
 /**
@@ -78,7 +78,7 @@ export class LateConnections {
    * @param tookMs its timeout, or how long its client has waited
    * @param waiting the calls of its source that still wait
    */
-  noteMiss({ source, timeoutMs }: Place, tookMs: number, waiting: number, nowMs: number): void {
+  noteMiss({ source, timeoutMs }: Ticket, tookMs: number, waiting: number, nowMs: number): void {
     const late = this.#late.get(source) ?? newLateness();
     this.#late.set(source, late);
     late.untilMs = nowMs + LATE_MS;

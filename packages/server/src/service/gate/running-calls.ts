@@ -9,7 +9,7 @@
  * leader that has just gone silent. That also takes twelve turns of the loop: while turns are long, calls are slow
  * because the node is busy, and more calls would make them slower.
  */
-import type { Place } from './place.js';
+import type { Ticket } from './ticket.js';
 
 const TARGET_MS = 300;
 const COUNTED_MS = 1_000;
@@ -66,19 +66,19 @@ export class RunningCalls {
   }
 
   /** Call {@link advance} before. */
-  add(place: Place): void {
+  add(place: Ticket): void {
     place.period = this.#current;
     this.#current.running += place.operations;
     this.#running += place.operations;
   }
 
-  remove({ period }: Place, operations: number): void {
+  remove({ period }: Ticket, operations: number): void {
     if (period?.isCounted !== true) return;
     period.running -= operations;
     this.#running -= operations;
   }
 
-  noteEnd(place: Place, isAnswered: boolean, nowMs: number): void {
+  noteEnd(place: Ticket, isAnswered: boolean, nowMs: number): void {
     // What an outage has ended says nothing about the node's speed.
     if (!isAnswered && place.period?.isCounted !== true) return;
     this.advance(nowMs);

@@ -4,14 +4,14 @@
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
-import type { Place, Source } from './place.js';
+import type { Ticket, Source } from './ticket.js';
 
 /** What a line may start in its turn. */
 const TURN_OPERATIONS = 8;
 
 interface Line {
-  first: Place | undefined;
-  last: Place | undefined;
+  first: Ticket | undefined;
+  last: Ticket | undefined;
   calls: number;
   operations: number;
   bytes: number;
@@ -58,7 +58,7 @@ export class WaitingCalls {
     return this.#lines.get(source)?.first?.sinceMs ?? Number.POSITIVE_INFINITY;
   }
 
-  add(place: Place): void {
+  add(place: Ticket): void {
     let line = this.#lines.get(place.source);
     if (line === undefined) {
       line = { first: undefined, last: undefined, calls: 0, operations: 0, bytes: 0, credit: TURN_OPERATIONS };
@@ -73,7 +73,7 @@ export class WaitingCalls {
   }
 
   /** The call whose turn it is. The caller must remove it. */
-  next(): Place {
+  next(): Ticket {
     for (;;) {
       this.#current ??= this.#lines.entries().next().value;
       assert(this.#current?.[1].first !== undefined, 'a call waits');
@@ -90,7 +90,7 @@ export class WaitingCalls {
     }
   }
 
-  remove(place: Place): void {
+  remove(place: Ticket): void {
     const { source, before, after } = place;
     const line = this.#lines.get(source);
     assert(line !== undefined, 'a waiting call has a line');
@@ -108,7 +108,7 @@ export class WaitingCalls {
   }
 
   /** The newest call of the line that holds most, give or take a tenth. */
-  newestOfLargest(): Place {
+  newestOfLargest(): Ticket {
     if (this.#largest === undefined || this.#largest.line.bytes < 0.9 * this.#largest.bytes) {
       const line = [...this.#lines.values()].reduce((most, each) => (each.bytes > most.bytes ? each : most));
       this.#largest = { line, bytes: line.bytes };
@@ -118,7 +118,7 @@ export class WaitingCalls {
     return last;
   }
 
-  #count(line: Line, { operations, bytes }: Place, sign: 1 | -1): void {
+  #count(line: Line, { operations, bytes }: Ticket, sign: 1 | -1): void {
     line.calls += sign;
     line.operations += sign * operations;
     line.bytes += sign * bytes;

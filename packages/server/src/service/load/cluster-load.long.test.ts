@@ -3,28 +3,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@kvorum/client';
 import type { LoadReport } from '../../membership/load-report.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { addUser, bytes, enable, give, startWithRights, tokenOf } from '../../rights/testing/closed-node.js';
 import { startCluster } from '../../testing/cluster.js';
 
 const open = { clientAddress: '127.0.0.1:0' };
 const LARGE = 'x'.repeat(100_000);
 
-async function send(node: KvorumNode, request: string, user?: string, body: string | null = null) {
+async function send(node: Server, request: string, user?: string, body: string | null = null) {
   const [method = '', path] = request.split(' ');
   const headers = user === undefined ? {} : { authorization: `Bearer ${tokenOf(user)}` };
   const response = await fetch(`http://${node.status().clientAddress}${path}`, { method, headers, body });
   return { status: response.status, text: await response.text() };
 }
 
-async function loadOf(node: KvorumNode, by: string, user?: string): Promise<LoadReport> {
+async function loadOf(node: Server, by: string, user?: string): Promise<LoadReport> {
   const { status, text } = await send(node, `GET /cluster/load?by=${by}`, user);
   assert.equal(status, 200, text);
   return JSON.parse(text);
 }
 
 /** Reads, writes and large values of each prefix. `unit/` has had one write of a large value. */
-async function countsOf(node: KvorumNode): Promise<Record<string, number[]>> {
+async function countsOf(node: Server): Promise<Record<string, number[]>> {
   const { rows } = await loadOf(node, 'prefix');
   const perS = (rows.find(({ prefix }) => prefix === 'unit/')?.bytesPerS ?? 0) / LARGE.length;
   return Object.fromEntries(

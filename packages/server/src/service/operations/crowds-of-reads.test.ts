@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { executeOf } from '../../node/kvorum-node.js';
-import { startNode } from '../../node/start.js';
+import { executeOf } from '../../node/server.js';
+import { startServer } from '../../node/start.js';
 import type { Call } from '../execute.js';
 import { operations } from './operations.js';
 
@@ -11,7 +11,7 @@ const KEYS = 3_000;
 const prefix = Buffer.from('k/');
 
 async function start(t: TestContext) {
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
   t.after(() => node.close());
   await node.ready();
   await Promise.all(Array.from({ length: KEYS }, (_, n) => node.put(`k/${n}`, 'v')));

@@ -1,6 +1,6 @@
 /**
  * Lists and counts of one keyspace. Each shows one revision, which is protected from compaction meanwhile. The work is
- * done in slices of a few milliseconds, which take turns with those of other reads (`read-turns.ts`).
+ * done in slices of a few milliseconds, which take turns with those of other reads (`read-scheduler.ts`).
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { KeyRange, RangeSlice, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { DiskError } from '../../env/disk.js';
 import { replaceFile } from '../../env/replace-file.js';
-import { executeOf } from '../../node/kvorum-node.js';
+import { executeOf } from '../../node/server.js';
 import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
 import { SAVE_MARKS_MS } from '../../shard/time/mark-saver.js';
 import { operations } from './operations.js';

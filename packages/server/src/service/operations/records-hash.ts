@@ -12,7 +12,7 @@ import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter } from '@kvorum/protocol';
 import { defineOperation } from '../operation.js';
-import type { Sliced } from '../read-turns.js';
+import type { Sliced } from '../read-scheduler.js';
 import { checkRevision } from '../request-checks.js';
 
 export interface RecordsHash {

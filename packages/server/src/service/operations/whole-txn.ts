@@ -8,7 +8,7 @@ import { type Compare, type DeleteOperation, isCompactedRead, type PutOperation 
 import { type AnswerRoom, callerHasLeft, type Receiver, roomFor, type WaitingRequest } from '../answer-room.js';
 import type { PackedRows } from '../packed-rows.js';
 import { type RangeQuery, RangeReader, type RangeRows } from '../range-reader.js';
-import type { Sliced } from '../read-turns.js';
+import type { Sliced } from '../read-scheduler.js';
 import type { ShardReader } from '../shard-reader.js';
 
 /** The keys of its reads, and of writes with `prevKv`, are used after the first `await`. */

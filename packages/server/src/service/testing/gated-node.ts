@@ -2,8 +2,8 @@
  * A real node in memory, for tests of the interfaces above it. Its operations first pass `gate`, where a test can
  * observe them, delay them or make them fail, and it counts the streams that an interface has not released.
  */
-import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
-import { startNode } from '../../node/start.js';
+import { executeOf, type Server } from '../../node/server.js';
+import { startServer } from '../../node/start.js';
 import type { Execute } from '../execute.js';
 import type { Backup, KeyValue, KvService, Listing, Watch, WatchOptions } from '../kv-service.js';
 import type { Operation } from '../operation.js';
@@ -13,17 +13,20 @@ import { operations } from '../operations/operations.js';
  * Called before each operation with its name, each `page` of a list and each `chunk` of a backup. It can throw, or return a promise
  * to wait for.
  */
-export type Gate = (step: string, options: { readonly timeoutMs?: number | undefined }) => Promise<void> | undefined;
+export type BeforeStep = (
+  step: string,
+  options: { readonly timeoutMs?: number | undefined },
+) => Promise<void> | undefined;
 
 /** A node that is ready; its first write has revision 2. It listens on no client port. */
 export async function startGatedNode(): Promise<GatedNode> {
-  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  const node = await startServer({ storage: 'memory', clientAddress: 'off' });
   await node.ready();
   return new GatedNode(node);
 }
 
 export class GatedNode {
-  gate: Gate = () => undefined;
+  gate: BeforeStep = () => undefined;
   /** Splits the pages of lists into smaller ones. */
   pageRows = Number.POSITIVE_INFINITY;
   /** Replaces the content of backups. */
@@ -37,9 +40,9 @@ export class GatedNode {
   readonly kv: KvService;
   /** For the interface under test. */
   readonly execute: Execute;
-  readonly #node: KvorumNode;
+  readonly #node: Server;
 
-  constructor(node: KvorumNode) {
+  constructor(node: Server) {
     const execute = executeOf(node);
     this.#node = node;
     this.kv = node.kv;

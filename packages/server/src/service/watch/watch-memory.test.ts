@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { actingAs } from '../../rights/testing/closed-node.js';
 import { operations } from '../operations/operations.js';
 import { WatchRig } from './testing/watch-rig.js';
@@ -25,7 +25,7 @@ for (const [shards, count, message] of [
   [4, 109, /too many watches on this node; allowed: 546, and this one counts once for each of its 4 shards/],
 ] as const) {
   test(`a node with nothing to lend holds ${count} watches of a keyspace with ${shards ?? 'no'} shards`, async (t) => {
-    const node = await startNode({ storage: 'memory', clientAddress: 'off', memoryBytes: '64MiB' });
+    const node = await startServer({ storage: 'memory', clientAddress: 'off', memoryBytes: '64MiB' });
     t.after(() => node.close());
     await node.ready();
     await node.cluster.keyspaces.create('other', shards === undefined ? {} : { shards });

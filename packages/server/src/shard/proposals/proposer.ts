@@ -20,7 +20,7 @@ import {
   type ProposalBatch,
   type ProposalItem,
 } from './leader-entries.js';
-import { type GatedReplica, RoomGate } from './room-gate.js';
+import { type GatedReplica, SpaceCheck } from './space-check.js';
 import {
   CommandQueue,
   type CommandQueueOptions,
@@ -86,7 +86,7 @@ export class Proposer {
    * one.
    */
   #refuser: number | undefined;
-  readonly #gate = new RoomGate();
+  readonly #gate = new SpaceCheck();
   #endReason: EndReason | undefined;
   readonly #replica: ProposingReplica;
   readonly #entries: Pick<LeaderEntries, 'propose'>;

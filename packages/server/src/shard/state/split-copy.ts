@@ -12,7 +12,7 @@ import type { StateMachine, StateMachineOptions } from '@kvorum/core/kv/state-ma
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { Env } from '../../env/env.js';
 import type { RevisionStore, StoreBatch, StorePut } from '../../storage/revision-store.js';
-import type { FlushGate } from '../../storage/stores/flush-gate.js';
+import type { FlushMutex } from '../../storage/stores/flush-mutex.js';
 import { slotOfRow } from '../../storage/stores/row-slot.js';
 import { SLICE_BYTES, StoreCopy } from '../../storage/stores/store-copy.js';
 import type { Replica } from '../replica.js';
@@ -29,7 +29,7 @@ const BURST_MS_MAX = 100;
 const SLICES_MAX = 16;
 
 export interface SplitCopyDeps extends Pick<Env, 'clock' | 'failpoints'> {
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   readonly parent: Replica;
   readonly machine: StateMachine;
   readonly onNear: () => void;

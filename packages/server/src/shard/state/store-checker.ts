@@ -6,7 +6,7 @@
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { Clock, Log } from '../../env/env.js';
 import type { StoreMetrics } from '../../env/node-metrics.js';
-import type { FlushGate } from '../../storage/stores/flush-gate.js';
+import type { FlushMutex } from '../../storage/stores/flush-mutex.js';
 import type { StepLimits } from '../../storage/stores/store-check.js';
 import type { Replica } from '../replica.js';
 import type { ShardLoop } from '../shard-loop.js';
@@ -31,7 +31,7 @@ export interface StoreCheckerDeps {
   readonly log: Log;
   readonly loop: Pick<ShardLoop, 'all'>;
   /** The node's gate: a check begins between flushes. */
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   readonly metrics: StoreMetrics;
   /** Stops the node. */
   readonly fail: (error: unknown) => void;

@@ -6,7 +6,7 @@ import { silentLog } from '../../env/silent-log.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { readCorruption, writeCorruption } from './corruption-mark.js';
-import { FlushGate } from './flush-gate.js';
+import { FlushMutex } from './flush-mutex.js';
 import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { encodeChecksummed, ChecksummedFileError } from '../checksummed-file.js';
 import { StoreGenerations } from './store-generations.js';
@@ -17,7 +17,7 @@ test('a store marked as corrupt stays so after a power failure, other shards do 
   const disk = new MemoryDisk();
   const kind = new MemoryStoreDisk();
   const open = (on: MemoryDisk) =>
-    new StoreGenerations({ disk: on, kind, gate: new FlushGate(), log: silentLog }, 'd/shards');
+    new StoreGenerations({ disk: on, kind, gate: new FlushMutex(), log: silentLog }, 'd/shards');
   const stores = open(disk);
   const shard = await stores.open(1);
   assert.equal(shard.corruption, undefined);
@@ -64,7 +64,7 @@ test('an unreadable mark counts as damage', async () => {
   for (const content of contents) {
     const disk = new MemoryDisk();
     const stores = new StoreGenerations(
-      { disk, kind: new MemoryStoreDisk(), gate: new FlushGate(), log: silentLog },
+      { disk, kind: new MemoryStoreDisk(), gate: new FlushMutex(), log: silentLog },
       'd/shards',
     );
     await disk.makeDir('d/shards/shard-1');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
-import { FlushGate } from './flush-gate.js';
+import { FlushMutex } from './flush-mutex.js';
 import { type FlushSource, Flusher } from './flusher.js';
 import { flushDue } from './flush-policy.js';
 import { MemoryRevisionStore } from './memory-revision-store.js';
@@ -67,14 +67,14 @@ class FakeMachine implements FlushSource {
   }
 }
 
-function start(options: { flush?: () => Promise<void>; gate?: FlushGate; clock?: ManualClock } = {}) {
+function start(options: { flush?: () => Promise<void>; gate?: FlushMutex; clock?: ManualClock } = {}) {
   const { clock = new ManualClock() } = options;
   const machine = new FakeMachine();
   const store = new MemoryRevisionStore('s', options.flush === undefined ? {} : { flush: options.flush });
   const events: string[] = [];
   const deps = {
     clock,
-    gate: options.gate ?? new FlushGate(),
+    gate: options.gate ?? new FlushMutex(),
     source: machine,
     store,
     onFlushed: (index: number, term: number) => events.push(`flushed ${index}@${term}`),
@@ -204,7 +204,7 @@ test('flush resolves when everything applied before it is durable', async () => 
 });
 
 test('at most one flush per node at a time, in the order of requests', async () => {
-  const gate = new FlushGate();
+  const gate = new FlushMutex();
   const releases: (() => void)[] = [];
   const flush = () => new Promise<void>((resolve) => releases.push(resolve));
   const shards = [start({ gate, flush }), start({ gate, flush }), start({ gate, flush })];

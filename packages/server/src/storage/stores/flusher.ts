@@ -10,7 +10,7 @@ import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock, Timer } from '../../env/env.js';
 import type { Failpoints } from '../../env/failpoints.js';
 import type { StoreMetrics } from '../../env/node-metrics.js';
-import type { FlushGate } from './flush-gate.js';
+import type { FlushMutex } from './flush-mutex.js';
 import { DEFAULT_FLUSH_POLICY, type FlushPolicy, flushDue } from './flush-policy.js';
 import { gatherInSlices } from '../gathered-batch.js';
 import type { RevisionStore } from '../revision-store.js';
@@ -33,7 +33,7 @@ export interface FlushSource {
 export interface FlusherDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'defer'>;
   /** Shared by all shards of the node. */
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   readonly source: FlushSource;
   readonly store: RevisionStore;
   /** Sees each batch and its store keys while the store is still unchanged. The commit waits for its promise. */

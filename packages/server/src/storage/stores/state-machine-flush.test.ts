@@ -12,7 +12,7 @@ import { createStateMachine, type StateMachine } from '@kvorum/core/kv/state-mac
 import type { Random } from '../../env/env.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
-import { FlushGate } from './flush-gate.js';
+import { FlushMutex } from './flush-mutex.js';
 import { Flusher } from './flusher.js';
 import { openLmdbStore } from './lmdb-revision-store.js';
 import { MemoryRevisionStore } from './memory-revision-store.js';
@@ -55,7 +55,7 @@ function flusherOf(source: StateMachine, store: RevisionStore): Flusher {
   const onFailed = (error: Error) => assert.fail(error);
   const policy = { rows: 200, bytes: 1 << 20, ageMsMax: 1_000 };
   return new Flusher(
-    { clock: new ManualClock(), gate: new FlushGate(), source, store, onFlushed: () => undefined, onFailed },
+    { clock: new ManualClock(), gate: new FlushMutex(), source, store, onFlushed: () => undefined, onFailed },
     policy,
   );
 }

@@ -19,7 +19,7 @@ import { createStateMachine, type StateMachine } from '@kvorum/core/kv/state-mac
 import type { Random } from '../../env/env.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
-import { FlushGate } from './flush-gate.js';
+import { FlushMutex } from './flush-mutex.js';
 import { Flusher } from './flusher.js';
 import { MemoryRevisionStore } from './memory-revision-store.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
@@ -37,7 +37,7 @@ class Bench {
   readonly random: Random;
   readonly store: RevisionStore;
   readonly clock = new ManualClock();
-  readonly gate = new FlushGate();
+  readonly gate = new FlushMutex();
   readonly machine: StateMachine;
   readonly flusher: Flusher;
   check: StoreCheck | undefined;

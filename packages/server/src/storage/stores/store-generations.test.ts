@@ -8,7 +8,7 @@ import { createRealDisk } from '../../env/real-disk.js';
 import { silentLog } from '../../env/silent-log.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
-import { FlushGate } from './flush-gate.js';
+import { FlushMutex } from './flush-mutex.js';
 import { lmdbStoreKind } from './lmdb-revision-store.js';
 import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { MemoryShardStores } from './memory-shard-stores.js';
@@ -19,7 +19,7 @@ import { StoreGenerations } from './store-generations.js';
 import { metaOf, putOf, revisionsOf } from '../testing/revision-store-suite.js';
 
 const open = (disk: Disk, kind: StoreKind, root = 'd/shards') =>
-  new StoreGenerations({ disk, kind, gate: new FlushGate(), log: silentLog }, root);
+  new StoreGenerations({ disk, kind, gate: new FlushMutex(), log: silentLog }, root);
 
 const fill = (store: RevisionStore, main: number) =>
   store.commit({ puts: [putOf(main)], deletes: [], meta: metaOf(main) });

@@ -17,7 +17,7 @@ import { type Current, readCurrent, writeCurrent } from './current-file.js';
 import { type Corruption, readCorruption, writeCorruption } from './corruption-mark.js';
 import type { Failpoints } from '../../env/failpoints.js';
 import type { RunSubprocess } from '../../env/subprocess.js';
-import type { FlushGate } from './flush-gate.js';
+import type { FlushMutex } from './flush-mutex.js';
 import { MovableStore } from './movable-store.js';
 import { clearOpening, markOpening } from './opening-mark.js';
 import { type RevisionStore, StoreError, type StoreKind } from '../revision-store.js';
@@ -31,7 +31,7 @@ export interface StoreGenerationsDeps {
   readonly disk: Disk;
   readonly kind: StoreKind;
   /** The node's gate: stores are opened between flushes. */
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   readonly log: Log;
   readonly failpoints?: Failpoints | undefined;
   readonly runSubprocess?: RunSubprocess | undefined;

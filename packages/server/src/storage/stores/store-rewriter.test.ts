@@ -11,7 +11,7 @@ import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { FreeSpace } from '../free-space.js';
-import { FlushGate } from './flush-gate.js';
+import { FlushMutex } from './flush-mutex.js';
 import { lmdbStoreKind } from './lmdb-revision-store.js';
 import { MemoryStoreDisk } from '../testing/memory-store-disk.js';
 import { type RevisionStore, StoreError, type StorePut } from '../revision-store.js';
@@ -27,7 +27,7 @@ const REWRITTEN = 'store shrunk';
 /** One shard's store with its rewriter, and a model of the rows after each commit. */
 class World {
   readonly clock = new ManualClock();
-  readonly gate = new FlushGate();
+  readonly gate = new FlushMutex();
   readonly lines: string[] = [];
   readonly failures: Error[] = [];
   readonly stores: StoreGenerations;

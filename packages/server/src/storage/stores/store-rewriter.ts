@@ -8,7 +8,7 @@
  */
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { FreeSpace } from '../free-space.js';
-import type { FlushGate } from './flush-gate.js';
+import type { FlushMutex } from './flush-mutex.js';
 import type { MovableStore } from './movable-store.js';
 import { StoreError, usedBytes } from '../revision-store.js';
 import { snapshotSendMsMax } from '../snapshots/send-limit.js';
@@ -41,7 +41,7 @@ export interface StoreRewriterDeps {
   readonly log: Log;
   readonly stores: StoreGenerations;
   /** The node's gate: the switch to the new store happens between flushes. */
-  readonly gate: FlushGate;
+  readonly gate: FlushMutex;
   /** It is unknown which store a restart would use: the node has to stop. */
   readonly fail: (error: Error) => void;
 }

@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { NodeFailedError } from '../../node/errors.js';
 import { DEAD_NODE_GRACE_MS, JoiningWorld, votersOf } from './joining-world.js';
 
 /** Whether the node is connected to all the others that are up. */
-function isConnectedTo(node: KvorumNode, others: number): boolean {
+function isConnectedTo(node: Server, others: number): boolean {
   return node.status().members.filter(({ isConnected, isSelf }) => isConnected && !isSelf).length === others;
 }
 
@@ -17,10 +17,10 @@ function isConnectedTo(node: KvorumNode, others: number): boolean {
  * A cluster of three whose third node is stopped, and whose other nodes are then replaced: of the nodes that the third
  * one knows, only itself remains.
  */
-async function replaceAllBut3(world: JoiningWorld): Promise<readonly KvorumNode[]> {
+async function replaceAllBut3(world: JoiningWorld): Promise<readonly Server[]> {
   await world.cluster(3);
   await world.machine(3).stop();
-  const newcomers: KvorumNode[] = [];
+  const newcomers: Server[] = [];
   for (const number of [4, 5, 6]) newcomers.push(await world.start(number, { join: '10.0.0.1' }));
   const [first] = newcomers;
   assert.ok(first !== undefined);
@@ -160,7 +160,7 @@ test('a node that was removed while all others moved learns it from those in its
 const peers = { 1: '10.0.0.1:2380', 2: '10.0.0.2:2380', 3: '10.0.0.3:2380' };
 
 /** Three nodes of fixed peers, and one that has joined them. Returns the first. */
-async function startFixed(world: JoiningWorld): Promise<KvorumNode> {
+async function startFixed(world: JoiningWorld): Promise<Server> {
   const nodeOf = (number: number) => world.machine(number).life?.node;
   for (const nodeId of [1, 2, 3]) world.machine(nodeId).start({ nodeId, peers });
   await world.until(() => [1, 2, 3].every((number) => nodeOf(number) !== undefined), 'three nodes');

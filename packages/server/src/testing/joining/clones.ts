@@ -1,6 +1,6 @@
 /** Starts copies of data directories beside their cluster. */
 import assert from 'node:assert/strict';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
@@ -14,7 +14,7 @@ export function cloneOf(world: JoiningWorld, number: number, host = CLONE): Mach
   return Object.assign(world.machine(number).copyAfterCut(world), { host });
 }
 
-export function nodeOn(machine: Machine): KvorumNode {
+export function nodeOn(machine: Machine): Server {
   return machine.life?.node ?? assert.fail(`no node on ${machine.host}: ${machine.life?.failure}`);
 }
 

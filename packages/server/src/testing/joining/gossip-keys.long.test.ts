@@ -6,7 +6,7 @@ import { messagesOf } from '../warnings.js';
 import { ringCall } from '../../membership/calls/call-table.js';
 import { askPeer } from '../../membership/calls/peer-calls.js';
 import { openRing } from '../../membership/gossip-keys/ring-seal.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import { fingerprintOf, keyOf } from '../../transport/gossip/testing/gossip-keys.js';
 import { JoiningWorld, votersOf } from './joining-world.js';
@@ -18,7 +18,7 @@ class GossipWatch {
   readonly seen = new Set<string | undefined>();
   latest: readonly (string | undefined)[] = [];
 
-  constructor({ clock }: JoiningWorld, nodes: readonly KvorumNode[]) {
+  constructor({ clock }: JoiningWorld, nodes: readonly Server[]) {
     clock.setInterval(10, () => {
       void Promise.all(nodes.map((node) => node.cluster.members())).then((views) => {
         this.latest = views.flatMap(({ members }) => members.map(({ gossip }) => gossip));
@@ -33,7 +33,7 @@ class GossipWatch {
 }
 
 async function inCluster(
-  run: (world: JoiningWorld, ...nodes: readonly KvorumNode[]) => Promise<void>,
+  run: (world: JoiningWorld, ...nodes: readonly Server[]) => Promise<void>,
   options: StartOptions = old,
 ): Promise<void> {
   const world = new JoiningWorld();
@@ -48,7 +48,7 @@ async function inCluster(
   }
 }
 
-async function inGossip(world: JoiningWorld, nodes: readonly KvorumNode[]): Promise<void> {
+async function inGossip(world: JoiningWorld, nodes: readonly Server[]): Promise<void> {
   const gossip = new GossipWatch(world, nodes);
   await world.until(() => gossip.areAlive(nodes.length ** 2), 'all nodes in gossip');
 }
@@ -57,12 +57,12 @@ async function refuses(world: JoiningWorld, change: Promise<unknown>, message: R
   await assert.rejects(world.drive(change), message);
 }
 
-async function ringsOf(world: JoiningWorld, node: KvorumNode): Promise<readonly string[]> {
+async function ringsOf(world: JoiningWorld, node: Server): Promise<readonly string[]> {
   const { nodes } = await world.drive(node.cluster.gossipKeys.list());
   return nodes.map(({ keys, error }) => error ?? keys.join());
 }
 
-async function warningsOf(world: JoiningWorld, node: KvorumNode, code: WarningCode): Promise<string> {
+async function warningsOf(world: JoiningWorld, node: Server, code: WarningCode): Promise<string> {
   return messagesOf(await world.drive(node.cluster.health()), code);
 }
 

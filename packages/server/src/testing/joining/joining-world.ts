@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { healthCall, type NodeStats } from '../../membership/calls/call-table.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
 import { machineNodeOptions, World } from '../machines/world.js';
@@ -34,7 +34,7 @@ export class JoiningWorld extends World {
   }
 
   /** Starts the machine's node, and waits for that. */
-  async start(number: number, options: StartOptions): Promise<KvorumNode> {
+  async start(number: number, options: StartOptions): Promise<Server> {
     const life = this.machine(number).start(options);
     await this.until(() => life.node !== undefined || life.failure !== undefined, `node on machine ${number}`);
     if (life.failure !== undefined) throw life.failure;
@@ -43,7 +43,7 @@ export class JoiningWorld extends World {
   }
 
   /** A first node, and others that have joined it; all vote. */
-  async cluster(size: number, options: StartOptions = {}): Promise<KvorumNode[]> {
+  async cluster(size: number, options: StartOptions = {}): Promise<Server[]> {
     const nodes = [await this.start(1, { bootstrap: true, ...options })];
     for (let number = 2; number <= size; number += 1) {
       nodes.push(await this.start(number, { join: '10.0.0.1', ...options }));
@@ -55,7 +55,7 @@ export class JoiningWorld extends World {
   }
 
   /** A backup of a running node. */
-  backupOf(node: KvorumNode): Promise<readonly Uint8Array[]> {
+  backupOf(node: Server): Promise<readonly Uint8Array[]> {
     const read = async () => {
       const chunks: Uint8Array[] = [];
       for await (const chunk of (await node.kv.backup()).chunks) chunks.push(chunk);
@@ -84,6 +84,6 @@ export function hideLinks(t: TestContext, ...ids: readonly number[]): void {
 }
 
 /** Ids of the default keyspace's voters as the node sees them. */
-export function votersOf(node: KvorumNode): readonly number[] {
+export function votersOf(node: Server): readonly number[] {
   return node.status().members.flatMap(({ nodeId, membership }) => (membership === 'voter' ? [nodeId] : []));
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { wishToLeaveOnStop } from '../../registry/leave-on-stop.js';
 import { RegistryStore } from '../../registry/registry-store.js';
 import { silentLog } from '../../env/silent-log.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { NodeFailedError } from '../../node/errors.js';
 import { writeCorruption } from '../../storage/stores/corruption-mark.js';
 import { DataDirectoryError } from '../../storage/directory/data-directory.js';
@@ -214,7 +214,7 @@ test('an interrupted stop does not leave the node marked as leaving; a removal b
     assert.ok(first !== undefined && second !== undefined && third !== undefined && shards !== undefined);
     const deps = { clock: world.clock, log: silentLog, shard: shards.requests(0) };
     const registry = new RegistryStore(deps, { timeoutMs: 2000 });
-    const stateOf = (node: KvorumNode) => registry.local().nodes.get(node.status().nodeId)?.state;
+    const stateOf = (node: Server) => registry.local().nodes.get(node.status().nodeId)?.state;
     await world.machine(2).stop();
     await world.drive(registry.update(second.status().nodeId, wishToLeaveOnStop));
     await world.drive(registry.update(third.status().nodeId, { state: 'leaving' }));

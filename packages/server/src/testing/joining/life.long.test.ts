@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { DEAD_NODE_GRACE_MS, JoiningWorld, votersOf } from './joining-world.js';
 
 const JOIN = '10.0.0.1,10.0.0.3';
@@ -18,12 +18,12 @@ class Life {
   #isOver = false;
 
   /** Running nodes. */
-  nodes(): readonly KvorumNode[] {
+  nodes(): readonly Server[] {
     return [...this.#machines].flatMap((number) => this.world.machine(number).life?.node ?? []);
   }
 
   /** A node that leads the default keyspace. */
-  leader(): KvorumNode | undefined {
+  leader(): Server | undefined {
     return this.nodes().find((node) => node.status().members.some(({ isSelf, isLeader }) => isSelf && isLeader));
   }
 
@@ -76,7 +76,7 @@ class Life {
 test('a cluster grows to five nodes, replaces a lost one, and returns to three voters: nothing acknowledged is lost', async () => {
   const life = new Life();
   const { world } = life;
-  const ask = (request: (node: KvorumNode) => Promise<unknown>): Promise<unknown> => {
+  const ask = (request: (node: Server) => Promise<unknown>): Promise<unknown> => {
     const leader = life.leader();
     assert.ok(leader !== undefined);
     return world.drive(request(leader));

@@ -1,7 +1,7 @@
 /** A cluster in virtual time whose links a test can break. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../../registry/placement.js';
 import type { Caller } from '../../rights/caller.js';
@@ -46,11 +46,11 @@ export class Rig extends JoiningWorld {
     await this.drive(enable(rights));
   }
 
-  restart(id: number): Promise<KvorumNode> {
+  restart(id: number): Promise<Server> {
     return this.start(id, { ...this.#options, join: ['10.0.0.1', '10.0.0.2', '10.0.0.3'] });
   }
 
-  node(id: number): KvorumNode {
+  node(id: number): Server {
     return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
   }
 

@@ -1,7 +1,7 @@
 /** A cluster in virtual time whose replicas move. */
 import assert from 'node:assert/strict';
 import { haveSameNodes } from '../../registry/placement.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Replica } from '../../shard/replica.js';
 import type { JoiningWorld } from './joining-world.js';
@@ -30,13 +30,13 @@ export class Moves {
     return moves;
   }
 
-  node(number: number): KvorumNode {
+  node(number: number): Server {
     const { node } = this.world.machine(number).life ?? {};
     assert.ok(node !== undefined);
     return node;
   }
 
-  join(number: number, options: StartOptions = {}): Promise<KvorumNode> {
+  join(number: number, options: StartOptions = {}): Promise<Server> {
     return this.world.start(number, { join: JOIN, ...options });
   }
 

@@ -1,10 +1,10 @@
 /** How soon, and how evenly, whole nodes get their share. In virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { inWorld, type JoiningWorld } from './joining-world.js';
 
-async function rebalanced(world: JoiningWorld, node: KvorumNode, msMax: number): Promise<void> {
+async function rebalanced(world: JoiningWorld, node: Server, msMax: number): Promise<void> {
   const untilMs = world.clock.nowMs() + msMax;
   while ((await world.drive(node.cluster.keyspaces.rebalance())).movesLeft > 0) {
     assert.ok(world.clock.nowMs() < untilMs, `moves are left after ${msMax} ms`);

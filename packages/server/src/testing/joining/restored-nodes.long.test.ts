@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KvorumError } from '@kvorum/protocol';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import { addUser } from '../../rights/testing/closed-node.js';
 import { messagesOf } from '../warnings.js';
@@ -22,7 +22,7 @@ async function backupIn(world: JoiningWorld): Promise<readonly Uint8Array[]> {
   return backup;
 }
 
-async function assertOneCluster(world: JoiningWorld, nodes: readonly KvorumNode[]): Promise<void> {
+async function assertOneCluster(world: JoiningWorld, nodes: readonly Server[]): Promise<void> {
   await world.until(() => nodes.every((node) => votersOf(node).length === 3), 'three voters');
   assert.equal(new Set(nodes.map((node) => node.status().clusterId)).size, 1);
   for (const node of nodes) {
@@ -36,7 +36,7 @@ async function assertOneCluster(world: JoiningWorld, nodes: readonly KvorumNode[
   }
 }
 
-async function assertRefuses(world: JoiningWorld, node: KvorumNode, message: RegExp): Promise<void> {
+async function assertRefuses(world: JoiningWorld, node: Server, message: RegExp): Promise<void> {
   const calls = [
     () => node.put('key', 'other'),
     () => node.get('key'),
@@ -119,7 +119,7 @@ test('from its first moment, a restored node never denies a keyspace of its back
 test('nodes that were restored without options form a cluster of peers', () =>
   inWorld(async (world) => {
     const backup = await backupIn(world);
-    const nodes: KvorumNode[] = [];
+    const nodes: Server[] = [];
     for (const nodeId of [1, 2, 3]) {
       await world.machine(nodeId).restore(backup, { bumpRevision: 1e9 });
       nodes.push(await world.start(nodeId, { nodeId, peers }));
@@ -130,7 +130,7 @@ test('nodes that were restored without options form a cluster of peers', () =>
 test('peers that were restored with different bumps say so, and never serve', () =>
   inWorld(async (world) => {
     const backup = await backupIn(world);
-    const nodes: KvorumNode[] = [];
+    const nodes: Server[] = [];
     for (const nodeId of [1, 2, 3]) {
       await world.machine(nodeId).restore(backup, { nodeId, peers, bumpRevision: nodeId === 3 ? 5 : 1_000 });
       nodes.push(await world.start(nodeId, { nodeId, peers }));

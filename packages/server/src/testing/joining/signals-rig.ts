@@ -1,12 +1,12 @@
 /** A cluster with keys, whose dead nodes are not replaced by themselves. */
 import assert from 'node:assert/strict';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { JoiningWorld } from './joining-world.js';
 
 export const JOIN = '10.0.0.1,10.0.0.2,10.0.0.3';
 const keys = 'a b c d e f g h'.split(' ').map((key) => new TextEncoder().encode(key));
 
-export async function write(world: JoiningWorld, node: KvorumNode): Promise<void> {
+export async function write(world: JoiningWorld, node: Server): Promise<void> {
   await world.drive(
     Promise.all([node.kv, node.keyspace('orders')].flatMap((kv) => keys.map((key) => kv.put(key, key)))),
   );
@@ -15,7 +15,7 @@ export async function write(world: JoiningWorld, node: KvorumNode): Promise<void
 /** No test outlasts this grace time. */
 export const patient = { join: JOIN, deadNodeGraceMs: 3_600_000 };
 
-export function nodeOn(world: JoiningWorld, number: number): KvorumNode {
+export function nodeOn(world: JoiningWorld, number: number): Server {
   return world.machine(number).life?.node ?? assert.fail(`no node on machine ${number}`);
 }
 
@@ -30,7 +30,7 @@ export async function filledCluster(world: JoiningWorld, size: number, replicas 
   await write(world, nodeOn(world, 1));
 }
 
-export async function requireKeys(world: JoiningWorld, node: KvorumNode): Promise<void> {
+export async function requireKeys(world: JoiningWorld, node: Server): Promise<void> {
   for (const kv of [node.kv, node.keyspace('orders')])
     for (const key of keys) assert.deepEqual([...((await world.drive(kv.get(key))).kv?.value ?? [])], [...key]);
 }

@@ -5,7 +5,7 @@ import { hasWarning } from '../../env/warnings.js';
 import { diskCall } from '../../membership/calls/call-table.js';
 import { stillStarting } from '../../membership/calls/peer-calls.js';
 import type { ClusterHealth } from '../../membership/cluster-service.js';
-import { infoOf, type KvorumNode } from '../../node/kvorum-node.js';
+import { infoOf, type Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Replica } from '../../shard/replica.js';
 import type { StoreBatch } from '../../storage/revision-store.js';
@@ -34,7 +34,7 @@ class Rig extends JoiningWorld {
     await super.step();
   }
 
-  node(id: number): KvorumNode {
+  node(id: number): Server {
     return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
   }
 

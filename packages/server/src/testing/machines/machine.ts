@@ -5,8 +5,8 @@ import type { Failpoint } from '../../env/failpoints.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { noProbe } from '../../env/no-probe.js';
 import { below } from '../../env/testing/seeded-random.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../../node/start.js';
+import type { Server } from '../../node/server.js';
+import { type StartOptions, startServer } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
 import type { RecoveryDeps } from '../../recovery/recover.js';
 import { restoreBackup, type RestoreOptions } from '../../recovery/restore.js';
@@ -70,7 +70,7 @@ export class Machine {
       shards = opened;
       life.rights = rights;
     };
-    const started = startNode(
+    const started = startServer(
       { trustNetwork: true, ...node(host), ...more },
       { ...deps, env, protocolMax, storeKind: this.#stores, probe: noProbe, inspect },
     );
@@ -172,7 +172,7 @@ export class Machine {
 /** One process. */
 export class ProcessLife {
   /** Set once the node has started. */
-  node: KvorumNode | undefined;
+  node: Server | undefined;
   /** Set once its shards are open. */
   rights: RightsStore | undefined;
   /** Why the start failed or the node stopped by itself. */
@@ -184,7 +184,7 @@ export class ProcessLife {
   #resolveKilled: (() => void) | undefined;
   readonly #shards: () => ShardLoop | undefined;
 
-  constructor(env: ProcessEnv, started: Promise<KvorumNode>, shards: () => ShardLoop | undefined) {
+  constructor(env: ProcessEnv, started: Promise<Server>, shards: () => ShardLoop | undefined) {
     this.env = env;
     this.#shards = shards;
     this.killed = new Promise((resolve) => (this.#resolveKilled = resolve));

@@ -1,7 +1,7 @@
 /** A {@link World} whose nodes are numbered from 1, and know each other from the option `peers`. */
 import assert from 'node:assert/strict';
 import { silentLog } from '../../env/silent-log.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import { RegistryStore } from '../../registry/registry-store.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
@@ -24,7 +24,7 @@ export abstract class PeerCluster extends World {
     return this.machines[id - 1] ?? assert.fail(`no machine ${id}`);
   }
 
-  node(id: number): KvorumNode {
+  node(id: number): Server {
     return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
   }
 

@@ -6,7 +6,7 @@ import type { Log } from '../../env/env.js';
 import type { Failpoint } from '../../env/failpoints.js';
 import { silentLog } from '../../env/silent-log.js';
 import { below } from '../../env/testing/seeded-random.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { StartOptions } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
 import { logEvents } from '../../shard/log-events.js';
@@ -89,7 +89,7 @@ export class CutWorld extends World {
     return this.machines.flatMap(({ life }) => life ?? []);
   }
 
-  nodes(): KvorumNode[] {
+  nodes(): Server[] {
     return this.lives().flatMap(({ node }) => node ?? []);
   }
 

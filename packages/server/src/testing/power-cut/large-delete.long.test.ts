@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Failpoint } from '../../env/failpoints.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { DEFAULT_SHARD } from '../../registry/placement.js';
 import { GATHER_SLICE_ROWS } from '../../storage/gathered-batch.js';
 import { temporaryDirectory } from '../temporary-directory.js';
@@ -89,7 +89,7 @@ async function cutInDelete({ at, isLater }: Moment, options: CutWorldOptions): P
   }
 }
 
-async function startAll(world: CutWorld): Promise<KvorumNode> {
+async function startAll(world: CutWorld): Promise<Server> {
   for (const machine of world.machines) machine.start({ requestTimeoutMs: 30_000 });
   await world.until(() => world.isRecovered(), 'a leader');
   const node = world.nodes()[0] ?? assert.fail('no node runs');
@@ -97,7 +97,7 @@ async function startAll(world: CutWorld): Promise<KvorumNode> {
   return node;
 }
 
-function putHundred({ kv }: KvorumNode, part: number): Promise<unknown> {
+function putHundred({ kv }: Server, part: number): Promise<unknown> {
   const keys = Array.from({ length: 100 }, (_, at) => Buffer.from(`old/${part}/${at}`));
   return kv.txn({
     compares: [],

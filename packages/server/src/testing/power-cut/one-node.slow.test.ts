@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { catchAckBeforeSync, seed } from './catch-mutant.js';
 import { cutPower } from './cut-power.js';
 import type { ProcessLife } from '../machines/machine.js';
@@ -18,7 +18,7 @@ test('one node: acknowledging before the sync is noticed', (t) => catchAckBefore
 /** Each step is small, so that the power fails soon after the response. */
 const newWorld = () => new World({ seed, step: { ms: 1, ticks: 40 } });
 
-async function nodeOf(world: World, life: ProcessLife): Promise<KvorumNode> {
+async function nodeOf(world: World, life: ProcessLife): Promise<Server> {
   await world.until(() => life.node !== undefined || life.failure !== undefined, 'the node');
   assert.ok(life.node !== undefined, life.failure?.message);
   return life.node;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Failpoint } from '../../env/failpoints.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
-import { startNode } from '../../node/start.js';
+import { startServer } from '../../node/start.js';
 import { restoreBackup } from '../../recovery/restore.js';
 import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
 import { cutNodeOptions } from './cut-world.js';
@@ -33,7 +33,7 @@ test('the first start of a restored node with join can be interrupted at each fa
       rest = { disk: disk.cut(scene.random), stores: stores.cut(scene.random) };
       env.kill();
     });
-    const node = await scene.drive(startNode(joining, { env, storeKind: stores }));
+    const node = await scene.drive(startServer(joining, { env, storeKind: stores }));
     env.kill();
     if (rest === undefined || node !== undefined) break;
     assert.equal(await whatIsThere(scene, rest, passed % 2 === 0 ? joining : onNetwork), 'all');

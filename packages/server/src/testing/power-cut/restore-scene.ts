@@ -6,8 +6,8 @@ import { ManualClock } from '../../env/testing/manual-clock.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { MemoryNetwork } from '../../env/testing/memory-network.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import { type StartOptions, startNode } from '../../node/start.js';
+import type { Server } from '../../node/server.js';
+import { type StartOptions, startServer } from '../../node/start.js';
 import type { GetResult } from '../../service/kv-service.js';
 import { DataDirectoryError } from '../../storage/directory/data-directory.js';
 import { MemoryStoreDisk } from '../../storage/testing/memory-store-disk.js';
@@ -52,8 +52,8 @@ export class Scene {
     return settled?.value;
   }
 
-  start({ disk, stores }: Rest, more: StartOptions = {}): Promise<KvorumNode | undefined> {
-    return this.drive(startNode({ ...cutNodeOptions, ...more }, { env: this.env(disk), storeKind: stores }));
+  start({ disk, stores }: Rest, more: StartOptions = {}): Promise<Server | undefined> {
+    return this.drive(startServer({ ...cutNodeOptions, ...more }, { env: this.env(disk), storeKind: stores }));
   }
 }
 
@@ -85,7 +85,7 @@ export async function whatIsThere(
   rest: Rest,
   more: StartOptions = {},
 ): Promise<'all' | 'none' | 'refused'> {
-  let node: KvorumNode | undefined;
+  let node: Server | undefined;
   try {
     node = await scene.start(rest, more);
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Checks after a power failure, once all nodes are back. */
 import { KvorumError } from '@kvorum/protocol';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import { defaultShardOf } from '../cluster.js';
 import { type Held, type KeptWrites, Violation } from './kept-writes.js';
 import { heldOf } from './writer.js';
@@ -8,7 +8,7 @@ import { heldOf } from './writer.js';
 const utf8 = new TextDecoder();
 
 /** Replicas at the same index have the same content. */
-export function checkStates(nodes: readonly KvorumNode[]): void {
+export function checkStates(nodes: readonly Server[]): void {
   const states = nodes.map((node) => {
     const { appliedIndex, chainHash, contentHash, revision, compactRevision, keys } = defaultShardOf(node);
     return JSON.stringify({ appliedIndex, chainHash, contentHash, revision, compactRevision, keys });
@@ -17,7 +17,7 @@ export function checkStates(nodes: readonly KvorumNode[]): void {
 }
 
 /** Reads all keys, old revisions and compacted ones, through one node. Throws a {@link Violation}. */
-export async function readEverything(node: KvorumNode, kept: KeptWrites): Promise<void> {
+export async function readEverything(node: Server, kept: KeptWrites): Promise<void> {
   const listing = await node.list();
   const found = new Map<string, Held>();
   for await (const page of listing.pages) {
@@ -40,7 +40,7 @@ export async function readEverything(node: KvorumNode, kept: KeptWrites): Promis
   if (kept.compacted > 1) await checkCompacted(node, kept.compacted - 1);
 }
 
-async function checkCompacted(node: KvorumNode, revision: number): Promise<void> {
+async function checkCompacted(node: Server, revision: number): Promise<void> {
   try {
     await node.get('any', { revision, consistency: 'serializable' });
   } catch (error) {

@@ -2,7 +2,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Random } from '../../env/env.js';
 import { below } from '../../env/testing/seeded-random.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import type { Server } from '../../node/server.js';
 import type { KeyValue } from '../../service/kv-service.js';
 import { type Held, type KeptWrites, Violation } from './kept-writes.js';
 import type { ProcessLife } from '../machines/machine.js';
@@ -64,7 +64,7 @@ export class Writer {
     return new Promise((resolve) => clock.setTimer(1 + below(random, PAUSE_MS_MAX), resolve));
   }
 
-  async #request(life: ProcessLife, node: KvorumNode): Promise<void> {
+  async #request(life: ProcessLife, node: Server): Promise<void> {
     const { random, kept } = this.#deps;
     const key = `${this.#name}/${below(random, KEYS_OF_WRITER)}`;
     const chance = below(random, 60);
@@ -75,7 +75,7 @@ export class Writer {
     return this.#put(life, node, key);
   }
 
-  async #put(life: ProcessLife, node: KvorumNode, key: string): Promise<void> {
+  async #put(life: ProcessLife, node: Server, key: string): Promise<void> {
     const { random, kept } = this.#deps;
     const text = `${key}#${(this.#count += 1)} ${'.'.repeat(below(random, VALUE_BYTES_MAX))}`;
     const held = kept.held(key);
@@ -86,19 +86,19 @@ export class Writer {
     if (result !== undefined) kept.wasPut(key, text, result);
   }
 
-  async #delete(life: ProcessLife, node: KvorumNode, key: string): Promise<void> {
+  async #delete(life: ProcessLife, node: Server, key: string): Promise<void> {
     const { kept } = this.#deps;
     kept.sent(key, undefined);
     const result = await this.#answer(life, key, node.delete(key));
     if (result !== undefined) kept.wasDeleted(key, result);
   }
 
-  async #read(life: ProcessLife, node: KvorumNode, key: string): Promise<void> {
+  async #read(life: ProcessLife, node: Server, key: string): Promise<void> {
     const result = await this.#answer(life, undefined, node.get(key));
     if (result !== undefined) this.#deps.kept.wasRead(key, heldOf(result.kv));
   }
 
-  async #compact(life: ProcessLife, node: KvorumNode): Promise<void> {
+  async #compact(life: ProcessLife, node: Server): Promise<void> {
     const { random, kept } = this.#deps;
     const revision = kept.newestRevision - below(random, KEPT_REVISIONS);
     if (revision <= kept.compactAsked) return;

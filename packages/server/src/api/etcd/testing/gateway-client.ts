@@ -1,7 +1,7 @@
 /** Calls of etcd's API through the JSON gateway. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { type StartOptions, startNode } from '../../../node/start.js';
+import { type StartOptions, startServer } from '../../../node/start.js';
 
 export interface Answer {
   readonly status: number;
@@ -16,7 +16,7 @@ export interface Reachable {
 /** A node in memory that stops with the test. */
 export async function startEtcdNode(t: TestContext, options: StartOptions = {}) {
   const addresses = { clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' };
-  const node = await startNode({ storage: 'memory', ...addresses, ...options });
+  const node = await startServer({ storage: 'memory', ...addresses, ...options });
   t.after(() => node.close());
   await node.ready();
   return node;

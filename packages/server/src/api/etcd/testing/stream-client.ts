@@ -13,14 +13,14 @@ import {
   socketConnector,
 } from '@kvorum/grpc';
 import type { Init, MethodShape } from '@kvorum/protocol';
-import type { KvorumNode } from '../../../node/kvorum-node.js';
-import { startNode } from '../../../node/start.js';
+import type { Server } from '../../../node/server.js';
+import { startServer } from '../../../node/start.js';
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
 
-export async function startWithClient(t: TestContext): Promise<{ node: KvorumNode; client: StreamClient }> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+export async function startWithClient(t: TestContext): Promise<{ node: Server; client: StreamClient }> {
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   const client = new StreamClient(t, node);
   t.after(() => node.close());
   return { node, client };
@@ -29,7 +29,7 @@ export async function startWithClient(t: TestContext): Promise<{ node: KvorumNod
 export class StreamClient {
   readonly #client: GrpcClient;
 
-  constructor(t: TestContext, node: KvorumNode) {
+  constructor(t: TestContext, node: Server) {
     const port = Number(node.status().clientAddress?.split(':').at(-1));
     const connector = socketConnector({ host: '127.0.0.1', port });
     this.#client = new GrpcClient(

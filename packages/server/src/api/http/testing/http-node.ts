@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import type { TestContext } from 'node:test';
-import { startNode } from '../../../node/start.js';
+import { startServer } from '../../../node/start.js';
 
 export interface NodeAnswer {
   readonly status: number;
@@ -19,7 +19,7 @@ export type Call = (request: string, body?: string | Uint8Array, enough?: string
 
 /** Starts a node that stops with the test; its first write has revision 2. */
 export async function startHttpNode(t: TestContext): Promise<Call> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   await node.ready();
   const [host, port] = (node.clientAddress ?? assert.fail()).split(':');

@@ -8,7 +8,7 @@ import { operations } from '../../../service/operations/operations.js';
 import { installSnapshot } from '../../../storage/snapshots/snapshot-decoder.js';
 import { MemoryRevisionStore } from '../../../storage/stores/memory-revision-store.js';
 import { NodeFailedError } from '../../errors.js';
-import { executeOf, type KvorumNode } from '../../kvorum-node.js';
+import { executeOf, type Server } from '../../server.js';
 import type { StartOptions } from '../../start.js';
 import { PlacedCluster } from './placed-cluster.js';
 
@@ -59,7 +59,7 @@ export async function joinsAnew(cluster: PlacedCluster, id: number): Promise<str
   return failure.message;
 }
 
-export async function backUp(node: KvorumNode, keyspace: string, shard: number) {
+export async function backUp(node: Server, keyspace: string, shard: number) {
   const { chunks } = await executeOf(node)(operations.backup, {}, { keyspace, caller: 'local', timeoutMs: undefined });
   const store = new MemoryRevisionStore('backup');
   return { store, ...(await installSnapshot(chunks, shard, store)) };

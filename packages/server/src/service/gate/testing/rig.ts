@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { createNodeMetrics } from '../../../env/node-metrics.js';
 import { silentLog } from '../../../env/silent-log.js';
 import { ManualClock } from '../../../env/testing/manual-clock.js';
-import { Gate, type GateOptions } from '../gate.js';
-import type { Place } from '../place.js';
+import { Admission, type GateOptions } from '../admission.js';
+import type { Ticket } from '../ticket.js';
 
 export interface Call {
   readonly source: string;
-  readonly place: Place;
+  readonly place: Ticket;
   state: 'waiting' | 'running' | 'refused' | 'dropped' | 'ended';
 }
 
@@ -23,7 +23,7 @@ export class Rig {
   readonly metrics = createNodeMetrics().gate;
   readonly lines: string[] = [];
   readonly started: Call[] = [];
-  readonly gate: Gate;
+  readonly gate: Admission;
   readonly refusals: [connection: object, operations: number][] = [];
   readonly withLeases = new Set<object>();
   syncMs = 0;
@@ -48,7 +48,7 @@ export class Rig {
     };
     const node = { meter, limitCompiler, lastSyncMs: () => this.syncMs, outages: this.outages };
     const all = { requestQueueBytes: 2 ** 30, refuseOverload: true, ...options };
-    this.gate = new Gate({ clock: this.clock, log, metrics: this.metrics, ...node }, all, limits);
+    this.gate = new Admission({ clock: this.clock, log, metrics: this.metrics, ...node }, all, limits);
   }
 
   call(source: string, { operations = 1, bytes = 0, timeoutMs }: Wanted = {}): Call {

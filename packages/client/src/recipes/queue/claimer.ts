@@ -60,7 +60,7 @@ const REPEAT_MS = 1_000;
 const unanswered: ReadonlySet<string> = new Set(['COMPACTED', 'SESSION_EXPIRED']);
 const firstTry: Tries = { counted: 1, ended: 0, failed: 0, wasSpared: false };
 
-export class Holder {
+export class Claimer {
   readonly #deps: RecipeDeps;
   readonly #timeoutMs: number;
   readonly #taker: TakerState;
@@ -145,7 +145,7 @@ export class Holder {
   }
 
   /**
-   * Like {@link Holder.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone.
+   * Like {@link Claimer.claim}. Takes as many of these jobs as fit into a transaction, or none if one is marked or gone.
    */
   take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take, rate?: RateCounter): Take {
     const [chosen = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 4);
@@ -172,7 +172,7 @@ export class Holder {
   /**
    * Ends an attempt. While the servers are away, it tries again as long as the lease holds. Rejects with
    * CONDITION_FAILED if another worker has taken the job.
-   * @param change a function if it needs calls, such as {@link Holder.ownOptions}
+   * @param change a function if it needs calls, such as {@link Claimer.ownOptions}
    */
   async end(hold: Hold, change: Change | (() => Promise<Change>)): Promise<void> {
     const { keys, claim } = hold;

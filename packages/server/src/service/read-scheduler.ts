@@ -16,7 +16,7 @@ interface Read {
   readonly next: () => void;
 }
 
-export class ReadTurns {
+export class ReadScheduler {
   readonly #clock: Clock;
   /** The reads that wait for their first slice, and for a later one. */
   readonly #new = new Set<Read>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BEHIND_TURN_CALLS, BUSY_CALLS, Reading, ReadTurns, SLOW_TURN_MS, TURN_CALLS } from './read-turns.js';
+import { BEHIND_TURN_CALLS, BUSY_CALLS, Reading, SocketPacer, SLOW_TURN_MS, TURN_CALLS } from './socket-pacer.js';
 
 function start() {
   let nowMs = 0;
@@ -8,7 +8,7 @@ function start() {
   const paused = new Set<string>();
   const timers: (() => void)[] = [];
   const setTimer = (_ms: number, run: () => void) => ({ index: timers.push(run), cancel: () => assert.fail() });
-  const turns = new ReadTurns({ now: () => nowMs, setTimer, endOfTurn: (run) => atEnd.push(run) });
+  const turns = new SocketPacer({ now: () => nowMs, setTimer, endOfTurn: (run) => atEnd.push(run) });
   return {
     turns,
     atEnd,

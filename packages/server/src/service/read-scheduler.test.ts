@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import { ANSWER_BYTES_MAX, ReadTurns, TURN_MS } from './read-turns.js';
+import { ANSWER_BYTES_MAX, ReadScheduler, TURN_MS } from './read-scheduler.js';
 
 /** Each slice takes a millisecond. */
 function startTurns() {
   const clock = new ManualClock({ isStepped: true });
   const done = { slices: 0 };
-  const turns = new ReadTurns(Object.assign(clock, { nowMs: () => done.slices }));
+  const turns = new ReadScheduler(Object.assign(clock, { nowMs: () => done.slices }));
   const read = (...heldBytes: number[]): Promise<string> => {
     const work = heldBytes.values();
     const slice = () => {

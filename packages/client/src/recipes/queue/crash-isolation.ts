@@ -18,7 +18,7 @@ import { pause, type RecipeDeps } from '../recipe.js';
 import type { Hold } from './hold.js';
 import type { Taker } from './taker.js';
 
-export class Turns {
+export class CrashIsolation {
   readonly #deps: RecipeDeps;
   readonly #taker: Taker;
   readonly #patienceMs: number;
@@ -46,7 +46,7 @@ export class Turns {
     this.#attemptsMax = rules.attempts;
   }
 
-  /** True if the job can start at once. Otherwise it must {@link Turns.wait}. Each job must {@link Turns.leave}. */
+  /** True if the job can start at once. Otherwise it must {@link CrashIsolation.wait}. Each job must {@link CrashIsolation.leave}. */
   enter(hold: Hold): boolean {
     // Any job may crash the program at once, so suspects must store first that they wait.
     if (this.#unrecorded > 0 || this.#alone !== undefined || this.#toSpare !== undefined) return false;

@@ -9,7 +9,7 @@ import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
 import type { Audit } from '../service/audit/audit.js';
 import { DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
-import type { Gate } from '../service/gate/gate.js';
+import type { Admission } from '../service/gate/admission.js';
 import { createKv } from '../service/kv-facade.js';
 import type {
   DeleteResult,
@@ -34,8 +34,8 @@ export interface NodeListOptions extends Omit<ListOptions, 'prefix' | 'from'> {
 
 export type RestoreKeyspaceOptions = RestoreOptions;
 
-/** A running node in this process. */
-export interface KvorumNode {
+/** A running node, with the results of its own service. `KvorumNode` wraps it in the methods of a client. */
+export interface Server {
   get(key: string | Uint8Array, options?: ReadOptions): Promise<GetResult>;
   put(key: string | Uint8Array, value: string | Uint8Array, options?: WriteOptions): Promise<PutResult>;
   delete(key: string | Uint8Array, options?: WriteOptions): Promise<DeleteResult>;
@@ -84,32 +84,32 @@ export interface KvorumNode {
   readonly peerAddress: string | undefined;
 }
 
-/** The `execute` of a node from `startNode`; it is not part of the public type. */
-export function executeOf(node: KvorumNode): Execute {
-  assert(node instanceof LocalNode, 'the node was not made by startNode');
+/** The `execute` of a node from `startServer`; it is not part of the public type. */
+export function executeOf(node: Server): Execute {
+  assert(node instanceof LocalNode, 'the node was not made by startServer');
   return node.execute;
 }
 
-export function gateOf(node: KvorumNode): Gate {
-  assert(node instanceof LocalNode, 'the node was not made by startNode');
+export function gateOf(node: Server): Admission {
+  assert(node instanceof LocalNode, 'the node was not made by startServer');
   return node.gate;
 }
 
-export function auditOf(node: KvorumNode): Audit {
-  assert(node instanceof LocalNode, 'the node was not made by startNode');
+export function auditOf(node: Server): Audit {
+  assert(node instanceof LocalNode, 'the node was not made by startServer');
   return node.audit;
 }
 
 /** What the routes for operators use, such as `/readyz`. */
-export function infoOf(node: KvorumNode): NodeInfo {
-  assert(node instanceof LocalNode, 'the node was not made by startNode');
+export function infoOf(node: Server): NodeInfo {
+  assert(node instanceof LocalNode, 'the node was not made by startServer');
   return node.info;
 }
 
 /** Accepts text where the service needs bytes, and hides the parts of the node. */
-export class LocalNode implements KvorumNode {
+export class LocalNode implements Server {
   readonly execute: Execute;
-  readonly gate: Gate;
+  readonly gate: Admission;
   readonly audit: Audit;
   readonly info: NodeInfo;
   readonly kv: KvService;

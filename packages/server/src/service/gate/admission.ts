@@ -19,7 +19,7 @@ import type { Warning } from '../../env/warnings.js';
 import type { LoadMeter } from '../load/load-meter.js';
 import { LateConnections, type Outages } from './late-connections.js';
 import { OverloadReport } from './overload-report.js';
-import { Place, type PlaceOwner, type Source } from './place.js';
+import { Ticket, type TicketOwner, type Source } from './ticket.js';
 import { RunningCalls } from './running-calls.js';
 import { WaitingCalls } from './waiting-calls.js';
 
@@ -64,7 +64,7 @@ const UNNOTICED_OPERATIONS = 64;
 /** The memory of a waiting call, besides its request. */
 export const WAITING_CALL_BYTES = 512;
 
-export interface GateDeps extends Pick<Env, 'limitCompiler'> {
+export interface AdmissionDeps extends Pick<Env, 'limitCompiler'> {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GateMetrics;
@@ -80,9 +80,9 @@ export interface GateOptions {
 }
 
 /** One per node. */
-export class Gate implements PlaceOwner {
+export class Admission implements TicketOwner {
   readonly clock: Clock;
-  readonly #deps: GateDeps;
+  readonly #deps: AdmissionDeps;
   readonly #options: GateOptions;
   readonly #limits: GateLimits;
   readonly #running: RunningCalls;
@@ -98,7 +98,7 @@ export class Gate implements PlaceOwner {
   #waitingSinceMs = 0;
   #tightUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(deps: GateDeps, options: GateOptions, limits = defaultLimits) {
+  constructor(deps: AdmissionDeps, options: GateOptions, limits = defaultLimits) {
     this.clock = deps.clock;
     this.#deps = deps;
     this.#options = options;
@@ -119,9 +119,9 @@ export class Gate implements PlaceOwner {
    * @param bytes what the request holds while it waits, unless that is counted elsewhere
    * @param connection needed if the source is an address
    */
-  enter(source: Source, requests: number, bytes: number, timeoutMs: number | undefined, connection = source): Place {
+  enter(source: Source, requests: number, bytes: number, timeoutMs: number | undefined, connection = source): Ticket {
     const nowMs = this.clock.nowMs();
-    const place = new Place(this, {
+    const place = new Ticket(this, {
       source,
       connection,
       requests,
@@ -183,19 +183,19 @@ export class Gate implements PlaceOwner {
     this.#report.close();
   }
 
-  onLeft(place: Place, operations: number): void {
+  onLeft(place: Ticket, operations: number): void {
     this.#running.remove(place, operations);
     if (!this.#waiting.isEmpty) this.#schedule();
   }
 
-  onEnded(place: Place, isAnswered: boolean): void {
+  onEnded(place: Ticket, isAnswered: boolean): void {
     const nowMs = this.clock.nowMs();
     this.#running.noteEnd(place, isAnswered, nowMs);
     if (!place.isAbandoned && nowMs - place.sinceMs >= (place.timeoutMs ?? Number.POSITIVE_INFINITY))
       this.#noteMiss(place, nowMs);
   }
 
-  onAbandoned(place: Place): void {
+  onAbandoned(place: Ticket): void {
     const nowMs = this.clock.nowMs();
     // An older call that still waits shows that calls without a deadline have more time than this one took.
     const isCancel = place.timeoutMs === undefined && place.before !== undefined;
@@ -215,7 +215,7 @@ export class Gate implements PlaceOwner {
     return this.#startedInTurn < tight / 2 && this.#running.hasRoom(tight);
   }
 
-  #start(place: Place, nowMs: number): void {
+  #start(place: Ticket, nowMs: number): void {
     if (this.#startedInTurn < UNNOTICED_OPERATIONS) this.#turnSinceMs = nowMs;
     this.#startedInTurn += place.operations;
     if (this.#startedInTurn >= UNNOTICED_OPERATIONS) this.#schedule();
@@ -223,7 +223,7 @@ export class Gate implements PlaceOwner {
     place.start(nowMs);
   }
 
-  #wait(place: Place, nowMs: number): void {
+  #wait(place: Ticket, nowMs: number): void {
     const waiting = this.#waiting;
     if (waiting.isEmpty) this.#waitingSinceMs = nowMs;
     this.#deps.limitCompiler?.();
@@ -264,7 +264,7 @@ export class Gate implements PlaceOwner {
     });
   };
 
-  #startOrRefuse(place: Place, nowMs: number): void {
+  #startOrRefuse(place: Ticket, nowMs: number): void {
     const { source, timeoutMs, sinceMs } = place;
     if (nowMs - sinceMs >= (timeoutMs ?? Number.POSITIVE_INFINITY)) place.expire();
     else if (nowMs - sinceMs > WAITED_SHARE_MAX * this.#timeIfLate(source, timeoutMs, nowMs))
@@ -281,7 +281,7 @@ export class Gate implements PlaceOwner {
   }
 
   /** A call has not ended in time. That shows an overload only if it has waited here while the node was working. */
-  #noteMiss(place: Place, nowMs: number): void {
+  #noteMiss(place: Ticket, nowMs: number): void {
     const { sinceMs, waitedMs, timeoutMs } = place;
     const tookMs = timeoutMs ?? nowMs - sinceMs;
     this.#running.advance(nowMs);
@@ -292,12 +292,12 @@ export class Gate implements PlaceOwner {
     else this.#report.note('missed', nowMs);
   }
 
-  #refuseWaiting(place: Place, nowMs: number): void {
+  #refuseWaiting(place: Ticket, nowMs: number): void {
     this.#waiting.remove(place);
     this.#refuse(place, nowMs);
   }
 
-  #refuse(place: Place, nowMs: number): void {
+  #refuse(place: Ticket, nowMs: number): void {
     this.#noteRefusal(place.source, place.connection, place.requests, nowMs);
     place.refuse();
   }

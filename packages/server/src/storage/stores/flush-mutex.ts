@@ -4,7 +4,7 @@
  */
 
 /** Runs tasks one after the other, in the order of the calls. */
-export class FlushGate {
+export class FlushMutex {
   /** Multiplies the age at which changes are flushed, so that many busy shards cause no more flushes than a few. */
   ageFactor = 1;
   /** When the commit began that runs now. */

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../testing/virtual-clock.js';
-import { Turns } from './turns.js';
+import { KeyedMutex } from './keyed-mutex.js';
 
 const CALLERS = 100;
 
 /** A burst of updates of one number. Resolves with the number of attempts. */
 async function attemptsOf(msOf: (caller: number) => number): Promise<number> {
   const clock = new VirtualClock();
-  const turns = new Turns(clock);
+  const turns = new KeyedMutex(clock);
   let [value, attempts] = [0, 0];
   const update = async (caller: number): Promise<true | undefined> => {
     const read = value;
@@ -36,7 +36,7 @@ test('attempts that take longer than a second cost each caller at most one or tw
 
 test('in an outage, callers time out together; one that never ends blocks nobody', async () => {
   const clock = new VirtualClock();
-  const turns = new Turns(clock);
+  const turns = new KeyedMutex(clock);
   const timeOut = (): Promise<never> =>
     new Promise((_, reject) => clock.schedule(10_000, () => reject(new Error('no'))));
   await clock.until(Promise.allSettled(Array.from({ length: CALLERS }, () => turns.take('a', timeOut, undefined))));

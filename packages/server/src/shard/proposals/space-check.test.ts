@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { encodeGrantLease, encodePut } from '@kvorum/core/kv/command.js';
 import { roomNeeded } from '@kvorum/core/kv/command-table.js';
 import { LOOK_KEY, WORKER_LEASE_BITS } from '@kvorum/protocol/internal/recipe-keys.js';
-import { RoomGate, UNMARKED_LEASES_MAX } from './room-gate.js';
+import { SpaceCheck, UNMARKED_LEASES_MAX } from './space-check.js';
 
 const commands = {
   worker: encodeGrantLease((WORKER_LEASE_BITS << 52n) | 1n, 1),
@@ -12,7 +12,7 @@ const commands = {
 };
 
 test('a full shard gives other programs a limited number of leases, and workers theirs while it has a reserve', () => {
-  const gate = new RoomGate();
+  const gate = new SpaceCheck();
   const refusedAt = (leaseCount: number, state = {}): string => {
     const passes = gate.passing({ isOutOfSpace: true, hasReserve: true, machine: { leaseCount }, ...state });
     const refused = Object.entries(commands).filter(([, command]) => passes?.[roomNeeded(command)] === false);

@@ -28,7 +28,7 @@ interface Line {
   timer: Scheduled | undefined;
 }
 
-export class Turns {
+export class KeyedMutex {
   readonly #clock: ClientClock;
   readonly #aborts = new AbortListeners();
   readonly #lines = new Map<string, Line>();

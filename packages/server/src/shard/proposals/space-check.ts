@@ -10,7 +10,7 @@ export interface GatedReplica extends Pick<Replica, 'isOutOfSpace' | 'hasReserve
 export const UNMARKED_LEASES_MAX = 1_000;
 
 /** One per replica. */
-export class RoomGate {
+export class SpaceCheck {
   /** The fewest leases that the shard has had since it became full. */
   #leasesMin = Number.POSITIVE_INFINITY;
 

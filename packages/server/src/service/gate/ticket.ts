@@ -34,11 +34,11 @@ export interface Waiter {
   onExpired(): void;
 }
 
-export interface PlaceOwner {
+export interface TicketOwner {
   readonly clock: Clock;
-  onLeft(place: Place, operations: number): void;
-  onEnded(place: Place, isAnswered: boolean): void;
-  onAbandoned(place: Place): void;
+  onLeft(place: Ticket, operations: number): void;
+  onEnded(place: Ticket, isAnswered: boolean): void;
+  onAbandoned(place: Ticket): void;
 }
 
 interface Arrival {
@@ -51,7 +51,7 @@ interface Arrival {
   readonly nowMs: number;
 }
 
-export class Place {
+export class Ticket {
   readonly source: Source;
   readonly connection: Source;
   readonly bytes: number;
@@ -69,15 +69,15 @@ export class Place {
   /** Set it in the turn in which the call has entered, if it waits. */
   waiter: Waiter | undefined = undefined;
   /** Of `waiting-calls.ts`. */
-  before: Place | undefined = undefined;
-  after: Place | undefined = undefined;
+  before: Ticket | undefined = undefined;
+  after: Ticket | undefined = undefined;
   /** Of `running-calls.ts`. */
   period: { running: number; readonly isCounted: boolean } | undefined = undefined;
-  readonly #owner: PlaceOwner;
+  readonly #owner: TicketOwner;
   #state: 'waiting' | 'running' | 'refused' | 'over' = 'waiting';
   #rejectWait: ((error: KvorumError) => void) | undefined = undefined;
 
-  constructor(owner: PlaceOwner, { source, connection, requests, operations, bytes, timeoutMs, nowMs }: Arrival) {
+  constructor(owner: TicketOwner, { source, connection, requests, operations, bytes, timeoutMs, nowMs }: Arrival) {
     this.#owner = owner;
     this.source = source;
     this.connection = connection;

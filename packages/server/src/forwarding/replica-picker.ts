@@ -30,7 +30,7 @@ export interface Route {
   pause: { readonly endMs: number; readonly ended: Promise<void> } | undefined;
 }
 
-export interface HoldersDeps {
+export interface ReplicaPickerDeps {
   readonly clock: Clock;
   readonly replicas: LocalReplicas;
   /** Undefined while there is none. */
@@ -38,12 +38,12 @@ export interface HoldersDeps {
 }
 
 /** One per node. */
-export class Holders {
-  readonly #deps: HoldersDeps;
+export class ReplicaPicker {
+  readonly #deps: ReplicaPickerDeps;
   readonly #routes = new WeakMap<ShardRow, Route>();
   readonly #clients = new Map<number, ForwardClient>();
 
-  constructor(deps: HoldersDeps) {
+  constructor(deps: ReplicaPickerDeps) {
     this.#deps = deps;
   }
 

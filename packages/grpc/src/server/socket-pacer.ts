@@ -40,7 +40,7 @@ export class Reading {
 }
 
 /** One per server. */
-export class ReadTurns {
+export class SocketPacer {
   readonly #clock: Clock;
   /** The longest paused first. */
   readonly #paused = new Set<Reading>();

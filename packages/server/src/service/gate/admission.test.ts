@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { WAITING_CALL_BYTES } from './gate.js';
+import { WAITING_CALL_BYTES } from './admission.js';
 import { CALM_MS } from './overload-report.js';
 import { RunningCalls } from './running-calls.js';
 import { type Call, Rig } from './testing/rig.js';
