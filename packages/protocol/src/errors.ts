@@ -267,6 +267,7 @@ export const errorTable = {
   INTERNAL: { http: 500, grpc: 13, retryable: false },
 } as const satisfies Record<string, ErrorRow>;
 
+/** The `code` of an error from a node. */
 export type ErrorCode = keyof typeof errorTable;
 
 /** Details of an error. All of them may be shown to clients. */

@@ -43,22 +43,23 @@ export { NodeFailedError, type NodeFailureKind } from './node/errors.js';
 export type { NodeOptions, OptionName, ResolvedNodeOptions } from './options/node-options.js';
 export { OptionError, type OptionProblem } from './options/option-error.js';
 export { resolveOptions } from './options/resolve-options.js';
+// The client has other types with five of these names.
 export type {
   Backup,
   BackupOptions,
   CompactResult,
-  DeleteResult,
+  DeleteResult as ServiceDeleteResult,
   GetResult,
-  KeyValue,
+  KeyValue as ServiceKeyValue,
   KvService,
   Listing,
-  ListOptions,
+  ListOptions as ServiceListOptions,
   MemberStatus,
   NodeStatus,
   PutResult,
-  ReadOptions,
+  ReadOptions as ServiceReadOptions,
   ShardStatus,
-  WriteOptions,
+  WriteOptions as ServiceWriteOptions,
 } from './service/kv-service.js';
 export {
   applyRecovery,

@@ -28,7 +28,7 @@ import { TestTime, TICK_MS } from './test-time.js';
 
 /** A `Kv` whose time stands still between calls of `advance`. */
 export interface TestNode extends Kv {
-  /** As on a node from `startServer`. These calls need no `advance`, and take none of the node's time. */
+  /** As on a node from `startNode`. These calls need no `advance`, and take none of the node's time. */
   readonly cluster: { readonly keyspaces: Pick<KeyspaceService, 'create' | 'drop' | 'list'> };
   /**
    * Moves the time of all keyspaces forward. Resolves when everything that was due has happened, in order: keys have

@@ -52,7 +52,7 @@ import { requireAccess } from '../storage/directory/directory-access.js';
 export interface StartOptions extends NodeOptions {
   /** Where log lines go; default: none. */
   readonly log?: Log | undefined;
-  /** Cancels the search for a cluster (`join`): `startServer` then rejects with the signal's reason. */
+  /** Cancels the search for a cluster (`join`): `startNode` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** Lets dashboard users start and stop nodes. Default: not available. */
   readonly runner?: NodeRunner | undefined;

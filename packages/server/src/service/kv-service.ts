@@ -23,10 +23,15 @@ export type KvService = ReturnType<typeof createKv>;
 
 /** A key's state at a revision. Byte fields belong to the caller. */
 export interface KeyValue {
+  /** The key. */
   readonly key: Uint8Array;
+  /** Empty in a list with `keysOnly`. */
   readonly value: Uint8Array;
+  /** The revision that created the key. */
   readonly createRevision: number;
+  /** The revision of its last write. */
   readonly modRevision: number;
+  /** The number of writes since the key was created. */
   readonly version: number;
   /**
    * Only if the key was written with a lease, and this node has read it. Not enumerable, because `JSON.stringify`
@@ -39,6 +44,7 @@ export interface KeyValue {
   readonly hasLease?: boolean;
 }
 
+/** Options of the reads of `node.kv`. */
 export interface ReadOptions {
   /**
    * `linearizable` (default) shows every write acknowledged before the call. `serializable` answers at once from this
@@ -83,6 +89,7 @@ export interface WriteOptions {
   readonly ifModRevision?: number | undefined;
   /** Only if the key does not exist. A delete then changes nothing, and is a check in the order of writes. */
   readonly ifAbsent?: boolean | undefined;
+  /** Fails with TIMEOUT after this time; default: the node's request timeout. */
   readonly timeoutMs?: number | string | undefined;
 }
 
@@ -224,7 +231,9 @@ export interface PutResult {
   readonly version: number;
 }
 
+/** The result of `node.kv.delete` and `revokeLease`. */
 export interface DeleteResult {
+  /** The revision of the deletion, or the current one if nothing was deleted. */
   readonly revision: number;
   /** 0 if the key did not exist; then nothing changed. */
   readonly deleted: number;
@@ -259,6 +268,7 @@ export interface SessionInfo {
   readonly historyId?: number;
 }
 
+/** Options of `node.kv.list`. */
 export interface ListOptions extends ReadOptions {
   /** Keys with this prefix; empty or absent: all keys. */
   readonly prefix?: Uint8Array | undefined;
