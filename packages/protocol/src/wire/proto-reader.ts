@@ -3,7 +3,11 @@
  * claim: byte fields are views, and text and list items are limited. Must never read past `end`.
  */
 import { ProtoError } from './proto-error.js';
-import { decodeUtf8 } from './utf8.js';
+
+/** This package has no types of a runtime. */
+declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string };
+/** Strict, as proto3 requires. A byte order mark is part of the text. */
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** The maximum depth of nested messages, including the outermost. */
 export const messageDepthMax = 64;
@@ -74,13 +78,12 @@ export class ProtoReader {
   }
 
   string(): string {
-    const length = this.#length();
-    const start = this.at;
-    this.at = start + length;
-    if (length === 0) return '';
-    const text = decodeUtf8(this.#bytes, start, this.at);
-    if (text === undefined) throw new ProtoError('text is not UTF-8');
-    return text;
+    const bytes = this.bytes();
+    try {
+      return bytes.length === 0 ? '' : decoder.decode(bytes);
+    } catch {
+      throw new ProtoError('text is not UTF-8');
+    }
   }
 
   bool(): boolean {

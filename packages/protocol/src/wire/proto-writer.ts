@@ -5,7 +5,10 @@
  * Messages share large blocks of memory. A message keeps its block in memory, so copy it to keep it for long.
  */
 import { ProtoError } from './proto-error.js';
-import { utf8Length, writeUtf8 } from './utf8.js';
+
+/** This package has no types of a runtime. */
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+const encoder = new TextEncoder();
 
 const BLOCK_BYTES = 1 << 16;
 /** Two varints: the tag of a field, and its value or length. */
@@ -47,12 +50,7 @@ export class ProtoWriter {
   }
 
   string(tag: number, value: string): void {
-    const length = utf8Length(value);
-    this.#reserve(length + HEAD_BYTES_MAX);
-    this.#at -= length;
-    writeUtf8(value, this.#buffer, this.#at);
-    this.#varint(length);
-    this.#varint(tag);
+    this.bytes(tag, encoder.encode(value));
   }
 
   bool(tag: number, value: boolean): void {

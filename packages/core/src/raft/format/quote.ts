@@ -1,6 +1,6 @@
 /** Formats bytes as a quoted string, with the escapes of Go's %q. */
 import { byteAt } from '../../base/bytes.js';
-import { codePointIn, utf8Length } from '../../base/utf8.js';
+import { decodeUtf8, encodeUtf8 } from '../../base/utf8.js';
 
 const ESCAPES: ReadonlyMap<number, string> = new Map([
   [0x07, '\\a'],
@@ -22,9 +22,19 @@ export function quoteBytes(bytes: Uint8Array): string {
   for (let at = 0; at < bytes.length; ) {
     const code = codePointIn(bytes, at);
     text += code < 0 ? hexEscape(byteAt(bytes, at)) : quoteCodePoint(code);
-    at += code < 0 ? 1 : utf8Length(code);
+    at += code < 0 ? 1 : bytesOf(code).length;
   }
   return `${text}"`;
+}
+
+/** The code point that starts at `at`, or -1. A decoder would not tell which bytes are invalid. */
+function codePointIn(bytes: Uint8Array, at: number): number {
+  const code = decodeUtf8(bytes.subarray(at, at + 4)).codePointAt(0) ?? -1;
+  return bytesOf(code).every((byte, offset) => byte === bytes[at + offset]) ? code : -1;
+}
+
+function bytesOf(code: number): Uint8Array {
+  return encodeUtf8(String.fromCodePoint(code));
 }
 
 function quoteCodePoint(code: number): string {
