@@ -16,8 +16,8 @@ const COMMONJS = '{ "type": "commonjs" }\n';
 const { dependencies, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const ENTRIES = entriesOf(root);
 
-/** Part of the bundle, so that the client loads without any other package. */
-const BUNDLED = ['croner'];
+/** Part of the bundle: the client must load without any other package, and Jest cannot load ES modules. */
+const BUNDLED = ['croner', '@exodus/bytes'];
 
 /** The entries that package.json exports, and those of them that have a CommonJS copy. */
 const exported = Object.keys(ENTRIES).filter(isExported);

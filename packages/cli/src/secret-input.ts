@@ -66,8 +66,7 @@ async function prompt({ stdin, stderr }: Terminal, questions: readonly string[])
 
 function onlyLine(bytes: Uint8Array, source: string, hint?: string): string {
   // As a node reads `rootPasswordFile`, so that the same file works for both.
-  const text = decodeText(bytes)?.replace(/\n+$/, '');
-  if (text === undefined) throw usageError(`${source} is not text in UTF-8 or UTF-16`, hint);
+  const text = decodeText(bytes, (problem) => usageError(`${source}: ${problem}`, hint)).replace(/\n+$/, '');
   if (text === '') throw usageError(`${source} is empty`, hint);
   if (text.includes('\n')) throw usageError(`${source} has several lines; allowed: one`, hint);
   return text;

@@ -42,6 +42,7 @@ test('get loads the client and no other command', async (context) => {
   const endpoint = await startMemoryNode(context);
   const { places, urls } = await loadedBy(['get', 'absent', '-e', endpoint]);
   assert.deepEqual(places, [
+    '@exodus/bytes',
     'cli',
     'client',
     'commander',

@@ -55,7 +55,8 @@ function identitiesIn(file: string, bytes: Buffer): readonly string[] {
   const kind = binaryKind(bytes);
   if (kind === ENCRYPTED || kind === AGE_TEXT)
     throw invalid('is encrypted itself', "If it is an identity with a passphrase: --identity <(age -d 'FILE')");
-  const lines = (decodeText(bytes) ?? bytes.toString('latin1')).split(/\r\n?|\n/).map((line) => line.trim());
+  const text = decodeText(bytes, (problem) => invalid(`cannot be read: ${problem}`, 'Name the file from age-keygen.'));
+  const lines = text.split('\n').map((line) => line.trim());
   const isKey = (line: string): boolean => SECRET_KEY.test(line) && !line.startsWith('#');
   const wrong = lines.findIndex((line) => isKey(line) && !isIdentity(line));
   if (wrong >= 0)

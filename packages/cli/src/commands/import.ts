@@ -38,7 +38,11 @@ export function importCommand(terminal: Terminal): Command {
     .option('--prefix <text>', 'put this before each key')
     .addOption(new Option('--keep-last', 'if a file has a key twice, take its last value').conflicts('skipExisting'))
     .addOption(new Option('--format <name>', 'the format, instead of detecting it').choices(Object.keys(formatNames)))
-    .option('--encoding <name>', 'the encoding, such as windows-1251, instead of detecting it', readEncoding)
+    .option(
+      '--encoding <name>',
+      'the encoding, such as windows-1252 (default: UTF-8, or UTF-16 with a byte order mark)',
+      readEncoding,
+    )
     .option('--key-column <name>', 'CSV and JSON records: the column of the keys; each row becomes a JSON value')
     .option('--delimiter <text>', 'CSV: what separates cells, instead of detecting it', readDelimiter)
     .addOption(new Option('--ttl-unit <unit>', 'CSV: the unit of a ttl without one').choices(['s', 'ms']))

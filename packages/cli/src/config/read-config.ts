@@ -59,10 +59,9 @@ function readText(path: string): string {
   }
   if (bytes.length > CONFIG_FILE_BYTES_MAX)
     throw new CommandError('usage', `the configuration file ${path} is larger than ${CONFIG_FILE_BYTES_MAX} bytes`);
-  const text = decodeText(bytes);
-  if (text !== undefined) return text;
-  throw new CommandError('usage', `the configuration file ${path} is not UTF-8 text`, {
-    code: 'INVALID_CONFIG',
-    hint: 'Save it as UTF-8.',
-  });
+  const details = { code: 'INVALID_CONFIG' };
+  return decodeText(
+    bytes,
+    (problem) => new CommandError('usage', `the configuration file ${path}: ${problem}`, details),
+  );
 }

@@ -81,7 +81,8 @@ test('a YAML file', () =>
       return settings;
     },
     refused: {
-      'Windows-1252': /is not UTF-8 text/,
+      'UTF-16 without a mark': /looks like UTF-16; save it as UTF-8/,
+      'Windows-1252': /line 1 is not UTF-8; save it as UTF-8/,
       'indented with tabs': /:2:1: Tabs are not allowed as indentation/,
       'indented with no-break spaces': /:1:1: the line has an invisible character.*"\\u00a0# Zürich"/,
       'with commas of a spreadsheet': /nodeId: "2,," is invalid/,
@@ -122,7 +123,8 @@ test('a file of gossip keys', () => {
       return readConfiguredKeys(disk, { gossipKeys: [], gossipKeysFile: path });
     },
     refused: {
-      'Windows-1252': /not a text file; expected one gossip key per line/,
+      'UTF-16 without a mark': /looks like UTF-16; save it as UTF-8/,
+      'Windows-1252': /line 1 is not UTF-8; save it as UTF-8/,
       'from a chat, with its fence': /a gossip key must have 16, 24 or 32 bytes, as base64/,
       empty: /no gossip key found; expected/,
     },

@@ -33,9 +33,7 @@ const saved: Readonly<Record<string, (text: string) => Text>> = {
   CRLF: (text) => text.replaceAll('\n', '\r\n'),
   CR: (text) => text.replaceAll('\n', '\r'),
   'UTF-16': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
-  'UTF-16 without a BOM': (text) => Buffer.from(text, 'utf16le'),
   'UTF-16, big-endian': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
-  'Windows-1252': (text) => Buffer.from(text.replaceAll('€', '\x80'), 'latin1'),
   'no last line end': (text) => text.trimEnd(),
   'empty lines': (text) => `\n${text.replaceAll('\n', '\n\n')}  \n`,
 };
@@ -59,6 +57,9 @@ const accepted: readonly (readonly [string, Text, Keys, ...string[]])[] = [
   ],
   ['a delimiter', 'key:value\na:1\n', { a: '1' }, '--delimiter', ':'],
   ['a ttl in seconds', 'key,value,ttl\na,1,3600\nb,2\n', { a: '1', b: '2' }, '--ttl-unit', 's'],
+  ['Windows-1252', Buffer.from(CSV.replaceAll('€', '\x80'), 'latin1'), KEYS, '--encoding', 'windows-1252'],
+  ['Windows-1250', Buffer.from('a=\xa3\xf3d\x9f', 'latin1'), { a: 'Łódź' }, '--encoding', 'windows-1250'],
+  ['UTF-16 without a BOM', Buffer.from(CSV, 'utf16le'), KEYS, '--encoding', 'utf-16le'],
   ['an encoding', Buffer.from('a=\xcf\xf0\xe8\xe2\xe5\xf2', 'latin1'), { a: 'Привет' }, '--encoding', 'windows-1251'],
   ['a repeated key', 'a=1\na=2\n', { a: '2' }, '--keep-last'],
   [
@@ -148,11 +149,10 @@ const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
   ['hello', /format is unknown\n.*--format/],
   [gzipSync(CSV), /compressed file\n.*gunzip/],
   ['PK\x03\x04', /spreadsheet.*\n.*Save it as CSV/],
-  [
-    Buffer.concat([Buffer.from('a=é\n'), Buffer.from('b=é\n', 'latin1')]),
-    /line 2: this is not utf-8 text\n.*--encoding/,
-  ],
-  [Buffer.from('a=\xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), /line 1: this is not utf-8/],
+  [Buffer.concat([Buffer.from('a=é\n'), Buffer.from('b=é\n', 'latin1')]), /line 2: this is not UTF-8\n.*--encoding/],
+  [Buffer.from('a=\xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), /line 1: this is not UTF-8/],
+  [Buffer.from('key;value\r\nmiasto;\xa3\xf3d\x9f\r\n', 'latin1'), /line 2: this is not UTF-8\n.*windows-1250/],
+  [Buffer.from(CSV, 'utf16le'), /line 1: .*looks like UTF-16\n.*--encoding utf-16le/],
   ['a=1\nb=2\0', /line 2: a zero byte/],
   ['id,name\n1,Ann\n', /header with the columns key and value\n.*"id", "name".*\n.*--key-column/],
   ['id,name\n1,Ann\n', /the column "nr"\n.*"id", "name".*\n.*a name from the header/, '--key-column', 'nr'],
@@ -236,9 +236,8 @@ test('files give their keys, or a message that names the cause and no key at all
     assert.match(err, /^kvorum: cannot import standard input.*; nothing was written\n/);
     assert.deepEqual([code, keys], [2, {}], err);
   }
-  const { err } = await importing(Buffer.from('Größen\nkey,value,unit\nTotal,1,m\n', 'latin1'));
+  const { err } = await importing('Größen\nkey,value,unit\nTotal,1,m\n');
   assert.deepEqual(err.split('\n'), [
-    'note: the text is not UTF-8, and was read as Windows-1252; --encoding names another',
     'note: the header is in line 2; what is above it is ignored',
     'note: the column "unit" is ignored; to keep all columns: --key-column key',
     'note: the row "Total" is taken as a key; if it is a sum, remove it',

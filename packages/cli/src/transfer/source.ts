@@ -1,5 +1,6 @@
 /** What `kvorum import` reads. It is read several times: to check all of it, and then to write it. */
 import type { FileHandle } from 'node:fs/promises';
+import { encodingOf } from '@kvorum/server/options/decode-text.js';
 import type { Progress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { checkLimits } from './check-entries.js';
@@ -9,7 +10,7 @@ import { type CsvFlags, readCsv } from './read-csv.js';
 import { readEnv } from './read-env.js';
 import { readConsul, readJsonLines, readJsonObject, readRecordArray, readRecordLines } from './read-json.js';
 import { type SourceServer, sourceFailure } from './server-address.js';
-import { detectEncoding, firstBytes, openFile, temporaryCopy, textOf } from './text-file.js';
+import { firstBytes, openFile, temporaryCopy, textOf } from './text-file.js';
 
 export interface SourceFlags extends CsvFlags {
   readonly format?: Format;
@@ -42,15 +43,17 @@ export async function fileSource(
   const { note } = report;
   const file = await openFile(path, stdin);
   try {
-    if (isChosenBackup(await firstBytes(file), flags)) {
+    const first = await firstBytes(file);
+    if (isChosenBackup(first, flags)) {
       const { backupSource } = await import('./read-backup.js');
       const source = await backupSource(file, flags, report, showReading((await file.stat()).size));
       await file.close();
       return source;
     }
-    const encoding = flags.encoding ?? (await detectEncoding(file));
-    if (encoding === 'windows-1252' && flags.encoding === undefined)
-      note('the text is not UTF-8, and was read as Windows-1252; --encoding names another');
+    const kind = binaryKind(first);
+    if (kind !== undefined && flags.encoding === undefined)
+      throw badInput(undefined, `this is ${kind.name}`, kind.hint);
+    const encoding = flags.encoding ?? encodingOf(first);
     const start = await startOf(file, encoding);
     // The program that wrote it has probably failed.
     if (start.trim() === '' && flags.format === undefined)

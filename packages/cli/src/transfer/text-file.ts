@@ -1,4 +1,4 @@
-/** Reads a file of any size as text, as often as needed, whatever its encoding and line ends are. */
+/** Reads a file of any size as text, as often as needed, whatever its line ends are. */
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { CommandError, wordsOf } from '../command-error.js';
 import { badInput, RECORD_CHARS_MAX } from './entry.js';
-import { binaryKind, KIND_BYTES } from './formats.js';
+import { KIND_BYTES } from './formats.js';
 
 const READ_BYTES = 64 * 1024;
-const ENCODING_HINT = 'Save it as UTF-8, or name its encoding, as in --encoding windows-1252.';
-/** In Latin-1: a character of UTF-8, or a whole word of another alphabet. Western text has neither. */
-const NOT_WESTERN = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2}|[\xc0-\xff]{4}/;
+const ENCODING_HINT =
+  'Save the file as UTF-8 (in Excel: CSV UTF-8), or name its encoding: --encoding windows-1252 for Western Europe, windows-1250 for Central Europe.';
+const UTF16_HINT = 'Save the file as UTF-8, or name its encoding: --encoding utf-16le.';
 
 /** Opens a file, or a copy of what can be read only once: standard input (`-`) or a pipe. */
 export async function openFile(path: string, stdin: Readable): Promise<FileHandle> {
@@ -52,23 +52,6 @@ export async function firstBytes(file: FileHandle): Promise<Buffer> {
   return (await file.read(Buffer.alloc(KIND_BYTES, ' '), 0, KIND_BYTES, 0)).buffer;
 }
 
-/** UTF-16 if it begins so, else UTF-8 if all of it is valid, else Windows-1252 if nothing speaks against that. */
-export async function detectEncoding(file: FileHandle): Promise<string> {
-  const start = await firstBytes(file);
-  const kind = binaryKind(start);
-  if (kind !== undefined) throw badInput(undefined, `this is ${kind.name}`, kind.hint);
-  const [first, second] = start;
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
-  try {
-    for await (const _ of textOf(file, 'utf-8'));
-    return 'utf-8';
-  } catch (error) {
-    for await (const bytes of bytesOf(file)) if (NOT_WESTERN.test(bytes.toString('latin1'))) throw error;
-    return 'windows-1252';
-  }
-}
-
 /** The text in pieces, without a byte order mark, and with `\n` for every kind of line end. */
 export async function* textOf(file: FileHandle, encoding: string): AsyncGenerator<string, undefined> {
   const decoder = new TextDecoder(encoding, { fatal: true });
@@ -80,7 +63,9 @@ export async function* textOf(file: FileHandle, encoding: string): AsyncGenerato
     } catch {
       // The first bytes may continue a character of the piece before.
       const lossy = new TextDecoder(encoding).decode(bytes).replace(/^\ufffd+/, '');
-      throw badInput(line + lineEnds(lossy.split('\ufffd', 1)[0] ?? ''), `this is not ${encoding} text`, ENCODING_HINT);
+      if (lossy.includes('\0')) return lossy;
+      const badLine = line + lineEnds(lossy.split('\ufffd', 1)[0]?.replace(/\r\n?/g, '\n') ?? '');
+      throw badInput(badLine, `this is not ${encoding.toUpperCase()}`, ENCODING_HINT);
     }
   };
   for await (const bytes of bytesOf(file)) {
@@ -88,7 +73,12 @@ export async function* textOf(file: FileHandle, encoding: string): AsyncGenerato
     const text = (isAfterReturn && raw.startsWith('\n') ? raw.slice(1) : raw).replace(/\r\n?/g, '\n');
     isAfterReturn = raw.endsWith('\r');
     const zeroAt = text.indexOf('\0');
-    if (zeroAt >= 0) throw badInput(line + lineEnds(text.slice(0, zeroAt)), 'a zero byte is not text', ENCODING_HINT);
+    if (zeroAt >= 0)
+      throw badInput(
+        line + lineEnds(text.slice(0, zeroAt)),
+        'a zero byte is not text; this looks like UTF-16',
+        UTF16_HINT,
+      );
     line += lineEnds(text);
     yield text;
   }

@@ -1,6 +1,7 @@
 /** Reads the keys for S3 from a file like `~/.aws/credentials`, or from one with the variables of the same names. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
+import { decodeText } from '../options/decode-text.js';
 import { systemWords } from '@kvorum/protocol';
 import { BucketError } from './bucket.js';
 
@@ -36,11 +37,12 @@ export function parseCredentials(text: string): Credentials {
 }
 
 export async function readOptionFile(option: 'backupCredentialsFile' | 'backupCa', path: string): Promise<string> {
-  try {
-    return (await buffer(createReadStream(path, { end: FILE_BYTES_MAX }))).toString();
-  } catch (error) {
+  const bytes = await buffer(createReadStream(path, { end: FILE_BYTES_MAX })).catch((error: unknown) => {
     const { code = '', message } = error as NodeJS.ErrnoException;
     const advice = 'check its path, and that this user may read it';
     throw new BucketError('BUCKET_BAD_FILE', `cannot read ${option} (${systemWords(code)})`, advice, message);
-  }
+  });
+  // Bundles of certificates have comments in any encoding, and only their ASCII counts.
+  if (option === 'backupCa') return bytes.toString();
+  return decodeText(bytes, (problem) => new BucketError('BUCKET_BAD_FILE', `cannot read ${option}`, problem));
 }

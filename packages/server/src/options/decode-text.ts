@@ -1,18 +1,25 @@
-/** Reads text files from editors, Windows and spreadsheets. */
+/** Reads the text files of users: UTF-8, or UTF-16 with a byte order mark. Nothing is guessed. */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
-/** The text of a UTF-8 or UTF-16 file, with `\n` at the end of each line. Undefined for other bytes. */
-export function decodeText(bytes: Uint8Array): string | undefined {
+/**
+ * The text, with `\n` at the end of each line.
+ * @param refusal makes the error from the cause and the advice
+ */
+export function decodeText(bytes: Uint8Array, refusal: (problem: string) => Error): string {
+  const encoding = encodingOf(bytes);
+  let text: string;
   try {
-    const text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
-    return text.replaceAll(/\r\n?/g, '\n');
+    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    return undefined;
+    text = new TextDecoder(encoding).decode(bytes);
+    const line = text.slice(0, text.indexOf('\ufffd')).split(/\r\n?|\n/).length;
+    if (!text.includes('\0')) throw refusal(`line ${line} is not ${encoding.toUpperCase()}; save it as UTF-8`);
   }
+  // Without its mark, UTF-16 is often valid UTF-8, and would become a wrong password.
+  if (text.includes('\0')) throw refusal('this looks like UTF-16; save it as UTF-8');
+  return text.replaceAll(/\r\n?/g, '\n');
 }
 
-/** UTF-16 starts with a byte order mark, or with a letter and a zero in either order. */
-function encodingOf([first, second]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
-  return 'utf-8';
+export function encodingOf(start: Uint8Array): string {
+  return getBOMEncoding(start) ?? 'utf-8';
 }

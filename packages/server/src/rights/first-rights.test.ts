@@ -19,11 +19,12 @@ test('a file that is not one line of text is refused, and not quoted', async () 
     ['\r\n', 'it is empty'],
     ['secret\nsecret', 'it has several lines'],
     ['s'.repeat(1025), 'it has more than 1024 bytes'],
-    [Uint8Array.of(0x73, 0xe9, 0x63), 'it is not text in UTF-8 or UTF-16'],
   ] as const;
   for (const [content, problem] of problems) {
     const message = `option rootPasswordFile: cannot use root.txt: ${problem}; write the password as its only line`;
     await assert.rejects(read(content), { name: 'OptionError', message });
   }
+  await assert.rejects(read(Uint8Array.of(0x73, 0xe9, 0x63)), /root.txt: line 1 is not UTF-8; save it as UTF-8$/);
+  await assert.rejects(read(Buffer.from('secret', 'utf16le')), /root.txt: this looks like UTF-16; save it as UTF-8$/);
   await assert.rejects(readRootPassword({ disk: new MemoryDisk() }, 'gone'), { message: /: cannot read gone \(/ });
 });

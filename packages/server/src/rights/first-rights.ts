@@ -66,9 +66,9 @@ export async function readRootPassword({ disk }: Pick<Env, 'disk'>, path: string
   const bytes = await disk.readFile(path).catch((error: unknown) => {
     throw error instanceof DiskError ? refused(`cannot read ${path} (${systemWords(error.code)})`) : error;
   });
-  const password = decodeText(bytes)?.replace(/(?<!\n)\n+$/, '');
+  const text = decodeText(bytes, (problem) => refused(`cannot use ${path}: ${problem}`));
+  const password = text.replace(/(?<!\n)\n+$/, '');
   const unusable = (problem: string) => refused(`cannot use ${path}: ${problem}; write the password as its only line`);
-  if (password === undefined) throw unusable('it is not text in UTF-8 or UTF-16');
   if (password === '') throw unusable('it is empty');
   if (password.includes('\n')) throw unusable('it has several lines');
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) throw unusable(`it has more than ${PASSWORD_BYTES_MAX} bytes`);

@@ -27,9 +27,7 @@ export async function readConfiguredKeys(
   const { gossipKeys, gossipKeysFile: path } = options;
   if (path === undefined) return new KeyRing(gossipKeys).keys;
   try {
-    const text = decodeText(await disk.readFile(path));
-    if (text === undefined) throw new GossipKeyError(`not a text file; expected ${WANTED}`);
-    return keysInText(text);
+    return keysInText(decodeText(await disk.readFile(path), (problem) => new GossipKeyError(problem)));
   } catch (error) {
     if (error instanceof DiskError) throw new GossipKeyError(`cannot read ${path} (${systemWords(error.code)})`);
     if (error instanceof GossipKeyError) throw new GossipKeyError(`cannot use ${path}: ${error.message}`);
