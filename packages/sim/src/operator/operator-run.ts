@@ -4,6 +4,7 @@
  */
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import type { IncidentDeps } from '../incidents/incident.js';
 import { runIncidents } from '../incidents/incidents.js';
 import { tagIn } from '../keyspaces/one-slot.js';
@@ -48,6 +49,7 @@ export class OperatorRun {
   readonly #counts = new Tally();
   readonly #powerCuts = new Map<Machine, Failpoint>();
   readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
+  #splitFreedMs = Number.NEGATIVE_INFINITY;
 
   constructor(seed: number, options: RunOptions) {
     const knobs = drawOperatorKnobs(seed, options.fixed ?? {});
@@ -127,7 +129,8 @@ export class OperatorRun {
     const [cluster, script, calls, signals] = [this.#cluster, this.#script, this.#calls, this.#signals];
     const deps = { cluster, script, calls, signals, counts: this.#counts, faults: this.#faults };
     const chances = { random: stream(this.#seed, 'fillings'), policyRandom: stream(this.#seed, 'policies of caches') };
-    return runFillings({ ...deps, ...chances }, this.#knobs, () => this.#settle());
+    const splitFreedMs = (): number => this.#splitFreedMs;
+    return runFillings({ ...deps, ...chances, splitFreedMs }, this.#knobs, () => this.#settle());
   }
 
   #incidentDeps(name: string): IncidentDeps {
@@ -203,7 +206,10 @@ export class OperatorRun {
   #clusterEvents(): ClusterEvents {
     return {
       ...{ onUp: ignore, onReadBack: ignore, onCut: ignore },
-      onLogged: (_machine, logged) => this.#rest.logged(logged),
+      onLogged: (_machine, logged) => {
+        if (logged.event === logEvents.splitCancelled) this.#splitFreedMs = this.#cluster.queue.nowMs;
+        this.#rest.logged(logged);
+      },
       onFailpoint: (machine, name) => {
         if (this.#powerCuts.get(machine) !== name) return;
         this.#powerCuts.delete(machine);
@@ -221,7 +227,10 @@ export class OperatorRun {
       onRole: (machine, shard, role, term) => {
         if (role === 'leader') this.#checks.leads(machine, shard, term);
       },
-      onReplica: (machine, replica, isAdded) => this.#checks.onReplica(machine, replica, isAdded),
+      onReplica: (machine, replica, isAdded) => {
+        if (!isAdded && replica.machine?.children !== undefined) this.#splitFreedMs = this.#cluster.queue.nowMs;
+        this.#checks.onReplica(machine, replica, isAdded);
+      },
     };
   }
 }

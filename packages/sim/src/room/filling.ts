@@ -33,6 +33,8 @@ export interface FillingDeps {
   readonly policyRandom: Random;
   readonly counts: Tally;
   readonly faults: Tally;
+  /** When a node last freed the second copy that a split needs: it cancelled the split, or deleted the parent shard. */
+  readonly splitFreedMs: () => number;
 }
 
 /** The code is `ok`, or that of the error. */

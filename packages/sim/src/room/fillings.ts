@@ -23,7 +23,10 @@ const MEMORY_SHARE_MAX = 1.7;
 /** A leader looks at its history every second. */
 const COMPACTS_WITHIN_MS = 3_000;
 const PAUSES_WITHIN_MS = 3_000;
+/** A refusal can be seen this long after the split that caused it has freed its memory. */
+const REFUSES_AFTER_SPLIT_MS = 1_000;
 const COMPACT_AGAIN_MS = 60_000;
+const NOTHING_DELETED = 'no key was deleted, so that freed no memory';
 const MEMORY_CODES = ['MEMORY_FULL', 'MEMORY_ALMOST_FULL'] as const;
 const CACHE_POLICIES = ['evict', 'evict-oldest'] as const;
 
@@ -59,7 +62,7 @@ export async function runFillings(deps: FillingDeps, knobs: Knobs, settle: () =>
 
 /** Where a majority has room, nothing is refused, so the keys grow far beyond the memory of the others. */
 async function fillMemory(filling: Filling, smallNodes: number): Promise<Keys> {
-  const { cluster, counts, random, script, signals } = filling.deps;
+  const { cluster, counts, random, script, signals, splitFreedMs } = filling.deps;
   const largeNodes = cluster.machines.length - smallNodes;
   await limitMemory(filling, smallNodes);
   const keys = longKeys(filling);
@@ -74,9 +77,16 @@ async function fillMemory(filling: Filling, smallNodes: number): Promise<Keys> {
     for (let left = STEPS * spread(random, 1.5, 3); left > 0; left -= 1) await signals.reach('shards serve', step);
     counts.add('fillings beyond the memory of a minority');
   } else await fill();
-  await expectHistory('no key was deleted, so that freed no memory');
-  // The copy of a split can fill the memory between two ticks. The split is then cancelled, and there is room again.
-  if (largeNodes < 2 && !cluster.machines.some(warnsOfMemory)) await fill();
+  const filledMs = cluster.queue.nowMs;
+  await expectHistory(NOTHING_DELETED);
+  // A split holds its keys twice, which can fill the memory until it is cancelled or the parent shard is deleted.
+  // After any other refusal, a node must warn: `freeMemory` checks that.
+  const hasSplitFreedMemory = splitFreedMs() >= filledMs - REFUSES_AFTER_SPLIT_MS;
+  if (largeNodes < 2 && hasSplitFreedMemory && !cluster.machines.some(warnsOfMemory)) {
+    counts.add('fillings repeated after a split');
+    await fill();
+    await expectHistory(NOTHING_DELETED);
+  }
   await expectMemoryKept(filling);
   // A node that has given its replicas away has nothing to warn of.
   if (largeNodes < 3 || filling.keyspace === 'default') await freeMemory(filling);
