@@ -127,6 +127,7 @@ export const kinds = {
   keyspace: {
     isSlow: true,
     events: 80,
+    setUp: openForwardingConnections,
     async event(rig, n) {
       await createKeyspace(rig, `brief-${n}`, 'replicas=3');
       await rig.call(`DELETE /keyspaces/brief-${n}`, { n });
@@ -138,6 +139,28 @@ export const kinds = {
 async function createKeyspace({ lab, call }, name, query) {
   await call(`PUT /keyspaces/${name}?${query}`);
   await Promise.all(lab.cluster.ids.map((n) => call(`PUT /ks/${name}/kv/${n}`, { n, json: 'value' })));
+}
+
+/**
+ * A node connects to another one when it first forwards a request to it, and keeps that connection. With new keyspaces
+ * that happens only by chance, and would look like a leak. Here each node lists a keyspace with a shard on every node.
+ */
+async function openForwardingConnections(rig) {
+  const { ids } = rig.lab.cluster;
+  await createKeyspace(rig, 'spread', 'replicas=1&shards=4');
+  await requireSoon(
+    async () => {
+      const statuses = [...(await rig.lab.cluster.statuses()).values()];
+      return (
+        statuses.filter(({ shards }) => shards.some(({ keyspace }) => keyspace === 'spread')).length === ids.length
+      );
+    },
+    'a shard of spread on each node',
+    { timeoutMs: WAIT_MS },
+  );
+  await Promise.all(ids.map((n) => rig.call('GET /ks/spread/kv/?prefix=', { n })));
+  await rig.call('DELETE /keyspaces/spread');
+  await requireReplicas(rig, 'spread', 0);
 }
 
 function requireReplicas({ lab }, name, count) {
