@@ -6,7 +6,7 @@ import { createChance } from '../lib/chance.mjs';
 import { runCommand } from '../lib/command.mjs';
 import { planIncidents } from './lib/incidents.mjs';
 import { readOptions, USAGE } from './options.mjs';
-import { caughtWords, problemLines, roundLine, summaryLines } from './report.mjs';
+import { caughtWords, missedLines, problemLines, roundLine, summaryLines } from './report.mjs';
 
 const MUTANT = 'ack-before-append';
 const MUTANT_ROUNDS = 10;
@@ -58,9 +58,8 @@ async function runMutant(options) {
   const result = await run({ ...options, rounds: MUTANT_ROUNDS, testSwitch: MUTANT, keepsData: false });
   // Nodes that do not start, or only answer with errors, prove nothing.
   const isCaught = [...result.ledger.problems.keys()].some((kind) => !['ended', 'stuck', 'answer'].includes(kind));
-  console.log(
-    isCaught ? `${MUTANT}: caught (${caughtWords(result)})` : `${MUTANT}: NOT CAUGHT in ${MUTANT_ROUNDS} rounds`,
-  );
+  if (isCaught) console.log(`${MUTANT}: caught (${caughtWords(result)})`);
+  else console.log(`${MUTANT}: NOT CAUGHT: ${missedLines(result).join('\n')}`);
   return isCaught;
 }
 

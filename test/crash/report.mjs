@@ -42,3 +42,13 @@ export function caughtWords({ ledger }) {
   const kinds = [...ledger.problems].filter(([kind]) => kind !== 'lost').map(([kind, { count }]) => `${kind} ${count}`);
   return [`${ledger.lost.size} lost`, ...kinds].join(', ');
 }
+
+/** Why the planted bug was not found: no round showed it, or another problem ended the run first. */
+export function missedLines(result) {
+  const { ledger, kills } = result;
+  const rounds = [...kills.values()].reduce((sum, each) => sum + each.rounds, 0);
+  if (ledger.isClean)
+    return [`all ${ledger.acknowledged.length} acknowledged writes survived the kills of ${rounds} rounds`];
+  const when = rounds === 0 ? 'before the first round' : `in round ${rounds}`;
+  return [`the run ended ${when}, with problems that do not prove a lost write`, ...problemLines(result)];
+}
