@@ -58,7 +58,10 @@ export class SplitObstacles {
     return budget.roomBelow('recovered') < GROWTH * budget.bytesOf(machine) ? 'memory' : undefined;
   }
 
-  /** A copy ends before the node is full, so that no write is refused for it. */
+  /**
+   * Ends a copy when the node is nearly full. This is checked only once a tick, so a copy under fast writes can fill the
+   * node in between. Writes then get `NO_SPACE` until the copy is cancelled.
+   */
   duringCopy(machine: StateMachine): SplitObstacle | undefined {
     if (this.#deps.space.isBelow(machine.isSealed ? 'last' : 'recovered')) return 'disk';
     return !machine.isSealed && this.#deps.budget.roomBelow('recovered') < 0 ? 'memory' : undefined;
