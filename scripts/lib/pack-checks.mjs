@@ -17,9 +17,10 @@ export function checkContent(folder) {
   const needless = /\.test\.|(^|\/)(testing|scenario|node_modules)\/|(^|\/)src\/.*\.tsx?$|tsbuildinfo/;
   const wrong = files.filter((file) => needless.test(file));
   if (wrong.length > 0) throw new Error(`the package has files that users do not need:\n${wrong.join('\n')}`);
-  const hasSwitch = (file) =>
-    statSync(join(path, file)).isFile() && readFileSync(join(path, file)).includes('KVORUM_TEST_SWITCH');
-  assert.deepEqual(files.filter(hasSwitch), [], 'only the crash test may know the variable that plants a bug');
+  const filesWith = (text) =>
+    files.filter((file) => statSync(join(path, file)).isFile() && readFileSync(join(path, file)).includes(text));
+  assert.deepEqual(filesWith('KVORUM_TEST_SWITCH'), [], 'only the crash test may know the variable that plants a bug');
+  assert.deepEqual(filesWith('WalTestSwitches'), [], 'the types must not offer the switches that lose data');
   const docs = filesIn(join(root, 'docs')).map((name) => `docs/${name}`);
   for (const file of ['README.md', 'LICENSE', 'NOTICE', 'CHANGELOG.md', 'CONTRIBUTING.md', ...docs])
     if (!files.includes(file)) throw new Error(`the package lacks ${file}`);

@@ -40,6 +40,7 @@ export interface StartDeps {
   readonly gateLimits?: GateLimits | undefined;
   /** Called with the open shards, which it must not change, and the store of users and rights. */
   readonly inspect?: ((loop: ShardLoop, rights: RightsStore) => void) | undefined;
+  /** Deliberate faults of the log. @internal */
   readonly testing?: WalTestSwitches | undefined;
   /** Starts and stops node processes. Default: not available. */
   readonly runner?: NodeRunner | undefined;

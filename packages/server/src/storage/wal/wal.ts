@@ -113,11 +113,11 @@ export interface WalOptions {
   readonly copyForwardBytes: number;
   /** How often free space is checked. */
   readonly spaceCheckMs: number;
-  /** Deliberate faults, to prove that crash tests notice them. Never set outside tests. */
+  /** Deliberate faults, to prove that crash tests notice them. Never set outside tests. @internal */
   readonly testing: WalTestSwitches;
 }
 
-/** Each breaks one guarantee of the log. */
+/** Each breaks one guarantee of the log. @internal */
 export interface WalTestSwitches {
   /** Acknowledges before the bytes are written. */
   readonly ackBeforeAppend?: boolean;
