@@ -1,5 +1,5 @@
 // `npm run release`: packs the package and the chart, and prints the commands that publish them and the image. Only with
-// `--publish` does it run these. CONTRIBUTING.md has the steps of a release.
+// `--publish` does it run these. docs/contributing/releasing.md has the steps of a release.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
