@@ -54,7 +54,7 @@ jobs:
         with:
           go-version: stable
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: git config --system safe.directory '*'
       - run: echo "$JOB" | xargs bash .ci/run ${SEED:+--seed "$SEED"}
         env:

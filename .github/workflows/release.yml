@@ -1,4 +1,4 @@
-# Publishes a tag. CONTRIBUTING.md lists the variables and secrets.
+# Publishes a tag. docs/contributing/releasing.md lists the variables and secrets.
 name: release
 on:
   push:
@@ -34,16 +34,14 @@ jobs:
           node-version: 24
           # Trusted publishing needs npm 11.5.1.
           check-latest: true
-          registry-url: ${{ vars.NPM_REGISTRY }}
-      - uses: azure/setup-helm@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: azure/setup-helm@v5
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
       # Helm uses Docker's login.
-      - uses: docker/login-action@v3
+      - uses: docker/login-action@v4
         with:
           registry: ${{ vars.OCI_REGISTRY }}
           username: ${{ vars.OCI_USER }}
           password: ${{ secrets.OCI_TOKEN }}
+      # npm exchanges the job's identity for a short-lived token (trusted publishing).
       - run: npm run release -- --publish
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
