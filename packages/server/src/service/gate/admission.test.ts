@@ -1,4 +1,4 @@
-/** The gate in virtual time. Its limits are 8 operations, and 4 while it is tight. */
+/** `Admission` in virtual time. Its limits are 8 operations, and 4 while it is tight. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -117,7 +117,7 @@ test('while turns are long, slow calls go on counting, and a few slow syncs do n
     for (let turn = 0; turn < 11; turn += 1) rig.turn(turnMs);
     assert.equal(count(calls, 'running'), 8, `turns of ${turnMs} ms`);
     rig.turn(turnMs);
-    // The gate is tight by now, and starts two calls in a turn.
+    // The tight limit applies by now, so two calls start in a turn.
     assert.equal(count(calls, 'running'), 10, `turns of ${turnMs} ms`);
 
     const running = new RunningCalls(() => rig.syncMs);

@@ -1,17 +1,22 @@
 /**
- * Bounds the work that a node has under way. Without a bound, a busy turn of the loop finds ever more calls, until no
- * call and no keep-alive ends in time.
+ * A node that starts every call as soon as it arrives collapses under overload: each turn of the event loop finds more
+ * calls than the last, until no call and no lease keep-alive ends in time. This file is the node's admission control.
+ * It decides whether a call starts now, waits, or is refused.
  *
- * A call on keys enters once, at the node that its client called. It counts as the work that the recent calls of its
- * connection have caused (`load/sender.ts`). It starts at once if there is room (`running-calls.ts`). Otherwise it
- * waits, and connections take turns (`waiting-calls.ts`). Keep-alives, revokes, watches and the calls of operators do
- * not enter.
+ * - Concurrency limit: a call starts at once if few enough operations run (`running-calls.ts`). Its weight is the mean
+ *   cost of its connection's recent calls (`load/sender.ts`). As in CoDel, a queue that has not been empty for 300 ms
+ *   counts as overload; the limit is then tighter.
+ * - Fair queuing: other calls wait, and each connection gets an equal share (`waiting-calls.ts`).
+ * - Back-pressure: when waiting calls take much memory, the node stops reading the connections that send most.
+ * - Load shedding: under a lasting overload, each call would start just before its deadline. So a connection that has
+ *   missed a deadline (`late-connections.ts`) keeps only as many calls as can start in time. Calls are also refused
+ *   when the queue exceeds `requestQueueBytes`.
  *
- * Waiting alone does not help under a lasting overload: each call would start just before its deadline. So a connection
- * that has missed a deadline (`late-connections.ts`) keeps only as many calls as can start in time. The others are
- * refused.
+ * For example, a client with a timeout of 1 s sends three times what the node can serve. Its calls queue up, and one
+ * times out. From then on, it keeps about 250 ms of work in the queue. The rest fails at once with `TOO_MANY_REQUESTS`.
  *
- * Only calls that have not started are refused or dropped. docs/adr/overload.md has the reasons.
+ * A call on keys gets one `Ticket`, at the node that its client called. Keep-alives, revokes, watches and the calls of
+ * operators need none. Only calls that have not started are refused or dropped. docs/adr/overload.md has the reasons.
  */
 import type { Clock, Env, Log, Timer } from '../../env/env.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
@@ -25,9 +30,9 @@ import { WaitingCalls } from './waiting-calls.js';
 
 /** The first two are numbers of operations, such as a small put in a batch. Other calls count as what they cost. */
 export interface GateLimits {
-  /** So many can always run, and start in one turn. */
+  /** The lowest concurrency limit, and the most operations that start in one turn of the event loop. */
   readonly wide: number;
-  /** The same while a queue stands. Half as many start in one turn. */
+  /** The lowest concurrency limit under overload. Half as many start in one turn. */
   readonly tight: number;
   /** Default: the constant in `late-connections.ts`. */
   readonly catchUpMs?: number;
@@ -35,13 +40,13 @@ export interface GateLimits {
 
 const defaultLimits: GateLimits = { wide: 1_280, tight: 512 };
 
-/** A queue stands when calls have waited for this long without a break. */
+/** A queue that has not been empty for this long is a standing queue, which shows an overload. */
 const STANDING_MS = 300;
-/** The gate stays tight for this long after that. */
+/** The tight limit applies for this long after the last sign of overload. */
 const TIGHT_MS = 2_000;
 /** A turn that has taken this long starts no more calls. */
 const TURN_MS_MAX = 150;
-/** A call without a deadline has missed one if its client gives up after this time. */
+/** If a client cancels a call without a deadline after this time or later, that counts as a missed deadline. */
 const PATIENCE_MS_MIN = 500;
 /** Clients give up a little before the deadline that they have sent arrives here. */
 const DEADLINE_SHARE = 0.9;
@@ -53,13 +58,13 @@ const KEPT_SHARE = 1 / 4;
 /** Once waiting calls take this share of their memory, connections with this many of them are no longer read. */
 const CROWDED_SHARE = 1 / 4;
 const CROWDING_CALLS = 64;
-/** The time of a call without a deadline, for that purpose. */
+/** The timeout that back-pressure assumes for a call without a deadline. */
 const UNTIMED_MS = 45_000;
 /** A connection that has leases is read again after this time, because their keep-alives wait in the socket, too. */
 const WITH_LEASES_MS = 1_000;
-/** How often the gate looks at its calls while some wait. */
+/** How often the queue is checked while calls wait. */
 const POLL_MS = 50;
-/** After so many operations, the gate asks for the end of the turn. Lone calls do not pay for that. */
+/** A callback for the end of the turn is scheduled only after this many operations, so single calls cost none. */
 const UNNOTICED_OPERATIONS = 64;
 /** The memory of a waiting call, besides its request. */
 export const WAITING_CALL_BYTES = 512;
@@ -114,7 +119,7 @@ export class Admission implements TicketOwner {
   }
 
   /**
-   * The place says whether the call runs, waits or is refused. Whoever runs it must end the place.
+   * The ticket says whether the call runs, waits or is refused. Whoever runs the call must end the ticket.
    * @param requests the items of a batch, else 1
    * @param bytes what the request holds while it waits, unless that is counted elsewhere
    * @param connection needed if the source is an address
@@ -148,8 +153,8 @@ export class Admission implements TicketOwner {
   }
 
   /**
-   * Whether further calls should stay in their socket, where they take no memory of the node. Not for long: there, a
-   * keep-alive waits behind them, and nobody sees them miss their deadline.
+   * Back-pressure: whether further calls should stay in their socket, where they take no memory of the node. Not for
+   * long: there, a keep-alive waits behind them, and nobody sees them miss their deadline.
    * @param timeoutMs of the last call that was read
    */
   holdsBack(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
@@ -164,7 +169,7 @@ export class Admission implements TicketOwner {
   #isTooLate(source: Source, timeoutMs: number | undefined, unreadMs: number): boolean {
     if (this.#late.isEmpty && unreadMs < STANDING_MS) return false;
     const nowMs = this.clock.nowMs();
-    // Starting fewer calls than are read moves the queue from the socket to the gate, where its delay is known.
+    // Starting fewer calls than are read moves the queue from the socket to here, where its delay is known.
     if (unreadMs >= STANDING_MS) this.#tightUntilMs = nowMs + TIGHT_MS;
     const timeMs = this.#timeIfLate(source, timeoutMs, nowMs);
     if (timeMs === Number.POSITIVE_INFINITY) return false;

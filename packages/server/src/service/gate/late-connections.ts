@@ -1,11 +1,16 @@
 /**
- * Decides whose calls may be refused. A connection is *late* once one of its calls has missed its deadline because it
- * waited at the gate, and until nothing was refused for a second. That concerns only calls with at most twice that
- * timeout. Meanwhile, other connections with many waiting calls are late, too: some clients connect again after their
- * timeouts.
+ * Refusing calls helps a client whose calls would time out anyway, but harms one that can wait, such as an import. This
+ * file is the policy for load shedding: it says whose calls admission control (`admission.ts`) may refuse.
  *
- * Misses right after an outage do not count, because the calls that have piled up are soon served. After the loss or
- * the start of a node that takes longer: nodes have new roles, and V8 must compile the code for them.
+ * A connection is *late* once one of its calls has missed its deadline because it waited for admission. It stays late
+ * until a second passes without a miss or a refusal. Only its calls with at most twice the missed timeout may be
+ * refused. Meanwhile, other connections with many waiting calls are late, too: some clients reconnect after a timeout.
+ *
+ * For example, a put with a timeout of 1 s expires in the queue. Calls of that connection with timeouts of up to 2 s
+ * may now be refused, while one with 60 s still waits.
+ *
+ * Misses do not count for 3 s after an election, because the calls that have piled up are soon served. After the loss
+ * or the start of a node, this grace period is 15 s: nodes have new roles, and V8 must compile the code for them.
  */
 import type { Ticket, Source } from './ticket.js';
 
@@ -21,7 +26,7 @@ const UNTIMED_SHARE_MIN = 0.1;
 const AFTER_ELECTION_MS = 3_000;
 const CATCH_UP_MS = 15_000;
 
-/** When something last happened at this node. */
+/** When this node last saw each kind of outage. */
 export interface Outages {
   /** A shard has lost or got a leader. */
   readonly electionMs: number;
@@ -30,9 +35,9 @@ export interface Outages {
 }
 
 interface Lateness {
-  /** The longest time that a missed call had. */
+  /** The longest timeout among the calls that missed their deadline. */
   missedMs: number;
-  /** The time that calls without a deadline seem to have. */
+  /** How long the client seems to wait for calls without a deadline. */
   untimedMs: number;
   untimedMisses: number;
   firstUntimedMissMs: number;
@@ -57,7 +62,7 @@ export class LateConnections {
     return this.#late.size === 0;
   }
 
-  /** The time that a call has. Infinite if it must not be refused. */
+  /** The timeout by which to judge a call. Infinite if it must not be refused. */
   timeOf(source: Source, timeoutMs: number | undefined, hasManyCalls: boolean, nowMs: number): number {
     const late = this.#late.get(source) ?? (hasManyCalls ? this.#copyLatest(source, nowMs) : undefined);
     if (late === undefined || late.untilMs <= nowMs) return Number.POSITIVE_INFINITY;

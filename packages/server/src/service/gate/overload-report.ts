@@ -1,4 +1,11 @@
-/** Tells the operator of an overload: a warning while it lasts, and a line in the log at its start and its end. */
+/**
+ * An overloaded node can refuse thousands of calls a second. The operator must learn of that, but not from a log line
+ * for each. This file debounces the refusals and missed deadlines of admission control (`admission.ts`) into one
+ * episode, which ends after 10 s without any.
+ *
+ * For example, a burst has 5,000 calls refused within 3 s. The log gets one line at the first refusal, with the busiest
+ * callers, and one with the totals 10 s after the last. In between, `health` shows the warning `OVERLOADED`.
+ */
 import type { Clock, Log, Timer } from '../../env/env.js';
 import { type Warning, warn } from '../../env/warnings.js';
 import type { LoadMeter } from '../load/load-meter.js';

@@ -1,13 +1,18 @@
 /**
- * Counts the operations that run, and says whether another may start. As many may run as have ended in the last 300 ms,
- * so that a call takes about that long, however fast the node is.
+ * How many operations may run at once? A fixed number would be too low for a fast node, and too high for a slow one.
+ * This file is the adaptive concurrency limit of admission control (`admission.ts`). By Little's law, concurrency is
+ * throughput times latency. So as many operations may run as have ended in the last 300 ms, and a call takes about that
+ * long, however fast the node is. The caller names a minimum.
  *
- * Slow disks and distant nodes make calls take longer without any load, and need more of them at once. So the time is
- * extended by an allowance: four times the quickest recent sync, or twice the quickest recent write.
+ * Slow disks and distant nodes make calls take longer without any load, and need more of them at once. So the 300 ms
+ * are extended by an allowance: four times the quickest recent sync, or twice the quickest recent write.
  *
- * A call that has run for a second beyond that stops counting: it waits for something that has not said so, such as a
- * leader that has just gone silent. That also takes twelve turns of the loop: while turns are long, calls are slow
- * because the node is busy, and more calls would make them slower.
+ * For example, a node that ends 20,000 operations a second lets 6,000 run. If its syncs take 50 ms, the allowance is
+ * 200 ms, and 10,000 may run.
+ *
+ * A call that has run for a second beyond the allowance stops counting: it is probably blocked, for example by a leader
+ * that has just gone silent. It also counts for at least twelve turns of the event loop: while turns are long, calls
+ * are slow because the node is busy, and more calls would make them slower.
  */
 import type { Ticket } from './ticket.js';
 
@@ -22,7 +27,7 @@ const QUICKEST_KEPT_MS = 10_000;
 
 interface Period {
   readonly sinceMs: number;
-  /** The last sync before it. */
+  /** How long the last sync before this period took. */
   readonly syncMs: number;
   running: number;
   ended: number;
@@ -38,7 +43,7 @@ export class RunningCalls {
   #running = 0;
   /** At the end of the last period. */
   #runningBefore = 0;
-  /** Within the target and the allowance. */
+  /** The operations that have ended within the last `TARGET_MS` plus the allowance. */
   #ended = 0;
   #quickest = { ms: Number.POSITIVE_INFINITY, beforeMs: Number.POSITIVE_INFINITY, sinceMs: 0 };
 
@@ -79,7 +84,7 @@ export class RunningCalls {
   }
 
   noteEnd(place: Ticket, isAnswered: boolean, nowMs: number): void {
-    // What an outage has ended says nothing about the node's speed.
+    // A call that failed after a long block, as in an outage, says nothing about the node's speed.
     if (!isAnswered && place.period?.isCounted !== true) return;
     this.advance(nowMs);
     this.#current.ended += place.operations;

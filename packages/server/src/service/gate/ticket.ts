@@ -1,11 +1,21 @@
-/** One call at the gate, from its arrival until its work has ended. */
+/**
+ * Admission control (`admission.ts`) must know when a call ends or its client gives up, and the call's handler must
+ * know when it may start. A `Ticket` is the handle that both share, like the permit of a semaphore. It holds the call's
+ * cost, its deadline and its state: waiting, then running or refused, then over.
+ *
+ * For example, a handler gets a ticket from `Admission.enter`, awaits `started()`, executes a put, and calls `end()`,
+ * which lets the next call start. If the client disconnects while the call waits, `abandon()` takes it out of the
+ * queue.
+ *
+ * `isGated` says which methods and routes need a ticket.
+ */
 import type { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import { definite } from '../../shard/outcome.js';
 import type { Access } from '../access.js';
 import { failureError, notWritten } from '../public-errors.js';
 
-/** Who takes turns: a connection of HTTP/2, or the address of connections of HTTP/1, which have one call each. */
+/** The unit of fair queuing: an HTTP/2 connection, or the address of HTTP/1 connections, which have one call each. */
 export type Source = object | string;
 
 /** Both are made once, because the stack of an error costs more than a call. */
@@ -18,7 +28,7 @@ const waitedTooLong = notWritten(
 /** A row of a table of methods or routes. */
 export interface GatedRow {
   readonly access: Access;
-  /** Whether its calls enter the gate. Default: if they read or write keys. */
+  /** Whether its calls pass admission control. Default: if they read or write keys. */
   readonly isGated?: boolean;
 }
 
@@ -26,11 +36,11 @@ export function isGated({ access, isGated }: GatedRow): boolean {
   return isGated ?? (access === 'read' || access === 'write');
 }
 
-/** A waiting call gets one of these, unless it is abandoned before. */
+/** The callbacks of a waiting call. One of them is called, unless the call is abandoned first. */
 export interface Waiter {
   start(): void;
   refuse(): void;
-  /** Its deadline has passed. It must abandon its place. */
+  /** Its deadline has passed. It must abandon its ticket. */
   onExpired(): void;
 }
 
@@ -57,21 +67,21 @@ export class Ticket {
   readonly bytes: number;
   readonly timeoutMs: number | undefined;
   readonly sinceMs: number;
-  /** The items of a batch, else 1; without those that have left. */
+  /** The items of a batch, else 1. `leave` lowers it. */
   requests: number;
-  /** What they cost. */
+  /** The estimated cost of those requests. */
   operations: number;
   /** Set when the wait is over. */
   waitedMs = 0;
   isAbandoned = false;
   /** Set by `execute`. */
   hasWrite = false;
-  /** Set it in the turn in which the call has entered, if it waits. */
+  /** If the call waits, set this in the same turn of the event loop as `Admission.enter`. */
   waiter: Waiter | undefined = undefined;
-  /** Of `waiting-calls.ts`. */
+  /** The neighbours in its queue, a linked list in `waiting-calls.ts`. */
   before: Ticket | undefined = undefined;
   after: Ticket | undefined = undefined;
-  /** Of `running-calls.ts`. */
+  /** The period in which it started, for `running-calls.ts`. */
   period: { running: number; readonly isCounted: boolean } | undefined = undefined;
   readonly #owner: TicketOwner;
   #state: 'waiting' | 'running' | 'refused' | 'over' = 'waiting';
@@ -96,7 +106,7 @@ export class Ticket {
     return this.#state === 'refused';
   }
 
-  /** Instead of a `waiter`. Undefined if the call runs already. Rejects if it will not. */
+  /** A promise instead of a `waiter`. Undefined if the call runs already. Rejects if it is refused or abandoned. */
   started(signal?: AbortSignal): Promise<void> | undefined {
     if (!this.isWaiting) return this.isRefused ? Promise.reject(refusal) : undefined;
     const { timeoutMs } = this;
@@ -140,7 +150,7 @@ export class Ticket {
     this.#rejectWait?.(waitedTooLong);
   }
 
-  // For the gate.
+  // Only for `Admission`.
 
   start(nowMs: number): void {
     this.#state = 'running';

@@ -1,12 +1,18 @@
 /**
- * The calls that wait at the gate. Each source has a line, oldest first. The lines take turns, and each starts equally
- * many operations: a large batch waits until its line has saved up enough turns (deficit round robin).
+ * With one queue for all, a client that sends thousands of calls would delay everybody else. So admission control
+ * (`admission.ts`) uses fair queuing, by deficit round robin. Each source, usually a connection, has its own FIFO
+ * queue, a `Line`. In each round, a line earns credit for 8 operations, and starts the calls that its credit covers.
+ *
+ * For example, connection A has 1,000 small puts waiting, and B sends one. It starts after about 8 of A's. A batch of
+ * 80 puts from B would wait for about ten rounds, until its line has saved enough credit.
+ *
+ * When the queues take too much memory, `newestOfLargest` picks the call to refuse.
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { GateMetrics } from '../../env/node-metrics.js';
 import type { Ticket, Source } from './ticket.js';
 
-/** What a line may start in its turn. */
+/** The quantum: the credit that a line earns in each round. */
 const TURN_OPERATIONS = 8;
 
 interface Line {
@@ -15,7 +21,7 @@ interface Line {
   calls: number;
   operations: number;
   bytes: number;
-  /** What it has not used of its turns. */
+  /** The deficit counter: operations that it has earned, and not yet started. */
   credit: number;
 }
 
@@ -107,7 +113,7 @@ export class WaitingCalls {
     if (this.#largest?.line === line) this.#largest = undefined;
   }
 
-  /** The newest call of the line that holds most, give or take a tenth. */
+  /** The newest call of the line with the most bytes, give or take a tenth. */
   newestOfLargest(): Ticket {
     if (this.#largest === undefined || this.#largest.line.bytes < 0.9 * this.#largest.bytes) {
       const line = [...this.#lines.values()].reduce((most, each) => (each.bytes > most.bytes ? each : most));

@@ -1,4 +1,4 @@
-/** A gate in virtual time, with calls that a test starts and ends. */
+/** An `Admission` in virtual time, with calls that a test starts and ends. */
 import assert from 'node:assert/strict';
 import { createNodeMetrics } from '../../../env/node-metrics.js';
 import { silentLog } from '../../../env/silent-log.js';
