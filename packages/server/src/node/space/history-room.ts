@@ -1,6 +1,16 @@
 /**
- * Whether this node is about to run out of room because compactions wait, and what it says about that. The leaders ask
- * for it (`compaction/compaction-calls.ts`). Also which history grows so fast that it is about to fill the disk.
+ * Old MVCC versions, the *history*, take disk and memory until a compaction deletes them. This file detects two ways in
+ * which they are about to fill this node, so that the history goes before writes are refused:
+ *
+ * - A `Blocker`, such as an unread watch or a dead node, holds back compactions. Once the history that piles up takes
+ *   more than the room that is left, `lack` is set. Leaders poll it (`compaction/compaction-calls.ts`), and then stop
+ *   waiting for idle blockers.
+ * - Writes make history faster than the settings delete it. A moving sum of about ten seconds predicts whether the disk
+ *   will be full. If so, `isFillingDisk` names the shards that grow fastest, and `compaction/history-keeper.ts`
+ *   compacts them early.
+ *
+ * For example, a client stops reading its watch while the disk has 2 GiB above its reserve. When the history since then
+ * takes 1 GiB of the disk, `lack` becomes `disk space`. The leader compacts past the watch, and logs why.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { DISK_PER_HISTORY_BYTE, isFillingUp } from '../../compaction/shortage.js';
@@ -21,10 +31,10 @@ interface Shard {
   readonly waiting: WaitingHistory;
 }
 
-/** The same holder is logged again only after it has not given way for this long, in milliseconds. */
+/** A blocker is logged again only if no compaction has overridden it for this long, in milliseconds. */
 const LOG_AGAIN_MS = 10 * 60_000;
 
-/** Less history frees no room that is worth the end of a reader. On a full node, that may be the export of its keys. */
+/** Less history than this is not worth failing a reader, which on a full node may be the export of its keys. */
 const WORTHWHILE_BYTES = 256 * 1024;
 
 /** The weight of earlier growth after each second. So the sum is about the growth of the last ten seconds. */
@@ -47,14 +57,14 @@ const explanations: Readonly<Record<Blocker['kind'], readonly [why: string, effe
 
 /** One per node. */
 export class HistoryRoom {
-  /** As of the last tick. */
+  /** What blocked compactions are about to use up on this node, as of the last tick. */
   lack: Lack | undefined;
-  /** Whom the compaction waits for whose history has grown most. */
+  /** The blocker of the shard whose history has grown most while its compaction was blocked. */
   holder: Blocker | undefined;
-  /** The history of the shards whose compactions wait. */
+  /** The size of the history of all shards whose compactions are blocked. */
   #allBytes = 0;
   readonly #deps: HistoryRoomDeps;
-  /** By holder, and for a reader by keyspace. */
+  /** When a compaction last overrode each blocker. Watches and lists have an entry for each keyspace. */
   readonly #gaveWayMs = new Map<string, number>();
   /** The sizes at the last call of `noteGrowth`. */
   readonly #growth = new WeakMap<StateMachine, { historyBytes: number; liveBytes: number; grownBytes: number }>();
@@ -81,7 +91,7 @@ export class HistoryRoom {
         [this.holder, mostBytes] = [waiting.holder, waiting.bytes];
     }
     this.#allBytes = allBytes;
-    // On a full disk, or beyond the warning for memory, the history that the settings keep is to go, too.
+    // On a full disk, or beyond the warning for memory, the history that the settings keep counts, too.
     const diskBytes = DISK_PER_HISTORY_BYTE * (storage.nodeLog.isNoSpace ? allBytes : gainedBytes);
     const diskRoom = (space.bytes ?? Number.POSITIVE_INFINITY) - space.bytesAt('full');
     if (isFillingUp(diskBytes, diskRoom)) this.lack = 'disk space';
@@ -110,17 +120,17 @@ export class HistoryRoom {
     this.#fillingBytes = isFilling ? mostBytes / 2 : Number.POSITIVE_INFINITY;
   }
 
-  /** Only the histories that grow fastest do, so that one busy keyspace costs the others none of theirs. */
+  /** True only for the shards that grow fastest, so that one busy keyspace does not cost the others their history. */
   isFillingDisk(machine: StateMachine): boolean {
     return (this.#growth.get(machine)?.grownBytes ?? 0) > this.#fillingBytes;
   }
 
-  /** Whether this shard, or all those that wait, have more than a little history. */
+  /** Whether this shard, or all blocked shards together, have more than a little history. */
   isWorthDeleting({ machine }: Shard['replica']): boolean {
     return Math.max(this.#allBytes, machine?.sizes.historyBytes ?? 0) >= WORTHWHILE_BYTES;
   }
 
-  /** Logs it once, also if it happens in many shards, or again and again. */
+  /** Logs that a compaction has overridden a blocker: once, also if it happens in many shards, or again and again. */
   noteGaveWay(keyspace: string, holder: Blocker, { nodeId, lack }: Lacking): void {
     const { clock, log } = this.#deps.env;
     const nowMs = clock.nowMs();

@@ -1,9 +1,17 @@
 /**
- * Decides which snapshots a node takes. It refuses one that does not fit before it stores any data, and waits longer after
- * each move that fails. The shards of a keyspace have about the same size, so it waits by keyspace.
+ * A Raft snapshot brings a whole shard, and could fill the disk or memory of the node that receives it. This file is
+ * admission control for incoming snapshots, here called *copies*. It refuses one that does not fit before any data is
+ * stored, reserves disk space for one that does, and aborts it if the disk fills up anyway. What a running split,
+ * snapshot or rewrite of a store has yet to write counts as used space.
  *
- * The planner has lower limits (`placement/room.ts`), so this is for copies that may use all room, and for old figures.
- * What a running split, snapshot or rewrite of a store has yet to write counts as used space.
+ * After a failed move, it refuses new replicas for a while, with exponential backoff. The shards of a keyspace have
+ * about the same size, so the backoff is by keyspace.
+ *
+ * For example, a leader offers a shard of 2 GiB to a node with 1 GiB free. The node refuses it, warns with
+ * `NO_ROOM_FOR_COPY`, and names the keyspace in its row in the registry, so that the planner chooses another node.
+ *
+ * The planner has stricter limits (`placement/room.ts`). So this is the last check, for copies that may use all room,
+ * and for plans that were made from stale sizes.
  */
 import { type Warning, warn } from '../../env/warnings.js';
 import { inMiB } from '../../cluster/health/words.js';

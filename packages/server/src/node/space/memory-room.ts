@@ -1,4 +1,15 @@
-/** Whether the copies that other nodes have of a shard would fit into this node's memory, and what to say if it is full. */
+/**
+ * A follower that is paused for lack of memory (`space-guard.ts`) gets no Raft entries, so it does not see the deletes
+ * that would free its memory. This file breaks that deadlock: it asks the leaders how much memory their replicas take,
+ * and works out whether this node would have room once it has caught up.
+ *
+ * For example, a follower pauses, and the operator then deletes half of the keys. The leader's replica is now small
+ * enough, so the follower resumes. If the puts that come before the deletes in the log do not fit, it asks the leader
+ * for a snapshot instead.
+ *
+ * `incoming-copies.ts` asks for the same sizes before it accepts a snapshot. The warnings `MEMORY_ALMOST_FULL` and
+ * `MEMORY_FULL` are also written here.
+ */
 import { LEASE_BYTES } from '@kvorum/core/kv/lifetimes.js';
 import type { Warning } from '../../env/warnings.js';
 import type { PeersPart } from '../../cluster/cluster-parts.js';

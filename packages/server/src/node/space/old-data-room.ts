@@ -1,7 +1,11 @@
 /**
- * A node that has joined anew keeps its old data until its new replicas have replaced the old ones. On a disk that is
- * over half full, those never fit. Only a person may delete the old data, so this names its folders, and says whether
- * the other nodes have all its shards.
+ * A node that has joined its cluster again as a new member keeps its old data until new replicas have replaced it. If
+ * the old data takes over half of the disk, those never fit. It may be the last copy of some keys, so only a person may
+ * delete it. This file writes the warning `OLD_DATA_TAKES_ROOM`, after a safety check: does each shard have a leader,
+ * and an intact voter on another node? It deletes nothing.
+ *
+ * For example, a node with 60 GB of old data on a disk of 100 GB joins again, and has no room for its replicas. The
+ * warning names the old folders. It says that they can be deleted, or why not yet, such as a shard without a majority.
  */
 import type { RecentHealth, Survey } from '../../cluster/health/recent-health.js';
 import { listed } from '../../cluster/health/words.js';
@@ -65,7 +69,7 @@ export class OldDataRoom {
     this.#lookAtMs = env.clock.nowMs() + POLL_MS;
   }
 
-  /** Why the old data may still be needed. */
+  /** Why the old data may still be needed; undefined if it is safe to delete. */
   #doubt(): string | undefined {
     const survey = this.#lastSurvey;
     if (survey === undefined || lacksShards(this.#deps.data.nodeId, survey.placement, survey.reports))

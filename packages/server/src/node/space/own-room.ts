@@ -1,4 +1,14 @@
-/** Measures the limits that a node reports in its row, and what it uses of them (`placement/sizes.ts`). */
+/**
+ * The planner, which places replicas, must not send one to a node that it would fill. This file is the node's capacity
+ * report: it measures disk and memory twice a second, for the node's row in the registry.
+ *
+ * The registry has the size of each shard already. So the node reports only its limits, and what it uses beyond those
+ * sizes. The planner can then compute the effect of a move before it happens (`placement/sizes.ts`). Small changes are
+ * not reported (a deadband), because each report is a Raft write.
+ *
+ * For example, a node may use 1,000 MiB for keys. It uses 400 MiB, and the sizes of its shards add up to 350 MiB. It
+ * reports the limit and 50 MiB of other use. With another shard of 100 MiB, the planner expects it to be half full.
+ */
 import { waitingForRoom } from '../../cluster/health/room-warnings.js';
 import { copyLevels, Room } from '../../placement/room.js';
 import { isRoomOutdated, shareOfPart, type Use, useOf } from '../../placement/sizes.js';
@@ -16,7 +26,7 @@ export interface OwnRoomDeps extends Pick<NodeParts, 'budget' | 'data' | 'lifecy
 interface Measured {
   readonly shards: readonly number[];
   readonly used: Use;
-  /** What is surely no part of a placed replica. */
+  /** The use that surely belongs to no replica that the planner can move. */
   readonly unplaced: Use;
   readonly limits: Use;
 }
@@ -48,7 +58,7 @@ export class OwnRoom {
     space.measure().then(note).catch(lifecycle.fail);
   }
 
-  /** Whether a repair waits that this node's disk has no room for. Such a copy is never offered. */
+  /** Whether a missing replica waits because this disk is too small for it. No snapshot is offered in that case. */
   get holdsUpRepair(): boolean {
     const registry = this.#deps.registry.local();
     const node = registry.nodes.get(this.#deps.data.nodeId);
@@ -64,7 +74,7 @@ export class OwnRoom {
     return this.#repair.isHeldUp;
   }
 
-  /** What the row should say. */
+  /** The capacity for the node's row in the registry; the present one unless that is outdated. */
   of(row: NodeRow): NodeRoom | undefined {
     if (this.#measured === undefined) return row.room;
     const { registry, space } = this.#deps;
@@ -72,7 +82,7 @@ export class OwnRoom {
     const { placement } = registry.local();
     const rows = shards.flatMap((id) => placement.shards.get(id) ?? []);
     const ofReplicas = useOf(row, rows);
-    // Rows that are too high are about to fall, and the node would then look emptier than it is.
+    // Shard sizes that are too high are about to be corrected, and the node would then look emptier than it is.
     const otherBytes = (name: keyof Use): number => Math.max(unplaced[name], used[name] - ofReplicas[name]);
     const part = (name: keyof Use, keptBytes?: number) =>
       Number.isFinite(limits[name])

@@ -1,14 +1,16 @@
 /**
- * Ends snapshots and backups before they fill the disk. While their reader is open, a store reuses no page, so its file
- * grows with each write, also if the data does not.
+ * A snapshot or backup reads a store in one long read transaction. The store is copy-on-write (MVCC), so it cannot
+ * reuse old pages while that transaction is open, and its file grows with each write, also if the data does not. This
+ * file aborts such long-running readers before they fill the disk, much like "snapshot too old" in other databases.
  *
  * For example, a program overwrites 5 MB a second, and a backup is read slowly. The file grows until the next writes
- * would take the disk to its reserve. Then the backup ends, and those writes use the pages that it kept.
+ * would take the disk to its reserve. Then the backup is aborted, and those writes reuse the pages that it had pinned.
  *
- * A transfer that has stalled, or whose receiver's disk hangs, ends earlier: when readers keep more than is left above
- * the reserve. One that began on a full disk may be the way out, so it may use as much of the reserve as workers may.
+ * A transfer that has stalled, or whose receiver's disk hangs, is aborted earlier: when readers pin more than is left
+ * above the reserve. One that began on a full disk may be how the operator frees it, so it may use as much of the
+ * reserve as the workers of queues may.
  *
- * Invariant: no transfer ends while its store keeps next to nothing, because its end would free no room.
+ * Invariant: no transfer is aborted while its store has next to no pinned pages, because that would free no room.
  */
 import { inMiB } from '../../cluster/health/words.js';
 import { type Warning, warn } from '../../env/warnings.js';
@@ -29,7 +31,7 @@ interface Ended {
   readonly to: number | undefined;
 }
 
-/** The writes of this time, in milliseconds, stand for those that come before the guard can act. */
+/** The writes of this last period, in milliseconds, predict how much is written before the guard can act. */
 const RECENT_MS = 1_000;
 /** The most disk space for a written byte: once in the log, and twice in the pages of a store. */
 const DISK_PER_WRITTEN_BYTE = 3;
@@ -41,7 +43,7 @@ const WARNING_MS = 5 * 60_000;
 /** One per node. */
 export class ReaderGuard {
   readonly #deps: ReaderGuardDeps;
-  /** The level that the disk must keep, by reader. */
+  /** For each reader, the disk watermark at which it is aborted. */
   readonly #levels = new WeakMap<OpenReader, SpaceLevel>();
   /** The size of the log's writes so far: when the present period began, and at the last measurement. */
   #period = { sinceMs: 0, fromBytes: 0, bytesBefore: 0 };
@@ -91,7 +93,7 @@ export class ReaderGuard {
     return Math.max(bytes, bytesBefore);
   }
 
-  /** It asks every store, so the result serves for a while. */
+  /** Cached, because it asks every store. */
   #unusedBytes(nowMs: number): number {
     if (nowMs - this.#unused.atMs >= RECENT_MS) this.#unused = { atMs: nowMs, bytes: this.#deps.storage.unusedBytes() };
     return this.#unused.bytes;

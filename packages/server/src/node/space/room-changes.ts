@@ -1,13 +1,16 @@
 /**
- * Tells leaders when the room of this node changes. They ask less and less often while the answers stay the same
- * (`cluster/health/voter-space.ts`, `compaction/history-keeper.ts`), and this ends their pauses. So does what a leader
- * sees itself: a node that comes or goes, whose disk hangs, or that the registry shows as full.
+ * Leaders poll other nodes for their free space, with exponential backoff while the answers stay the same
+ * (`cluster/health/voter-space.ts`, `compaction/history-keeper.ts`). A disk could fill up between two polls. So this
+ * file adds push notifications: a node whose state changes calls its leaders, which reset their backoff and poll again.
+ * A leader also resets it for what it sees itself: a node that comes or goes, whose disk hangs, or that the registry
+ * shows as full.
  *
- * For example, a leader waits for a dead node before it compacts, and asks the follower every 32 seconds. The history
- * that piles up there takes half of the room that was left. The follower calls, the leader asks, and the dead node
- * gives way.
+ * For example, a dead node blocks a compaction, and the leader polls the remaining follower every 32 seconds. The
+ * history that piles up there takes half of the room that was left. The follower notifies the leader, which polls it at
+ * once, and then compacts without waiting for the dead node.
  *
- * A node that has room calls nobody. If all tries fail, the leader learns of the change with its next question.
+ * A node that always has room calls nobody. If all tries to notify fail, the leader learns of the change at its next
+ * poll.
  */
 import type { PeersPart } from '../../cluster/cluster-parts.js';
 import { roomCall } from '../../membership/calls/call-table.js';

@@ -1,6 +1,23 @@
 /**
- * Keeps a node alive while its disk or memory fills up. A follower cannot refuse what its leader has committed, and a
- * shard without a majority cannot even delete. So puts must stop, or go past this node, while there is still room.
+ * A node whose disk or memory fills up must not crash. But a follower cannot refuse what its leader has committed, and
+ * a shard without a majority cannot even delete. So puts must stop, or go past this node, while there is still room.
+ *
+ * This file acts on disk and memory watermarks. At the first, it marks the node as full in the registry, the cluster's
+ * metadata. At the next, it *pauses* follower replicas: they accept no more Raft entries. With hysteresis: the mark
+ * goes only when the node is well clear of the first watermark, so that replicas do not move back and forth.
+ *
+ * For example, one of three disks falls below `diskReserveBytes`. Its node tells the registry, so that leaderships,
+ * votes and replicas go to other nodes. At half of the reserve it pauses the replicas that are left, and the other two
+ * go on.
+ *
+ * Invariant: a replica takes nothing only while its shard can do without it. The system shard never pauses: it is
+ * small, and all this depends on it.
+ *
+ * A paused replica resumes when its shard needs it for a working majority, and the leader then refuses puts. That is so
+ * when another voter is disconnected, full or corrupt, but not when it is only slow. The replica catches up until an
+ * eighth of the reserve is left, and keeps that for deletes.
+ *
+ * In this folder, *room* is free disk space or memory. These files work together:
  *
  * | who | does what |
  * |---|---|
@@ -13,19 +30,9 @@
  * | `shard/intake.ts` | refuses entries on a follower |
  * | `own-room.ts` | tells the planner how full the node is |
  * | `incoming-copies.ts` | refuses snapshots |
- * | `history-room.ts` | tells leaders when compactions can wait no longer |
- * | `room-changes.ts` | ends the pauses between their questions |
+ * | `history-room.ts` | tells leaders when a blocked compaction is about to fill the node |
+ * | `room-changes.ts` | notifies leaders when that, or the free space, changes |
  * | `reader-guard.ts` | ends snapshots and backups whose readers would fill the disk |
- *
- * For example, one of three disks falls below `diskReserveBytes`. Its node tells the registry, so that leaderships, votes
- * and replicas go to other nodes. At half of the reserve it pauses the replicas that are left, and the other two go on.
- *
- * Invariant: a replica takes nothing only while its shard can do without it. The system shard never pauses: it is small,
- * and all this depends on it.
- *
- * A paused replica resumes when its shard needs it for a working majority, and the leader then refuses puts. That is so
- * when another voter is disconnected, full or corrupt, but not when it is only slow. The replica catches up until an
- * eighth of the reserve is left, and keeps that for deletes.
  */
 import { brokenLinksOf, faultOf, type Reports } from '../../cluster/keyspaces/keyspace-view.js';
 import { survivalOf, type VoterFault } from '../../cluster/health/survival.js';
@@ -76,10 +83,10 @@ export class SpaceGuard {
   readonly #space: FreeSpace;
   readonly #readers: ReaderGuard;
   readonly #room: OwnRoom;
-  /** Replicas that were paused since the node became full. Each has the free disk space from when it was last spare. */
+  /** Replicas that were paused since the node became full. Each has the free disk space at its last paused tick. */
   readonly #behind = new Map<Replica, number>();
   #fullSinceMs: number | undefined;
-  /** What the node's row says, or is about to say. */
+  /** Whether the node's row in the registry marks it as full, or is about to. */
   #isShort = false;
   #knowsFullNode = false;
   #wasMemoryFull = false;
@@ -101,7 +108,7 @@ export class SpaceGuard {
     return this.#deps.storage.nodeLog.isNoSpace || this.copies.lacksDiskSpace || this.#room.holdsUpRepair;
   }
 
-  /** As of the last tick; it may be this one. */
+  /** Whether the registry marked any node as full at the last tick, including this node. */
   get knowsFullNode(): boolean {
     return this.#knowsFullNode;
   }
@@ -141,7 +148,7 @@ export class SpaceGuard {
     return { isShortOfSpace: this.#isShort || undefined, noRoomFor, room: this.#room.of(row) };
   }
 
-  /** @param holderAdvice if the room is taken by history whose compaction waits */
+  /** @param holderAdvice what to do about the blocker, if a blocked compaction is what takes the room */
   warnings(holderAdvice: string | undefined): readonly Warning[] {
     const warnings = [...this.copies.warnings(), ...this.#readers.warnings()];
     const paused = [...this.#deps.loop.all].filter(({ isPaused }) => isPaused).length;
@@ -180,7 +187,7 @@ export class SpaceGuard {
     this.#askLeaders(behind).catch(lifecycle.fail);
   }
 
-  /** If the leaders' copies fit, but the missed puts before their deletes do not, only snapshots help. */
+  /** If the leaders' state fits but replaying the log does not, because puts precede the deletes, asks for snapshots. */
   async #askLeaders(behind: readonly Replica[]): Promise<void> {
     const hasTried = this.#wouldFit;
     this.#wouldFit = await fitWhenCaughtUp(this.#deps, behind);
@@ -202,7 +209,7 @@ export class SpaceGuard {
       this.#behind.set(replica, bytes);
       return 'nothing';
     }
-    // It may have missed more than fits. It can always try with half of the disk space that was left.
+    // A replica may have missed more than fits. To catch up, it may always use half of the space left at its pause.
     const isDiskUsedUp = isNoSpace && this.#space.isBelow('last') && bytes < (this.#behind.get(replica) ?? 0) / 2;
     const mayGrow = this.#wouldFit && budget.grownBytes < CATCH_UP_SHARE * budget.plan.data;
     return isDiskUsedUp || (budget.roomBelow('last') < 0 && !mayGrow) ? 'essential' : 'everything';
@@ -217,7 +224,7 @@ export class SpaceGuard {
     const { corrupt = [], keyspace = '' } = placement.shards.get(shard) ?? {};
     const others = [...voters, ...votersOutgoing].filter((id) => id !== raw.id);
     // A survey may be seconds old, so this node's own connections say who is away, and the registry who is full.
-    // It asks every node, so a learner makes none: in a large cluster, a full node soon has only such replicas.
+    // A survey asks every node, so learners skip it: in a large cluster, a full node soon has only learners.
     const isVoter = others.length < voters.length + votersOutgoing.length;
     const surveyed = isVoter ? recentHealth.get(ASK_VOTERS_MS)?.reports : undefined;
     const present = others.filter((id) => ports.transport?.isConnected(id));

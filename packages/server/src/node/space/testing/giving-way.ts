@@ -1,4 +1,4 @@
-/** What the tests of readers do in `default`, and again in a sharded keyspace. */
+/** Tests of readers that block a compaction, shared by `default` and a sharded keyspace. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Listing } from '../../../service/kv-service.js';
