@@ -1,10 +1,16 @@
 /**
- * Before a compaction, every node with a replica is asked for the highest revision that may be compacted. Each node makes its watches
- * report their position to their readers, and returns the first revision that a reader still needs. So a reader that
- * loses its node can resume on another one.
+ * A compaction deletes old MVCC versions, which a watch or a paged list on any node may still need. This file finds the
+ * low watermark, or safe point, of a shard: it asks every node with a replica for the oldest revision that its readers
+ * need, and takes the minimum. Each node first makes its watches report their position to their clients, so that a
+ * client that loses its node can resume on another one. A node that does not answer blocks automatic compactions for up
+ * to five minutes, because its clients may be moving.
  *
- * History piles up while the compaction waits. If a node says that it is about to run out of room for that, or writes
- * are refused, the compaction waits only for readers that advance. Idle readers and silent nodes *give way*.
+ * History piles up while a compaction is blocked. If a node is about to run out of room for that, or writes are
+ * refused, the compaction waits only for readers that advance. Idle readers and silent nodes *give way*: they are
+ * overridden, and their reads may fail with `COMPACTED`.
+ *
+ * For example, the leader wants to compact to revision 900, and a watch on node 2 still needs 700. So it may compact to
+ * 700. If that watch is idle and node 3 reports that its disk is filling up, it may compact to 900.
  */
 import type { Clock } from '../env/env.js';
 import type { ClusterMember } from '../membership/cluster-service.js';

@@ -1,6 +1,8 @@
 /**
- * Reads the sizes of a shard at the revisions before its state machine was opened. The stored history has them: each
- * record names the one that it has replaced. So they are known after a crash, a snapshot, a split or an upgrade.
+ * To compact the MVCC history down to a size, `history-keeper.ts` needs the shard's sizes at past revisions. Those
+ * samples (`history-samples.ts`) are only in memory, so they are missing after a restart, a snapshot or a split. This
+ * file backfills them by a scan of the stored history, in which each record names the one that it has replaced. The
+ * scan runs in slices, so that it does not block the event loop.
  *
  * For example, a shard is opened at revision 9 with 500 live bytes. That revision has replaced a record of 100 bytes by
  * one of 30. So revision 8 had 570 live bytes, and 100 superseded bytes less.
@@ -22,7 +24,7 @@ const SAMPLES_MAX = 2_048;
 export function* earlierSamples(machine: StateMachine, first: Sample): Generator<void, Sample[]> {
   const until = { main: first.revision + 1, sub: 0 };
   let samples: Sample[] = [];
-  // Sizes count from 0 at first. `first` then gives their level.
+  // The scan sums up changes from 0. At the end, the sums are shifted so that they arrive at the sizes of `first`.
   const now = { ...first, liveBytes: 0, supersededBytes: 0 };
   const visit = (revision: number, liveBytes: number, supersededBytes: number): void => {
     if (revision !== now.revision) samples.push({ ...now });

@@ -1,13 +1,20 @@
 /**
- * Compacts the history of a keyspace according to the cluster's settings, while this node leads the keyspace.
- * Compactions go through the log, so that all replicas compact to the same revision. Without writes, nothing happens.
+ * Each write keeps the key's old version (MVCC), so this *history* grows without end unless it is compacted. This file
+ * is the policy for automatic compaction, like etcd's auto-compaction or the MVCC garbage collection of CockroachDB.
+ * Once a second, a shard's leader picks a revision, and proposes a compaction through Raft, so that all replicas
+ * compact to the same one. These decide the revision:
  *
- * A cache replaces its data all the time, so its history has a small size limit, whatever the settings say.
+ * - Age and size, by the cluster's settings. A cache replaces its data all the time, so its history has a small size
+ *   limit, whatever the settings say.
+ * - A lack of disk or memory (`shortage.ts`): the oldest history then goes early.
+ * - A disk that the history is about to fill. The voter with that disk halves it, also as a follower: a full node would
+ *   refuse the writes of all its keyspaces, and delete all their history.
  *
- * Shortly before a history fills a disk, the voter with that disk halves it, also as a follower: a full node would refuse
- * the writes of all its keyspaces, and delete all their history.
+ * For example, with `history` set to an hour, the leader compacts about every six minutes, to the revision that was the
+ * newest an hour ago (`history-samples.ts`). Without writes, nothing happens.
  *
- * While a compaction has to wait, the leader asks the other nodes half as often each time, unless one lacks room.
+ * Watches and lists that still need old revisions can block a compaction (`compaction-calls.ts`). The leader then polls
+ * the other nodes with exponential backoff, unless one lacks room.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
@@ -38,12 +45,13 @@ export interface HistoryKeeperDeps {
   readonly hasEtcdClients: () => boolean;
   /** How far a compaction to `revision` may go now. */
   readonly compactable: (revision: number) => Promise<Compactable>;
-  /** Takes the history before `revision` from this node's lists. */
+  /** Makes this node's open lists stop pinning the history before `revision`. */
   readonly releaseBelow: (revision: number) => void;
 }
 
+/** The history may always be this many times as large as the live keys, whatever the setting for its size. */
 export const HISTORY_PER_LIVE_BYTE = 4;
-/** The same for the most live bytes within the history, so that a large delete does not remove its own history. */
+/** The same for the peak size of the live keys, so that a large delete does not remove its own history. */
 const HISTORY_PER_PEAK_BYTE = 2;
 /** Compactions within one retention period. */
 const COMPACTIONS_PER_PERIOD = 10;
@@ -69,7 +77,7 @@ export class HistoryKeeper {
   #unread: Generator<void, Sample[]> | undefined;
   #nextSlice: Timer | undefined;
   #nextMs = 0;
-  /** Doubles while a shortage lasts: the oldest history may free little. */
+  /** Multiplies the share to compact. It doubles while a shortage lasts, as the oldest history may free little. */
   #factor = 1;
   /** The revisions that were given up for room since the last line in the log. */
   #lost: { readonly fromRevision: number; readonly toRevision: number } | undefined;
@@ -77,7 +85,7 @@ export class HistoryKeeper {
   #isCompacting = false;
   /** The last compaction could not go as far as it wanted. */
   #hasWaited = false;
-  /** The others are asked in each round whose number is a multiple of this. So shards that wait ask together. */
+  /** The backoff: other nodes are asked in rounds that are a multiple of this, so blocked shards ask together. */
   #roundsPerQuestion = 1;
   #round = 0;
 
@@ -91,7 +99,7 @@ export class HistoryKeeper {
     this.#look();
   }
 
-  /** The next question may get another answer. */
+  /** Resets the backoff, because the other nodes may now answer differently. */
   endPause(): void {
     this.#roundsPerQuestion = 1;
   }
@@ -127,7 +135,7 @@ export class HistoryKeeper {
     const forDisk = this.#targetForDisk(machine, kept);
     if (!isLeader() && forDisk === 0) return;
     const usual = this.#target(machine, kept);
-    // After a wait, the shortage may be one of history that the settings do not keep anyway. So that goes first.
+    // After a blocked compaction, deleting what the settings no longer keep may end the shortage. So that goes first.
     const isUsualFirst = this.#hasWaited && usual > compactRevision;
     const target = isUsualFirst ? usual : Math.max(usual, forDisk, isLeader() ? this.#targetForRoom(machine) : 0);
     const least = evicts ? Math.min(target, this.#samples.newestAt(clock.nowMs() - CACHE_HELD_MS_MAX)) : 0;
@@ -146,7 +154,7 @@ export class HistoryKeeper {
     });
   }
 
-  /** The oldest history goes first. */
+  /** The revision to compact to for lack of disk or memory; 0 for none. The oldest history goes first. */
   #targetForRoom(machine: StateMachine): number {
     const { compactRevision, currentRevision, isCompacting } = machine;
     const share = this.#deps.shareToCompact(machine);
@@ -158,7 +166,10 @@ export class HistoryKeeper {
     return machine.gapEndAt(revision) ?? revision;
   }
 
-  /** It leaves what the setting for the size allows in any case, and the history of a large delete. */
+  /**
+   * The revision that halves a history which is about to fill the disk; 0 for none. It keeps at least what the setting
+   * for the size allows, and the history of a large delete.
+   */
   #targetForDisk(machine: StateMachine, { keepBytes }: HistoryLimits): number {
     if (machine.isCompacting || !this.#deps.isFillingDisk(machine)) return 0;
     const { liveBytes, historyBytes } = machine.sizes;
@@ -233,7 +244,7 @@ export class HistoryKeeper {
     this.#isCompacting = true;
     try {
       const hadEtcdClients = hasEtcdClients();
-      // A pause that is ended while the question runs stays ended.
+      // Doubled before the question, so that an `endPause` while it runs is not lost.
       this.#roundsPerQuestion = Math.min(2 * this.#roundsPerQuestion, ASK_MS_MAX / HISTORY_POLL_MS);
       const { revision: allowed, isUrgent } = await compactable(target);
       const revision = Math.max(least, allowed);

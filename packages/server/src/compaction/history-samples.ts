@@ -1,7 +1,13 @@
 /**
- * Remembers which revision was the newest at which time, as a few samples timed by this replica's own clock. So clocks
- * of different nodes are never compared, and a new leader can use the samples that it made as a follower. After a
- * restart, history may be kept longer, never shorter. Pure.
+ * The settings limit the MVCC history by age and by size, but a compaction needs a revision. This file translates: it
+ * keeps a short time series of the newest revision and the sizes at that time. Beyond 128 samples it downsamples, by
+ * dropping every second one. Pure.
+ *
+ * For example, the samples say that revision 400 was the newest at 10:00, and 900 at 10:05. To keep an hour of history
+ * at 11:03, `newestAt` gives revision 400.
+ *
+ * The times are from this replica's own clock. So clocks of different nodes are never compared, and a new leader can
+ * use the samples that it made as a follower. After a restart, history may be kept longer, never shorter.
  */
 
 export interface Sample {
@@ -50,7 +56,7 @@ export class HistorySamples {
     this.#samples = this.#samples.flatMap((each, at, all) => (at % 2 === 0 ? merged(each, all[at + 1]) : []));
   }
 
-  /** Of the history that the samples cover. */
+  /** The peak size of the live keys within the history that the samples cover. */
   get liveBytesMax(): number {
     return Math.max(0, ...this.earlier.concat(this.#samples).map(({ liveBytes }) => liveBytes));
   }
@@ -78,7 +84,7 @@ export class HistorySamples {
   }
 }
 
-/** A sample that also stands for the next one. */
+/** Merges two neighbours into the first, which keeps the higher peak of live bytes. */
 export function merged(sample: Sample, next = sample): Sample {
   return { ...sample, liveBytes: Math.max(sample.liveBytes, next.liveBytes) };
 }

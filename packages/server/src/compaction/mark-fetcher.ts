@@ -1,6 +1,11 @@
 /**
- * A replica that got its state as a snapshot has not seen when the revisions in it were written. It asks the other
- * members for their time marks, so that these outlast any number of moves.
+ * A read at a past time needs an index from time to revision: the *time marks* (`shard/time/time-marks.ts`). A replica
+ * makes them as it applies the log, so one that got its state as a snapshot has a gap. This file backfills the gap from
+ * the shard's other voters, so that the marks outlast any number of moves. It is best effort: a node that does not
+ * answer is asked three more times, with backoff.
+ *
+ * For example, a shard moves to node 4 at noon. Node 4 fetches the marks of the other voters and merges them. It can
+ * then tell which revision was the newest at 11:30.
  */
 import type { PeersPart } from '../cluster/cluster-parts.js';
 import type { Clock, Timer } from '../env/env.js';

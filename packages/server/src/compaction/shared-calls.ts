@@ -1,9 +1,11 @@
 /**
- * The questions before compactions, between two nodes. The shards of a node ask at the same moment, so their questions
- * travel in one call, and each node has one such call to another at a time. That leaves room for the calls of `health`.
+ * Before a compaction, a shard's leader asks the other nodes which revisions their readers still need
+ * (`compaction-calls.ts`). With hundreds of shards, a call for each would crowd out other calls between nodes, such as
+ * those of `health`. So this file batches the questions (request coalescing): those for the same node travel in one
+ * call, and only one such call to each node is in flight. `shareCalls` sends them, and `answerCompaction` answers.
  *
- * The first question has the fields that older versions know. They answer only that one, and then get a few calls
- * at a time.
+ * For example, a node leads 200 shards that all ask in the same tick. Each other node gets one call with up to 200
+ * questions. Questions that come up meanwhile go with the next call.
  */
 import type { PeersPart } from '../cluster/cluster-parts.js';
 import type { Clock } from '../env/env.js';

@@ -1,12 +1,16 @@
 /**
- * When a node lacks room because of its history, and how much of that is given up for lack of memory. It may be the only
- * copy of deleted keys, so only where that helps. Pure.
+ * When disk or memory runs short, compacting the MVCC history early can free some. But the history may be the only copy
+ * of deleted keys, so it should go only where that helps. This file has the two formulas for that: how much history to
+ * give up under memory pressure, and the threshold at which a blocked compaction stops waiting. Pure.
+ *
+ * For example, a node must free 20 MiB of memory, and history takes 100 MiB. Then the oldest 30 % of it go: 20 % for
+ * what is missing, and 10 % as a margin. A replica whose history takes no memory keeps all of it.
  */
 import type { MemoryShortage } from '../shard/node-budget.js';
 
-/** The least part of a replica's memory that is worth its history. */
+/** History that takes more than this share of a replica's memory is always worth compacting in a shortage. */
 const WORTHWHILE_SHARE = 0.1;
-/** Goes beyond what is missing, so that the shortage does not return at once. */
+/** This share is compacted on top of what is missing, so that the shortage does not return at once. */
 const SPARE_SHARE = 0.1;
 
 /**

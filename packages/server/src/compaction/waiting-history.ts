@@ -1,6 +1,11 @@
 /**
- * How much history a replica has gained since its leader first asked for a compaction that has not happened yet. That is
- * what the wait costs this node; the history that the settings keep is no part of it. Pure.
+ * While a watch, a list or a dead node blocks a compaction, old MVCC versions pile up on every replica. This file
+ * measures that backlog for one replica: how much its history has grown since the leader first asked about the
+ * compaction. The history that the settings keep anyway does not count. `node/space/history-room.ts` adds up the
+ * backlogs to decide whether the node can afford to wait. Pure.
+ *
+ * For example, the history has 40 MiB when the leader first asks, and a watch blocks the compaction. When it has 100
+ * MiB, `bytes` is 60 MiB. It returns to 0 once the compaction is done, or the leader has not asked for about a minute.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { CompactionQuestion, Blocker } from '../membership/history-holds.js';
@@ -21,7 +26,7 @@ export class WaitingHistory {
     return this.#last !== undefined;
   }
 
-  /** Whom the compaction waits for, by the leader's last question. */
+  /** What blocks the compaction, as the leader said in its last question. */
   get holder(): Blocker | undefined {
     return this.#last?.waitsFor;
   }
