@@ -1,5 +1,5 @@
 // Names must be imported from the file that declares them. Only the entry points of packages may re-export:
-// src/index.ts, src/embedded/index.ts for the package `kvorum`, and the packages with old names.
+// src/index.ts, and the server's embedded/index.ts and public.ts for the package `kvorum`.
 import { importsOf, isCode } from '../lib/source.mjs';
 
 export const title = 'barrels';
@@ -7,9 +7,7 @@ export const title = 'barrels';
 /** Findings over `{ path, text }` files. */
 export function check(files) {
   return files
-    .filter(
-      (file) => isCode(file.path) && !/^(packages\/[^/]+\/src\/(embedded\/)?index\.ts$|deploy\/npm\/)/.test(file.path),
-    )
+    .filter((file) => isCode(file.path) && !/^packages\/[^/]+\/src\/((embedded\/)?index|public)\.ts$/.test(file.path))
     .flatMap((file) =>
       importsOf(file)
         .filter(({ reexport }) => reexport)

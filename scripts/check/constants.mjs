@@ -11,7 +11,7 @@ export const title = 'names of constants';
 
 /** Findings over `{ path, text }` files. */
 export function check(files) {
-  const indexes = files.filter(({ path }) => path.endsWith('/index.ts'));
+  const indexes = files.filter(({ path }) => /\/(index|public)\.ts$/.test(path));
   const published = new Set(indexes.flatMap(exportedNames));
   return files
     .filter(({ path }) => SOURCE.test(path))

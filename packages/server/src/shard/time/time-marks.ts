@@ -36,8 +36,8 @@ export class TimeMarks {
     this.#historyId = state.historyId;
     this.#compactRevision = state.compactRevision;
     this.#revision = state.currentRevision;
-    // Entries that change no key move the key time, too. So a later start could not tell since when the revision is the
-    // newest, unless it is the first one.
+    // The stored key time may be later than the write of the current revision, because entries without a write advance
+    // it, too. Only for revision 1, the empty store, is the start known: time 0.
     const isFirst = state.currentRevision === 1;
     this.#fromMs = isFirst ? 0 : state.keyTimeMs;
     this.#stored = stored;
