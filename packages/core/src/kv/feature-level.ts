@@ -19,6 +19,9 @@ import { FeatureLevelError } from './errors.js';
 /** The level of a new shard. */
 export const FEATURE_LEVEL_MIN = 1;
 
+/** The level of 0.6.0, the oldest node that can connect. So a leader raises its shard to it without asking anybody. */
+export const BASE_LEVEL = 7;
+
 /** The newest level that this version supports. */
 export const FEATURE_LEVEL_MAX = 8;
 

@@ -11,13 +11,14 @@ import { describe, test, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
-import { FEATURE_LEVEL_MAX, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { waitFor } from '@kvorum/grpc/internal/node/testing/wait-for.js';
 import type { KvorumError } from '@kvorum/protocol';
-import type { Env } from '../env/env.js';
+import type { Env, Log } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
+import { messagesOf } from '../testing/warnings.js';
 import { executeOf, type Server } from '../node/server.js';
 import { type StartOptions, startServer } from '../node/start.js';
 import { restoreBackup } from '../recovery/restore.js';
@@ -28,6 +29,7 @@ import { readSignInToken } from '../rights/tokens.js';
 import { defaultShardOf } from '../testing/cluster.js';
 import { fixturesUrl, readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
+import { HandWorked } from '../transport/testing/by-hand.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType } from '../transport/frame.js';
 import { decodeHello, encodeHello } from '../transport/handshake-codec.js';
@@ -102,6 +104,37 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       assert.deepEqual(Buffer.from(encodeHello(hello)), expected);
       assert.equal(Buffer.from(encodeFrame(FrameType.hello, body)).toString('hex'), fixture.hello);
     });
+
+    if (fixture.featureLevel < BASE_LEVEL) {
+      test('two nodes reach the base level without the third, and refuse it while it is old', async (t) => {
+        const root = await temporaryDirectory();
+        await unpackFiles(root, fixture.files);
+        const lines: string[] = [];
+        const warn = (...line: unknown[]) => void lines.push(JSON.stringify(line));
+        const log: Log = { ...silentLog, warn, child: () => log };
+        const network = newNetwork();
+        const nodes = await startCluster(t, root, fixture, { ids: [2, 3], network, log });
+        const hasLevel = (node: Server) => defaultShardOf(node).featureLevel === BASE_LEVEL;
+        await waitFor(() => nodes.every(hasLevel) || undefined, 'the base level', { timeoutMs: WAIT_MS });
+        for (const node of nodes) await requireData(node, fixture);
+
+        const old = network.host('10.0.0.1');
+        const listener = await old.listen({ host: '10.0.0.1', port: 2380 }, (connection) => connection.destroy());
+        t.after(() => listener.close());
+        new HandWorked(await old.connect({ host: '10.0.0.2', port: 2380 }, 1000)).write(fixture.hello);
+        const isRefusal = (line: string) => /node 1 \(kvorum 0\.[1-5]\.0\) is too old: .* Upgrade node 1 /.test(line);
+        await waitFor(() => lines.find(isRefusal), 'the refusal in the log', { timeoutMs: WAIT_MS });
+        for (const node of nodes) {
+          const health = await node.cluster.health();
+          assert.match(
+            messagesOf(health, 'NODE_TOO_OLD'),
+            /^node 1 .* is too old .*: upgrade node 1; it keeps its data$/,
+          );
+          for (const code of ['LINK_BROKEN', 'NODE_DOWN', 'NODE_UNREACHABLE'] as const)
+            assert.equal(messagesOf(health, code), '');
+        }
+      });
+    }
 
     test('the data directories are complete, also after the upgrade and a restart', async (t) => {
       const root = await temporaryDirectory();
@@ -196,17 +229,25 @@ async function start(options: StartOptions, env: Env): Promise<Server> {
   return node;
 }
 
-async function startCluster(t: TestContext, root: string, fixture: Fixture): Promise<Server[]> {
-  const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
+function newNetwork(): MemoryNetwork {
+  return new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
+}
+
+async function startCluster(
+  t: TestContext,
+  root: string,
+  fixture: Fixture,
+  { ids = [1, 2, 3], network = newNetwork(), log = silentLog } = {},
+): Promise<Server[]> {
   const startOne = async (id: number): Promise<Server> => {
     const host = `10.0.0.${id}`;
     const own = { dataDir: join(root, `${id}`), peerAddress: `${host}:2380`, gossipAddress: `${host}:7946` };
-    const env = { ...envAfter(fixture), network: network.host(host) };
+    const env = { ...envAfter(fixture), log, network: network.host(host) };
     const node = await start({ ...common, ...own, gossipPreset: 'local' }, env);
     t.after(() => node.close());
     return node;
   };
-  return Promise.all([1, 2, 3].map(startOne));
+  return Promise.all(ids.map(startOne));
 }
 
 /** Every version of every key, and the results that sessions remember. Changes nothing. */

@@ -51,6 +51,7 @@ export const warningTable = {
     'Two running nodes have no connection to each other.',
     '[Repair the network](operations.md#13-a-link-is-broken) between their peer ports.',
   ],
+  NODE_TOO_OLD: ['A node is refused, because its version is too old.', '[Upgrade it](upgrading.md).'],
   NODE_GONE: [
     'Another node runs at the address of a member.',
     '[Remove the old member](operations.md#3-a-node-is-gone), unless the cluster does.',

@@ -47,6 +47,7 @@ export class LastingFaults {
       nodeId,
       brokenMs: ports.transport?.isConnected(nodeId) ? undefined : this.unconnectedMs(nodeId),
       obstacle: ports.transport?.obstacleTo(nodeId),
+      isTooOld: ports.transport?.isTooOld(nodeId) || undefined,
     }));
     const isLogHung = this.#ageMs(storage.nodeLog.syncStartedMs) >= LOG_HUNG_MS;
     return { links, isLogHung, isStoreHung: this.#ageMs(storage.gate.commitStartedMs) >= STORE_HUNG_MS };

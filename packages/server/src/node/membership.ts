@@ -128,7 +128,7 @@ export class NodeMembership {
       );
     const { mayRejoin } = deps;
     this.removalWatch = new RemovalWatch(
-      { env, data, loop, directory, registry, ask, named, fail, mayRejoin, protocolOf: (id) => this.protocolOf(id) },
+      { env, data, loop, directory, registry, ask, named, fail, mayRejoin },
       { deadNodeGraceMs },
     );
     if (gossip !== undefined && restored !== undefined && data.firstVoters.length <= 1) {

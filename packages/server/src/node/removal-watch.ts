@@ -19,7 +19,6 @@ import type { CorruptionGuard } from '../shard/state-comparison/corruption-guard
 import { isKeptFolder } from '../storage/directory/kept-data.js';
 import type { OldData } from '../storage/directory/old-data.js';
 import { isOutvoted } from '../storage/stores/corruption-mark.js';
-import { ONE_FORMAT_PROTOCOL } from '../transport/handshake-codec.js';
 
 type RemovalReason = RemovedRow['why'];
 
@@ -32,8 +31,6 @@ export interface RemovalWatchDeps {
   readonly ask: AskPeer;
   /** Nodes at the cluster addresses in the options. */
   readonly named: () => Promise<readonly GossipMeta[]>;
-  /** The newest protocol that a node supports; undefined while it is not connected. */
-  readonly protocolOf: (nodeId: number) => number | undefined;
   /** Whether the cluster can do without this node's replicas now (`next-to-rejoin.ts`); undefined while they open. */
   readonly mayRejoin: (isOutvoted: boolean) => Promise<boolean | undefined>;
   readonly fail: (error: unknown) => void;
@@ -202,16 +199,14 @@ export class RemovalWatch {
    * it.
    */
   async #updateDirectory(): Promise<void> {
-    const { data, directory, env, protocolOf } = this.#deps;
+    const { data, directory, env } = this.#deps;
     if (this.#isUpdating || !directory.hasRegistry) return;
     this.#isUpdating = true;
-    const others = [...directory.peers().keys()];
+    const hasOthers = directory.peers().size > 0;
     try {
       await directory.saved();
-      if (others.length > 0) await data.directory.expectOthers();
-      // A node that is away may come back with an older version.
-      const isOneFormat = [data.nodeId, ...others].every((nodeId) => (protocolOf(nodeId) ?? 0) >= ONE_FORMAT_PROTOCOL);
-      if (isOneFormat) await data.directory.forgetIntroductions();
+      if (hasOthers) await data.directory.expectOthers();
+      await data.directory.forgetIntroductions();
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       if (!this.#hasLoggedFullDisk) {

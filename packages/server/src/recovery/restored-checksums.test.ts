@@ -5,38 +5,30 @@ import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { hasChecksums, verifyContent, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
-import { featureLevelOf } from '../transport/feature-protocols.js';
 
-for (const [protocolMax, level, expected] of [
-  [5, 4, false],
-  [6, 5, true],
-] as const) {
-  test(`beside a node of level ${level}, restored records have ${expected ? '' : 'no '}checksums, and replicas are equal`, async (t) => {
-    assert.equal(featureLevelOf(protocolMax), level);
-    const cluster = new PlacedCluster();
-    t.after(() => cluster.end());
-    cluster.machine(3).protocolMax = protocolMax;
-    await cluster.start();
-    await cluster.create('orders', 3);
-    const node = cluster.node(1);
-    const [kv, key] = [node.keyspace('orders'), Buffer.from('key')];
-    await cluster.drive(kv.put(key, key));
-    await cluster.drive(kv.delete(key));
-    await cluster.drive(kv.put(key, key, { ttlMs: 600_000 }));
-    const backup = await cluster.drive(node.kv.backup().then(({ chunks }) => buffer(chunks)));
-    const given = Buffer.from(backup);
-    await cluster.drive(node.cluster.keyspaces.drop('orders'));
-    const { shard } = await cluster.drive(node.restoreKeyspace('orders', Readable.from([given])));
-    await cluster.settle(shard, 3);
-    assert.deepEqual(given, backup);
-    for (const id of cluster.ids) {
-      const found: boolean[] = [];
-      cluster.replica(id, shard)?.state.store.store.scan(2, 0, (main, sub, record) => {
-        verifyOutline(main, sub, record);
-        verifyContent(main, sub, record);
-        return found.push(hasChecksums(record)) < 3;
-      });
-      assert.deepEqual(found, [expected, expected, expected]);
-    }
-  });
-}
+test('restored records have checksums, and replicas are equal', async (t) => {
+  const cluster = new PlacedCluster();
+  t.after(() => cluster.end());
+  await cluster.start();
+  await cluster.create('orders', 3);
+  const node = cluster.node(1);
+  const [kv, key] = [node.keyspace('orders'), Buffer.from('key')];
+  await cluster.drive(kv.put(key, key));
+  await cluster.drive(kv.delete(key));
+  await cluster.drive(kv.put(key, key, { ttlMs: 600_000 }));
+  const backup = await cluster.drive(node.kv.backup().then(({ chunks }) => buffer(chunks)));
+  const given = Buffer.from(backup);
+  await cluster.drive(node.cluster.keyspaces.drop('orders'));
+  const { shard } = await cluster.drive(node.restoreKeyspace('orders', Readable.from([given])));
+  await cluster.settle(shard, 3);
+  assert.deepEqual(given, backup);
+  for (const id of cluster.ids) {
+    const found: boolean[] = [];
+    cluster.replica(id, shard)?.state.store.store.scan(2, 0, (main, sub, record) => {
+      verifyOutline(main, sub, record);
+      verifyContent(main, sub, record);
+      return found.push(hasChecksums(record)) < 3;
+    });
+    assert.deepEqual(found, [true, true, true]);
+  }
+});

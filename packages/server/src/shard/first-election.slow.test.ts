@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { below } from '../env/testing/seeded-random.js';
 import { DiskCluster, type DiskClusterOptions } from '../node/replicas/testing/disk-cluster.js';
+import { FirstElection } from './first-election.js';
 import { assertNothingLost, testNewestWins, testOneHolder, TICK_MS, timeOf } from './testing/older-disks.js';
 
 for (const seed of [2, 3])
@@ -48,14 +49,16 @@ async function measure(t: TestContext, options: DiskClusterOptions) {
 
 for (const shards of [1, 16]) {
   test(`with ${shards} shards, restarts and failovers take no longer than without the question`, async (t) => {
-    const before = await measure(t, { shards, oldNodes: [1, 2, 3] });
-    for (const oldNodes of [[], [2], [1, 3]]) {
-      const now = await measure(t, { shards, oldNodes });
-      const shown = JSON.stringify({ oldNodes, before, now });
-      // Followers and old nodes draw their delays from a range of two ticks.
-      const chanceMs = 2 * DEFAULT_TIMES.heartbeatMs;
-      assert.ok(now.restartMs <= before.restartMs + (oldNodes.length > 1 ? chanceMs : 0), shown);
-      assert.ok(now.failoverMs <= before.failoverMs + chanceMs, shown);
-    }
+    const now = await measure(t, { shards });
+    // Without the question, every replica begins like one that was not restarted.
+    t.mock.method(FirstElection.prototype, 'ask', function (this: FirstElection) {
+      this.end();
+    });
+    const before = await measure(t, { shards });
+    const shown = JSON.stringify({ before, now });
+    // Followers draw their delays from a range of two ticks.
+    const chanceMs = 2 * DEFAULT_TIMES.heartbeatMs;
+    assert.ok(now.restartMs <= before.restartMs, shown);
+    assert.ok(now.failoverMs <= before.failoverMs + chanceMs, shown);
   });
 }

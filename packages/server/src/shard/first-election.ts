@@ -12,8 +12,7 @@
 import type { Message } from '@kvorum/core/raft/message.js';
 import { NO_NODE } from '@kvorum/core/raft/types.js';
 import type { LogPosition } from '../storage/wal/wal.js';
-import { featureLevelOf } from '../transport/feature-protocols.js';
-import { LOG_END_PROTOCOL, type LogEndMessage } from '../transport/log-end-codec.js';
+import type { LogEndMessage } from '../transport/log-end-codec.js';
 import { isOlder } from './log/log-order.js';
 import type { Replica } from './replica.js';
 import type { ReplicaOptions } from './replica-deps.js';
@@ -25,8 +24,6 @@ const WAIT_TIMEOUTS = 4;
 
 /** The answer of a node that cannot be elected. */
 export const NO_LOG_END: LogPosition = { term: 0, index: 0 };
-
-const LOG_END_LEVEL = featureLevelOf(LOG_END_PROTOCOL);
 
 /** From the start to the first leader. */
 interface Wait {
@@ -52,13 +49,12 @@ export class FirstElection {
   /** @param isRestarted whether the replica continues a log that it found on disk */
   constructor(
     replica: Pick<Replica, 'shard' | 'raw' | 'outbox' | 'role'>,
-    { electionTicks, featureLevelMax }: Pick<ReplicaOptions, 'electionTicks' | 'featureLevelMax'>,
+    { electionTicks }: Pick<ReplicaOptions, 'electionTicks'>,
     isRestarted: boolean,
   ) {
     this.#replica = replica;
     this.#electionTicks = electionTicks;
-    if (isRestarted && featureLevelMax >= LOG_END_LEVEL)
-      this.#wait = { ticks: 0, ends: new Map(), held: new Map(), first: NO_NODE, deferredTicks: 0 };
+    if (isRestarted) this.#wait = { ticks: 0, ends: new Map(), held: new Map(), first: NO_NODE, deferredTicks: 0 };
   }
 
   /** Whether this replica may request pre-votes. */
@@ -165,11 +161,10 @@ export class FirstElection {
     return [...ends].filter(([node]) => voters.includes(node));
   }
 
-  /** The voters whose answer is worth waiting for. Older versions do not know the question. */
+  /** The voters whose answer is worth waiting for. */
   #missing({ ends, ticks }: Wait): readonly number[] {
     if (ticks >= SILENT_TIMEOUTS * this.#electionTicks) return [];
-    const canAnswer = (voter: number) => (this.#replica.outbox.featureLevelOf(voter) ?? LOG_END_LEVEL) >= LOG_END_LEVEL;
-    return this.#others().filter((voter) => !ends.has(voter) && canAnswer(voter));
+    return this.#others().filter((voter) => !ends.has(voter));
   }
 
   /** The other voters, without those whose process has ended. */

@@ -228,12 +228,12 @@ const idle: BasicStatus = {
 };
 
 /** Node 1 leads 1, 2 and 3, with learner 4; all support `ownLevel`. */
-function setup(ownLevel = 3) {
+function setup(ownLevel = 8) {
   const state = {
     isLeader: true,
     term: 4,
     status: idle,
-    machine: { featureLevel: 1, historyId: 0 },
+    machine: { featureLevel: 7, historyId: 5 },
     levels: new Map([2, 3, 4].map((id) => [id, ownLevel])),
     isFull: false,
   };
@@ -275,16 +275,16 @@ test('a level is proposed once when every member supports it, in a separate entr
   const { proposed, raiser } = setup();
   raiser.tick();
   raiser.tick();
-  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(3)]]]);
+  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(8)]]]);
 });
 
 test('nothing is proposed while a member is away, old or about to join, nor by a follower', () => {
   const reasons: readonly ((state: ReturnType<typeof setup>['state']) => void)[] = [
     ({ levels }) => levels.delete(2),
-    ({ levels }) => levels.set(4, 1),
+    ({ levels }) => levels.set(4, 7),
     (state) => (state.status = { ...idle, pendingConfIndex: 10 }),
     (state) => (state.isLeader = false),
-    (state) => (state.machine = { featureLevel: 3, historyId: 0 }),
+    (state) => (state.machine = { featureLevel: 8, historyId: 5 }),
   ];
   for (const change of reasons) {
     const { state, proposed, raiser } = setup();
@@ -294,34 +294,46 @@ test('nothing is proposed while a member is away, old or about to join, nor by a
   }
 });
 
-test('the lowest level counts; a higher one follows when the last member supports it; a new term asks again', () => {
+test('the base level is proposed while members are away, and the next one when they are back', () => {
   const { state, proposed, raiser } = setup();
-  state.levels.set(3, 2);
+  state.machine = { featureLevel: 4, historyId: 5 };
+  state.levels.delete(2);
+  raiser.beginTerm();
+  raiser.tick();
+  assert.deepEqual(proposed, [[[encodeSetFeatureLevel(7)]]]);
+  state.levels.set(2, 8);
+  raiser.tick();
+  assert.deepEqual(proposed.slice(1), [[[encodeSetFeatureLevel(8)]]]);
+});
+
+test('the lowest level counts; a higher one follows when the last member supports it; a new term asks again', () => {
+  const { state, proposed, raiser } = setup(9);
+  state.levels.set(3, 8);
   state.isFull = true;
   raiser.tick();
   state.isFull = false;
   raiser.tick();
-  state.levels.set(3, 3);
+  state.levels.set(3, 9);
   raiser.tick();
   raiser.tick();
   state.term = 5;
   raiser.tick();
   assert.deepEqual(
     proposed,
-    [2, 3, 3].map((level) => [[encodeSetFeatureLevel(level)]]),
+    [8, 9, 9].map((level) => [[encodeSetFeatureLevel(level)]]),
   );
 });
 
-test('a history without an id gets one from level 4 on, once, as soon as a term begins', () => {
+test('a history without an id gets one once, as soon as a term begins', () => {
   const id = encodeSetHistoryId(2 ** 52);
   const cases = [
-    [{ featureLevel: 1, historyId: 0 }, [[[encodeSetFeatureLevel(4), id]]]],
-    [{ featureLevel: 3, historyId: 0 }, [[[encodeSetFeatureLevel(4), id]]]],
-    [{ featureLevel: 4, historyId: 0 }, [[[id]]]],
-    [{ featureLevel: 4, historyId: 7 }, []],
+    [{ featureLevel: 1, historyId: 0 }, [[[encodeSetFeatureLevel(8), id]]]],
+    [{ featureLevel: 3, historyId: 0 }, [[[encodeSetFeatureLevel(8), id]]]],
+    [{ featureLevel: 8, historyId: 0 }, [[[id]]]],
+    [{ featureLevel: 8, historyId: 7 }, []],
   ] as const;
   for (const [machine, expected] of cases) {
-    const { state, proposed, raiser } = setup(4);
+    const { state, proposed, raiser } = setup();
     state.machine = machine;
     raiser.beginTerm();
     assert.deepEqual(proposed, expected);

@@ -13,7 +13,7 @@ import {
   encodeSetHistoryId,
 } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -176,8 +176,9 @@ export interface LevelledReplica extends Pick<Replica, 'isLeader'> {
 }
 
 /**
- * Raises the feature level of the shard once every member, voter or learner, is connected and supports a higher one. A
- * member that is away never counts as upgraded, because it may return with an older version.
+ * Raises the feature level of the shard: to the base level at once, because a node without it cannot connect, and
+ * further once every member, voter or learner, is connected and supports a higher one. A member that is away counts as
+ * having the base level, because it may return with an older version.
  *
  * From level 4 on, it also draws an id for a history that has none: a new, restored, recovered or upgraded one.
  */
@@ -231,9 +232,10 @@ export class FeatureLevelRaiser {
     const { raw, outbox } = this.#replica;
     const { pendingConfIndex, applied } = raw.basicStatus();
     // A pending change may add a member whose level is unknown. Entries of earlier terms count as such.
+    // That is over in a moment, so a new shard need not pass through the base level.
     if (pendingConfIndex > applied) return 0;
     const { voters, votersOutgoing, learners } = raw.confState();
     const others = [...voters, ...votersOutgoing, ...learners].filter((id) => id !== raw.id);
-    return Math.min(this.#ownLevel(), ...others.map((id) => outbox.featureLevelOf(id) ?? 0));
+    return Math.min(this.#ownLevel(), ...others.map((id) => outbox.featureLevelOf(id) ?? BASE_LEVEL));
   }
 }

@@ -1,7 +1,6 @@
 /** The quota of `default` in clusters of three nodes, in virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { DEFAULT_QUOTA_LEVEL, FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { encodePut } from '@kvorum/core/kv/command.js';
 import { PlacedCluster } from '../node/replicas/testing/placed-cluster.js';
 import { applyRecovery } from '../recovery/recover.js';
@@ -9,7 +8,6 @@ import { nodeKey } from '../registry/build-registry.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { encodeRow } from '../registry/row-codec.js';
 import { addUser, bytes } from '../rights/testing/closed-node.js';
-import { protocolFor } from '../transport/feature-protocols.js';
 
 const MAX_BYTES = 4_096;
 const value = new Uint8Array(600);
@@ -132,19 +130,3 @@ for (const keepsRegistry of [true, false]) {
     await requireKept(cluster, 1);
   });
 }
-
-test('the quota is refused while a node has level 6', async (t) => {
-  const cluster = new PlacedCluster();
-  t.after(() => cluster.end());
-  cluster.machine(3).protocolMax = protocolFor(DEFAULT_QUOTA_LEVEL - 1);
-  await cluster.start();
-  const message = /^quotas for default need this version of kvorum on all nodes: upgrade node 3/;
-  await assert.rejects(alter(cluster, MAX_BYTES), { code: 'UNAVAILABLE', message });
-  await cluster.fill(DEFAULT_SHARD, KEYS, value.length);
-  await cluster.machine(3).stop();
-  cluster.machine(3).protocolMax = undefined;
-  await cluster.restart(3);
-  await cluster.until(() => cluster.replica(1, SYSTEM_SHARD)?.machine?.featureLevel === FEATURE_LEVEL_MAX, 'the level');
-  await alter(cluster, MAX_BYTES);
-  await requireKept(cluster, 3);
-});

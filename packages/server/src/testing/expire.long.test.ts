@@ -2,18 +2,16 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
-import { protocolFor } from '../transport/feature-protocols.js';
 import { MemberCluster } from './membership/member-cluster.js';
 
 const IDS = [1, 2, 3];
 const key = Buffer.from('key');
 
-async function startCluster(t: TestContext, level = FEATURE_LEVEL_MAX): Promise<MemberCluster> {
+async function startCluster(t: TestContext): Promise<MemberCluster> {
   const cluster = new MemberCluster({ nodes: 3, first: { voters: IDS } });
   t.after(() => cluster.end());
-  if (level < FEATURE_LEVEL_MAX) cluster.machine(3).protocolMax = protocolFor(level);
   await cluster.start();
-  await untilLevel(cluster, level);
+  await untilLevel(cluster, FEATURE_LEVEL_MAX);
   await cluster.put(1, 'key', 'value');
   return cluster;
 }
@@ -23,20 +21,6 @@ function untilLevel(cluster: MemberCluster, level: number): Promise<void> {
     cluster.machine(id).life?.node !== undefined && cluster.replica(id).machine?.featureLevel === level;
   return cluster.until(() => IDS.every(hasLevel), `feature level ${level}`);
 }
-
-test('it is refused with the reason while one node is older, and works after its upgrade', async (t) => {
-  const cluster = await startCluster(t, 3);
-  await assert.rejects(cluster.drive(cluster.node(1).kv.expire(key, 9_000)), {
-    code: 'UNAVAILABLE',
-    message: /upgrade older nodes/,
-    details: { mayHaveHappened: false },
-  });
-  await cluster.machine(3).stop();
-  cluster.machine(3).protocolMax = undefined;
-  cluster.machine(3).start();
-  await untilLevel(cluster, FEATURE_LEVEL_MAX);
-  assert.deepEqual(await cluster.drive(cluster.node(1).kv.expire(key, 9_000)), { existed: true, revision: 3 });
-});
 
 test('a retry happens once at a new leader that got the session in a snapshot, and the key ends on time', async (t) => {
   const cluster = await startCluster(t);

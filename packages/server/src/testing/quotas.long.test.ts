@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ENTRY_EVICTIONS_MAX } from '@kvorum/core/kv/quota.js';
-import { bytes, keyIn, RequestRig, rowsOf, ShardedRig } from '../forwarding/testing/sharded-rig.js';
+import { bytes, keyIn, type RequestRig, rowsOf, ShardedRig } from '../forwarding/testing/sharded-rig.js';
 import type { KeyspaceChange } from '../placement/keyspace-changes.js';
-import { protocolFor } from '../transport/feature-protocols.js';
 
 const value = new Uint8Array(600);
 const TTL_MS = 3_600_000;
@@ -169,55 +168,4 @@ test('a list that nobody reads does not keep the history of a cache', async (t) 
   await rig.pass(9_000);
   assert.ok(Number(copiesOf(rig)[0]?.historyBytes) < 2 ** 21);
   await assert.rejects(rig.drive(rowsOf(listing)), { code: 'COMPACTED' });
-});
-
-test('quotas and splits are refused while a node is older, and work after its upgrade', async (t) => {
-  const rig = new RequestRig({ nodes: 3 });
-  rig.machine(3).protocolMax = protocolFor(4);
-  await rig.serve(t);
-  const { keyspaces } = rig.node(1).cluster;
-  assert.equal((await rig.drive(keyspaces.create('s', { shards: 1 }))).splitAtBytes, undefined);
-  await assert.rejects(rig.drive(keyspaces.create('t', { shards: 1, splitAt: 1_024 })), /splits need this version/);
-  await assert.rejects(rig.drive(keyspaces.alter('s', { shards: 2 })), /splits need this version/);
-  const refusal = { code: 'UNAVAILABLE', message: /^quotas need this version of kvorum on all nodes: upgrade node 3/ };
-  await assert.rejects(rig.drive(keyspaces.create('t', { maxBytes: 1_024 })), refusal);
-  await assert.rejects(rig.drive(keyspaces.alter('s', { maxBytes: 1_024 })), refusal);
-  await rig.machine(3).stop();
-  rig.machine(3).protocolMax = undefined;
-  rig.machine(3).start();
-  await rig.until(
-    () =>
-      rig
-        .node(1)
-        .status()
-        .shards.every(({ featureLevel }) => featureLevel >= 5),
-    'the level',
-  );
-  await rig.drive(keyspaces.create('t', { maxBytes: 1_024 }));
-  await assert.rejects(rig.drive(rig.node(2).keyspace('t').put(value, value)), { code: 'NO_SPACE' });
-});
-
-test('evict-oldest is refused while a node has level 5, where evict works', async (t) => {
-  const rig = new RequestRig({ nodes: 3 });
-  rig.machine(3).protocolMax = protocolFor(5);
-  await rig.serve(t);
-  const { keyspaces } = rig.node(1).cluster;
-  const oldest = { maxBytes: 1_024, whenFull: 'evict-oldest' } as const;
-  await rig.drive(keyspaces.create('s', { ...oldest, whenFull: 'evict' }));
-  const refusal = { code: 'UNAVAILABLE', message: /^caches with evict-oldest need this version .*: upgrade node 3/ };
-  await assert.rejects(rig.drive(keyspaces.create('t', oldest)), refusal);
-  await assert.rejects(rig.drive(keyspaces.alter('s', { whenFull: 'evict-oldest' })), refusal);
-  await rig.drive(keyspaces.alter('s', { maxBytes: 2_048 }));
-  await rig.machine(3).stop();
-  rig.machine(3).protocolMax = undefined;
-  rig.machine(3).start();
-  await rig.until(
-    () =>
-      rig
-        .node(1)
-        .status()
-        .shards.every(({ featureLevel }) => featureLevel >= 6),
-    'the level',
-  );
-  assert.deepEqual((await rig.drive(keyspaces.alter('s', oldest))).quota, oldest);
 });

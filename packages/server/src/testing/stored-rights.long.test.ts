@@ -13,6 +13,7 @@ import type { Rights } from '../rights/rights.js';
 import { LOGGED_CHANGES_MAX, type RightsStore } from '../rights/rights-store.js';
 import { asFormat1 } from '../storage/snapshots/format-1-backup.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
+import { PROTOCOL_MIN } from '../transport/handshake-codec.js';
 import { fastTimings, startCluster } from './cluster.js';
 import { inWorld, type JoiningWorld } from './joining/joining-world.js';
 
@@ -174,9 +175,9 @@ test('a change leaves the registry as it is, and outlasts the copy of a node tha
     assert.equal(await world.drive(one.change({ kind: 'addUser', user: 'ann' }).then(() => four.isFresh())), false);
   }));
 
-test('rights need this version on all nodes, and rootPasswordFile waits for it', () =>
+test('rootPasswordFile closes a cluster during a rolling upgrade', () =>
   inWorld(async (world) => {
-    for (const number of [1, 2, 3]) world.machine(number).protocolMax = 4;
+    for (const number of [1, 2, 3]) world.machine(number).protocolMax = PROTOCOL_MIN;
     await world.cluster(3);
     // The founder, too, must become ready beside an older node.
     for (const number of [1, 2, 3]) {
@@ -184,9 +185,6 @@ test('rights need this version on all nodes, and rootPasswordFile waits for it',
       world.machine(number).protocolMax = undefined;
       const node = await world.start(number, await withPassword(world, number, 'secret'));
       await world.drive(node.ready(10_000));
-      if (number !== 2) continue;
-      const message = 'users and rights need this version of kvorum on all nodes: upgrade node 3 (10.0.0.3:2380)';
-      await assert.rejects(world.drive(storeOf(world, 2).enable(TRUSTED)), { message });
     }
     await world.until(() => [1, 2, 3].every((number) => storeOf(world, number).local().users.has('root')), 'root');
   }));
@@ -320,50 +318,38 @@ test('rights survive the recovery from a lost majority', async (t) => {
   assert.equal((await after.change({ kind: 'deleteUser', user: 'ann' })).users.size, 1);
 });
 
-test('a token that expires needs this version on all nodes, and ends also on one that is cut off or restarts', () =>
+test('a token that expires ends also on one that is cut off or restarts', () =>
   inWorld(async (world) => {
-    for (const number of [1, 2, 3]) world.machine(number).protocolMax = 5;
     await world.cluster(3);
-    for (const number of [1, 2]) await upgrade(world, number);
     const one = storeOf(world, 1);
     await world.drive(one.enable(TRUSTED));
     const change = { kind: 'addToken', user: 'root', token: 'ci', hash: 'aa', ttlMs: 5_000 } as const;
-    await assert.rejects(world.drive(one.change(change)), { message: /finish the upgrade/ });
-    await upgrade(world, 3);
     await world.drive(one.change(change));
     const counts = () => [1, 2, 3].map((number) => storeOf(world, number).local().tokens.size);
     isolate(world, 2);
     assert.deepEqual(counts(), [1, 1, 1]);
     await world.pass(5_000);
-    await upgrade(world, 3);
+    await restart(world, 3);
     assert.equal((await world.drive(storeOf(world, 3).read())).tokens.size, 1);
     assert.deepEqual(counts(), [0, 0, 0]);
   }));
 
-test('names that are not plain, and renewable tokens, need this version on all nodes', () =>
+test('users and roles can have names that are not plain', () =>
   inWorld(async (world) => {
-    for (const number of [1, 2, 3]) world.machine(number).protocolMax = 5;
     await world.cluster(3);
-    for (const number of [1, 2]) await upgrade(world, number);
     const one = storeOf(world, 1);
     const changes = [
       { kind: 'addUser', user: 'system:master' },
       { kind: 'addRole', role: 'app/readers' },
     ] as const;
-    const message = /^names with such characters need this version of kvorum on all nodes/;
-    for (const change of changes)
-      await assert.rejects(world.drive(one.change(change)), { code: 'UNAVAILABLE', message });
     await world.drive(one.change({ kind: 'addUser', user: 'ann@example.com' }));
-    assert.equal(one.renewals.isSupported, false);
-    await upgrade(world, 3);
     for (const change of changes) await world.drive(one.change(change));
     const { users, roles } = await world.drive(storeOf(world, 3).read());
     assert.deepEqual([...users.keys()].sort(), ['ann@example.com', 'system:master']);
-    assert.deepEqual([roles.has('app/readers'), one.renewals.isSupported], [true, true]);
+    assert.ok(roles.has('app/readers'));
   }));
 
-async function upgrade(world: JoiningWorld, number: number): Promise<void> {
+async function restart(world: JoiningWorld, number: number): Promise<void> {
   await world.machine(number).stop();
-  world.machine(number).protocolMax = undefined;
   await world.drive((await world.start(number, {})).ready(10_000));
 }

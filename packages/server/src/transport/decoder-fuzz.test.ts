@@ -4,7 +4,6 @@ import { newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import fc from 'fast-check';
 import { FRAME_HEADER_BYTES, FrameType } from './frame.js';
-import { PROTOCOL_MAX } from './handshake-codec.js';
 import { PeerConnection } from './peer-connection.js';
 import { encodeSnapshotChunk, encodeSnapshotHeader, encodeSnapshotTrailer } from './snapshot-frames.js';
 import { SnapshotStreamReceiver } from './snapshot-stream-receiver.js';
@@ -27,7 +26,6 @@ function makeEnd(ownId: number, peerId: number) {
     ownIncarnation: incarnationOf(ownId),
     peerId,
     peerIncarnation: incarnationOf(peerId),
-    protocol: PROTOCOL_MAX,
   };
   const deps = { link, handler, isFormed: () => true, onClosed: () => {} };
   return { frames, handler, connection: new PeerConnection(deps, pair, 1 << 20) };

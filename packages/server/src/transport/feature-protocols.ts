@@ -3,6 +3,7 @@
  * protocols. Pure.
  */
 import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
+import { PROTOCOL_MIN } from './handshake-codec.js';
 
 /** By level, from {@link FEATURE_LEVEL_MIN} on: the lowest protocol whose nodes all support it. */
 const protocolOfLevels: readonly number[] = [1, 3, 4, 5, 6, 7, 8, 9];
@@ -15,5 +16,5 @@ export function featureLevelOf(protocolMax: number): number {
 
 /** The lowest protocol with which a node can take part in a cluster at this feature level. */
 export function protocolFor(featureLevel: number): number {
-  return protocolOfLevels[featureLevel - FEATURE_LEVEL_MIN] ?? Number.POSITIVE_INFINITY;
+  return Math.max(PROTOCOL_MIN, protocolOfLevels[featureLevel - FEATURE_LEVEL_MIN] ?? Number.POSITIVE_INFINITY);
 }

@@ -21,10 +21,7 @@ import { allocateBytes, DamagedFrameError, ProtocolError } from './wire.js';
 /** Bytes before the body. */
 export const FRAME_HEADER_BYTES = 9;
 
-/**
- * Largest frame, including the header. A larger one ends the connection. Up to protocol 5 it is 8 MiB, which only
- * values above the default limit can exceed.
- */
+/** Largest frame, including the header. A larger one ends the connection. */
 export const FRAME_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Largest frame before the handshake is done, including the header. */

@@ -2,9 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { type FreshnessMessage, freshnessBytes, readFreshness, writeFreshness } from './freshness-codec.js';
-import { PROTOCOL_MAX } from './handshake-codec.js';
-import { PeerConnection } from './peer-connection.js';
-import { incarnationOf, RecordingHandler } from './testing/rig.js';
 import { ByteReader, ProtocolError } from './wire.js';
 
 const u64 = fc.nat(Number.MAX_SAFE_INTEGER);
@@ -36,17 +33,4 @@ test('an unknown kind of freshness is a ProtocolError', () => {
   const bytes = new Uint8Array(100);
   bytes[4] = 3;
   assert.throws(() => readFreshness(new ByteReader(bytes, 4)), ProtocolError);
-});
-
-test('a peer with version 1 gets no messages about ages, because it would close the connection', () => {
-  for (const protocol of [1, PROTOCOL_MAX]) {
-    let writes = 0;
-    const link = { write: () => (writes += 1) > 0, queuedBytes: 0, isClosing: false, end() {}, destroy() {} };
-    const deps = { link, handler: new RecordingHandler(), isFormed: () => true, onClosed: () => undefined };
-    const incarnations = { ownIncarnation: incarnationOf(1), peerIncarnation: incarnationOf(2) };
-    const connection = new PeerConnection(deps, { ownId: 1, peerId: 2, ...incarnations, protocol }, 1 << 20);
-    connection.notify(1, 'freshness', { kind: 'round', term: 1, roundMs: 1, proof: undefined });
-    connection.flush();
-    assert.equal(writes, protocol === 1 ? 0 : 1);
-  }
 });

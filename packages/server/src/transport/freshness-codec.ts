@@ -1,6 +1,6 @@
 /**
  * Messages by which replicas learn how old their state may be: the leader starts rounds, members answer them, and the
- * next round carries what was proven. Since version 2 of the peer protocol.
+ * next round carries what was proven.
  *
  * ```
  * round   u32 shard, u8 0, u64 term, roundMs
@@ -11,9 +11,6 @@
  */
 import { writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import { type ByteReader, UnknownKindError } from './wire.js';
-
-/** The first version of the peer protocol with these messages. */
-export const FRESHNESS_PROTOCOL = 2;
 
 /**
  * All writes acknowledged `ageMs` before the leader received the echoed message are among the entries up to `commit`.

@@ -18,24 +18,10 @@ import {
 /** 'KVRM', read as a little-endian u32. */
 export const MAGIC = 0x4d52564b;
 
-/** Protocol versions of this program. */
-export const PROTOCOL_MIN = 1;
-/**
- * 2: replicas report how old their state may be (freshness-codec.ts). 3: the refusal `removed`, calls
- * (calls/call-codec.ts), and feature level 2 (feature-protocols.ts). 4: feature level 3, and data directories of one
- * format ({@link ONE_FORMAT_PROTOCOL}). 5: feature level 4, and connections for forwarded requests. 6: feature level 5.
- * 7: feature level 6, and the ends of logs (log-end-codec.ts). 8: feature level 7. 9: feature level 8.
- */
+/** The protocol of 0.6.0, with feature level 7 (feature-protocols.ts). Older nodes are refused. */
+export const PROTOCOL_MIN = 8;
+/** 9: feature level 8. */
 export const PROTOCOL_MAX = 9;
-
-/**
- * From this version on, nodes identify each other by the registry alone, so no directory needs format 1 any more
- * (storage/directory/founding-directory.ts).
- */
-export const ONE_FORMAT_PROTOCOL = 4;
-
-/** The first version with the refusal `removed`. */
-const REMOVED_PROTOCOL = 3;
 
 /** The version used by both ends: the highest that both support. */
 export function protocolOf(own: Pick<Hello, 'protocolMax'>, peer: Pick<Hello, 'protocolMax'>): number {
@@ -91,6 +77,8 @@ export const PASSING_REASONS: ReadonlySet<RefusalReason> = new Set(['notReady', 
 export interface Refusal {
   readonly reason: RefusalReason;
   readonly message: string;
+  /** The refused node needs an upgrade. Not sent, so only the node that refuses knows it. */
+  readonly isTooOld?: true;
 }
 
 /** Numbers are part of the format. */
@@ -146,7 +134,7 @@ export function decodeHello(body: Uint8Array): Hello {
   const addressBytes = reader.u16();
   if (addressBytes > ADDRESS_BYTES_MAX) throw new ProtocolError('the client address is too long');
   const clientAddress = reader.text(addressBytes);
-  // The following fields were added later, so a hello may end before any of them.
+  // The following fields were added later, so the hello of a node that is too old may end before any of them.
   const zone = reader.left === 0 ? '' : readName(reader, ZONE_BYTES_MAX);
   const version = reader.left === 0 ? '' : readName(reader, VERSION_BYTES_MAX);
   const runId = reader.left === 0 ? '' : readName(reader, RUN_ID_BYTES_MAX);
@@ -166,13 +154,10 @@ export function decodeWelcome(body: Uint8Array): number {
   return new ByteReader(body).u16();
 }
 
-/** For a peer with `protocol`: a reason that it does not know is replaced by the nearest one. */
-export function encodeRefusal(refusal: Refusal, protocol = PROTOCOL_MAX): Uint8Array {
-  const isUnheardOf = refusal.reason === 'removed' && protocol < REMOVED_PROTOCOL;
-  const reason = isUnheardOf ? 'unknownNode' : refusal.reason;
+export function encodeRefusal(refusal: Refusal): Uint8Array {
   const text = encodeTextUpTo(refusal.message, REFUSAL_BYTES_MAX);
   const bytes = new Uint8Array(4 + text.length);
-  writeU16(bytes, 0, Math.max(0, REASONS.indexOf(reason)));
+  writeU16(bytes, 0, Math.max(0, REASONS.indexOf(refusal.reason)));
   writeText(bytes, 2, text);
   return bytes;
 }

@@ -2,7 +2,7 @@
  * Checks whether another node may connect to this one; each refusal has a sentence that says what is wrong and what to
  * do. Pure.
  */
-import { type Hello, PROTOCOL_MIN, type Refusal, type RefusalReason } from './handshake-codec.js';
+import type { Hello, Refusal, RefusalReason } from './handshake-codec.js';
 import type { Identity } from './transport.js';
 
 /**
@@ -18,9 +18,8 @@ export function judgeHello(
   registered: string | undefined | 'unknownNode' | 'removed',
 ): Refusal | undefined {
   const { nodeId } = hello;
-  if (hello.protocolMin > own.protocolMax || hello.protocolMax < own.protocolMin) {
-    return refuse('protocolVersion', protocolsDiffer(own, hello));
-  }
+  if (hello.protocolMax < own.protocolMin) return { ...refuse('protocolVersion', tooOld(hello, own)), isTooOld: true };
+  if (own.protocolMax < hello.protocolMin) return refuse('protocolVersion', tooOld(own, hello));
   if (hello.clusterId !== own.clusterId) {
     return refuse(
       'otherCluster',
@@ -63,13 +62,9 @@ export function judgeHello(
   return undefined;
 }
 
-function protocolsDiffer(own: Identity, { nodeId, protocolMin, protocolMax, version }: Hello): string {
-  const theirs = `node ${nodeId} supports peer protocol ${range(protocolMin, protocolMax)}`;
-  if (protocolMax >= PROTOCOL_MIN && protocolMax < own.protocolMin) {
-    const program = version === '' ? '' : ` (kvorum ${version})`;
-    return `${theirs}${program}, but all other nodes have been upgraded, and the cluster needs version ${own.protocolMin}: upgrade node ${nodeId} to the kvorum version of node ${own.nodeId} (${own.version}); it keeps its data`;
-  }
-  return `${theirs}, but node ${own.nodeId} supports ${range(own.protocolMin, own.protocolMax)}: upgrade the older of the two`;
+function tooOld(older: Identity, newer: Identity): string {
+  const name = ({ nodeId, version }: Identity) => `node ${nodeId}${version === '' ? '' : ` (kvorum ${version})`}`;
+  return `${name(older)} is too old: it has peer protocol ${older.protocolMax}, but ${name(newer)} needs at least ${newer.protocolMin}. Upgrade node ${older.nodeId} to the version of node ${newer.nodeId}; it keeps its data`;
 }
 
 function wiped(own: Identity, hello: Hello, registered: string): Refusal {
@@ -81,8 +76,4 @@ function wiped(own: Identity, hello: Hello, registered: string): Refusal {
 
 function refuse(reason: RefusalReason, message: string): Refusal {
   return { reason, message };
-}
-
-function range(min: number, max: number): string {
-  return min === max ? `version ${min}` : `versions ${min} to ${max}`;
 }

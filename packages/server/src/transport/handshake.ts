@@ -107,7 +107,7 @@ export class Handshake {
     assert(this.#peer !== undefined, 'a refusal follows a hello');
     this.#isOver = true;
     return [
-      { kind: 'send', type: FrameType.refusal, body: encodeRefusal(refusal, this.#protocolWith(this.#peer)) },
+      { kind: 'send', type: FrameType.refusal, body: encodeRefusal(refusal) },
       { kind: 'refuse', nodeId: this.#peer.nodeId, refusal },
     ];
   }

@@ -1,6 +1,5 @@
 /**
- * Messages by which the voters of a shard compare their logs after a start (`shard/first-election.ts`). Since version 7
- * of the peer protocol.
+ * Messages by which the voters of a shard compare their logs after a start (`shard/first-election.ts`).
  *
  * ```
  * u32 shard, u8 kind, u64 term, u64 index
@@ -9,9 +8,6 @@
  */
 import { writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import { type ByteReader, UnknownKindError } from './wire.js';
-
-/** The first version of the peer protocol with these messages. */
-export const LOG_END_PROTOCOL = 7;
 
 /** Size of a message as {@link writeLogEnd} writes it. */
 export const LOG_END_BYTES = 4 + 1 + 8 + 8;

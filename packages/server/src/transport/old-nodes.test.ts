@@ -1,107 +1,82 @@
-/**
- * Nodes of earlier releases beside this one, as in a rolling upgrade. Their frames were recorded from those releases,
- * byte for byte.
- */
+/** Nodes of earlier releases beside this one. Their hellos were recorded from those releases, byte for byte. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { readFixture } from '../testing/fixtures.js';
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType } from './frame.js';
-import { decodeRefusal, PROTOCOL_MAX } from './handshake-codec.js';
+import { decodeHello, decodeRefusal, encodeHello } from './handshake-codec.js';
 import { HandWorked } from './testing/by-hand.js';
 import { Cluster } from './testing/cluster.js';
-import { incarnationOf } from './testing/rig.js';
+import { identityOf } from './testing/rig.js';
 
-/** The hellos of node 1 and node 2 of a release with versions 1 and 2. */
-const OLD_HELLOS = [
-  '48000000837dc14b014b56524d0100020001c0ffee0000000001010000000000000001000000000000000000000100000001' +
-    '0d00636c69656e742d313a3233373906007a6f6e652d310500312e322e33',
-  '48000000456d222d014b56524d0100020001c0ffee0000000001010000000000000002000000000000000000000100000002' +
-    '0d00636c69656e742d323a3233373906007a6f6e652d320500312e322e33',
-] as const;
-const WELCOME_TO_1 = '030000003d3cdee5020100';
-const WELCOME_TO_2 = '03000000fe6ff3ce020200';
+const helloIn = async (commit: string): Promise<string> =>
+  JSON.parse(await readFixture(`versions/${commit}.json.gz`)).hello;
+const bodyOf = (frame: string): Buffer => Buffer.from(frame, 'hex').subarray(FRAME_HEADER_BYTES);
 
-/** The old hello with other bytes at some positions, in a valid frame. */
-function changed(hello: string, change: (body: Buffer) => Uint8Array): string {
-  const body = Buffer.from(hello, 'hex').subarray(FRAME_HEADER_BYTES);
-  return Buffer.from(encodeFrame(FrameType.hello, change(body))).toString('hex');
-}
+/** Both are of node 1. */
+const HELLO_OF_0_5 = await helloIn('f7bb0b1b');
+const HELLO_OF_0_6 = await helloIn('17fac9a3');
+const WELCOME_TO_8 = '0300000074871c34020800';
 
-function withProtocolMax(hello: string, protocolMax: number): string {
-  return changed(hello, (body) => {
-    body[6] = protocolMax;
-    return body;
-  });
-}
-
-/** The old hello with the present protocol, followed by the run id and the peer address, which old nodes skip. */
-function presentHello(nodeId: 1 | 2): string {
-  const later = Buffer.from(`\x05\0run-${nodeId}\x07\0n${nodeId}:2380`);
-  return changed(withProtocolMax(OLD_HELLOS[nodeId - 1] ?? '', PROTOCOL_MAX), (body) => Buffer.concat([body, later]));
-}
-
-test('a node with versions 1 to 2 connects to this one: unchanged frames, and version 2 on the connection', async () => {
+/** Node 2 of the cluster that `hello` is from, and a connection to it on which the hello was sent. */
+async function greet(hello: string) {
   const cluster = new Cluster(2);
-  const two = await cluster.start(2);
+  const identity = { ...identityOf(2), clusterId: decodeHello(bodyOf(hello)).clusterId };
+  const two = await cluster.start(2, identity);
   const old = new HandWorked(await cluster.network.host('n1').connect({ host: 'n2', port: 2380 }, 1000));
-  old.write(OLD_HELLOS[0]);
+  old.write(hello);
   await cluster.pass(20);
-  assert.equal(old.take(), presentHello(2) + WELCOME_TO_2);
-  old.write(WELCOME_TO_2);
+  return { cluster, identity, two, old };
+}
+
+test('a node of 0.6.0 connects to this one, with protocol 8 on the connection', async () => {
+  const { cluster, identity, two, old } = await greet(HELLO_OF_0_6);
+  const hello = Buffer.from(encodeHello({ ...identity, purpose: 'peer' })).toString('hex');
+  assert.equal(old.take().slice(2 * FRAME_HEADER_BYTES), hello + WELCOME_TO_8);
+  old.write(WELCOME_TO_8);
   await cluster.pass(20);
   assert.deepEqual(two.handler.events, ['connected 1']);
-  assert.equal(two.identities.lookup(1), incarnationOf(1));
   assert.ok(two.transport.isFormed);
 });
 
-test('this node connects to one with versions 1 to 2', async () => {
+test('this node connects to one of 0.6.0', async () => {
   const cluster = new Cluster(2);
+  const recorded = decodeHello(bodyOf(HELLO_OF_0_6));
   const accepted: HandWorked[] = [];
   await cluster.network
     .host('n2')
     .listen({ host: 'n2', port: 2380 }, (connection) => accepted.push(new HandWorked(connection)));
-  const one = await cluster.start(1);
+  const one = await cluster.start(1, { ...identityOf(1), clusterId: recorded.clusterId });
   await cluster.pass(20);
   const [old] = accepted;
-  assert.equal(old?.take(), presentHello(1));
-  old?.write(OLD_HELLOS[1] + WELCOME_TO_2);
+  old?.take();
+  // The lower id dials, so the recorded node becomes node 2.
+  old?.connection.write(encodeFrame(FrameType.hello, encodeHello({ ...recorded, nodeId: 2 })));
+  old?.write(WELCOME_TO_8);
   await cluster.pass(20);
-  assert.equal(old?.take(), WELCOME_TO_2);
+  assert.equal(old?.take(), WELCOME_TO_8);
   assert.deepEqual(one.handler.events, ['connected 2']);
   assert.ok(one.transport.isFormed);
 });
 
-test('a node with version 1 only, without zone and version, is accepted in its version', async () => {
-  const cluster = new Cluster(2);
-  const two = await cluster.start(2);
-  const old = new HandWorked(await cluster.network.host('n1').connect({ host: 'n2', port: 2380 }, 1000));
-  const endOfAddress = 43 + 'client-1:2379'.length;
-  old.write(changed(withProtocolMax(OLD_HELLOS[0], 1), (body) => body.subarray(0, endOfAddress)));
-  await cluster.pass(20);
-  assert.ok(old.take().endsWith(WELCOME_TO_1));
-  old.write(WELCOME_TO_1);
-  await cluster.pass(20);
-  assert.deepEqual(two.transport.introductionOf(1), {
-    clientAddress: 'client-1:2379',
-    zone: '',
-    version: '',
-    protocolMax: 1,
+test('a node of 0.5.0 gets a refusal for its log that names it and says what to do', async () => {
+  const { cluster, two, old } = await greet(HELLO_OF_0_5);
+  const answer = old.take();
+  assert.equal(Buffer.from(answer, 'hex')[FRAME_HEADER_BYTES - 1], FrameType.refusal);
+  assert.deepEqual(decodeRefusal(bodyOf(answer)), {
+    reason: 'protocolVersion',
+    message:
+      'node 1 (kvorum 0.5.0) is too old: it has peer protocol 7, but node 2 (kvorum 1.2.3) needs at least 8. Upgrade node 1 to the version of node 2; it keeps its data',
   });
+  assert.deepEqual(two.handler.events, []);
+  assert.ok(two.transport.isTooOld(1));
+  // Nobody listens at its address when this node knocks, so it may be getting its upgrade.
+  await cluster.pass(6_000);
+  assert.equal(two.transport.isTooOld(1), false);
 });
 
-test('the refusal `removed` is sent only to nodes that know it', async () => {
-  const answerTo = async (hello: string) => {
-    const cluster = new Cluster(2);
-    const two = await cluster.start(2);
-    two.identities.remove(1);
-    const unknownPeer = new HandWorked(await cluster.network.host('n1').connect({ host: 'n2', port: 2380 }, 1000));
-    unknownPeer.write(hello);
-    await cluster.pass(20);
-    const frame = Buffer.from(unknownPeer.take(), 'hex');
-    assert.equal(frame[FRAME_HEADER_BYTES - 1], FrameType.refusal);
-    return { number: frame[FRAME_HEADER_BYTES], ...decodeRefusal(frame.subarray(FRAME_HEADER_BYTES)) };
-  };
-  const [old, current] = [await answerTo(OLD_HELLOS[0]), await answerTo(withProtocolMax(OLD_HELLOS[0], PROTOCOL_MAX))];
-  assert.deepEqual([old.number, old.reason], [4, 'unknownNode']);
-  assert.deepEqual([current.number, current.reason], [11, 'removed']);
-  assert.match(old.message, /node 1 was removed from the cluster/);
+test('a hello that ends before the zone and the version gets the refusal, too', async () => {
+  const { clientAddress } = decodeHello(bodyOf(HELLO_OF_0_5));
+  const short = encodeFrame(FrameType.hello, bodyOf(HELLO_OF_0_5).subarray(0, 43 + clientAddress.length));
+  const { old } = await greet(Buffer.from(short).toString('hex'));
+  assert.match(decodeRefusal(bodyOf(old.take())).message, /^node 1 is too old: /);
 });

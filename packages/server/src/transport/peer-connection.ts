@@ -39,8 +39,6 @@ export interface PeerPair {
   readonly ownIncarnation: string;
   readonly peerId: number;
   readonly peerIncarnation: string;
-  /** The version of the peer protocol used by both. */
-  readonly protocol: number;
 }
 
 /** What a peer connection needs from its link. */
@@ -119,10 +117,9 @@ export class PeerConnection implements FrameLinkHandler {
     else this.link.destroy('the send queue is too full for a reply');
   }
 
-  /** The message is dropped if the queue is full, or if the peer's version does not know it. */
+  /** The message is dropped if the queue is full. */
   notify<Kind extends SideKind>(shard: number, kind: Kind, message: SideMessages[Kind]): void {
-    const { protocol, bytes, write } = sideEncoders[kind];
-    if (this.pair.protocol < protocol) return;
+    const { bytes, write } = sideEncoders[kind];
     const at = this.#sendQueue.reserve(RecordKind[kind], bytes(message), true);
     if (at >= 0) write(this.#sendQueue.frame, at, shard, message);
   }

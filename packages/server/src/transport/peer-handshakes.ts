@@ -6,6 +6,7 @@ import type { HandshakeRole } from './handshake.js';
 import { type Hello, PASSING_REASONS, type Refusal } from './handshake-codec.js';
 import { judgeHello } from './handshake-rules.js';
 import { Handshaker } from './handshaker.js';
+import type { Peer } from './peer.js';
 import type { FirstFrame } from './peer-listener.js';
 import type { Identity, PeerIdentities, TransportHandler } from './transport.js';
 
@@ -27,7 +28,7 @@ export interface PeerHandshakesDeps {
   /** A peer that has to wait for a connection from this node has made one itself. */
   onKnock(nodeId: number): void;
   /** The logged refusals of a peer, and why it is not connected. */
-  peerOf(id: number): { readonly loggedRefusals: Set<string>; obstacle: string | undefined } | undefined;
+  peerOf(id: number): Pick<Peer, 'loggedRefusals' | 'obstacle' | 'isTooOld'> | undefined;
 }
 
 /** The result: exactly one of these is called. */
@@ -143,6 +144,7 @@ export class PeerHandshakes {
     const text = `${by}: ${refusal.message}`;
     const peer = nodeId === undefined ? undefined : this.#deps.peerOf(nodeId);
     if (peer !== undefined && !PASSING_REASONS.has(refusal.reason)) peer.obstacle = refusal.message;
+    if (peer !== undefined && refusal.isTooOld) peer.isTooOld = true;
     const logged = peer?.loggedRefusals ?? this.#loggedRefusals;
     const isSaid = logged.has(text) || (peer === undefined && this.#refusalLines >= REFUSAL_LINES_MAX);
     if (!isSaid) {

@@ -268,6 +268,11 @@ export class PeerTransport implements Transport {
     return this.#peers.get(to)?.obstacle;
   }
 
+  /** Whether a peer is refused until it is upgraded. */
+  isTooOld(peer: number): boolean {
+    return this.#peers.get(peer)?.isTooOld === true;
+  }
+
   /** Copies of other nodes that this one refuses. */
   secondProcesses(): readonly Run[] {
     return this.#runs.refused();

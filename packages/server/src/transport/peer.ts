@@ -4,7 +4,7 @@ import type { Address, Connection, Network } from '../env/network.js';
 import { Dialer } from './dialer.js';
 import { FRAME_BYTES_MAX } from './frame.js';
 import type { ByteCounters, FrameLink } from './frame-link.js';
-import { type Hello, protocolOf } from './handshake-codec.js';
+import type { Hello } from './handshake-codec.js';
 import { PeerConnection, type PeerLink } from './peer-connection.js';
 import { SharedFrames } from './shared-frames.js';
 import type { Identity, Introduction, TransportHandler } from './transport.js';
@@ -48,6 +48,8 @@ export class Peer {
   readonly loggedRefusals = new Set<string>();
   /** Why it is not connected, from the last attempt. */
   obstacle: string | undefined;
+  /** Its hello was refused for its version, and it has neither connected nor been out of reach since. */
+  isTooOld = false;
   /** It has refused a connection, and has given no sign of life since. */
   isDown = false;
   /** The IP address at the other end of its latest connection. */
@@ -77,6 +79,7 @@ export class Peer {
       },
       onFailed: (reason: string) => {
         this.obstacle = reason;
+        this.isTooOld = false;
       },
       onRefused: () => {
         this.isDown = this.#connection === undefined;
@@ -154,7 +157,6 @@ export class Peer {
       ownIncarnation: this.#identity.incarnation,
       peerId: this.id,
       peerIncarnation: hello.incarnation,
-      protocol: protocolOf(this.#identity, hello),
     };
     const connection: PeerConnection = new PeerConnection(
       {
@@ -172,6 +174,7 @@ export class Peer {
     this.met(hello);
     this.loggedRefusals.clear();
     this.obstacle = undefined;
+    this.isTooOld = false;
     this.isDown = false;
     this.counters.connections += 1;
     this.#dialer.succeeded();

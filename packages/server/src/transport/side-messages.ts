@@ -1,8 +1,8 @@
 /** The messages that replicas exchange beside those of Raft. Each may be dropped, so its sender must not rely on it. */
 import { COMPARISON_BYTES, type ComparisonMessage, writeComparison } from './comparison-codec.js';
-import { FRESHNESS_PROTOCOL, type FreshnessMessage, freshnessBytes, writeFreshness } from './freshness-codec.js';
-import { LOG_END_BYTES, LOG_END_PROTOCOL, type LogEndMessage, writeLogEnd } from './log-end-codec.js';
-import { TIME_PROTOCOL, type TimeMessage, timeBytes, writeTime } from './time-codec.js';
+import { type FreshnessMessage, freshnessBytes, writeFreshness } from './freshness-codec.js';
+import { LOG_END_BYTES, type LogEndMessage, writeLogEnd } from './log-end-codec.js';
+import { type TimeMessage, timeBytes, writeTime } from './time-codec.js';
 
 /** By the names of `RecordKind`. */
 export interface SideMessages {
@@ -19,15 +19,13 @@ export interface SideMessages {
 export type SideKind = keyof SideMessages;
 
 interface Encoder<Message> {
-  /** The first peer protocol that has the message. */
-  readonly protocol: number;
   readonly bytes: (message: Message) => number;
   readonly write: (frame: Uint8Array, at: number, shard: number, message: Message) => void;
 }
 
 export const sideEncoders: { readonly [Kind in SideKind]: Encoder<SideMessages[Kind]> } = {
-  comparison: { protocol: 0, bytes: () => COMPARISON_BYTES, write: writeComparison },
-  freshness: { protocol: FRESHNESS_PROTOCOL, bytes: freshnessBytes, write: writeFreshness },
-  time: { protocol: TIME_PROTOCOL, bytes: timeBytes, write: writeTime },
-  logEnd: { protocol: LOG_END_PROTOCOL, bytes: () => LOG_END_BYTES, write: writeLogEnd },
+  comparison: { bytes: () => COMPARISON_BYTES, write: writeComparison },
+  freshness: { bytes: freshnessBytes, write: writeFreshness },
+  time: { bytes: timeBytes, write: writeTime },
+  logEnd: { bytes: () => LOG_END_BYTES, write: writeLogEnd },
 };

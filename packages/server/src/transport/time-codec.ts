@@ -1,6 +1,5 @@
 /**
- * Messages by which the replicas of a shard share its time (`shard/time/timekeeper.ts`). Since version 5 of the peer
- * protocol.
+ * Messages by which the replicas of a shard share its time (`shard/time/timekeeper.ts`).
  *
  * ```
  * ask     u32 shard, u8 0, u64 term
@@ -12,9 +11,6 @@
  */
 import { writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import { type ByteReader, UnknownKindError } from './wire.js';
-
-/** The first version of the peer protocol with these messages. */
-export const TIME_PROTOCOL = 5;
 
 /** What a replica knows about its shard's time at one moment, in whole milliseconds. */
 export interface KnownTime {

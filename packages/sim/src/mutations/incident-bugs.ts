@@ -58,8 +58,8 @@ export const incidentBugs = {
     changes: [
       {
         file: 'server/src/shard/first-election.ts',
-        find: 'if (isRestarted &&',
-        replace: 'if (!planted && isRestarted &&',
+        find: 'if (isRestarted)',
+        replace: 'if (!planted && isRestarted)',
       },
     ],
   },

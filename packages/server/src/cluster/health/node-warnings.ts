@@ -68,6 +68,14 @@ const ADD_NODE = 'start a node with --join and an empty data directory';
 type Rule = (situation: Situation) => readonly Warning[];
 
 const rules: readonly Rule[] = [
+  // First, because it can be the cause of a missing quorum or leader.
+  function oldNodes({ nodes }) {
+    return nodes.flatMap((node) => {
+      if (!isTooOld(node, nodes)) return [];
+      const what = `${nameOf(node)} runs a version of kvorum that is too old for this cluster, and is refused`;
+      return warnOf(node, 'NODE_TOO_OLD', `${what}: upgrade node ${node.nodeId}; it keeps its data`);
+    });
+  },
   function newCluster({ nodes, awaited }) {
     if (awaited === undefined) return [];
     // Only one of two nodes connects to the other, and only that one may know the reason.
@@ -105,6 +113,7 @@ const rules: readonly Rule[] = [
   function awayNodes({ nodes, hasQuorum, spares, awaited }) {
     if (awaited !== undefined) return [];
     return nodes.filter(isAway).flatMap((node) => {
+      if (isTooOld(node, nodes)) return [];
       if (node.absence === 'starting')
         return warnOf(node, 'NODE_STARTING', `${nameOf(node)} is starting: wait a moment`);
       if (node.state === 'lost') return [];
@@ -157,8 +166,8 @@ const rules: readonly Rule[] = [
   },
   function brokenLinks({ nodes, awaited }) {
     if (awaited !== undefined) return [];
-    const up = nodes.filter((node) => !isAway(node));
-    // Both must have waited, because one of them may just have started. Older versions do not tell.
+    const up = nodes.filter((node) => !isAway(node) && !isTooOld(node, nodes));
+    // Both must have waited, because one of them may just have started.
     const hasWaited = ({ links }: Seen, other: Seen) =>
       links?.some(({ nodeId, brokenMs = 0 }) => nodeId === other.nodeId && brokenMs >= CONNECT_MS);
     const obstacleOf = ({ links }: Seen, other: Seen) => links?.find(({ nodeId }) => nodeId === other.nodeId)?.obstacle;
@@ -221,8 +230,10 @@ const rules: readonly Rule[] = [
     );
   },
   // After the nodes' own warnings, which may name the cause.
-  function leader({ voters, hasQuorum, hasLeader, awaited }) {
+  function leader({ nodes, voters, hasQuorum, hasLeader, awaited }) {
     if (hasLeader || awaited !== undefined || !hasQuorum) return [];
+    if (voters.some((node) => isTooOld(node, nodes)))
+      return warn('NO_LEADER', 'no leader: upgrade the nodes that are too old');
     const advice =
       voters.length > 1
         ? 'check that the voters reach each other on their peer ports'
@@ -339,6 +350,12 @@ function wayOut({ nodeId, membership }: Seen, nodes: readonly Seen[]): string {
   if (comes !== undefined)
     return `The cluster replaces node ${nodeId} with ${nameOf(comes)}, which has to catch up first; there is nothing to do`;
   return `No learner can replace node ${nodeId}: ${ADD_NODE}`;
+}
+
+/** Whether another node refuses its handshake for its version. It may still answer calls, which need no handshake. */
+function isTooOld({ nodeId, absence }: Seen, nodes: readonly Seen[]): boolean {
+  const isRefusedBy = ({ links }: Seen) => links?.some((link) => link.nodeId === nodeId && link.isTooOld);
+  return absence !== 'stopped' && nodes.some(isRefusedBy);
 }
 
 export function isAway({ health }: Seen): boolean {

@@ -105,17 +105,6 @@ test('a change waits for a joining node that has the registry, but is not yet a 
   assert.ok(isMember());
 });
 
-test('before all nodes are upgraded, create names those to upgrade', async (t) => {
-  const cluster = await startCluster(3, { storage: 'memory' }, (id) => (id === 3 ? { protocolMax: 4 } : {}));
-  t.after(() => cluster.close());
-  await cluster.leader();
-  const node = cluster.nodes.get(1) ?? assert.fail();
-  await waitFor(() => isConnectedToAll(node), 'all connections', WAIT);
-  const message = `keyspaces need this version of kvorum on all nodes: upgrade node 3 (${cluster.nodes.get(3)?.peerAddress})`;
-  await assert.rejects(node.cluster.keyspaces.create('orders'), { code: 'UNAVAILABLE', message });
-  assert.deepEqual((await node.cluster.keyspaces.list()).map(replicasOf), [[1, 2, 3]]);
-});
-
 test('moves show at once after alter, wait during a pause, and a stopped node is named', async (t) => {
   const cluster = await startCluster(3, { storage: 'memory' });
   t.after(() => cluster.close());

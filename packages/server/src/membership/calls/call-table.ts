@@ -245,6 +245,15 @@ export type NodeIdentity = Message<typeof identity>;
 const awaitedNode = { nodeId: count(1), obstacle: text };
 export type AwaitedNode = Message<typeof awaitedNode>;
 
+const link = {
+  nodeId: count(1),
+  /** For how long there has been no connection, and why. */
+  brokenMs: optional(number),
+  obstacle: optional(text),
+  /** That node is refused for its version. 0.6.0 does not send it. */
+  isTooOld: optional(boolean),
+};
+
 /** A replica of `default` or of another keyspace, with the configuration that it has applied. */
 const replica = {
   shard: count(1),
@@ -290,7 +299,7 @@ const stats = {
   /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
   awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
   /** Its peers, with the time for which it has had no connection, if so; undefined if the node has an older version. */
-  links: optional(list(object({ nodeId: count(1), brokenMs: optional(number), obstacle: optional(text) }))),
+  links: optional(list(object(link))),
   /** No majority has confirmed its copy of the system shard for a long time. */
   isCutOff: optional(boolean),
   /** A write to its log does not end, so it can neither vote nor acknowledge entries. */

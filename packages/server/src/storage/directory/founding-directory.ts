@@ -8,7 +8,7 @@
  * INCARNATIONS  which nodes have met (peer-identities.ts)
  * ```
  * Everything else is as in other data directories (member-files.ts). It is converted to the newer format when the nodes
- * no longer need the introductions; until then, older versions can use it.
+ * no longer need the introductions.
  */
 import { GITIGNORE } from '../../env/make-ignored-dir.js';
 import { replaceFile } from '../../env/replace-file.js';

@@ -41,17 +41,10 @@ class Writer {
   }
 }
 
-test('a static cluster gets a registry when the last of its nodes can read one; each adds what only it knows', async () => {
+test('a static cluster gets a registry; each node adds what only it knows', async () => {
   const cluster = new MemberCluster({ nodes: 4 });
   const registryOf = (id: number): Registry => cluster.registry(id).local();
   try {
-    const old = cluster.machine(4);
-    old.protocolMax = 2;
-    await cluster.start();
-    await cluster.steps(500);
-    assert.equal(registryOf(1).cluster, undefined);
-    old.cut();
-    old.protocolMax = undefined;
     await cluster.start();
     const isWhole = ({ cluster: row, nodes }: Registry): boolean =>
       row !== undefined && [...nodes.values()].every((node) => node.version === version);

@@ -3,12 +3,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { NodeFailedError } from '../../node/errors.js';
 import { decodeChecksummed } from '../../storage/checksummed-file.js';
+import { PROTOCOL_MIN } from '../../transport/handshake-codec.js';
 import { change, MemberCluster } from './member-cluster.js';
-
-const OLD_PROTOCOL = 2;
 
 function levelOf(cluster: MemberCluster, id: number): number | undefined {
   return cluster.replica(id).machine?.featureLevel;
@@ -25,8 +24,9 @@ for (const seed of [1, 2, 3]) {
   test(`the feature level rises when the last member is upgraded, including learners, and then excludes old versions (seed ${seed})`, async () => {
     const cluster = new MemberCluster({ nodes: 4, first: { voters: [1, 2], learners: [3] }, seed });
     try {
-      for (const machine of cluster.machines) machine.protocolMax = OLD_PROTOCOL;
+      for (const machine of cluster.machines) machine.protocolMax = PROTOCOL_MIN;
       await cluster.start();
+      await cluster.until(() => [1, 2, 3].every((id) => levelOf(cluster, id) === BASE_LEVEL), 'the base level');
       const order =
         [
           [1, 2, 3],
@@ -38,7 +38,7 @@ for (const seed of [1, 2, 3]) {
         await cluster.settle();
         assert.deepEqual(
           [1, 2, 3].map((node) => levelOf(cluster, node)),
-          [1, 1, 1],
+          [BASE_LEVEL, BASE_LEVEL, BASE_LEVEL],
         );
         restart(cluster, id, undefined);
         await cluster.until(() => cluster.machine(id).life?.node !== undefined, `node ${id}`);
@@ -57,7 +57,7 @@ for (const seed of [1, 2, 3]) {
       );
 
       // Node 4 is no member and was not asked. It is accepted again once it is upgraded, too.
-      restart(cluster, 4, OLD_PROTOCOL);
+      restart(cluster, 4, PROTOCOL_MIN);
       await cluster.until(() => cluster.machine(4).life?.node !== undefined, 'node 4');
       await cluster.steps(400);
       const isIn = (): boolean =>
@@ -87,7 +87,7 @@ test('an old version on data of a newer level stops, says what to do, and leaves
     await cluster.until(isFlushed, 'a flush');
     const machine = cluster.machine(2);
     machine.cut();
-    machine.protocolMax = OLD_PROTOCOL;
+    machine.protocolMax = PROTOCOL_MIN;
     const life = machine.start();
     for (let step = 0; step < 2000 && life.failure === undefined; step += 1) {
       cluster.clock.advance(2);
@@ -105,22 +105,14 @@ test('an old version on data of a newer level stops, says what to do, and leaves
   }
 });
 
-test('while one node has an older version, or is away, every data directory keeps the format for it', async () => {
+test('the data directories of a cluster of fixed peers get format 2', async () => {
   const cluster = new MemberCluster({ nodes: 3 });
   const formats = async (): Promise<readonly unknown[]> => {
     const files = cluster.machines.map(({ disk }) => disk.readFile('data/FORMAT'));
     return (await Promise.all(files)).map((content) => decodeChecksummed('FORMAT', content)['format']);
   };
   try {
-    // It has a registry, which needs a newer version.
-    cluster.machine(3).protocolMax = 3;
     await cluster.start();
-    await cluster.steps(2000);
-    assert.deepEqual(await formats(), [1, 1, 1]);
-    cluster.machine(3).cut();
-    await cluster.steps(2000);
-    assert.deepEqual(await formats(), [1, 1, 1]);
-    restart(cluster, 3, undefined);
     await cluster.steps(2000);
     assert.deepEqual(await formats(), [2, 2, 2]);
   } finally {

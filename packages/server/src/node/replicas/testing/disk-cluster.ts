@@ -11,8 +11,6 @@ export const KEYSPACES = ['default', 'orders'] as const;
 export interface DiskClusterOptions extends PlacedClusterOptions {
   /** Of `orders`. Default: 4. */
   readonly shards?: number;
-  /** Nodes that play the last version before the question where logs end. */
-  readonly oldNodes?: readonly number[];
 }
 
 export class DiskCluster extends PlacedCluster {
@@ -23,12 +21,11 @@ export class DiskCluster extends PlacedCluster {
 
   /** Started; it ends with the test. */
   static override async of(t: TestContext, options: DiskClusterOptions = {}): Promise<DiskCluster> {
-    const { shards = 4, oldNodes = [] } = options;
+    const { shards = 4 } = options;
     // No snapshot is sent, because logs are kept.
     const node = { logRetainBytes: 1 << 20, logRetainBytesNode: 1 << 26, ...options.node };
     const cluster = new DiskCluster({ ...options, node });
     t.after(() => cluster.end());
-    for (const id of oldNodes) cluster.machine(id).protocolMax = 6;
     await cluster.start();
     await cluster.create('orders', cluster.ids.length, { shards });
     cluster.shards = [0, 1, ...cluster.registry(1).local().placement.shards.keys()];
