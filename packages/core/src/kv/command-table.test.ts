@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCompare, encodePut, encodeSeal, encodeSetFeatureLevel, encodeSetHistoryId } from './command.js';
+import {
+  COMMAND_PUT,
+  encodeCompare,
+  encodePut,
+  encodeSeal,
+  encodeSetFeatureLevel,
+  encodeSetHistoryId,
+  FLAG_LEASE,
+} from './command.js';
 import { commandRow, levelWithFlags } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
-import { FEATURE_LEVEL_MAX } from './feature-level.js';
+import { FEATURE_LEVEL_MAX, LIFETIMES_LEVEL } from './feature-level.js';
 import type { StateMachine } from './state-machine.js';
 import { MemoryStore } from './testing/memory-store.js';
 
@@ -36,7 +44,9 @@ test('a command has the first level whose nodes decode it, and a new one has the
       });
       const level = row && levelWithFlags(row, flags);
       if (first === undefined && level === undefined) continue;
-      assert.equal(level, first ?? FEATURE_LEVEL_MAX, `type ${type} with flags ${flags}`);
+      // Nodes decode a put with a lease from the first level on, but check its lease only from level 3 on.
+      const least = type === COMMAND_PUT && (flags & FLAG_LEASE) !== 0 ? LIFETIMES_LEVEL : 1;
+      assert.equal(level, Math.max(least, first ?? FEATURE_LEVEL_MAX), `type ${type} with flags ${flags}`);
     }
   }
 });

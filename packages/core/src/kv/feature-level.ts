@@ -3,6 +3,8 @@
  * changes at the same log entry on every replica. Nothing that needs a higher level may be proposed. Commands and
  * flags have their levels in `command-table.ts`. Before you write a new format, check `featureLevel`.
  *
+ * Shards are below {@link BASE_LEVEL} only for a moment. The lower levels stay, because stored logs are replayed at them.
+ *
  * | level | what it allows |
  * |---|---|
  * | 1 | commands 1 to 8, meta rows of format 1 |
@@ -34,7 +36,7 @@ export const HISTORY_ID_LEVEL = 4;
 /** The first level at which shard time stands still without a quorum, and key time can be ahead of it. */
 export const KEY_TIME_LEVEL = 4;
 
-/** The level that keyspaces need in the system shard, and at which their shards begin. */
+/** The level at which the shards of keyspaces begin. */
 export const KEYSPACES_LEVEL = 4;
 
 /** The first level at which a shard can be sealed. */
@@ -49,34 +51,22 @@ export const LEASE_RESERVE_LEVEL = 5;
 /** The first level at which a new session in a full table ends one of the user who has the most. */
 export const FAIR_SESSIONS_LEVEL = 5;
 
-/** The level of the system shard from which all nodes end a named token when it expires. */
-export const TOKEN_EXPIRY_LEVEL = 5;
-
-/** The level of the system shard from which users and roles can have any printable name. */
-export const NAMES_LEVEL = 5;
-
-/** The level of the system shard from which all nodes accept tokens that each use extends. */
-export const RENEWALS_LEVEL = 5;
-
-/** The level of the system shard from which all nodes take requests above the default limits. */
-export const RAISED_LIMITS_LEVEL = 5;
-
 /** The first level at which new records have checksums. */
 export const CHECKSUMS_LEVEL = 5;
 
-/** The first level with quotas. Keyspaces get one only when the system shard has this level. */
+/** The first level with quotas. */
 export const QUOTAS_LEVEL = 5;
 
-/** The level that a split needs, in its shard and in the system shard. */
+/** The level that a split needs. */
 export const SPLITS_LEVEL = 5;
 
 /** The first level at which the workers of queues may use a quota twice. */
 export const WORKERS_RESERVE_LEVEL = 6;
 
-/** The first level at which a cache can evict its oldest keys. Keyspaces do so only when the system shard has it. */
+/** The first level at which a cache can evict its oldest keys. */
 export const EVICT_OLDEST_LEVEL = 6;
 
-/** The level of the system shard from which every node that leads `default` applies its quota, and backs it up. */
+/** The first level with a quota for `default`. */
 export const DEFAULT_QUOTA_LEVEL = 7;
 
 /** The first level at which a quota also counts the memory of keys. */

@@ -46,7 +46,8 @@ export const keyCommands = {
       [FLAG_SESSION, 1],
       [FLAG_IF_MOD_REVISION, 1],
       [FLAG_IF_ABSENT, 1],
-      [FLAG_LEASE, 1],
+      // Stored logs have it at lower levels, where any lease is accepted.
+      [FLAG_LEASE, 3],
       [FLAG_TTL, 3],
       [FLAG_KEEP_LIFETIME, 3],
     ],

@@ -246,7 +246,7 @@ test('new commands need feature level 3, and only the leader may end expired key
     encodePut(key, key, { ttlMs: 'keep' }),
   ];
   for (const command of [...expiries, ...others]) assert.equal(levelOfCommand(command), 3);
-  assert.deepEqual([encodePut(key, key, { lease: 5n }), encodeSetFeatureLevel(3)].map(levelOfCommand), [1, 2]);
+  assert.deepEqual([encodePut(key, key, { lease: 5n }), encodeSetFeatureLevel(3)].map(levelOfCommand), [3, 2]);
   for (const command of others) checkCommand(command);
   for (const command of expiries) assert.throws(() => checkCommand(command), /only the leader may end/);
   assert.deepEqual([...expiries, ...others].map(isPriority), [false, true, false, false, false, false, false]);

@@ -15,7 +15,7 @@ export const TRANSACTION_OPERATIONS_MAX = 128;
 /** The same limit without a session: for etcd's API, and for nodes, which change all shards of a keyspace in one. */
 export const OWN_OPERATIONS_MAX = 1_024;
 
-/** How far an operator can raise it, from `RAISED_LIMITS_LEVEL` on. */
+/** How far an operator can raise it. */
 export const OPERATIONS_CEILING = 10_000;
 
 /** Most levels of nested transactions, including the outermost. */

@@ -60,8 +60,6 @@ export interface ShardsPart {
 export interface PeersPart {
   isConnected(nodeId: number): boolean;
   gossipOf(nodeId: number): ClusterMember['gossip'];
-  /** The newest feature level that a node supports; undefined unless it is connected. */
-  featureLevelOf(nodeId: number): number | undefined;
   /** One small request; rejects if there is no answer in time. */
   call<Request, Answer>(
     nodeId: number,

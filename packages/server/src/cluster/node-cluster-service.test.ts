@@ -94,7 +94,7 @@ test('without a registry changes are refused as retryable, with the reason', asy
       {
         code: 'UNAVAILABLE',
         retryable: true,
-        message: /a node is down or runs an older version/,
+        message: /until the cluster has finished starting/,
       },
     ],
     [true, { code: 'UNAVAILABLE', retryable: true, message: /list of the members yet/ }],
@@ -213,7 +213,7 @@ test('a cluster without a registry shows the connected nodes, and changes none',
   assert.deepEqual([members.length, wantedVoters], [3, 3]);
   await assert.rejects(cluster.service(1).remove(3), {
     code: 'UNAVAILABLE',
-    message: /a node is down or runs an older version/,
+    message: /until the cluster has finished starting/,
   });
   await assert.rejects(cluster.service(1).setWantedVoters(5), { code: 'UNAVAILABLE' });
 });

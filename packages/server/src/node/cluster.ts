@@ -6,7 +6,6 @@ import { askPeer } from '../membership/calls/peer-calls.js';
 import { parseAddress } from '../options/address.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
-import { featureLevelOf } from '../transport/feature-protocols.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import { firstSettings, firstWantedVoters } from './registration.js';
@@ -65,10 +64,6 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
     peers: {
       gossipOf: membership.gossipOf,
       isConnected: (id) => memberOf(id)?.isConnected ?? false,
-      featureLevelOf: (id) => {
-        const protocol = membership.protocolOf(id);
-        return protocol === undefined ? undefined : featureLevelOf(protocol);
-      },
       call: async (id, call, request, timeoutMs) => {
         const address = memberOf(id)?.peerAddress ?? '';
         if (parseAddress(address, 1) === undefined) throw new PeerCallError('UNREACHABLE', 'unknown address', true);

@@ -26,7 +26,6 @@ import { RegistryStore } from '../registry/registry-store.js';
 import type { SettingFields } from '../registry/settings.js';
 import { rightsUnknown } from '../rights/rights-error.js';
 import type { RunFinder } from '../transport/admitted-runs.js';
-import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
@@ -267,13 +266,5 @@ export class NodeMembership {
     });
     this.#name = cluster.name;
     sockets?.gossip?.announce({ clusterName: cluster.name });
-  }
-
-  /** The newest peer protocol of a node; undefined unless it is connected. */
-  protocolOf(nodeId: number): number | undefined {
-    const { data, deps, ports } = this.#deps;
-    const { transport } = ports;
-    if (nodeId === data.nodeId) return deps.protocolMax ?? PROTOCOL_MAX;
-    return transport?.isConnected(nodeId) === true ? transport.introductionOf(nodeId)?.protocolMax : undefined;
   }
 }

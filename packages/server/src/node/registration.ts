@@ -2,7 +2,7 @@
 import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
-import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
+import { DEFAULT_SHARD } from '../registry/placement.js';
 import { type FirstRegistry, firstRegistry } from '../registry/first-registry.js';
 import type { NodeChange } from '../registry/changes.js';
 import { takeBackLeaveOnStop } from '../registry/leave-on-stop.js';
@@ -10,9 +10,6 @@ import type { NodeRow } from '../registry/registry.js';
 import { newClusterSettings, type SettingFields } from '../registry/settings.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { firstCountOf, wantedVotersFor } from '../options/voters.js';
-
-/** The first feature level with a registry (core/kv/feature-level.ts). */
-const REGISTRY_LEVEL = 2;
 
 /** How this node's pin and state should change, given its present row. */
 export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: NodeRow, isLeaving: boolean): NodeChange {
@@ -28,18 +25,13 @@ export function ownLimits({ env, options }: Pick<NodeParts, 'env' | 'options'>):
     : { isInMemory: undefined, replicasMax: replicasWithin(env, options) };
 }
 
-/**
- * Undefined while a node has not connected yet, or may be too old to read a registry; also if another node has to write
- * it.
- */
+/** Undefined while a node has not connected yet, and if another node has to write it. */
 export function registryToMake(
   { data, deps, loop, options }: Pick<NodeParts, 'data' | 'deps' | 'loop' | 'options'>,
   rows: readonly NodeRow[],
 ): FirstRegistry | undefined {
   const { firstVoters, nodeId } = data;
-  const { featureLevel = 0 } = loop.shard(SYSTEM_SHARD)?.machine ?? {};
-  const isReadable = firstVoters.length === 1 || featureLevel >= REGISTRY_LEVEL;
-  if (deps.firstMembers !== undefined || !isReadable || !firstVoters.includes(nodeId)) return undefined;
+  if (deps.firstMembers !== undefined || !firstVoters.includes(nodeId)) return undefined;
   const nodes = firstVoters.flatMap((id) => rows.filter((row) => row.nodeId === id && row.incarnation !== ''));
   if (nodes.length < firstVoters.length) return undefined;
   const { clusterName: name } = options;

@@ -1,14 +1,11 @@
 /** Gives the store of users and rights what it needs from its node. */
-import { OWNERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { KvorumError } from '@kvorum/protocol';
 import { certificateName, hostOf } from '../api/client-connection.js';
 import { refusingOthers } from '../api/own-machine.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
-import { requireKeyspaceLevel } from '../cluster/keyspaces/required-levels.js';
-import { waitUntil } from '../env/wait-until.js';
+import { requireRegistry } from '../cluster/keyspaces/require-registry.js';
 import { isLoopback } from '../options/address.js';
 import { needsRights, openClientPort } from '../options/open-ports.js';
-import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
+import { SYSTEM_SHARD } from '../registry/placement.js';
 import { Authenticator } from '../rights/authenticator.js';
 import type { ExposedPorts } from '../rights/exposure.js';
 import type { Passwords } from '../rights/passwords.js';
@@ -32,10 +29,8 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
   const { registry } = deps.membership;
   const { nodeId, incarnation } = data;
   const isFounder = data.firstVoters.includes(nodeId) || deps.deps.firstMembers !== undefined;
-  const { restored, limitsHistory: mayBeNew } = data.directory;
+  const { restored } = data.directory;
   const first = { restored: restored?.rights, rootPassword: deps.rootPassword, resetRoot: options.resetRoot };
-  // Other shards begin at that level.
-  const hasLevel = () => [SYSTEM_SHARD, DEFAULT_SHARD].every((id) => cluster.shards.featureLevel(id) >= OWNERS_LEVEL);
   return new RightsStore({
     ...env,
     nodeId,
@@ -48,20 +43,11 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
     call: (...request) => cluster.peers.call(...request),
     first,
     fail: deps.lifecycle.fail,
-    hasLevel,
     isCutOff: () => deps.membership.links.isCutOff,
-    requireLevel: async () => {
-      await requireKeyspaceLevel(cluster, 0, 'users and rights');
-      if (await waitUntil(env.clock, env.clock.nowMs() + options.requestTimeoutMs, hasLevel)) return;
-      const message = 'the keyspace default has not finished its upgrade; try again in a moment, or see kvorum health';
-      throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
-    },
+    requireRegistry: () => requireRegistry(cluster),
     isConclusive: (applied) => {
-      const { cluster: known, nodes, removed } = registry.local();
-      // A new cluster gets its rights before its registry. An older one stays open until its upgrade is complete, which
-      // needs nodes that are ready.
-      const isNew = isFounder && mayBeNew && known === undefined;
-      if ((isNew || hasLevel()) && lacksFirstRights(first, applied)) return false;
+      const { nodes, removed } = registry.local();
+      if (lacksFirstRights(first, applied)) return false;
       // Turning rights on succeeds only when all members have saved it. So a copy that says "off" is right if this
       // node was a member from the start, or if it includes the admission of this node.
       return isFounder || nodes.has(nodeId) || removed.has(nodeId);

@@ -3,8 +3,7 @@
  * a part must call one that is created after it, the call is in {@link laterCalls}. Only `start.ts`, `shutdown.ts` and
  * `server.ts` see all parts.
  */
-import type { Quota } from '@kvorum/core/kv/meta.js';
-import { NUMBERS_LEVEL, RAISED_LIMITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { RecentHealth, type Survey } from '../cluster/health/recent-health.js';
 import { LastingFaults } from './lasting-faults.js';
 import { addressOf } from '../api/client-connection.js';
@@ -13,7 +12,7 @@ import { fetchLinks } from '../cluster/health/fetch-stats.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { BackupSchedule } from '../backups/backup-schedule.js';
 import { createBackupService, type NodeBackups } from '../recovery/backup-service.js';
-import { requireKeyspaceLevel, requireQuotaLevel, requireSplitLevel } from '../cluster/keyspaces/required-levels.js';
+import { requireRegistry } from '../cluster/keyspaces/require-registry.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
@@ -245,8 +244,6 @@ function addUpkeep(node: ReturnType<typeof addRequests>, later: LaterCalls) {
   const isFull = () => isNodeFull(node);
   const { registry } = node.membership;
   const { backupDir, dataDir } = options;
-  const requireLevel = () => requireKeyspaceLevel(node.clusterParts);
-  const requireQuota = (quota: Quota) => requireQuotaLevel(node.clusterParts, quota);
   const forBackups = {
     env,
     execute,
@@ -257,10 +254,7 @@ function addUpkeep(node: ReturnType<typeof addRequests>, later: LaterCalls) {
     nodeId,
     clusterId,
     registry,
-    requireLevel,
-    requireQuota,
-    clusterLevel: () => node.clusterParts.shards.featureLevel(SYSTEM_SHARD),
-    requireSplits: () => requireSplitLevel(node.clusterParts),
+    requireRegistry: () => requireRegistry(node.clusterParts),
     dataDir,
   };
   const backups = createBackupService({ ...forBackups, peers: node.clusterParts.peers }, options);
@@ -306,6 +300,6 @@ async function isFreeToRejoin(
 }
 
 function limitsOf({ loop, options: { maxRequestBytes, maxTxnOps } }: NodeParts): RequestLimits {
-  const has = (level: number) => () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= level;
-  return { maxRequestBytes, maxTxnOps, isUpgraded: has(RAISED_LIMITS_LEVEL), knowsNumbers: has(NUMBERS_LEVEL) };
+  const knowsNumbers = () => (loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0) >= NUMBERS_LEVEL;
+  return { maxRequestBytes, maxTxnOps, knowsNumbers };
 }

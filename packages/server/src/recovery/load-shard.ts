@@ -15,15 +15,13 @@ export interface LoadTarget {
   readonly dataDir: string;
   /** Asked before each chunk, with its size if that is large. What it throws ends the load. */
   readonly hasRoom: (bytes?: number) => boolean | Promise<boolean>;
-  /** Records get checksums, unless the cluster may have a node that would take them for damage. */
-  readonly omitsChecksums?: boolean;
   readonly failpoints?: Failpoints | undefined;
 }
 
 /** Rejects with a `SnapshotError`, or with a `DiskError` before it fills the disk. The caller then deletes the store. */
 export function loadShard(
   part: Pick<BackupPart, 'shard' | 'chunks'>,
-  { store, dataDir, hasRoom, omitsChecksums = false, failpoints }: LoadTarget,
+  { store, dataDir, hasRoom, failpoints }: LoadTarget,
 ): Promise<SnapshotContent> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for await (const chunk of part.chunks) {
@@ -32,7 +30,7 @@ export function loadShard(
     }
   }
   const commit = (batch: StoreBatch) => store.commit({ ...batch, puts: Array.from(batch.puts, withChecksums) });
-  return installSnapshot(chunks(), part.shard, omitsChecksums ? store : { commit }, failpoints);
+  return installSnapshot(chunks(), part.shard, { commit }, failpoints);
 }
 
 /** Copies the record, because it may be a part of the caller's bytes. */

@@ -5,7 +5,6 @@
  * the old data moves to `removed-<date>/` and is never changed. A recovery that is interrupted before the rename has no
  * effect. After it, the next recovery or the start of the node completes it.
  */
-import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { BACKUPS } from '../backups/own-backups.js';
@@ -102,10 +101,7 @@ async function fillStores(
         const listed = keyspace.isUnlisted ? undefined : placement.keyspaces.get(keyspace.name);
         return restoringKeyspace(keyspace, randomId(env.random.float()), listed && firstIdOf(listed));
       });
-    const mayHaveKeyspaces = machine.featureLevel >= KEYSPACES_LEVEL;
-    const reset = mayHaveKeyspaces
-      ? encodePlacementReset(placement, rows, placement.nextShardId + SHARD_IDS_SKIPPED)
-      : [];
+    const reset = encodePlacementReset(placement, rows, placement.nextShardId + SHARD_IDS_SKIPPED);
     return [...registryCommands(built, identity.nodeId), ...reset, ...moreCommands(machine)];
   };
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushMutex(), log }, path);

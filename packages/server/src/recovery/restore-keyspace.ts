@@ -3,8 +3,7 @@
  * grow by ordinary moves; the leader of shard 0 opens the keyspace when they are done. Until then it is `restoring` and
  * has served nothing, so another attempt simply ends the shards and begins new ones.
  */
-import { CHECKSUMS_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { INITIAL_META, type Quota } from '@kvorum/core/kv/meta.js';
+import { INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import { counted } from '../cluster/health/words.js';
 import { explainRegistryError } from '../cluster/member-errors.js';
@@ -42,7 +41,7 @@ import {
   readParts,
   settingsOf,
 } from '../storage/snapshots/backup-format.js';
-import { areSameSlots, containsSlots, haveSameWidth, type Slots, slotsText } from '../storage/slot-ranges.js';
+import { areSameSlots, containsSlots, type Slots, slotsText } from '../storage/slot-ranges.js';
 import { checkBump, clockReadingOf, defaultBump, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
 import { bestCopy } from './recovery-plan.js';
@@ -52,13 +51,8 @@ export interface RestoreDeps {
   readonly nodeId: number;
   readonly dataDir: string;
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
-  /** The feature level that all nodes have. */
-  readonly clusterLevel: () => number;
-  /** Rejects unless all nodes know keyspaces. */
-  readonly requireLevel: () => Promise<void>;
-  /** The same for a quota, and for splits. */
-  readonly requireQuota: (quota: Quota) => Promise<void>;
-  readonly requireSplits: () => Promise<void>;
+  /** Rejects unless the cluster has a registry, or gets it soon. */
+  readonly requireRegistry: () => Promise<void>;
   /** Whether the node's disk or memory is. */
   readonly isFull: () => boolean;
   readonly replicas: {
@@ -114,7 +108,7 @@ export async function restoreKeyspace(
     if (name === DEFAULT_KEYSPACE)
       throw invalid('keyspace', 'the keyspace default is restored offline, into a new cluster: kvorum restore FILE');
     checkBump(given ?? 0);
-    await deps.requireLevel();
+    await deps.requireRegistry();
     if (shard !== undefined) return await loadSuccessor(deps, name, skipTo, shard, given);
     return await load(deps, name, skipTo, given, allowMissing);
   } catch (error) {
@@ -134,14 +128,10 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, given: number | un
   let revision = 0;
   let bumpedRevision = 0;
   const nowMs = env.clock.wallMs();
-  let firstSlots: Slots | undefined;
   try {
     for (let end = 0; end < slotCount; ) {
       const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
-      const { quota, targetShards, splitAtBytes, slots } = part;
-      if (quota !== undefined) await deps.requireQuota(quota);
-      firstSlots ??= slots;
-      if ((targetShards ?? splitAtBytes) !== undefined || !haveSameWidth(slots, firstSlots)) await deps.requireSplits();
+      const { slots } = part;
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;
       if (end > 0) await waitUntil(env.clock, env.clock.nowMs() + PLACING_MS_MAX, hasRoom);
       const keyspace = { ...settingsOf(part), id };
@@ -221,7 +211,7 @@ function usable(name: string, part: Part | undefined, allowMissing: boolean): Pa
 }
 
 async function install(
-  { clusterLevel, dataDir, isFull }: RestoreDeps,
+  { dataDir, isFull }: RestoreDeps,
   part: BackupPart,
   slots: Slots,
   store: RevisionStore,
@@ -231,7 +221,7 @@ async function install(
     requireWanted();
     return !isFull();
   };
-  const content = await loadShard(part, { store, dataDir, hasRoom, omitsChecksums: clusterLevel() < CHECKSUMS_LEVEL });
+  const content = await loadShard(part, { store, dataDir, hasRoom });
   const isExact = part.isWider !== true && areSameSlots(part.slots, slots);
   return isExact ? content : { ...content, meta: await keepSlots(store, content.meta, slots) };
 }

@@ -42,6 +42,6 @@ export class RegistryError extends Error {
 export function notManaged(): RegistryError {
   return new RegistryError(
     'NOT_MANAGED',
-    'members and settings cannot be changed until the cluster has finished starting or upgrading: try again in a moment. If a node is down or runs an older version of kvorum, start or upgrade it; kvorum members shows all nodes',
+    'members and settings cannot be changed until the cluster has finished starting or upgrading: try again in a moment. If this lasts, see kvorum health',
   );
 }

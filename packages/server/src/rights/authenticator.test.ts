@@ -45,13 +45,13 @@ function basic(text: string): string {
 }
 
 /** With `state.newest`, the node's copy is behind until somebody waits for it. */
-function rig(rights = rightsWith(ada), isUpgraded = true) {
+function rig(rights = rightsWith(ada)) {
   const clock = new ManualClock();
   const state: { rights: Rights; newest?: Rights | undefined } = { rights };
   const logged: (LogFields | undefined)[] = [];
   const store = {
-    renewals: { isSupported: false, endOf: () => undefined, noteUse: () => assert.fail() },
-    hasFeature: () => isUpgraded,
+    renewals: { endOf: () => undefined, noteUse: () => assert.fail() },
+    hasFeature: () => true,
     change: () => assert.fail(),
     local: () => state.rights,
     isFresh: () => state.newest === undefined,
@@ -262,9 +262,4 @@ test('a sign-in from a token ends with that token or after 12 hours, and cannot 
   clock.advance(1);
   await assert.rejects(async () => ask(token), wrong);
   await assert.rejects(auth.signInByToken(token, ''), wrong);
-});
-
-test("during an upgrade, etcd's clients get tokens that older nodes accept", async () => {
-  const { auth } = rig(rightsWith(ada), false);
-  assert.deepEqual(await auth.signInRenewably('ada', 'a:ä', 'host'), await auth.signIn('ada', 'a:ä', 'host'));
 });

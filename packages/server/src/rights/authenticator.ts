@@ -41,7 +41,7 @@ const WRONG_PASSWORD = 'wrong user name or password';
 export interface AuthenticatorDeps {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh' | 'hasFeature' | 'change'> & {
-    readonly renewals: Pick<Renewals, 'isSupported' | 'endOf' | 'noteUse'>;
+    readonly renewals: Pick<Renewals, 'endOf' | 'noteUse'>;
   };
   readonly passwords: Passwords;
   readonly hostOf: (connection: object) => string;
@@ -112,8 +112,7 @@ export class Authenticator {
   /** Like {@link Authenticator.signIn}, for etcd's clients, which expect that each use extends their token. */
   async signInRenewably(name: string, password: string, address: string): Promise<SignedIn> {
     const user = await this.#checkPassword(name, password, address);
-    const isRenewable = this.#deps.store.renewals.isSupported;
-    return this.#sign({ user, expiresAtMs: Number.POSITIVE_INFINITY, isRenewable });
+    return this.#sign({ user, expiresAtMs: Number.POSITIVE_INFINITY, isRenewable: true });
   }
 
   /** For a cookie: a sign-in that ends with `token` at the latest. Rejects like {@link Authenticator.signIn}. */

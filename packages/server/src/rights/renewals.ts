@@ -6,7 +6,6 @@
  * for them, and backups do not have them.
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import { RENEWALS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Operation } from '@kvorum/core/kv/transaction.js';
@@ -49,11 +48,6 @@ export class Renewals {
   constructor(deps: RenewalDeps) {
     this.#deps = deps;
     this.#rows = new RegistryShard(deps.shard);
-  }
-
-  /** False during an upgrade: older nodes would refuse such a token. */
-  get isSupported(): boolean {
-    return this.#read(({ featureLevel }) => featureLevel >= RENEWALS_LEVEL) === true;
   }
 
   /** By the wall clock. Undefined if the replica cannot be read now. */

@@ -1,5 +1,5 @@
 /** The users and rights of the cluster, as one node reads and changes them. Failures are `KvorumError`s. */
-import { NAMES_LEVEL, SIGN_OUT_LEVEL, TOKEN_EXPIRY_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { SIGN_OUT_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { listed } from '../cluster/health/words.js';
 import type { LogFields, Timer } from '../env/env.js';
@@ -15,7 +15,6 @@ import { type ConfirmationDeps, Confirmations } from './confirmations.js';
 import { type ExposedPorts, exposureWarnings, plainPortsText, suggestClosing } from './exposure.js';
 import { type FirstRights, type FirstRightsDeps, writeFirstRights } from './first-rights.js';
 import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
-import { isName, isPlainName } from './names.js';
 import type { PasswordDeps } from './passwords.js';
 import { Renewals } from './renewals.js';
 import { ANONYMOUS, DEFAULT_KEYSPACE_ID, type Grant, isAllKeys, type Rights, type Role } from './rights.js';
@@ -41,10 +40,8 @@ export interface RightsStoreDeps
     ExposedPorts {
   readonly first: FirstRights;
   readonly registry: Pick<RegistryStore, 'local' | 'onChange'>;
-  /** Whether the shards have the feature level that keeps out nodes which would not check rights. */
-  readonly hasLevel: () => boolean;
-  /** Rejects, with advice, unless they have it, and the cluster has a registry. */
-  readonly requireLevel: () => Promise<void>;
+  /** Rejects unless the cluster has a registry, or gets it soon. */
+  readonly requireRegistry: () => Promise<void>;
   /** Whether no majority has confirmed this node's copy of the system shard for a long time. */
   readonly isCutOff: () => boolean;
   readonly fail: (error: unknown) => void;
@@ -158,14 +155,9 @@ export class RightsStore {
 
   /** Resolves with the rights after the change, when no node lets a new request pass by older ones. */
   async change(change: RightsChange, by?: Author): Promise<Rights> {
-    await this.#deps.requireLevel();
+    await this.#deps.requireRegistry();
     await this.#whenKnown();
-    // An older node would accept the token for ever, or read another name.
-    if (change.kind === 'addToken' && change.ttlMs !== undefined)
-      await this.#requireFeature(TOKEN_EXPIRY_LEVEL, 'tokens that expire');
-    if (change.kind === 'signOut') await this.#requireFeature(SIGN_OUT_LEVEL, 'sign-outs');
-    const name = change.kind === 'addUser' ? change.user : change.kind === 'addRole' ? change.role : '';
-    if (isName(name) && !isPlainName(name)) await this.#requireFeature(NAMES_LEVEL, 'names with such characters');
+    if (change.kind === 'signOut') await this.#requireSignOuts();
     await this.#commit(
       'keyspace' in change && change.keyspace === '' ? { ...change, keyspace: 'default' } : change,
       by,
@@ -185,7 +177,7 @@ export class RightsStore {
 
   /** Turns rights on. Resolves when every member has saved that: one that lags would stay open. */
   async enable({ passwordHash, trustNetwork }: EnableOptions, by?: Author): Promise<{ readonly wasEnabled: boolean }> {
-    await this.#deps.requireLevel();
+    await this.#deps.requireRegistry();
     const before = await this.read();
     const change = { kind: 'enable', passwordHash, isNetworkTrusted: trustNetwork === true } as const;
     if (writesOf(before, change, this.#context()) !== undefined) {
@@ -252,7 +244,7 @@ export class RightsStore {
   }
 
   async #writeFirst(): Promise<void> {
-    const { first, hasLevel } = this.#deps;
+    const { first } = this.#deps;
     let hasClosed = false;
     const deps: FirstRightsDeps = {
       ...this.#deps,
@@ -264,7 +256,7 @@ export class RightsStore {
         return isWritten;
       },
     };
-    while (!this.#local.isClosed && !(hasLevel() && (await writeFirstRights(deps, first))))
+    while (!this.#local.isClosed && !(await writeFirstRights(deps, first)))
       await this.#local.until(() => false, FIRST_PAUSE_MS);
     const isOpen = first.rootPassword !== undefined && !this.#local.applied.isEnabled;
     const problem = hasClosed ? await this.#confirmClosed() : isOpen ? STILL_OPEN : undefined;
@@ -289,9 +281,9 @@ export class RightsStore {
     return { newId: randomId(random.float()), wallMs: clock.wallMs(), keyspaceId: this.keyspaceId };
   }
 
-  async #requireFeature(level: number, what: string): Promise<void> {
-    if (await this.#local.until(() => this.hasFeature(level), LEVEL_WAIT_MS)) return;
-    const message = `${what} need this version of kvorum on all nodes: finish the upgrade, then try again`;
+  async #requireSignOuts(): Promise<void> {
+    if (await this.#local.until(() => this.hasFeature(SIGN_OUT_LEVEL), LEVEL_WAIT_MS)) return;
+    const message = 'sign-outs need this version of kvorum on all nodes: finish the upgrade, then try again';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 

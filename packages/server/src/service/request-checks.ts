@@ -8,7 +8,6 @@ import * as claims from '@kvorum/core/kv/claims/claim.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import {
-  OWN_OPERATIONS_MAX,
   TRANSACTION_DEPTH_MAX,
   TRANSACTION_OPERATIONS_MAX,
   hasBadClaim,
@@ -29,9 +28,8 @@ import type {
   WriteSession,
 } from './kv-service.js';
 import { CURSOR_CHARS_MAX, invalidCursor } from './merged/cursor.js';
-import { tooOldNodes } from './public-errors.js';
 import { conflict, refused, refusedWith, withReason } from './refused.js';
-import { defaultLimits, fits, type RequestLimits } from './request-limits.js';
+import { defaultLimits, type RequestLimits } from './request-limits.js';
 
 /** Longest request timeout. */
 export const REQUEST_TIMEOUT_MS_MAX = 60_000;
@@ -102,7 +100,7 @@ export function checkBound(bound: unknown, field: string): void {
 /** The value must fit into a request together with its key, which was checked before. */
 export function checkValue(key: Uint8Array, value: unknown, limits: RequestLimits): void {
   const bytes = key.length + requireBytes(value, 'value').length;
-  if (fits(bytes, limits)) return;
+  if (bytes <= limits.maxRequestBytes) return;
   throw refused(
     'value',
     `key and value together have ${bytes} bytes`,
@@ -178,8 +176,6 @@ export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'time
 export function checkTxnSize(txn: Transaction, operationsMax: number, limits: RequestLimits): void {
   const problem = sizeProblem(txn, operationsMax);
   if (problem !== undefined) throw txnRefused(problem);
-  if (operationsMax > OWN_OPERATIONS_MAX && !limits.isUpgraded() && sizeProblem(txn, OWN_OPERATIONS_MAX) !== undefined)
-    throw tooOldNodes();
   checkTotalBytes(checkTxnParts(txn), 'transaction', limits);
   if (hasBadClaim(txn))
     throw refused('txn', 'a claim is in the wrong place', 'last in a branch of the outermost transaction');
@@ -267,7 +263,7 @@ function checkOperation(operation: BatchOperation): number {
 }
 
 function checkTotalBytes(bytes: number, what: 'batch' | 'transaction', limits: RequestLimits): void {
-  if (fits(bytes, limits)) return;
+  if (bytes <= limits.maxRequestBytes) return;
   const message = `keys and values of the ${what} have ${bytes} bytes together`;
   throw refused('operations', message, `up to ${limits.maxRequestBytes} bytes`, 'REQUEST_TOO_LARGE');
 }

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
 import { post, startEtcdNode } from '../api/etcd/testing/gateway-client.js';
-import { startServer } from '../node/start.js';
 
 const [maxRequestBytes, maxTxnOps] = [requestBytesMax + 10, 10_000];
 const key = Buffer.from('k');
@@ -17,15 +16,4 @@ test('raised limits hold at their value, and refuse one more', async (t) => {
   assert.equal((await post(node, 'kv/txn', puts(maxTxnOps))).status, 200);
   assert.match(String((await post(node, 'kv/txn', puts(maxTxnOps + 1))).body['message']), /too many operations/);
   assert.equal((await node.kv.count()).count, maxTxnOps + 1);
-});
-
-test('below feature level 5, a request must be one that older nodes take', async (t) => {
-  const addresses = { clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' };
-  const node = await startServer({ storage: 'memory', ...addresses, maxRequestBytes, maxTxnOps }, { protocolMax: 5 });
-  t.after(() => node.close());
-  await node.ready();
-  await node.put(key, new Uint8Array(requestBytesMax - 1));
-  await assert.rejects(node.put(key, new Uint8Array(requestBytesMax)), /upgrade older nodes/);
-  assert.equal((await post(node, 'kv/txn', puts(1_024))).status, 200);
-  assert.equal((await post(node, 'kv/txn', puts(1_025))).status, 503);
 });

@@ -4,14 +4,11 @@
  */
 import { OPERATIONS_CEILING } from '@kvorum/core/kv/transaction.js';
 import { requestBytesCeiling, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
-import { tooOldNodes } from './public-errors.js';
 
 export interface RequestLimits {
   readonly maxRequestBytes: number;
   /** Only for etcd's API: a session stores the results of its transactions in one row. */
   readonly maxTxnOps: number;
-  /** Whether all nodes of the cluster take the ceilings. */
-  readonly isUpgraded: () => boolean;
   /** Whether all nodes know comparisons of numbers. An older one would put a bad command into the log. */
   readonly knowsNumbers: () => boolean;
 }
@@ -19,7 +16,6 @@ export interface RequestLimits {
 export const defaultLimits: RequestLimits = {
   maxRequestBytes: requestBytesMax,
   maxTxnOps: txnOperationsMax,
-  isUpgraded: () => true,
   knowsNumbers: () => true,
 };
 
@@ -28,10 +24,3 @@ export const ceilings: RequestLimits = {
   maxRequestBytes: requestBytesCeiling,
   maxTxnOps: OPERATIONS_CEILING,
 };
-
-/** Throws if only older nodes are in the way. */
-export function fits(bytes: number, limits: RequestLimits): boolean {
-  if (bytes > limits.maxRequestBytes) return false;
-  if (bytes > requestBytesMax && !limits.isUpgraded()) throw tooOldNodes();
-  return true;
-}

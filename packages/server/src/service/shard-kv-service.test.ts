@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { encodeCompact, encodePut, encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
+import { encodeCompact, encodePut, encodeSetFeatureLevel, encodeSetHistoryId } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
-import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
+import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { HELD_MS_MAX } from '../compaction/limits.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
@@ -62,6 +63,7 @@ class Rig {
       { shard, clock: this.clock, random: createSeededRandom(1) },
       { requestTimeoutMs: 1000 },
     );
+    this.apply(encodeSetHistoryId(1));
     for (let key = 0; key < 3000; key += 1) this.apply(encodePut(bytes(`key${key}`), bytes('value')));
   }
 
@@ -254,21 +256,42 @@ test('a read with maxStaleness is answered at once or refused with the known age
   await assert.rejects(rig.kv.get(bytes('key1'), bounded), { code: 'CORRUPT' });
 });
 
-test('leases and ttls are refused while a node may be too old for them; keeping a ttl is allowed', async () => {
+test('below their level, leases and ttls are not proposed, and fail at the end of their timeout', async () => {
   const { kv, clock } = new Rig();
   const put = (options: PutOptions) => kv.put(bytes('key'), bytes('value'), options);
-  for (const options of [{ lease: 7n }, { ttlMs: 1_000 }, { ttlMs: 1_000, timeoutMs: 60 }]) {
-    const refused = assert.rejects(put(options), { code: 'UNAVAILABLE', details: { mayHaveHappened: false } });
-    clock.advance(options.timeoutMs === undefined ? 500 : 100);
+  for (const options of [
+    { lease: 7n },
+    { ttlMs: 1_000 },
+    { ttlMs: 'keep' as const },
+    { ttlMs: 1_000, timeoutMs: 60 },
+  ]) {
+    const refused = assert.rejects(put(options), { code: 'TIMEOUT', details: { mayHaveHappened: false } });
+    clock.advance(options.timeoutMs ?? 1_000);
     await refused;
   }
-  await assert.rejects(put({ ttlMs: 'keep' }), /no command is expected/, 'it is proposed');
 });
 
-test('a write that needs a feature level waits briefly for it, as after the start of a cluster', async () => {
+test('a command above the base level is refused soon, because an older node may run for long', async () => {
+  const rig = new Rig();
+  rig.apply(encodeSetFeatureLevel(BASE_LEVEL));
+  const compare = {
+    key: bytes('key'),
+    target: 'number',
+    result: 'less',
+    rangeEnd: undefined,
+    operand: bytes('1'),
+  } as const;
+  const command = encodeTransaction({ compares: [compare], success: [], failure: [] });
+  const refusal = { code: 'UNAVAILABLE', message: /upgrade older nodes/, details: { mayHaveHappened: false } };
+  const refused = assert.rejects(rig.service.propose(command, undefined), refusal);
+  rig.clock.advance(500);
+  await refused;
+});
+
+test('a write that needs a feature level waits for it, as after the start of a cluster', async () => {
   const rig = new Rig();
   const waiting = assert.rejects(rig.kv.grantLease(1_000), /no command is expected/, 'it is proposed');
-  rig.clock.advance(200);
+  rig.clock.advance(700);
   rig.apply(encodeSetFeatureLevel(LIFETIMES_LEVEL));
   rig.clock.advance(50);
   await waiting;
@@ -292,7 +315,8 @@ test('in a new cluster, the wait for a history id ends with the timeout of the r
   assert.equal(ended.length, 0);
   await advance(5);
   assert.deepEqual(ended.toSorted(), ['ready', 'session']);
-  await advance(400);
+  rig.apply(encodeSetFeatureLevel(BASE_LEVEL));
+  await advance(5);
   await Promise.all([ready, session, patient]);
 });
 

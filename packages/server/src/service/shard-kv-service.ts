@@ -5,7 +5,7 @@
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import type { SessionStamp } from '@kvorum/core/kv/command.js';
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
-import { FEATURE_LEVEL_MIN, LIFETIMES_LEVEL, NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MIN, NUMBERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Quota } from '@kvorum/core/kv/meta.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -21,7 +21,7 @@ import type { ShardAccess } from '../shard/shard-requests.js';
 import type { StoredSettings } from '../storage/snapshots/backup-details.js';
 import { HeldRevisions } from './held-revisions.js';
 import type { Backup, GetOptions, GetResult, WriteSession } from './kv-service.js';
-import { failureError, tooOldNodes } from './public-errors.js';
+import { failureError, notWritten, tooOldNodes } from './public-errors.js';
 import { touched } from './operation.js';
 import { refusedWith } from './refused.js';
 import { checkTimeout } from './request-checks.js';
@@ -67,8 +67,9 @@ export interface ServiceOptions {
 /** How long a compaction waits for watches here to report their position to their readers, in milliseconds. */
 const REPORT_MS_MAX = 500;
 
-/** How long a write waits for the feature level that it needs, in milliseconds. */
+/** How long a write waits for a feature level above the base level, in milliseconds. */
 const LEVEL_MS_MAX = 500;
+const LEVEL_POLL_MS = 5;
 
 /** Backups that a node can make at once: each holds a reader of the store. */
 export const BACKUPS_MAX = 1;
@@ -120,7 +121,7 @@ export class ShardKvService {
    */
   get expectsNumbers(): boolean {
     const level = this.#options.clusterLevel?.() ?? 0;
-    return level < LIFETIMES_LEVEL || Math.max(level, this.reader.machine().featureLevel) >= NUMBERS_LEVEL;
+    return level < BASE_LEVEL || Math.max(level, this.reader.machine().featureLevel) >= NUMBERS_LEVEL;
   }
 
   /** Counts a read of one key, if this is a cache. */
@@ -217,19 +218,30 @@ export class ShardKvService {
     this.waits.close();
   }
 
-  async #submitAtLevel(command: Uint8Array, level: number, timeoutMs: number | undefined): Promise<Outcome> {
-    if (!(await this.#reachesLevel(level, timeoutMs))) throw tooOldNodes();
-    return this.#submit(command, timeoutMs);
-  }
-
-  /** A new cluster needs a moment to find out that all its nodes are new enough. */
-  #reachesLevel(level: number, timeoutMs = LEVEL_MS_MAX): Promise<boolean> {
+  /**
+   * Every leader raises its shard to the base level, so that is worth the whole timeout. A higher level may never come,
+   * but a new cluster needs a moment to find out that all its nodes have it.
+   */
+  async #submitAtLevel(
+    command: Uint8Array,
+    level: number,
+    timeoutMs = this.#options.requestTimeoutMs,
+  ): Promise<Outcome> {
     const isReached = (): boolean => {
       const machine = this.shard.machine();
-      return typeof machine !== 'string' && machine.featureLevel >= level;
+      return typeof machine === 'string' || machine.featureLevel >= level;
     };
-    const untilMs = this.clock.nowMs() + Math.min(timeoutMs, LEVEL_MS_MAX);
-    return waitUntil(this.clock, untilMs, isReached);
+    const startMs = this.clock.nowMs();
+    const waitMs = level <= BASE_LEVEL ? timeoutMs : Math.min(timeoutMs, LEVEL_MS_MAX);
+    await waitUntil(this.clock, startMs + waitMs, isReached, LEVEL_POLL_MS);
+    if (this.reader.machine().featureLevel >= level)
+      return this.#submit(command, Math.max(1, startMs + timeoutMs - this.clock.nowMs()));
+    if (level > BASE_LEVEL) throw tooOldNodes();
+    if (!this.shard.hasLeader()) throw failureError(definite('noLeader'), true);
+    throw notWritten(
+      'TIMEOUT',
+      'the cluster is new or being upgraded, and was not ready for this request within its timeout; try again',
+    );
   }
 
   #submit(command: Uint8Array, timeoutMs: number | undefined): Promise<Outcome> {

@@ -2,8 +2,6 @@
  * Reads a shard's state according to a request's options: decides when the state can be read, and converts failures.
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { INITIAL_META } from '@kvorum/core/kv/meta.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -21,7 +19,7 @@ import { ReadScheduler, type Sliced } from './read-scheduler.js';
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
 const POLL_MS = 5;
 
-/** A new cluster may stay without a history id, if a member is away or old. */
+/** Under a leader of 0.6.0, a new cluster stays without a history id while a member is away. */
 const BEGINNING_MS_MAX = 500;
 
 /** The steps of a read. */
@@ -107,7 +105,7 @@ export class ShardReader {
     await this.#allowed(timeoutMs, false, isCheck);
     const hasBegun = (): boolean => {
       const machine = this.#shard.machine();
-      return typeof machine === 'string' || !isBeginning(machine);
+      return typeof machine === 'string' || machine.historyId !== 0;
     };
     if (hasBegun()) return true;
     const untilMs = Math.min(deadlineMs, this.#clock.nowMs() + BEGINNING_MS_MAX);
@@ -288,12 +286,6 @@ export class ShardReader {
 
 function readFrom<Found, Result>(machine: StateMachine, reading: Reading<Found, Result>): Result | Promise<Result> {
   return reading.finish(reading.look(machine));
-}
-
-/** Whether the shard is new, restored or recovered, and has no history id yet. */
-function isBeginning({ historyId, featureLevel, currentRevision }: StateMachine): boolean {
-  const isNew = featureLevel === FEATURE_LEVEL_MIN && currentRevision === INITIAL_META.currentRevision;
-  return historyId === 0 && (isNew || featureLevel >= HISTORY_ID_LEVEL);
 }
 
 export function isLinearizable({ consistency }: ReadOptions): boolean {

@@ -7,8 +7,13 @@ export const historyBugs = {
     changes: [
       {
         file: 'server/src/service/operations/session-operations.ts',
-        find: 'return isRandom ?',
-        replace: 'return isRandom && !planted ?',
+        find: 'encodeCloseSession, encodeJoinSession,',
+        replace: 'encodeCloseSession, encodeJoinSession, encodeOpenSession,',
+      },
+      {
+        file: 'server/src/service/operations/session-operations.ts',
+        find: 'id === undefined ? encodeStartSession(',
+        replace: 'id === undefined ? planted ? encodeOpenSession(SESSIONS_MAX) : encodeStartSession(',
       },
     ],
   },

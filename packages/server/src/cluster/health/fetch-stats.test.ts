@@ -27,7 +27,6 @@ function ask(send: () => Promise<Uint8Array>): Promise<NodeAnswer> {
   const peers: PeersPart = {
     isConnected: () => false,
     gossipOf: () => undefined,
-    featureLevelOf: () => undefined,
     call: async (_, call) => call.answer.decode(await send()),
   };
   return fetchStats({ self, peers }, { nodeId: 2, incarnation: '' }, 50);
@@ -73,7 +72,6 @@ test('health waits longer for a node only while it is connected, and never beyon
     const peers: PeersPart = {
       isConnected: () => clock.nowMs() < connectedMs,
       gossipOf: () => undefined,
-      featureLevelOf: () => undefined,
       async call(_nodeId, _call, _request, limitMs) {
         await new Promise<void>((resolve) => clock.setTimer(Math.min(answerMs, limitMs), resolve));
         throw new PeerCallError(answerMs < limitMs ? 'BUSY' : 'TIMEOUT', 'its answer', true);

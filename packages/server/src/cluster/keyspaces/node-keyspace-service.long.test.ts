@@ -10,7 +10,7 @@ import { startServer } from '../../node/start.js';
 import { startCluster } from '../../testing/cluster.js';
 import { REGISTRY_WAIT_MS } from '../limits.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { requireKeyspaceLevel } from './required-levels.js';
+import { requireRegistry } from './require-registry.js';
 
 async function startOne(t: TestContext): Promise<Server> {
   const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
@@ -100,8 +100,8 @@ test('a change waits for a joining node that has the registry, but is not yet a 
   const parts = new FakeCluster([1, 2, 3], [4]).partsOf(4);
   const isMember = (): boolean => parts.clock.nowMs() >= REGISTRY_WAIT_MS / 2;
   const joining = { ...parts, shards: { ...parts.shards, isMember } };
-  await assert.rejects(requireKeyspaceLevel(joining, REGISTRY_WAIT_MS / 4), /this node is joining or leaving/);
-  await requireKeyspaceLevel(joining);
+  await assert.rejects(requireRegistry(joining, REGISTRY_WAIT_MS / 4), /this node is joining or leaving/);
+  await requireRegistry(joining);
   assert.ok(isMember());
 });
 

@@ -1,5 +1,4 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
-import { DEFAULT_QUOTA_LEVEL, SPLITS_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import type { Survey } from '../health/recent-health.js';
 import { randomId } from '../../env/random-ids.js';
@@ -56,7 +55,7 @@ import { waitingForRoom } from '../health/room-warnings.js';
 import { rebalanceOf } from './rebalance-view.js';
 import { requireRoomForReplicas } from '../room-without.js';
 import { ReplicaReports } from './replica-reports.js';
-import { requireKeyspaceLevel, requireQuotaLevel, requireSplitLevel } from './required-levels.js';
+import { requireRegistry } from './require-registry.js';
 import { withSplits } from './split-view.js';
 
 /** How often a change looks whether it is done, in milliseconds. */
@@ -88,14 +87,10 @@ export class NodeKeyspaceService implements KeyspaceService {
     const quota = changedQuota(undefined, options);
     const splitAt = firstSplitAt(options);
     if (ifMissing && name === 'default') return this.describe(name);
-    if (quota !== undefined) await requireQuotaLevel(this.#parts, quota, untilMs);
-    if (splitAt) await requireSplitLevel(this.#parts, untilMs);
     const id = randomId(random.float());
     await this.#change(untilMs, (now) => {
       if (ifMissing && now.placement.keyspaces.get(name)?.state === 'active') return undefined;
-      // During an upgrade, it begins like a keyspace of the old version.
-      const canSplit = this.#parts.shards.featureLevel(this.#parts.shards.systemShard) >= SPLITS_LEVEL;
-      const splitAtBytes = (splitAt ?? (canSplit ? SPLIT_AT_BYTES_DEFAULT : 0)) || undefined;
+      const splitAtBytes = (splitAt ?? SPLIT_AT_BYTES_DEFAULT) || undefined;
       const keyspace = { name, id, replicas, shards, quota, splitAtBytes };
       return createKeyspace(now, keyspace, (nodeId) => peers.isConnected(nodeId));
     });
@@ -142,8 +137,6 @@ export class NodeKeyspaceService implements KeyspaceService {
     const isOfQuota = change.maxBytes !== undefined || change.whenFull !== undefined;
     if (name === 'default') await this.#alterDefault(change, untilMs);
     else {
-      if (isOfQuota) await requireQuotaLevel(this.#parts, change, untilMs);
-      if ((change.shards ?? change.splitAt) !== undefined) await requireSplitLevel(this.#parts, untilMs);
       const registry = await this.#change(untilMs, (now) => {
         const altered = alterKeyspace(now, name, change);
         for (const row of altered?.keyspaces ?? []) requireRoomForReplicas(now, row);
@@ -225,7 +218,7 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async #alterDefault(change: KeyspaceChange, untilMs: number): Promise<void> {
     checkDefaultChange(change);
-    await requireKeyspaceLevel(this.#parts, untilMs, 'quotas for default', DEFAULT_QUOTA_LEVEL);
+    await requireRegistry(this.#parts, untilMs);
     await this.#parts.registry
       .setCluster(({ cluster }) => ({ defaultMaxBytes: changedQuota(defaultQuota(cluster), change)?.maxBytes }))
       .catch((error: unknown) => {
@@ -347,7 +340,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     }
     this.#changes += 1;
     try {
-      await requireKeyspaceLevel(this.#parts, untilMs);
+      await requireRegistry(this.#parts, untilMs);
       const change = this.#lastChange.then(() => {
         if (this.#parts.clock.nowMs() < untilMs) return this.#parts.registry.changePlacement(step);
         const message = 'earlier changes of keyspaces took too long, and nothing was changed; try again';

@@ -126,7 +126,6 @@ export class FakeCluster {
       },
       peers: {
         isConnected: (id) => !this.dead.has(id),
-        featureLevelOf: (id) => (this.dead.has(id) ? undefined : FEATURE_LEVEL_MAX),
         gossipOf: (id) => (this.dead.has(id) ? 'dead' : 'alive'),
         call: async (id, { name, request, answer }, message) => {
           this.calls += 1;

@@ -1,7 +1,6 @@
 /** Operations on one key. */
 import { cloneBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeDelete, encodeExpire, encodeIncrement, encodePut, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
-import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -11,7 +10,7 @@ import { type Receiver, roomFor } from '../answer-room.js';
 import type * as Kv from '../kv-service.js';
 import type { Sender } from '../load/sender.js';
 import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
-import { answerFull, outcomeError, tooOldNodes, lostValueError } from '../public-errors.js';
+import { answerFull, outcomeError, lostValueError } from '../public-errors.js';
 import {
   checkIncrement,
   checkKey,
@@ -308,7 +307,7 @@ async function readAfterDelete(
   return (await reader.read(options, leftMs, (machine) => findKey(service, request, machine))).result;
 }
 
-/** Below feature level 3, a key could name a lease that does not exist. */
+/** A key that was stored below feature level 3 may name a lease that does not exist. */
 function hasDeadline({ deadlineMs, lease }: Row, machine: StateMachine): boolean {
   return lease === 0n ? deadlineMs !== 0 : machine.lease(lease) !== undefined;
 }
@@ -319,15 +318,9 @@ function isPast({ deadlineMs, lease }: Row, machine: StateMachine, now: ShardTim
   return lease === 0n ? deadlineMs <= now.keyMs : (machine.lease(lease)?.deadlineMs ?? 0) <= now.shardMs;
 }
 
-function putCommand({ reader, pool }: ShardKvService, { key, value, options }: PutRequest): Uint8Array {
+function putCommand({ pool }: ShardKvService, { key, value, options }: PutRequest): Uint8Array {
   const { ifModRevision, ifAbsent, session, ttlMs, lease } = options;
-  const hasLifetime = ttlMs !== undefined || lease !== undefined;
-  const isTooOld = hasLifetime && reader.machine().featureLevel < LIFETIMES_LEVEL;
-  // At an older feature level, the state machine would accept any lease without checking it.
-  if (isTooOld && lease !== undefined) throw tooOldNodes();
-  // At an older feature level, no key has a ttl to keep, so `keep` is fine.
-  const ownMs = isTooOld && ttlMs === 'keep' ? undefined : ttlMs;
-  return encodePut(key, value, { session: stampOf(session), lease, ttlMs: ownMs, ifModRevision, ifAbsent }, pool);
+  return encodePut(key, value, { session: stampOf(session), lease, ttlMs, ifModRevision, ifAbsent }, pool);
 }
 
 function keyHasLease(): KvorumError {

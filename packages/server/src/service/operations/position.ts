@@ -1,12 +1,10 @@
 /** Where the history of a keyspace is now, or was some time ago: a revision or a cursor that lists take. */
-import { KEY_TIME_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import { waitUntil } from '../../env/wait-until.js';
 import type { TimeMark } from '../../storage/directory/time-marks-file.js';
 import { cursorAt } from '../merged/cursor.js';
 import { fromAllShards, type Shards } from '../merged/shards.js';
 import { defineOperation } from '../operation.js';
-import { tooOldNodes } from '../public-errors.js';
 import { checkLimit, checkListOptions } from '../request-checks.js';
 import { rangeOf } from './list-operations.js';
 
@@ -56,9 +54,8 @@ export const position = defineOperation<PositionRequest, Positions>({
   async run({ reader, shard, clock }, { ageMs = 0 }, timeoutMs) {
     reader.requireServing();
     await reader.barrier(timeoutMs);
-    const { currentRevision: revision, featureLevel } = reader.machine();
+    const { currentRevision: revision } = reader.machine();
     if (ageMs === 0) return { before: { revision, ageMs }, after: undefined, isCompacted: false };
-    if (featureLevel < KEY_TIME_LEVEL) throw tooOldNodes();
     if (!(await waitUntil(clock, clock.nowMs() + TIME_MS_MAX, () => shard.knowsTime(), POLL_MS)))
       throw new KvorumError('UNAVAILABLE', 'this node has not heard the time from the leader yet; try again');
     const { compactRevision } = reader.machine();

@@ -68,7 +68,7 @@ export class Timekeeper {
   constructor(replica: Replica, deps: ReplicaDeps, options: ReplicaOptions, machine: StateMachine) {
     this.#replica = replica;
     this.#deps = deps;
-    this.#hasKeyTime = options.hasDeadlines && options.featureLevelMax >= KEY_TIME_LEVEL;
+    this.#hasKeyTime = options.hasDeadlines;
     this.#graceMs = (Math.ceil(options.electionTicks / 2) + 1) * options.tickMs;
     this.#startMs = deps.clock.nowMs();
     this.#logClock = new LogClock(replica, deps.clock);
