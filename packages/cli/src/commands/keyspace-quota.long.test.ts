@@ -124,15 +124,13 @@ test('a cache keeps its newest keys, also after a restore, and counts hits, miss
     ['cache_hits c 3', 'cache_misses c 1', 'evicted_keys c 1'],
   );
 
-  for (const [agent, whenFull] of Object.entries({ 'curl/8': 'evict-oldest', kvorum: 'evict' })) {
-    const response = await fetch(`http://${address}/keyspaces/c`, { headers: { 'user-agent': agent } });
-    assert.match(await response.text(), new RegExp(`"whenFull":"${whenFull}"`), 'the command of 0.2.0 sees a cache');
-  }
+  const response = await fetch(`http://${address}/keyspaces/c`);
+  assert.match(await response.text(), /"whenFull":"evict-oldest"/);
 
   const file = join(await temporaryDirectory(), 'backup');
   await kvorum(`backup ${file}`);
   const saved = await readFile(file);
-  assert.deepEqual([saved.readUInt32LE(24), saved.includes('"whenFull":"evict"')], [3, true], '0.2.0 can verify it');
+  assert.deepEqual([saved.readUInt32LE(24), saved.includes('"whenFull":"evict"')], [3, true], '0.6.0 can verify it');
   await kvorum('keyspace drop c --yes');
   assert.match(await kvorum(`keyspace restore ${file} c`), /^ok, restored c/);
   await put('e', '1h');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import { encodeBody } from '../membership/calls/peer-calls.js';
 import { type CompactionAnswer, QUESTIONS_MAX } from '../membership/history-holds.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { answerCompaction, shareCalls } from './shared-calls.js';
@@ -32,12 +32,6 @@ test('the questions of all shards share one call, and a node has one call to ano
   assert.equal((await askAll(QUESTIONS_MAX, answer)).calls, 1);
   const { needed, ...many } = await askAll(QUESTIONS_MAX + 1, answer);
   assert.deepEqual([needed.at(-1), many], [QUESTIONS_MAX + 1, { calls: 2, atOnce: 1 }]);
-});
-
-test('an older version is asked about each shard, eight at a time', async () => {
-  const older = (body: Uint8Array) => answer(encodeBody({ ...decodeBody(body), more: undefined }));
-  const needed = Array.from({ length: 20 }, (_, at) => (at === 2 ? 1_000 : at + 1));
-  assert.deepEqual(await askAll(20, older), { needed, calls: 20, atOnce: 8 });
 });
 
 test('a failed call leaves all its questions without an answer; a node without the call has no readers', async () => {

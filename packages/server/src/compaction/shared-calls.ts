@@ -16,10 +16,7 @@ import { PeerCallError } from '../transport/calls/peer-call-error.js';
 
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
-/**
- * Calls in which a node waits for its watches at a time. It answers further ones at once, with what is known. An older
- * version always waits, so it gets no more than these from one node.
- */
+/** Calls in which a node waits for its watches at a time. It answers further ones at once, with what is known. */
 const WAITING_CALLS_MAX = 8;
 
 /** Resolves with undefined if the node does not answer. */
@@ -44,22 +41,22 @@ export function shareCalls({ clock, call, fail }: SharedCallsDeps): AskNode {
     if (first === undefined) return [];
     try {
       const answer = await call(nodeId, compactionCall, { ...first, more }, ANSWER_MS_MAX);
-      return [answer, ...(answer.more ?? []).slice(0, more.length)];
+      return [answer, ...(answer.more ?? [])];
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
-      // The node is starting or runs a very old version, so it has no readers that count.
+      // The node is starting, so it has no readers that count.
       const hasNoReaders = error.code === 'UNKNOWN_CALL';
       return [first, ...more].map(({ revision }) => (hasNoReaders ? { neededFrom: revision } : undefined));
     }
   };
   const askAll = async (nodeId: number, queue: Asked[]): Promise<void> => {
-    for (let isOlder = false; queue.length > 0; ) {
-      const count: number = isOlder ? WAITING_CALLS_MAX : QUESTIONS_MAX;
-      const questions = queue.slice(0, count).map(({ question }) => question);
-      const calls: readonly CompactionQuestion[][] = isOlder ? questions.map((one) => [one]) : [questions];
-      const answers = (await Promise.all(calls.map((some) => answersTo(nodeId, some)))).flat();
-      isOlder ||= answers.length < questions.length;
-      for (const answer of answers) queue.shift()?.resolve(answer);
+    while (queue.length > 0) {
+      const asked = queue.splice(0, QUESTIONS_MAX);
+      const answers = await answersTo(
+        nodeId,
+        asked.map(({ question }) => question),
+      );
+      for (const [at, { resolve }] of asked.entries()) resolve(answers[at]);
     }
     queues.delete(nodeId);
   };

@@ -457,7 +457,7 @@ export class Router {
     return viewOfKeyspace(asked, async ({ id, slots }) => {
       const view = known?.views.get(id);
       if (view !== undefined || known?.isLate === true) return view;
-      // Its holders are of an older version, or the registry is behind a move or a split.
+      // The registry is behind a move or a split.
       return (await this.#run({ ...routed, untilMs, slot: slots[0] })) as KeyspaceView;
     });
   }

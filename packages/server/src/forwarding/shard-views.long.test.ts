@@ -6,7 +6,6 @@ import { awaitShards } from '../node/replicas/testing/split-keyspace.js';
 import { operations } from '../service/operations/operations.js';
 import { hostOf } from '../testing/machines/world.js';
 import { ForwardClient } from './forward-client.js';
-import { LocalReplicas } from './local-replicas.js';
 import { ShardedRig } from './testing/sharded-rig.js';
 
 const NODES = 5;
@@ -83,24 +82,6 @@ test('a node that does not answer hides no leader', async (t) => {
     const { leaderOf } = await describe();
     for (const shard of shards.filter(({ voters }) => !voters.includes(1)))
       assert.equal(leaderOf(shard.id), shard.leader);
-    rig.network.heal();
-    await rig.pass(1_000);
-  }
-});
-
-test('older nodes, which answer for one shard only, are asked for each', async (t) => {
-  const { rig, describe, shards } = await setUp(t);
-  const run = Reflect.get(LocalReplicas.prototype, 'run');
-  t.mock.method(LocalReplicas.prototype, 'run', function (this: LocalReplicas, ...given: Parameters<typeof run>) {
-    if (given[1].name === operations.findKeyspace.name) given[2] = {};
-    return run.apply(this, given);
-  });
-  assert.deepEqual((await describe(NODES + SHARDS)).shards, shards);
-  for (const id of rig.ids.slice(1)) {
-    rig.network.cut(hostOf(id), hostOf(1));
-    const { leaderOf } = await describe(NODES + SHARDS);
-    for (const shard of shards.filter(({ voters, leader }) => !voters.includes(1) && leader !== id))
-      assert.equal(leaderOf(shard.id), shard.leader, `node ${id} is silent`);
     rig.network.heal();
     await rig.pass(1_000);
   }

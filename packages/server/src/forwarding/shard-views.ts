@@ -11,14 +11,11 @@ import { type KeyspaceView, operations } from '../service/operations/operations.
 import type { AllShards } from './find-shard.js';
 import type { ReplicaPicker, ReplicaPickerDeps } from './replica-picker.js';
 import type { ReplicaViews } from './local-replicas.js';
-import { type AnyOperation, ReplicaFailure } from './replica-failure.js';
+import type { AnyOperation } from './replica-failure.js';
 import { ValueWriter } from './value-codec.js';
 
 /** Longer than a caller waits, because later callers share the request. */
 const REQUEST_MS = 1_000;
-
-/** `old`: the node has a version that answers for one shard only. */
-type Answer = ReplicaViews | 'old';
 
 interface ShardViewsDeps extends Pick<ReplicaPickerDeps, 'clock' | 'replicas'> {
   readonly metrics: ForwardingMetrics;
@@ -30,7 +27,7 @@ export class ShardViews {
   readonly #holders: ReplicaPicker;
   readonly #writer = new ValueWriter('omit');
   /** By keyspace id and node. */
-  readonly #requests = new Map<string, Promise<Answer>>();
+  readonly #requests = new Map<string, Promise<ReplicaViews>>();
 
   constructor(deps: ShardViewsDeps, holders: ReplicaPicker) {
     this.#deps = deps;
@@ -39,8 +36,7 @@ export class ShardViews {
 
   /**
    * First asks a few nodes that together have all shards. Where that names no leader within half of the time, it asks
-   * the other voters, too. `views` is by shard, and `isLate` says that the time is over. It ends at the first answer of an
-   * older node, so that there is time to ask for each shard.
+   * the other voters, too. `views` is by shard, and `isLate` says that the time is over.
    */
   async collect(all: AllShards, untilMs: number): Promise<{ views: Map<number, KeyspaceView>; isLate: boolean }> {
     const { clock, replicas } = this.#deps;
@@ -48,10 +44,8 @@ export class ShardViews {
     const isLacking = ({ id }: ShardRow): boolean => views.get(id)?.leader === undefined;
     const votersOfLacking = () => all.rows.filter(isLacking).map((row) => this.#holders.otherVoters(row));
     const answers = new Map<number, Promise<void>>();
-    let hasOldNode = false;
-    const take = (answer: Answer): void => {
-      hasOldNode ||= answer === 'old';
-      const byShard = new Map(answer === 'old' ? [] : answer);
+    const take = (answer: ReplicaViews): void => {
+      const byShard = new Map(answer);
       for (const row of all.rows.filter(isLacking)) {
         const view = byShard.get(row.id);
         if (view === undefined) continue;
@@ -61,7 +55,7 @@ export class ShardViews {
     };
     const endsInTime = (nodeIds: readonly number[], waitMs: number) =>
       new Promise<boolean>((resolve) => {
-        if (nodeIds.length === 0 || hasOldNode) return resolve(true);
+        if (nodeIds.length === 0) return resolve(true);
         const timer = clock.setTimer(Math.max(0, waitMs), () => resolve(false));
         const open = new Set(nodeIds);
         for (const nodeId of open) {
@@ -69,7 +63,7 @@ export class ShardViews {
           answers.set(nodeId, answer);
           void answer.then(() => {
             open.delete(nodeId);
-            if (open.size > 0 && !hasOldNode && all.rows.some(isLacking)) return;
+            if (open.size > 0 && all.rows.some(isLacking)) return;
             timer.cancel();
             resolve(true);
           });
@@ -79,8 +73,8 @@ export class ShardViews {
     return { views, isLate: !(await endsInTime(votersOfLacking().flat(), untilMs - clock.nowMs())) };
   }
 
-  /** A failure counts as no views. An older version ignores `ofShards`: it answers for the first shard, or lacks it. */
-  #ask(nodeId: number, { keyspace }: AllShards): Promise<Answer> {
+  /** A failure counts as no views. */
+  #ask(nodeId: number, { keyspace }: AllShards): Promise<ReplicaViews> {
     const key = `${keyspace.id} ${nodeId}`;
     const running = this.#requests.get(key);
     if (running !== undefined) return running;
@@ -98,8 +92,8 @@ export class ShardViews {
         route: { leader: undefined },
       })
       .then(
-        (views): Answer => (Array.isArray(views) ? views : 'old'),
-        (error: unknown): Answer => (error instanceof ReplicaFailure && error.kind === 'wrongShard' ? 'old' : []),
+        (views): ReplicaViews => (Array.isArray(views) ? views : []),
+        (): ReplicaViews => [],
       )
       .finally(() => this.#requests.delete(key));
     this.#requests.set(key, answer);

@@ -236,7 +236,6 @@ async function findCluster(
     nodeId: options.nodeId === 0 || peers.size > 0 ? undefined : options.nodeId,
     pin: role === 'learner' ? role : undefined,
     isInMemory: options.storage === 'memory' || undefined,
-    // Older versions leave it out, because they would never clear it.
     isNew: true,
     replaces: directory.replaces,
   };

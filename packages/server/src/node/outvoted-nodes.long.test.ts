@@ -46,7 +46,7 @@ test('a node whose last term the others have used again is found as soon as it r
   );
 });
 
-test('a node that is outvoted in the system shard waits for an answer, but not for that of an older version', async (t) => {
+test('a node that is outvoted in the system shard waits for an answer', async (t) => {
   const cluster = await DiskCluster.of(t, { shards: 1 });
   const older = [1, 2].map((id) => [id, cluster.snapshot(id)] as const);
   await cluster.create('lost', 3);
@@ -54,13 +54,12 @@ test('a node that is outvoted in the system shard waits for an answer, but not f
   for (const [id, disk] of older) cluster.putBack(id, disk);
   for (const id of [1, 2]) await cluster.restart(id);
   await cluster.write(1, 1);
-  let code = 'UNAVAILABLE';
-  t.mock.method(shardsCall.request, 'decode', () => {
-    throw new PeerCallError(code, 'no answer', true);
+  const { mock } = t.mock.method(shardsCall.request, 'decode', () => {
+    throw new PeerCallError('UNAVAILABLE', 'no answer', true);
   });
   await cluster.restart(3);
   await cluster.serve(5_000);
   assert.ok(cluster.replica(3, SYSTEM_SHARD)?.guard.corruption?.hasLostWrites);
-  code = 'UNKNOWN_CALL';
+  mock.restore();
   await serveUntil(cluster, () => readyIds(cluster).join() === '1,2,4');
 });

@@ -53,8 +53,8 @@ export const troubleBugs = {
       },
       {
         file: 'server/src/compaction/shared-calls.ts',
-        find: 'queue.slice(0, count)',
-        replace: 'queue.slice(0, planted ? 1 : count)',
+        find: 'queue.splice(0, QUESTIONS_MAX)',
+        replace: 'queue.splice(0, planted ? 1 : QUESTIONS_MAX)',
       },
     ],
   },

@@ -15,7 +15,6 @@
  * paused or blocked, and while a split is left. After `POST /cluster/rebalance/pause` only repairs start, until `POST
  * /cluster/rebalance/resume`.
  */
-import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import { readWhenFull } from '../../placement/quotas.js';
 import { change, read } from './cluster-routes.js';
 import type { Exchange } from './exchange.js';
@@ -24,9 +23,6 @@ import { parseBytes, parseFlag, parseSigned, parseText, parseTimeout, type Query
 import { type Route, type RouteDeps, type Row, route } from './route.js';
 
 type Keyspaces = RouteDeps['cluster']['keyspaces'];
-
-/** The User-Agent of the command until 0.2.0. */
-const OLD_COMMAND = 'kvorum';
 
 const settings = {
   replicas: parseSigned,
@@ -50,18 +46,16 @@ export const keyspaceRoutes: readonly Route[] = [
     path: '/keyspaces/{id}/locate',
     secretParameters: ['key'],
   },
-  named(['GET', 'HEAD'], {}, async (keyspaces, name, _, exchange) => shown(await keyspaces.describe(name), exchange)),
+  named(['GET', 'HEAD'], {}, (keyspaces, name) => keyspaces.describe(name)),
   named(
     ['PUT'],
     { ...settings, ifMissing: parseFlag, timeout: parseTimeout },
     async (keyspaces, name, { timeout, ...options }, exchange) => {
       refuseBody(exchange);
-      return shown(await keyspaces.create(name, { ...options, timeoutMs: timeout }), exchange);
+      return keyspaces.create(name, { ...options, timeoutMs: timeout });
     },
   ),
-  named(['POST'], settings, async (keyspaces, name, wanted, exchange) =>
-    shown(await keyspaces.alter(name, wanted), exchange),
-  ),
+  named(['POST'], settings, (keyspaces, name, wanted) => keyspaces.alter(name, wanted)),
   {
     ...named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {
       await keyspaces.drop(name, { timeoutMs: timeout });
@@ -88,12 +82,6 @@ function named<Query>(
     const body = await answer(cluster.keyspaces, parseText(exchange.pathPart, 'keyspace'), query, exchange);
     exchange.sendJson(200, body, ['Cache-Control', 'no-store']);
   });
-}
-
-/** The command of 0.2.0 knows a cache only by `evict`, and would say that this one refuses writes. */
-function shown(info: KeyspaceInfo, { request: { headers } }: Exchange): KeyspaceInfo {
-  const isUnknown = info.quota?.whenFull === 'evict-oldest' && headers['user-agent'] === OLD_COMMAND;
-  return isUnknown ? { ...info, quota: { ...info.quota, whenFull: 'evict' } } : info;
 }
 
 /** Settings in a body would otherwise be answered with 200 and ignored. */

@@ -102,10 +102,6 @@ async function revokeOfOwner(
     leases.push(...page.leases);
     answer.cursor = page.cursor;
   }
-  if (leases.some(({ ownerId }) => ownerId === undefined)) {
-    const message = 'a node with an older version does not say who owns its leases; upgrade all nodes first';
-    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
-  }
   await Promise.all(leases.filter(({ ownerId }) => authorizer.ownerName(ownerId) === owner).map(revoke));
   exchange.sendJson(200, answer, ['Cache-Control', 'no-store']);
 }

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withoutNames } from './open-warnings.js';
-import { warn, warningFields } from '../../env/warnings.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import { startServer } from '../../node/start.js';
@@ -52,9 +50,4 @@ test('warnings name users and tokens on the client port, but not on the ops port
     assert.match(closed, /the token payroll of root/);
     assert.match(open, /a token expires soon/);
   }
-});
-
-test('the ops port shows no text of an older node, which may have names', () => {
-  const report = warningFields(warn('UNKNOWN', 'the token payroll of root expires'));
-  assert.doesNotMatch(JSON.stringify(withoutNames(report)), /root|payroll/);
 });

@@ -30,9 +30,9 @@ test('the event of a line is taken from its fields, whatever the message says', 
   assert.deepEqual([merged?.event, merged?.fields], ['roleChanged', { role: 'leader' }]);
 });
 
-test('a change of role on an older node, which sends no event, is recognized and merged', () => {
+test('a merged line has its event, if there is one', () => {
   const merged = mergedLines([
-    { nodeId: 1, lines: [line(1, 'role changed', { role: 'follower' }), line(3, 'suspected')] },
+    { nodeId: 1, lines: [line(1, 'role changed', { event: 'roleChanged', role: 'follower' }), line(3, 'suspected')] },
     { nodeId: 2, lines: [line(2, 'role changed', { event: 'roleChanged', role: 'follower' })] },
   ]);
   assert.deepEqual(

@@ -1,5 +1,4 @@
 /** The log lines of all nodes as one list, for the dashboard and `kvorum top`. Pure. */
-import { logEvents } from '../../shard/log-events.js';
 
 export interface Line {
   readonly atMs: number;
@@ -51,7 +50,5 @@ export function mergedLines<T extends Line>(
 
 function withEvent<T extends Line>(line: T): T & { readonly event: string | undefined } {
   const { event, ...fields } = line.fields;
-  // During an upgrade, older nodes send lines without the field. The charts need only this one of their events.
-  const ofOlderNode = line.message === 'role changed' ? logEvents.roleChanged : undefined;
-  return { ...line, fields, event: event ?? ofOlderNode };
+  return { ...line, fields, event };
 }

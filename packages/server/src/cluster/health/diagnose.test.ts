@@ -144,7 +144,7 @@ const cases: readonly Case[] = [
   {
     what: 'a single node that knows why it does not lead',
     view: view([fakeMember(1)], 1),
-    answers: [well({ leader: undefined, warnings: ['its copy is corrupt'] })],
+    answers: [well({ leader: undefined, problems: [{ code: 'REPLICA_CORRUPT', message: 'its copy is corrupt' }] })],
     status: 'down',
     tolerated: 0,
     warnings: [
@@ -201,7 +201,7 @@ const cases: readonly Case[] = [
     answers: [
       leads,
       well({ syncs: { count: 200, p50: 20, p99: 180.4 } }),
-      well({ warnings: ['its replica is corrupt; replace the node'] }),
+      well({ problems: [{ code: 'REPLICA_CORRUPT', message: 'its replica is corrupt; replace the node' }] }),
     ],
     status: 'degraded',
     tolerated: 1,
@@ -366,12 +366,11 @@ test('a node that does not answer is reported with the reason, and the lag is re
   assert.equal(third?.error, 'not asked');
 });
 
-test("a node's own warnings keep their codes, and those of an older node get one", () => {
+test("a node's own warnings keep their codes, and an answer of a node that is too old to have codes does no harm", () => {
   const problems = [{ code: 'DISK_FULL', message: 'full' }];
   const answers = [leads, well({ warnings: ['full'], problems }), well({ warnings: ['old'] })];
   assert.deepEqual(diagnose(view(three), new Map(answers.map((answer, at) => [at + 1, answer]))).problems, [
     { code: 'DISK_FULL', message: 'node 2 (10.0.0.2:2380): full', nodeId: 2 },
-    { code: 'UNKNOWN', message: 'node 3 (10.0.0.3:2380): old', nodeId: 3 },
   ]);
 });
 

@@ -163,8 +163,7 @@ function healthOf(
     const nothing = { lagEntries: undefined, syncMs: undefined, gossipHealthScore: undefined, ...warningFields([]) };
     return { nodeId, isReady: false, role: 'unknown', ...nothing, error };
   }
-  const { isReady, appliedIndex, syncs, gossipHealthScore, warnings } = answer.stats;
-  const { problems = warnings.flatMap((message) => warn('UNKNOWN', message)) } = answer.stats;
+  const { isReady, appliedIndex, syncs, gossipHealthScore, problems = [] } = answer.stats;
   const role = membership === 'learner' ? 'learner' : answer.stats.role;
   const syncMs = syncs && { p50: syncs.p50, p99: syncs.p99 };
   const lagEntries = leader === undefined ? undefined : Math.max(0, leader.lastIndex - appliedIndex);

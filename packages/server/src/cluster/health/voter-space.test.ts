@@ -81,8 +81,8 @@ function leader(...full: readonly number[]) {
   return { cluster, world, space, pass };
 }
 
-test('beside a full voter, checks slow down, except those that written bytes cause, or for an older version', async () => {
-  const { cluster, world, space, pass } = leader(3);
+test('beside a full voter, checks slow down, except those that written bytes cause', async () => {
+  const { world, space, pass } = leader(3);
   await pass(64);
   assert.equal(await pass(128), 4);
   const write = (): void => {
@@ -90,9 +90,6 @@ test('beside a full voter, checks slow down, except those that written bytes cau
     space.refusesPuts();
   };
   assert.equal(await pass(10, write), 40);
-  cluster.old.add(2);
-  await pass(32);
-  assert.equal(await pass(10), 40);
 });
 
 test('a change of a voter ends the pause, so a refusal begins and ends at once', async () => {

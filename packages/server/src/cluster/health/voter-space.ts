@@ -134,7 +134,7 @@ export class VoterSpace {
     return !this.#isRefusing || this.#hasReserve;
   }
 
-  /** During a refusal, what each other full voter lacks. Undefined if its disk is full or missing, or its version old. */
+  /** During a refusal, what each other full voter lacks. Undefined if its disk is full or missing. */
   get shortages(): readonly (MemoryShortage | undefined)[] {
     return this.#isRefusing ? this.#shortages : [];
   }
@@ -209,10 +209,10 @@ export class VoterSpace {
     this.#refuse(leader === self.nodeId && others.length > 0 && isQuorumShort(confState, answers));
   }
 
-  /** An older version does not tell of changes, nor does a node that is connected, but has not answered. */
+  /** Nodes tell of changes, but do not rely on one that is connected, and has not answered. */
   #choosePause(answers: ReadonlyMap<number, NodeAnswer>): void {
     const all = [...answers.values()];
-    const allTell = all.every((answer) => ('error' in answer ? answer.isConnected !== true : answer.stats.tellsOfRoom));
+    const allTell = all.every((answer) => !('error' in answer && answer.isConnected));
     const roomOf = (answer: NodeAnswer) => {
       const { hasReserve, shortage } = statsOf(answer) ?? {};
       return [hasRoom(answer), hasReserve, this.#isRefusing && shortage];
@@ -269,7 +269,7 @@ export function isQuorumShort(
   return isOneFull && jointVoteResult({ incoming: voters, outgoing: votersOutgoing }, { vote }) !== 'won';
 }
 
-/** Undefined if the node did not answer, or its disk hangs. Older versions do not report it, and count as having space. */
+/** Undefined if the node did not answer, or its disk hangs. */
 function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
   const stats = statsOf(answer);
   if (stats?.isNoSpace === true) return false;

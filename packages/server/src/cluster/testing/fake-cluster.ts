@@ -33,8 +33,6 @@ export class FakeCluster {
   readonly dead = new Set<number>();
   /** Nodes that report a full disk. */
   readonly full = new Set<number>();
-  /** Nodes whose version does not tell of changes of their room. */
-  readonly old = new Set<number>();
   /** Calls between nodes so far. */
   calls = 0;
   /** Called after each write, in place of the shards' leaders. */
@@ -144,7 +142,7 @@ export class FakeCluster {
     const role = nodeId === this.leader ? 'leader' : 'follower';
     const indexes = { leader: this.leader, appliedIndex: 7, lastIndex: 7 };
     const identity = this.others.get(nodeId) ?? identityOf(nodeId);
-    const state = { isReady: true, isNoSpace: this.full.has(nodeId), tellsOfRoom: !this.old.has(nodeId) };
+    const state = { isReady: true, isNoSpace: this.full.has(nodeId) };
     return { ...identity, ...state, role, ...indexes, syncs: undefined, gossipHealthScore: 0, warnings: [] };
   }
 

@@ -266,11 +266,11 @@ test('invalid items of a report are left out, and the others are kept', () => {
   assert.deepEqual(calls.historyCall.answer.decode(encodeBody({ lines })).lines, [lines[1]]);
 });
 
-test('a handler gets only valid requests; one without a body has no fields', async () => {
+test('a handler gets only valid requests', async () => {
   const [, compaction] = answerCall(calls.compactionCall, () => assert.fail());
   await assert.rejects(compaction(encodeBody({ revision: 0 })), invalid);
   const [, history] = answerCall(calls.historyCall, ({ sinceMs }) => ({ startedMs: sinceMs, samples: [], lines: [] }));
-  assert.deepEqual(await history(new Uint8Array()), encodeBody({ startedMs: 0, samples: [], lines: [] }));
+  assert.deepEqual(await history(encodeBody({})), encodeBody({ startedMs: 0, samples: [], lines: [] }));
 });
 
 function kindOf(value: unknown): string {

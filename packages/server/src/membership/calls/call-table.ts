@@ -146,7 +146,7 @@ export const takeRingCall = defineCall('takeGossipRing', { from: count(1) }, rin
 
 // Running a cluster (the folders cluster and compaction).
 
-/** Asks a node how far compactions may go (shared-calls.ts). Older versions ignore `more`. */
+/** Asks a node how far compactions may go (shared-calls.ts). */
 export const compactionCall = defineCall(
   'compaction',
   {
@@ -269,11 +269,11 @@ const replica = {
   quota: optional(checked(isQuota)),
   /** Only with a quota. 0.6.0 does not send it, and counts `bytes`. */
   countedBytes: optional(number),
-  /** These two only of a cache. Older versions do not count. */
+  /** These two only of a cache. */
   cache: optional(object({ hits: count(0), misses: count(0), evictions: count(0) })),
   unevictableBytes: optional(number),
   isCorrupt: boolean,
-  /** Its state is old, or its node is stopping. Undefined if it does not know the age yet, or has an older version. */
+  /** Its state is old, or its node is stopping. Undefined if it does not know the age yet. */
   isBehind: optional(boolean),
   /** What it counts in its node's budget; 0 while it installs a snapshot. */
   memoryBytes: optional(number),
@@ -282,7 +282,10 @@ const replica = {
 };
 export type ReplicaReport = Message<typeof replica>;
 
-/** Starts with the node's identity, because another node may run at the address of a former one. */
+/**
+ * Starts with the node's identity, because another node may run at the address of a former one. Calls need no
+ * handshake, so a node that is too old answers, too: fields that it lacks stay optional.
+ */
 const stats = {
   ...identity,
   /** Can serve linearizable requests now. */
@@ -294,11 +297,11 @@ const stats = {
   lastIndex: count(0),
   syncs: orElse(object({ count: count(1), p50: number, p99: number }), undefined),
   gossipHealthScore: orElse(count(0), undefined),
-  /** Undefined if gossip is not encrypted, or the node has an older version. */
+  /** Undefined if gossip is not encrypted. */
   gossipKeys: orElse(object(ringView), undefined),
-  /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
+  /** Nodes that it waits for before its new cluster starts; undefined after that. */
   awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
-  /** Its peers, with the time for which it has had no connection, if so; undefined if the node has an older version. */
+  /** Its peers. */
   links: optional(list(object(link))),
   /** No majority has confirmed its copy of the system shard for a long time. */
   isCutOff: optional(boolean),
@@ -307,31 +310,31 @@ const stats = {
   /** A write to a store does not end, so it applies entries only until its memory for them is used up. */
   isStoreHung: optional(boolean),
   wallMs: optional(number),
-  /** Its disk or memory is full; undefined if the node has an older version. */
+  /** Its disk or memory is full. */
   isNoSpace: orElse(boolean, undefined),
   isMemoryFull: optional(boolean),
-  /** It makes a {@link roomCall} when its room changes. Older versions do not. */
+  /** Always true. Without it, 0.6.0 would not wait for a {@link roomCall}, but ask again and again. */
   tellsOfRoom: optional(boolean),
   /** Only of a full node: whether it has room for the workers of queues. */
   hasReserve: optional(boolean),
   /** Only if it lacks memory, and has a disk with room for old versions. */
   shortage: optional(object({ missingBytes: number, historyBytes: number })),
-  /** Absolute path; undefined if its data is in memory, or the node has an older version. */
+  /** Absolute path; undefined if its data is in memory. */
   dataDir: orElse(text, undefined),
   /** Problems that only the node itself can know, each as a sentence with what to do. */
   warnings: list(text, 'skip'),
-  /** The same with codes; undefined if the node has an older version. */
+  /** The same with codes. */
   problems: orElse(list(object({ code: text, message: text, openMessage: optional(text) }), 'skip'), undefined),
   /** Possible improvements that only the node itself can know. */
   suggestions: optional(list(text, 'skip')),
-  /** Undefined without `withReplicas`, or if the node has an older version. */
+  /** Undefined without `withReplicas`. */
   replicas: orElse(list(object(replica)), undefined),
-  /** The same for the system shard, which older versions would refuse in that list. */
+  /** The same for the system shard, which 0.6.0 would refuse in that list. */
   systemReplica: orElse(object({ ...replica, shard: count(0) }), undefined),
 };
 export type NodeStats = Message<typeof stats>;
 
-/** Asks a node about its health. `incarnation` is empty if the caller does not know it, or has an older version. */
+/** Asks a node about its health. `incarnation` is empty if the caller does not know it. */
 export const healthCall = defineCall(
   'health',
   { incarnation: orElse(text, ''), withReplicas: orElse(boolean, undefined) },

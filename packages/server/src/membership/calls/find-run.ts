@@ -1,7 +1,7 @@
 /** Asks whether a node runs at an address, and which of its processes that is. */
 import type { Env } from '../../env/env.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { healthCall, runCall } from './call-table.js';
+import { runCall } from './call-table.js';
 import { askPeer } from './peer-calls.js';
 
 /** A process that is silent for this long counts as ended, in milliseconds. */
@@ -14,7 +14,7 @@ const ROUTINE_CONNECT_MS = 100;
 export const STARTING_RUN = 'starting';
 
 /**
- * The run id of the process at `address`, if its data directory has this incarnation; empty if its version has none.
+ * The run id of the process at `address`, if its data directory has this incarnation.
  * Undefined for silence, another node, or an answer that does not say whose it is.
  *
  * @param isRoutine every start causes this question, so it must not wait long for a connection
@@ -27,11 +27,7 @@ export async function findRun(
 ): Promise<string | undefined> {
   const ask = askPeer(env, RUN_ANSWER_MS, isRoutine ? ROUTINE_CONNECT_MS : undefined);
   try {
-    const answer = await ask(address, runCall, {}).catch(async (error: unknown) => {
-      if (!(error instanceof PeerCallError && error.code === 'UNKNOWN_CALL')) throw error;
-      // An older version. If it says that it is starting, that proves nothing: some say so for any incarnation.
-      return { ...(await ask(address, healthCall, { incarnation, withReplicas: false })), runId: '' };
-    });
+    const answer = await ask(address, runCall, {});
     return answer.incarnation === incarnation ? answer.runId : undefined;
   } catch (error) {
     if (error instanceof PeerCallError) return undefined;

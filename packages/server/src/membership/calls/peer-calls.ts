@@ -62,9 +62,7 @@ export function answerCall<Request, Answer>(
   call: CallDefinition<Request, Answer>,
   handle: (request: Request) => NoInfer<Answer> | Promise<NoInfer<Answer>>,
 ): [string, AnswerCall] {
-  // Older versions ask for health without a body.
-  const read = (body: Uint8Array): Request => call.request.decode(body.length === 0 ? encodeBody({}) : body);
-  return [call.name, async (body) => call.answer.encode(await handle(read(body)))];
+  return [call.name, async (body) => call.answer.encode(await handle(call.request.decode(body)))];
 }
 
 /** Routes each call to the handler of its name. */

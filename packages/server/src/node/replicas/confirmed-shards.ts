@@ -18,7 +18,7 @@ import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
 
-/** The rows of `own` that the cluster has, too. None if only older versions answer; undefined if nobody does. */
+/** The rows of `own` that the cluster has, too. Undefined if nobody answers. */
 export async function confirmedShards(
   peers: PeersPart,
   clusterId: string,
@@ -28,7 +28,7 @@ export async function confirmedShards(
   if (placement.shards.size === 0) return placement.shards;
   const answer = await askAny(peers, own, shardsCall, { clusterId });
   if (answer === undefined) return undefined;
-  const current = new Set(answer === 'old' ? [] : answer.shards);
+  const current = new Set(answer.shards);
   return new Map([...placement.shards].filter(([shard]) => current.has(identityOf(placement, shard))));
 }
 
@@ -37,14 +37,14 @@ export function rowsAtPeers(peers: PeersPart, clusterId: string, own: Registry):
     async read(shard) {
       const identity = identityOf(own.placement, shard);
       const answer = await askAny(peers, own, readShardCall, { clusterId, shard, identity });
-      if (typeof answer !== 'object' || answer.found === undefined) return EMPTY_PLACEMENT;
+      if (answer?.found === undefined) return EMPTY_PLACEMENT;
       const { keyspace, row, revision } = answer.found;
       const shards = new Map([[shard, { ...row, revision }]]);
       return { ...EMPTY_PLACEMENT, keyspaces: new Map([[keyspace.name, keyspace]]), shards };
     },
     async replaceShard({ revision }, row) {
       const answer = await askAny(peers, own, replaceShardCall, { clusterId, row, revision });
-      return typeof answer === 'object' && answer.isReplaced;
+      return answer?.isReplaced === true;
     },
   };
 }
@@ -83,24 +83,22 @@ export function answerShards(
   ];
 }
 
-/** The first answer. Without one: `old` if an older version was asked, or else undefined. */
+/** The first answer, if there is one. */
 async function askAny<Request, Answer>(
   peers: PeersPart,
   { nodes }: Registry,
   call: CallDefinition<Request, Answer>,
   request: Request,
-): Promise<Answer | 'old' | undefined> {
-  let hasOldPeer = false;
+): Promise<Answer | undefined> {
   for (const nodeId of nodes.keys()) {
     if (!peers.isConnected(nodeId)) continue;
     try {
       return await peers.call(nodeId, call, request, ANSWER_MS_MAX);
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
-      hasOldPeer ||= error.code === 'UNKNOWN_CALL';
     }
   }
-  return hasOldPeer ? 'old' : undefined;
+  return undefined;
 }
 
 /** The id of a keyspace is random. The slots tell the children of different splits apart. */

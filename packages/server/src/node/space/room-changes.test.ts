@@ -41,7 +41,7 @@ test('a node tells each leader of each change once, and nobody while it has room
   assert.deepEqual(await tick(), [[], []]);
 });
 
-test('a call that fails is tried again after growing pauses, but not at an older version', async () => {
+test('a call that fails is tried again after growing pauses', async () => {
   const { world, tick } = setup();
   Object.assign(world, { leaders: [2], failure: 'TIMEOUT' });
   const triesMs: number[] = [];
@@ -50,10 +50,6 @@ test('a call that fails is tried again after growing pauses, but not at an older
     if (called?.length === 1) triesMs.push(world.nowMs);
   }
   assert.deepEqual(triesMs, [0, 250, 1_250, 5_250, 21_250]);
-  world.failure = 'UNKNOWN_CALL';
-  assert.deepEqual(await tick(), [[2], [1]]);
-  world.nowMs += 60_000;
-  assert.deepEqual(await tick(), [[], []]);
 });
 
 test('pauses end when a node of the cluster calls, or is seen to change', async () => {

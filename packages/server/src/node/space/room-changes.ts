@@ -87,8 +87,7 @@ export class RoomChanges {
       await call(nodeId, roomCall, { nodeId: own }, ANSWER_MS_MAX);
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
-      // An older version makes no pauses.
-      const pauseMs = error.code === 'UNKNOWN_CALL' ? undefined : RETRY_MS[failures];
+      const pauseMs = RETRY_MS[failures];
       if (pauseMs !== undefined && !this.#due.has(nodeId))
         this.#due.set(nodeId, { atMs: nowMs + pauseMs, failures: failures + 1 });
     } finally {

@@ -92,9 +92,7 @@ export class ClusterLoad {
     try {
       return await peers.call(nodeId, loadCall, { clusterId: self.clusterId, nodeId, by }, ANSWER_MS);
     } catch (error) {
-      // A node that is starting gives the same code, but is not connected yet.
-      const isOld = error instanceof PeerCallError && error.code === 'UNKNOWN_CALL' && peers.isConnected(nodeId);
-      return { nodeId, reason: isOld ? 'it runs kvorum 0.4.0 or older; upgrade it' : whyNoAnswer(error) };
+      return { nodeId, reason: whyNoAnswer(error) };
     }
   }
 

@@ -275,7 +275,7 @@ test('a leader whose store hangs hands over only to a voter that says that its d
   });
   release?.();
   await rig.pass(5_000);
-  assert.equal(rig.terms(), before, 'an older version does not know the call');
+  assert.equal(rig.terms(), before, 'a node that refuses the call does not count');
   mock.restore();
   await rig.pass(5_000);
   const after = rig.terms();
