@@ -11,7 +11,6 @@ import type { RightsChange } from '../rights/changes.js';
 import { ACKNOWLEDGE_MS } from '../rights/local-rights.js';
 import type { Rights } from '../rights/rights.js';
 import { LOGGED_CHANGES_MAX, type RightsStore } from '../rights/rights-store.js';
-import { asFormat1 } from '../storage/snapshots/format-1-backup.js';
 import { verifyBackup } from '../storage/snapshots/verify-backup.js';
 import { PROTOCOL_MIN } from '../transport/handshake-codec.js';
 import { fastTimings, startCluster } from './cluster.js';
@@ -255,10 +254,6 @@ test('a restored cluster is never open, has a new signing key, and keeps the gra
     assert.ok(node !== undefined);
     const store = storeOf(world, 1);
     await world.drive(store.change({ kind: 'addUser', user: 'early' }));
-    const ofOldProgram = await world.drive(
-      Readable.from(asFormat1(Readable.from(await world.backupOf(node)))).toArray(),
-    );
-    assert.equal(Buffer.concat(ofOldProgram).readUInt32LE(24), 2, 'format 1 would lose the users');
     await world.drive(fill(node, store));
     // More than one section, and more than one transaction.
     const grant = { kind: 'grant', role: 'anonymous', keyspace: '', end: undefined, permission: 'read' } as const;

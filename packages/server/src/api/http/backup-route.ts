@@ -4,8 +4,8 @@
  * `POST /restore` loads one keyspace from such a stream. `/recover` shows and repairs shards without a majority.
  *
  * - `GET /backup` streams all keyspaces, or only `keyspace=NAME`, and cuts the connection if it fails.
- *   `skipUnavailable` leaves out shards that do not answer, `serializable` needs no quorum, and `format=2` rules out
- *   format 1. The headers have the revision of `default` and, if that is all, `X-Kvorum-Bytes-Estimate`.
+ *   `skipUnavailable` leaves out shards that do not answer, and `serializable` needs no quorum.
+ *   The headers have the revision of `default` and, if that is all, `X-Kvorum-Bytes-Estimate`.
  * - `POST /restore?keyspace=NAME` loads that keyspace from the backup in the body; it serves once it is `active`.
  *   `bumpRevision=N` replaces the default raise. With `allowMissing`, slots that the backup lacks begin empty.
  * - `GET /recover?keyspace=NAME` lists shards without a majority, until they are repaired. `POST` with their
@@ -14,7 +14,6 @@
  */
 import { RAISE_BY_MAX } from '../../storage/snapshots/restored-state.js';
 import type { Backup } from '../../service/kv-service.js';
-import { asFormat1 } from '../../storage/snapshots/format-1-backup.js';
 import { BACKUP_FORMAT } from '../../storage/snapshots/snapshot-format.js';
 import { streamBody } from './body.js';
 import { drained } from './drained.js';
@@ -31,16 +30,17 @@ const parameters = {
   keyspace: parseText,
   serializable: parseFlag,
   skipUnavailable: parseOverride,
+  // It has no effect. The command of 0.6.0 sends it, and after a refusal would ask again without `skipUnavailable`.
   format: integerIn(BACKUP_FORMAT, BACKUP_FORMAT),
   timeout: parseTimeout,
 };
 
 export const backupRoute = route(
   { name: 'backup', methods: ['GET'], path: PATH, parameters, access: 'backup', ports: 'client', hint: PATH },
-  async (exchange, { keyspace, serializable, skipUnavailable, format, timeout: timeoutMs }, { backups, clock }) => {
+  async (exchange, { keyspace, serializable, skipUnavailable, timeout: timeoutMs }, { backups, clock }) => {
     const consistency = serializable === true ? 'serializable' : 'linearizable';
     const backup = await backups.open({ keyspace, consistency, skipUnavailable, timeoutMs }, exchange.caller);
-    const chunks = neverIdle(clock, format === undefined ? asFormat1(backup.chunks) : backup.chunks);
+    const chunks = neverIdle(clock, backup.chunks);
     await send(exchange, { ...backup, chunks });
   },
 );

@@ -10,7 +10,7 @@ import { post } from '../../api/etcd/testing/gateway-client.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
 import { type StartOptions, startServer } from '../../node/start.js';
 import { bytes } from '../../rights/testing/closed-node.js';
-import { isStoredRights, levelOfRights } from '../../storage/snapshots/backup-rights.js';
+import { isStoredRights } from '../../storage/snapshots/backup-rights.js';
 import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import { MemoryRevisionStore } from '../../storage/stores/memory-revision-store.js';
 import { freePorts } from '../../testing/free-ports.js';
@@ -183,7 +183,6 @@ test('permissions add up, a renamed role gets a free name, and older versions re
   assert.deepEqual(rows('members/'), [['members/etcd-anonymous-2/a', {}]]);
   assert.match(JSON.stringify(rows('grants/')), /^\[\["grants\/etcd-anonymous-2\/[^\]]*"readwrite"\}\]\]$/);
   assert.match(notes.join(), /covers no key.*etcd-anonymous-2.*"b" is no bcrypt hash/);
-  assert.equal(levelOfRights(rights), 5);
 });
 
 test('a changed or cut file gives a SnapshotError, or a state that opens and reads', async () => {

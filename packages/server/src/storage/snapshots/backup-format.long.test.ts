@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { childRecord, droppedRecord, manifestRecord, missingRecord, shardRecord } from './backup-format.js';
-import { asFormat1 } from './format-1-backup.js';
 import { SECTION_HEADER_BYTES, SNAPSHOT_MAGIC } from './snapshot-format.js';
 import { verifyBackup } from './verify-backup.js';
 
@@ -86,12 +85,6 @@ test('the parts of a sharded keyspace cover every slot exactly once', async () =
   assert.deepEqual([found?.records, found?.missingSlots], [6, [{ slots: [4096, 8192], problem: 'down' }]]);
   const dropped = await verify(data(0, 4096), droppedRecord('a'));
   assert.deepEqual([dropped.keyspaces, dropped.missing], [[], []]);
-});
-
-test('a backup with a manifest is never converted to format 1', async () => {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of asFormat1(inPieces(Uint8Array.from(file), 200))) chunks.push(chunk);
-  assert.ok(Buffer.concat(chunks).equals(file));
 });
 
 test('shards of unequal width need format 3, also without settings of splits', () => {

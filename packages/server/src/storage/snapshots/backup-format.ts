@@ -1,6 +1,6 @@
 /**
- * A backup file. With only `default` in it, it is one snapshot stream (snapshot-format.ts), as in earlier
- * versions. Otherwise it is a manifest, and then the parts of each keyspace of the manifest, in its order. They cover
+ * A backup file. With only `default` in it, it is one snapshot stream (snapshot-format.ts).
+ * Otherwise it is a manifest, and then the parts of each keyspace of the manifest, in its order. They cover
  * the keyspace's slots in ascending order, each slot exactly once:
  *
  * ```
@@ -11,7 +11,7 @@
  * record {keyspace, isDropped: true}                it was dropped during the backup; its earlier parts do not count
  * ```
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
- * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
+ * section with JSON. So no reader of a single stream takes a part of the file for the whole.
  * A manifest with a quota, settings of splits or shards of unequal width has format 3, so that versions without these
  * refuse the file. So has the record of a shard whose parent has split after the manifest was written.
  * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
@@ -109,8 +109,8 @@ export function manifestRecord(parts: readonly (KeyspaceSettings & { readonly sl
 }
 
 /**
- * `evict-oldest` is written as `evict` with a further field, which earlier versions ignore. Their command verifies each
- * backup that it makes, so a new word or format would end the backups of all keyspaces.
+ * `evict-oldest` is written as `evict` with a further field: stored backups have it so, and the command of 0.6.0
+ * verifies each backup that it makes.
  */
 function manifestEntry(keyspace: KeyspaceSettings): object {
   const settings = settingsOf(keyspace);

@@ -26,45 +26,28 @@ test('rights that could write other rows, or that no transaction can hold, are r
   assert.throws(() => decodeStoredRights(Buffer.from('{')), error);
 });
 
-test('a backup names feature level 5 if a lease is in the reserve, and leaves the quota to the manifest', async () => {
+test('a backup names at most the level that 0.6.0 reads, and leaves the quota to the manifest', async () => {
   const clock = { nowMs: () => 0, defer: queueMicrotask };
   const details = { wallClockMs: 0, settings: {} };
   const quota = { maxBytes: 1_000, whenFull: 'refuse' } as const;
-  for (const [place, named] of [
-    [LEASES_MAX - 1, 4],
-    [LEASES_MAX, 5],
+  const rows = [['tokens/1/a', { name: 'ci', createdMs: 1, expiresMs: 9 }]] as const;
+  const rights = encodeStoredRights({ isEnabled: true, rows, keyspaceIds: [] });
+  for (const [featureLevel, named] of [
+    [5, 5],
+    [7, 7],
+    [8, 7],
   ] as const) {
-    const [sub, row] = [LEASE_ROWS_START + place, startSideRow(24)];
+    // A lease in the reserve.
+    const [sub, row] = [LEASE_ROWS_START + LEASES_MAX, startSideRow(24)];
     const hash = new ContentHash({ low: 0, high: 0 });
     hash.add(0, sub, row, 0, row.length);
     const store: StoreSnapshot = {
-      meta: encodeMeta({ ...INITIAL_META, featureLevel: 5, quota, contentHash: hash.value }),
+      meta: encodeMeta({ ...INITIAL_META, featureLevel, quota, contentHash: hash.value }),
       scan: (_main, from, visit) => void (from <= sub && visit(0, sub, row)),
       close: () => undefined,
     };
-    const { meta } = await verifySnapshot(encodeSnapshot(clock, store, 1, { details }), 1);
-    assert.deepEqual([meta.featureLevel, meta.quota], [named, undefined]);
-  }
-});
-
-test('a backup names feature level 5 only if a token has more than older versions read', async () => {
-  const clock = { nowMs: () => 0, defer: queueMicrotask };
-  const details = { wallClockMs: 0, settings: {} };
-  for (const [featureLevel, more, named] of [
-    [5, {}, 4],
-    [5, { expiresMs: undefined }, 4],
-    [5, { expiresMs: 9 }, 5],
-    [4, { expiresMs: 9 }, 5],
-  ] as const) {
-    const rows = [['tokens/1/a', { name: 'ci', createdMs: 1, ...more }]] as const;
-    const rights = encodeStoredRights({ isEnabled: true, rows, keyspaceIds: [] });
-    const store = {
-      meta: encodeMeta({ ...INITIAL_META, featureLevel }),
-      scan: () => undefined,
-      close: () => undefined,
-    };
     const content = await verifySnapshot(encodeSnapshot(clock, store, 1, { details, rights }), 1);
-    assert.equal(content.meta.featureLevel, named);
+    assert.deepEqual([content.meta.featureLevel, content.meta.quota], [named, undefined]);
     assert.deepEqual(content.rights, decodeStoredRights(rights));
   }
 });

@@ -8,7 +8,6 @@ import { SnapshotError } from './snapshot-format.js';
 
 /** Above what the limits of `rights/rights.ts` allow, unless most names are long and escaped. */
 export const STORED_RIGHTS_BYTES_MAX = 128 * 1024 * 1024;
-const LEVEL_4_TOKEN_FIELDS: readonly string[] = ['name', 'createdMs'];
 const ROW_CHARS_MAX = 4_096;
 /** Long enough for two names in which every character is escaped. */
 const ROW_KEY = /^(users|roles|members|grants|tokens)\/[!-~]{1,2400}$/;
@@ -16,7 +15,7 @@ const ROW_KEY = /^(users|roles|members|grants|tokens)\/[!-~]{1,2400}$/;
 /** Without the key that signs sign-in tokens, so that those of the old cluster do not work in a restored one. */
 export interface StoredRights {
   readonly isEnabled: boolean;
-  /** Not among the rows: 0.3.0 skips an unknown field, but refuses an unknown row. */
+  /** Not among the rows, because stored backups have it here. */
   readonly isNetworkTrusted?: boolean;
   /** See `rights/rows.ts`. */
   readonly rows: readonly (readonly [key: string, row: object])[];
@@ -39,20 +38,6 @@ export function decodeStoredRights(bytes: Uint8Array): StoredRights {
   }
   if (isStoredRights(content)) return content;
   throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid users and rights');
-}
-
-/**
- * The feature level that a backup with these rights names at least. Versions below level 5 would skip the end of a
- * token, and so make it permanent. Nor do they know escaped names or bcrypt hashes. They must refuse the backup, and a
- * directory that was restored from it.
- */
-export function levelOfRights({ rows }: StoredRights): number {
-  const isNewer = ([field, value]: [string, unknown]) => value !== undefined && !LEVEL_4_TOKEN_FIELDS.includes(field);
-  const needsLevel5 = ([key, row]: StoredRights['rows'][number]): boolean => {
-    if (key.startsWith('tokens/')) return Object.entries(row).some(isNewer);
-    return key.includes('%') || ('passwordHash' in row && String(row.passwordHash).startsWith('$'));
-  };
-  return rows.some(needsLevel5) ? 5 : 0;
 }
 
 export function isStoredRights(value: unknown): value is StoredRights {

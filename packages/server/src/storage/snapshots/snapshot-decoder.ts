@@ -13,7 +13,6 @@ import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Failpoints } from '../../env/failpoints.js';
 import { type BackupDetails, decodeBackupDetails } from './backup-details.js';
 import { decodeStoredRights, type StoredRights } from './backup-rights.js';
-import { wrappedHeader } from './format-1-backup.js';
 import { RECORD_BYTES_MAX } from '../gathered-batch.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
 import {
@@ -24,6 +23,7 @@ import {
   type Section,
   SectionReader,
   SNAPSHOT_FORMAT,
+  SNAPSHOT_MAGIC,
   SnapshotError,
   TRAILER_BYTES,
 } from './snapshot-format.js';
@@ -277,4 +277,13 @@ function concat(first: Uint8Array, second: Uint8Array): Uint8Array {
   both.set(first);
   both.set(second, first.length);
   return both;
+}
+
+/**
+ * Up to 0.6.0, a backup had format 1 unless format 2 was asked for. The header of format 2 is then in the ConfState of
+ * its meta row. Undefined for other rows.
+ */
+function wrappedHeader({ confState }: ShardMeta): Uint8Array | undefined {
+  const isWrapped = SNAPSHOT_MAGIC.every((byte, at) => confState[at] === byte);
+  return isWrapped ? confState.subarray(SNAPSHOT_MAGIC.length) : undefined;
 }

@@ -7,12 +7,8 @@ import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { clearChecksums, RECORD_HEADER_BYTES } from '@kvorum/core/kv/record.js';
 import { addStored, hasChecksums, type OnDamagedValue, verifyOutline } from '@kvorum/core/kv/record-checksums.js';
-import { LEASE_RESERVE_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
-import { LEASE_ROWS_START, SIDE_ROW_MAIN } from '@kvorum/core/kv/side-row.js';
 import type { Clock } from '../../env/env.js';
 import { type BackupDetails, encodeBackupDetails } from './backup-details.js';
-import { decodeStoredRights, levelOfRights } from './backup-rights.js';
 import type { StoreSnapshot } from '../revision-store.js';
 import {
   BACKUP_FORMAT,
@@ -58,7 +54,7 @@ export async function* encodeSnapshot(
     const from = { main: 0, sub: 0, rows: 0, isEnd: false };
     const { details, rights } = options;
     if (details === undefined) sections.addHeader(shard, meta, undefined);
-    else sections.addHeader(shard, backupMeta(snapshot, meta, rights), { ...details, rightsBytes: rights?.length });
+    else sections.addHeader(shard, backupMeta(meta), { ...details, rightsBytes: rights?.length });
     if (rights !== undefined) sections.addRights(rights);
     while (!from.isEnd) {
       fillChunk(snapshot, sections, hash, from, options);
@@ -79,22 +75,11 @@ export async function* encodeSnapshot(
   }
 }
 
-/** It has no quota. That is in the manifest, or for `default` in the settings. */
-function backupMeta(snapshot: StoreSnapshot, stored: Uint8Array, rights: Uint8Array | undefined): Uint8Array {
+/** It has no quota. That is in the manifest, or for `default` in the settings. Nor does it name other shards. */
+function backupMeta(stored: Uint8Array): Uint8Array {
   const meta = decodeMeta(stored);
-  const needed = rights === undefined ? 0 : levelOfRights(decodeStoredRights(rights));
-  const featureLevel = Math.max(needed, levelOfLeases(snapshot), Math.min(meta.featureLevel, BACKUP_LEVEL_MAX));
-  return encodeMeta({ ...meta, featureLevel, quota: undefined });
-}
-
-/** Earlier versions take the row of a lease in the reserve for damage. */
-function levelOfLeases(snapshot: StoreSnapshot): number {
-  let level = 0;
-  snapshot.scan(SIDE_ROW_MAIN, LEASE_ROWS_START + LEASES_MAX, (main) => {
-    if (main === SIDE_ROW_MAIN) level = LEASE_RESERVE_LEVEL;
-    return false;
-  });
-  return level;
+  const featureLevel = Math.min(meta.featureLevel, BACKUP_LEVEL_MAX);
+  return encodeMeta({ ...meta, featureLevel, quota: undefined, children: undefined });
 }
 
 interface Position {

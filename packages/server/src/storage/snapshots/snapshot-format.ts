@@ -26,8 +26,11 @@ export const SNAPSHOT_FORMAT = 1;
 export const BACKUP_FORMAT = 2;
 /** The format of a manifest with quotas (backup-format.ts), and the newest that this version reads. */
 export const QUOTAS_FORMAT = 3;
-/** The highest feature level that a backup names, so that all readers of format 2 accept it, unless rights or leases need more. */
-export const BACKUP_LEVEL_MAX = 4;
+/**
+ * The highest feature level that a backup names. The command of 0.6.0 verifies what it receives, and writes no file if
+ * that names a higher one. Level 8 adds no rows to a backup; raise this only for a level that does.
+ */
+export const BACKUP_LEVEL_MAX = 7;
 
 export const SNAPSHOT_MAGIC: Uint8Array = new TextEncoder().encode('kvsnap\r\n');
 

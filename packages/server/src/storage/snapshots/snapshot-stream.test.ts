@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { writeU32 } from '@kvorum/core/base/bytes.js';
+import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import { optionTable } from '../../options/option-table.js';
-import { asFormat1 } from './format-1-backup.js';
 import { MemoryRevisionStore } from '../stores/memory-revision-store.js';
 import type { RevisionStore, StorePut } from '../revision-store.js';
 import { installSnapshot, verifySnapshot } from './snapshot-decoder.js';
@@ -161,7 +160,7 @@ test('a newer format and another shard are refused by name', async () => {
   await assert.rejects(verifySnapshot(stream(newer, ...rest), 1), isRefused('SNAPSHOT_NEWER_FORMAT'));
 });
 
-test('a backup has format 2 and its details; a snapshot keeps format 1, which older nodes read', async () => {
+test('a backup has format 2 and its details; a snapshot keeps format 1, which 0.6.0 reads', async () => {
   const source = await storeOf(smallPuts);
   const details = {
     wallClockMs: 1_700_000_000_000,
@@ -181,7 +180,7 @@ test('a backup has format 2 and its details; a snapshot keeps format 1, which ol
   }
 });
 
-test('a backup converted to format 1 has a header that older versions accept, and loses nothing', async () => {
+test('a backup of format 1 with the header of format 2 in its meta row loses nothing', async () => {
   const source = await storeOf(smallPuts);
   const plain = decodeMeta(source.readMeta() ?? assert.fail());
   const meta = { ...plain, featureLevel: 4, historyId: 7, keyTimeAheadMs: 9, gaps: [{ start: 7, end: 70 }] };
@@ -189,13 +188,18 @@ test('a backup converted to format 1 has a header that older versions accept, an
   const details = { wallClockMs: 5, settings: { historyMs: 0 } };
   const chunks: Uint8Array[] = [];
   const backup = encodeSnapshot(clock, source.openSnapshot(), 1, { details, chunkBytes: 50 });
-  for await (const chunk of asFormat1(backup)) chunks.push(chunk);
-  const header = chunks[0]?.subarray(SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES) ?? assert.fail();
-  const seen = decodeMeta(header.subarray(8));
-  assert.deepEqual(
-    [header[0], seen.featureLevel, seen.currentRevision, seen.contentHash],
-    [1, 2, 77, meta.contentHash],
-  );
+  for await (const chunk of backup) chunks.push(chunk);
+  // As releases up to 0.6.0 wrote it: format 1, the shard, and a meta row of level 2.
+  const headerAt = SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES;
+  const first = chunks[0] ?? assert.fail();
+  const row = encodeMeta({ ...meta, featureLevel: 2, confState: joined([SNAPSHOT_MAGIC, first.subarray(headerAt)]) });
+  chunks[0] = joined([first.subarray(0, headerAt + 8), row]);
+  writeU32(chunks[0], headerAt, 1);
+  let crc = 0;
+  for (const [sequence, chunk] of chunks.entries()) {
+    const section = chunk.subarray(sequence === 0 ? SNAPSHOT_MAGIC.length : 0);
+    crc = sealSection(section, readU32(section, 0), sequence, crc);
+  }
   const target = new MemoryRevisionStore('target');
   const content = await installSnapshot(stream(...chunks), 1, target);
   assert.deepEqual([content.details, content.rows, target.readMeta()], [details, 4, source.readMeta()]);
