@@ -82,9 +82,9 @@ test('each kind of credentials gives its user: the header before the cookie, and
   const certificate = () => ({ name: 'ada' });
   for (const text of [token, `Bearer ${token}`, `bearer  ${token}`]) assert.deepEqual(ask(text), bySignIn(token));
   assert.deepEqual(await ask(basic('ada:a:ä')), byPassword);
-  assert.deepEqual(ask(named, certificate(), `kvorum_token=${token}`), byNamed);
-  assert.deepEqual(ask(undefined, certificate(), `a=b; kvorum_token=${token}; c=d`), bySignIn(token));
-  assert.deepEqual(ask(undefined, certificate(), `my_kvorum_token=${token}`), { userId: 7 });
+  assert.deepEqual(ask(named, certificate(), `${auth.cookieName}=${token}`), byNamed);
+  assert.deepEqual(ask(undefined, certificate(), `a=b; ${auth.cookieName}=${token}; c=d`), bySignIn(token));
+  assert.deepEqual(ask(undefined, certificate(), `my_${auth.cookieName}=${token}`), { userId: 7 });
   assert.equal(ask(undefined, { name: 'nobody' }), 'anonymous');
   assert.equal(ask(), 'anonymous');
 });
@@ -114,7 +114,7 @@ test('a connection pays for its credentials once, and each request is judged by 
   state.rights = rightsWith(ada);
   assert.equal(ask(basic('ada:a:ä'), connection), caller);
   assert.equal(ask(undefined, connection), 'anonymous');
-  assert.deepEqual(ask(undefined, connection, `kvorum_token=${named}`), byNamed);
+  assert.deepEqual(ask(undefined, connection, `${rig().auth.cookieName}=${named}`), byNamed);
   assert.equal(ask(undefined, connection), 'anonymous');
 });
 
@@ -214,11 +214,11 @@ test('a token or certificate that came before its user gives that user later, bu
     NO_RIGHTS,
     rightsWith({ ...ada, name: 'bob', id: 1 }, { isEnabled: false, tokens: new Map() }),
   ]) {
-    const { ask } = rig(before);
+    const { ask, auth } = rig(before);
     for (const asked of [
       ask(named),
       ask(token),
-      ask(undefined, {}, `kvorum_token=${token}`),
+      ask(undefined, {}, `${auth.cookieName}=${token}`),
       ask(undefined, { name: 'ada' }),
     ]) {
       const caller = await asked;
@@ -228,7 +228,7 @@ test('a token or certificate that came before its user gives that user later, bu
   }
 });
 
-test('two clusters on one host each take and delete only their own cookie', async () => {
+test('two clusters on one host each take only their own cookie', async () => {
   const [one, two] = [rig(), rig(rightsWith(ada, { signingKey: random.bytes(32) }))];
   const [first, second] = [await one.auth.signIn('ada', 'a:ä', ''), await two.auth.signInByToken(named, '')];
   const foreign = `${one.auth.cookieName}=${first.token}`;
@@ -238,8 +238,7 @@ test('two clusters on one host each take and delete only their own cookie', asyn
     [bySignIn(first.token), bySignIn(second.token, byNamed)],
   );
   assert.equal(two.ask(undefined, {}, foreign), 'anonymous');
-  assert.deepEqual(one.auth.ownCookies(all), [one.auth.cookieName, 'kvorum_token']);
-  assert.deepEqual(two.auth.ownCookies(all), [two.auth.cookieName]);
+  assert.equal(one.ask(undefined, {}, `kvorum_token=${first.token}`), 'anonymous');
   Object.assign(one.state, { rights: UNKNOWN_RIGHTS, newest: one.state.rights });
   assert.deepEqual(await one.ask(undefined, {}, foreign), bySignIn(first.token));
 });

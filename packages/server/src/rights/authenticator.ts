@@ -30,8 +30,7 @@ import {
   signInToken,
 } from './tokens.js';
 
-/** Earlier versions set a cookie of this name. It counts if the cluster's own is missing. */
-const COOKIE_NAME = 'kvorum_token';
+const COOKIE_PREFIX = 'kvorum_token';
 /** Failed sign-ins are counted, and logged at most this often, so that they cannot fill the log or the timeline. */
 export const FAILURE_LOG_MS = 10_000;
 
@@ -134,8 +133,7 @@ export class Authenticator {
     if (!`${authorization} ${cookie}`.includes('kvs_')) return;
     try {
       const rights = await this.#fresh();
-      const cookies = [this.cookieName, COOKIE_NAME].map((name) => cookieIn(cookie, name));
-      for (const token of [authorization?.replace(BEARER, ''), ...cookies]) {
+      for (const token of [authorization?.replace(BEARER, ''), cookieIn(cookie, this.cookieName)]) {
         const { user, id } = readSignInToken(rights, token ?? '') ?? {};
         if (user === undefined || id === undefined) continue;
         await store.change({ kind: 'signOut', user: user.name, userId: user.id, signInId: id }, { name: user.name });
@@ -151,14 +149,8 @@ export class Authenticator {
   /** Browsers send a cookie to all ports of its host, so each cluster has a name of its own. */
   get cookieName(): string {
     const { signingKey } = this.#deps.store.local();
-    if (signingKey === undefined) return COOKIE_NAME;
-    return `${COOKIE_NAME}_${createHmac('sha256', signingKey).update('cookie').digest('hex').slice(0, 12)}`;
-  }
-
-  /** The names to delete at a sign-out. A cookie with the earlier name may belong to another cluster. */
-  ownCookies(header = ''): readonly string[] {
-    const isOwn = readToken(this.#deps.store.local(), cookieIn(header, COOKIE_NAME) ?? '', 0) !== undefined;
-    return isOwn ? [this.cookieName, COOKIE_NAME] : [this.cookieName];
+    if (signingKey === undefined) return COOKIE_PREFIX;
+    return `${COOKIE_PREFIX}_${createHmac('sha256', signingKey).update('cookie').digest('hex').slice(0, 12)}`;
   }
 
   get isEnabled(): boolean {
@@ -228,12 +220,10 @@ export class Authenticator {
 
   #find(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
     const { authorization, cookie = '', connection } = credentials;
-    const hasCookie = !authorization && cookie.includes(COOKIE_NAME);
+    const hasCookie = !authorization && cookie.includes(COOKIE_PREFIX);
     // The name of the cookie comes with the rights.
     if (hasCookie && !rights.isKnown) return this.#fresh().then((known) => this.#find(credentials, known));
-    const text = hasCookie
-      ? (cookieIn(cookie, this.cookieName) ?? cookieIn(cookie, COOKIE_NAME))
-      : authorization || undefined;
+    const text = hasCookie ? cookieIn(cookie, this.cookieName) : authorization || undefined;
     if (text === undefined) return this.#byCertificate(connection, rights);
     const basic = /^Basic +(.*)$/i.exec(text)?.[1];
     if (basic !== undefined) {

@@ -3,8 +3,8 @@
  *
  * `POST /auth/sign-in` exchanges `user` and `password` for a `token` that lasts 12 hours. With `"cookie": true` it sets
  * a cookie instead, also for a named `token`. The cookie holds a sign-in, never the named token, and ends with that
- * token at the latest. Its name is `kvorum_token_` and a suffix for each cluster; without it, a cookie `kvorum_token`
- * counts. `POST /auth/sign-out` deletes it, and ends the sign-ins in the cookie and in `token` or `Authorization`.
+ * token at the latest. Its name is `kvorum_token_` and a suffix for each cluster.
+ * `POST /auth/sign-out` deletes it, and ends the sign-ins in the cookie and in `token` or `Authorization`.
  */
 import { Buffer } from 'node:buffer';
 import { errorBody, errorTable, type KvorumError } from '@kvorum/protocol';
@@ -150,7 +150,7 @@ function signOut(body: Fields): Answer {
   const token = secretIn(body, 'token');
   return async ({ auth, exchange, headers }) => {
     const { authorization, cookie } = exchange.request.headers;
-    for (const name of auth.ownCookies(cookie)) headers.push('Set-Cookie', cookieOf(exchange, `${name}=`, 0));
+    headers.push('Set-Cookie', cookieOf(exchange, `${auth.cookieName}=`, 0));
     // An error deletes the cookie, too.
     exchange.sendError = (_, error) => exchange.sendJson(errorTable[error.code].http, errorBody(error), headers);
     await auth.signOut({ authorization: token ?? authorization, cookie });
