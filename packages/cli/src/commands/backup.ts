@@ -1,6 +1,4 @@
 /** `kvorum backup`: backs up a running cluster, and verifies backups. */
-import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { backupOptions } from '@kvorum/server/options/backup-options.js';
 import { isBucketAddress } from '@kvorum/server/options/bucket-address.js';
 import { Command } from 'commander';
@@ -105,7 +103,7 @@ function verifyCommand(terminal: Terminal): Command {
       printLines(terminal.stdout, reportBackup('ok, ', content, bytes));
       const warn = (text: string): void => printLines(terminal.stderr, [`warning: ${text}`]);
       if (encrypted === false) warn('the backup is not encrypted, so the identity was not tried');
-      // Not refused, because released versions accept them.
+      // Not refused, because 0.6.0 accepts them.
       for (const flag of flagsOfParent(self)) warn(`backup verify ignores ${flag}; it checks the whole local file`);
     });
 }
@@ -116,12 +114,10 @@ async function backUp(terminal: Terminal, place: string, flags: BackupFlags): Pr
     if (!isJson) printLines(terminal.stderr, [`warning: ${text}`]);
   };
   const hasBucketFlag = Object.keys(flags).some((name) => name in backupOptions);
-  // Up to 0.3.0, such an address named a file if its local folder existed.
-  const isBucket = isBucketAddress(place) && (hasBucketFlag || !existsSync(dirname(place)));
+  const isBucket = isBucketAddress(place);
   const recipients = readRecipients(flags.recipient ?? (isBucket ? recipientsOfNode(terminal) : undefined));
   if (!isBucket) {
     if (hasBucketFlag) throw usageError('the --backup-… flags are for a bucket', 'Name one as s3://BUCKET/PREFIX.');
-    if (isBucketAddress(place)) warn('this writes into the local folder "s3:"; for the bucket, add --backup-region');
     checkTarget(terminal, place, flags.force === true);
   }
   try {

@@ -321,13 +321,9 @@ test('a file that the disk changes gets no name, also if it is encrypted', async
   }
 });
 
-test('s3:// without any option for a bucket is still a local folder, with a warning', async (t) => {
-  const rig = await Rig.create(t);
-  const old = { backupDir: 's3://a:b', backupEndpoint: undefined, backupCredentialsFile: undefined };
-  await rig.start(old);
-  assert.deepEqual([rig.saved, rig.s3.steps, rig.schedule.suggestions()], ['1', [], []]);
-  assert.match(rig.warned, /^BACKUP_NOT_IN_BUCKET: .*set backupRegion/);
-  assert.match(optionWarnings(resolveOptions(old)).join(), /local folder/);
+test('s3:// names a bucket, also without any other option for one', () => {
+  assert.throws(() => resolveOptions({ backupDir: 's3://a:b' }), /the address of the bucket is invalid/);
+  assert.doesNotMatch(optionWarnings(resolveOptions({ backupDir: 's3://saved' })).join(), /folder/);
 });
 
 test('a bucket keeps the daily backups, however full the disk is', async (t) => {

@@ -7,8 +7,7 @@ import { BucketError } from '../env/bucket.js';
 import { DiskError } from '../env/disk.js';
 import type { Timer } from '../env/env.js';
 import type { BackupMetrics } from '../env/node-metrics.js';
-import { NOT_IN_BUCKET, usesBucket } from '../options/backup-options.js';
-import { isBucketAddress, parseBucketAddress } from '../options/bucket-address.js';
+import { parseBucketAddress } from '../options/bucket-address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
@@ -43,8 +42,6 @@ export class BackupSchedule {
   readonly #deps: BackupScheduleDeps;
   readonly #place: BackupPlace;
   readonly #own: OwnBackups;
-  /** Whether `backupDir` names a bucket, but is used as a folder. */
-  readonly #lacksBucket: boolean;
   readonly #closing = new AbortController();
   #newest: SavedBackup | undefined;
   /** On the monotonic clock. For one newest file it never rises, so a clock that is set back delays nothing. */
@@ -66,9 +63,8 @@ export class BackupSchedule {
   constructor(deps: BackupScheduleDeps, backupDir: string) {
     this.#deps = deps;
     this.#own = new OwnBackups(deps);
-    const address = usesBucket(deps.options) ? parseBucketAddress(backupDir) : undefined;
+    const address = parseBucketAddress(backupDir);
     this.#place = address === undefined ? new BackupFolder(deps, backupDir) : new BackupBucket(deps, address);
-    this.#lacksBucket = address === undefined && isBucketAddress(backupDir);
   }
 
   start(): void {
@@ -104,7 +100,6 @@ export class BackupSchedule {
     return [
       ...warn('BACKUP_OVERDUE', isOverdue ? this.#overdueText() : undefined),
       ...warn('BACKUP_BUCKET_FAILS', bucketProblem && `the bucket for backups cannot be listed: ${bucketProblem}`),
-      ...warn('BACKUP_NOT_IN_BUCKET', this.#lacksBucket ? NOT_IN_BUCKET : undefined),
       ...warn('BACKUP_NOT_DELETED', deleteProblem && `old backups cannot be deleted: ${deleteProblem}`),
     ];
   }

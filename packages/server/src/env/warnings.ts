@@ -217,10 +217,6 @@ export const warningTable = {
     'The bucket for backups cannot be listed, but no backup is due yet.',
     '[Remove the cause](backups.md#back-up-off-site).',
   ],
-  BACKUP_NOT_IN_BUCKET: [
-    '`backupDir` begins with `s3://`, but is used as a local folder.',
-    '[Set `backupRegion`](backups.md#back-up-off-site).',
-  ],
   BACKUP_NOT_DELETED: [
     'Old backups cannot be deleted.',
     'Check the permissions of `backupDir`. If the node should not delete, set `backupKeep: all`.',

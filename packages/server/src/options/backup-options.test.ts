@@ -36,7 +36,7 @@ test('wrong options for backups are refused, and no secret is repeated', async (
   assert.match(optionWarnings(resolveOptions({ backupRecipients: recipient })).join(), /set the option backupDir/);
 });
 
-test('any option for a bucket selects it, also with its default value, and also through the command', () => {
+test('any option for a bucket causes a warning beside a folder, also with its default value, and also through the command', () => {
   for (const [given, isBucket] of [
     [{}, false],
     [{ backupKeep: 7, backupInstanceRole: false }, false],
@@ -45,8 +45,8 @@ test('any option for a bucket selects it, also with its default value, and also 
     [{ backupInstanceRole: true }, true],
     [{ backupEndpoint: 'http://127.0.0.1:1' }, true],
   ] as const) {
-    const options = resolveForStart({ backupDir: 's3://saved', ...given });
+    const options = resolveForStart({ backupDir: '/saved', ...given });
     assert.deepEqual(resolveForStart(toNodeOptions(options)), options);
-    assert.deepEqual([optionWarnings(options).length === 0, options.backupKeep], [isBucket, 7], JSON.stringify(given));
+    assert.deepEqual([optionWarnings(options).length > 0, options.backupKeep], [isBucket, 7], JSON.stringify(given));
   }
 });

@@ -125,7 +125,7 @@ function recipients(countMax: number): OptionKind<readonly string[]> {
 export interface GivenBackupOptions {
   /** `backupKeep` was given, so no daily backups are kept beside that number. */
   readonly isBackupKeepSet?: true;
-  /** `backupRegion` was given, so `s3://…` names a bucket. */
+  /** `backupRegion` was given. */
   readonly isBackupRegionSet?: true;
 }
 
@@ -138,8 +138,7 @@ export interface BucketOptions extends GivenBackupOptions {
   readonly backupCa: string | undefined;
 }
 
-/** Up to 0.2.0, `s3://…` named a local folder. Without the options for a bucket, it still does. */
-export function usesBucket(options: BucketOptions): boolean {
+export function hasBucketOptions(options: BucketOptions): boolean {
   const { backupEndpoint, isBackupRegionSet, backupCredentialsFile, backupCa, backupInstanceRole } = options;
   return (backupEndpoint ?? backupCredentialsFile ?? backupCa ?? isBackupRegionSet) !== undefined || backupInstanceRole;
 }
@@ -156,15 +155,12 @@ export function givenBackupOptions(input: Readonly<Record<string, unknown>>): Gi
 /** What to show for those two, if a copy of the default value into a configuration would change what the node does. */
 export function showUnset(options: BucketOptions, name: string): string | undefined {
   if (name === 'backupKeep' && options.isBackupKeepSet !== true) return 'auto';
-  return name === 'backupRegion' && !usesBucket(options) ? REGION_NOT_SET : undefined;
+  return name === 'backupRegion' && !hasBucketOptions(options) ? REGION_NOT_SET : undefined;
 }
-
-export const NOT_IN_BUCKET =
-  'the backups do not go to the bucket, but into a local folder named "s3:"; set backupRegion, and backupEndpoint unless the bucket is at Amazon';
 
 export function brokenBackupRules(options: BucketOptions): readonly BrokenRule[] {
   const { backupDir } = options;
-  if (backupDir === undefined || !isBucketAddress(backupDir) || !usesBucket(options)) return [];
+  if (backupDir === undefined || !isBucketAddress(backupDir)) return [];
   const key = parseBucketAddress(backupDir)?.key;
   if (key !== undefined && Buffer.byteLength(key) <= PREFIX_BYTES_MAX) return [];
   const allowed = key === undefined ? BUCKET_ADDRESS_ALLOWED : `a prefix of at most ${PREFIX_BYTES_MAX} bytes`;

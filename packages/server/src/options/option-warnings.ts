@@ -2,7 +2,7 @@
 import { resolve, sep } from 'node:path';
 import type { Address } from '../env/network.js';
 import { formatAddress, isLoopback } from './address.js';
-import { NOT_IN_BUCKET, usesBucket } from './backup-options.js';
+import { hasBucketOptions } from './backup-options.js';
 import { isBucketAddress } from './bucket-address.js';
 import { formatJoinTarget } from './join-target.js';
 import type { OptionName, ResolvedNodeOptions } from './node-options.js';
@@ -30,11 +30,11 @@ function backupWarnings(options: ResolvedNodeOptions): readonly string[] {
   if (backupDir === undefined) {
     const isSet = backupEvery !== optionTable.backupEvery.default || backupKeep !== optionTable.backupKeep.default;
     const names = isSet ? 'backupEvery and backupKeep' : 'the options for backups';
-    const isMeant = isSet || backupRecipients.length > 0 || usesBucket(options);
+    const isMeant = isSet || backupRecipients.length > 0 || hasBucketOptions(options);
     return isMeant ? [`${names} have no effect: to turn backups on, set the option backupDir`] : [];
   }
-  if (isBucketAddress(backupDir)) return usesBucket(options) ? [] : [NOT_IN_BUCKET];
-  if (usesBucket(options))
+  if (isBucketAddress(backupDir)) return [];
+  if (hasBucketOptions(options))
     return ['the backups go into a local folder, although options for a bucket are set: begin backupDir with s3://'];
   return (resolve(backupDir) + sep).startsWith(resolve(dataDir) + sep)
     ? ['backupDir is inside dataDir, so the backups are moved or deleted with the data: choose a directory outside']
