@@ -1,6 +1,6 @@
 /**
- * The names of the keys that the client's recipes write, and how the dashboard and the command recognize them. Programs
- * of all released versions share these keys, so a name never changes. A key can have any prefix before these names.
+ * The names of the keys that the client's recipes write, and how the dashboard and the command recognize them. Stored
+ * data and grants have these keys, so a name never changes. A key can have any prefix before these names.
  *
  * A full node knows the keys and leases of workers, too: see `core/src/kv/room.ts`.
  */

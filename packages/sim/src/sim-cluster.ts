@@ -107,9 +107,7 @@ export class SimCluster {
     return rows > this.machines.length;
   }
 
-  /**
-   * False if a member was lost before all nodes had met: it might run an older version, so the feature level stays low.
-   */
+  /** False until a leader has raised the feature level. */
   canTransact(): boolean {
     const levels = this.machines.map(({ shards }) => shards?.shard(DEFAULT_SHARD)?.machine?.featureLevel ?? 0);
     return Math.max(...levels) >= LIFETIMES_LEVEL;

@@ -51,7 +51,7 @@ function runGrantLease(execution: Execution): Outcome {
   const caller = execution.state.featureLevel >= LEASE_RESERVE_LEVEL ? execution.fields.caller : undefined;
   if (!leases.shares.hasRoom(caller)) return { kind: 'leaseRefused', reason: 'tooManyLeases', revision };
   if ((leaseLow | leaseHigh) === 0) {
-    // Only older versions leave the id to the state machine. A client may have chosen the same one.
+    // Only commands in old logs leave the id to the state machine. A client may have chosen the same one.
     let id = execution.idFromIndex();
     while (leases.get(BigInt(id)) !== undefined) id += 1;
     return grant(execution, id >>> 0, Math.floor(id / TWO_POW_32));

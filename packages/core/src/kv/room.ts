@@ -1,6 +1,6 @@
 /**
  * What passes when a disk, the memory or a quota is full. What frees room always does. The workers of a queue must write
- * in order to empty it, so they have a reserve. They are known by their keys, because released clients do not mark them.
+ * in order to empty it, so they have a reserve. They are known by their keys, because neither clients nor stored logs mark them.
  *
  * The state machine checks quotas with these rules, so a change of them needs a new feature level.
  */
@@ -11,7 +11,7 @@ import type { CommandFields } from './command-fields.js';
 import { bodyStartOf } from './owners.js';
 import { hasOperation, type Operation, storesData, type Transaction } from './transaction.js';
 
-/** `lease` is a grant that may be a worker's: those of earlier versions look like all others. */
+/** `lease` is a grant that may be a worker's: in old logs, those look like all others. */
 export type RoomNeeded = 'none' | 'reserve' | 'lease' | 'room';
 
 const WORKER_PARTS = ['/marks/', '/tries/', '/active/', '/uncounted/', '/dead/', '/oversized/', '/rate/'];

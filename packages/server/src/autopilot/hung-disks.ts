@@ -4,7 +4,6 @@
  * A cluster without such a node makes no calls.
  *
  * These are only hints for the autopilot and for watches: Raft still counts the node's vote, and nothing is stored.
- * Versions up to 0.3.0 refuse the call. They are never taken for hung, nor for a leader's successor.
  */
 import type { Clock, Log } from '../env/env.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';

@@ -36,7 +36,7 @@ export interface LinksDeps {
   readonly loop: Pick<Shards, 'shard'>;
   /** The other nodes that this one has a connection to. */
   readonly connected: () => readonly number[];
-  /** Undefined if the node does not answer, or its version reports no links. */
+  /** Undefined if the node does not answer. */
   readonly askLinks: (nodeId: number, timeoutMs: number) => Promise<LinkReport | undefined>;
   readonly fail: (error: unknown) => void;
 }

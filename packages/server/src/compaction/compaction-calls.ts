@@ -163,7 +163,7 @@ export class CompactionCalls {
   }
 }
 
-/** The readers of an older version may all advance. */
+/** Readers about which the answer says no more may all advance. */
 function holdsIn({ neededFrom, holds }: Needs, revision: number): readonly Hold[] {
   return holds ?? (neededFrom < revision ? [{ kind: 'reader', from: neededFrom, isIdle: false }] : []);
 }

@@ -14,7 +14,7 @@ import type { Replica } from '../shard/replica.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 
 const ANSWER_MS = 2_000;
-/** The pause before each try. The others may be busy or starting, or have an older version. */
+/** The pause before each try. The others may be busy or starting. */
 const PAUSES_MS = [0, 1_000, 5_000, 30_000];
 
 export interface MarkFetcherDeps {

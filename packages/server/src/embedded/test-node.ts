@@ -168,7 +168,7 @@ class SteppedNode extends Client implements TestNode {
 }
 
 function jobsWaitMsOf(options: AdvanceOptions | undefined): number | undefined {
-  // Released programs may pass the index of `durations.map(advance)`.
+  // Programs may pass the index of `durations.map(advance)`.
   if (options === undefined || typeof options === 'number') return undefined;
   checkOptions(options, advanceNames);
   const { waitForJobs = false } = options;

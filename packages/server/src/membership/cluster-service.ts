@@ -85,9 +85,9 @@ export interface HistorySample {
   readonly memoryBytes: number;
   /** All keys, including their history. */
   readonly dataBytes: number;
-  /** The files of its log and its stores; undefined with memory storage, or if the node has an older version. */
+  /** The files of its log and its stores; undefined with memory storage. */
   readonly diskBytes?: number | undefined;
-  /** Open connections to its client port; undefined if the node has an older version. */
+  /** Open connections to its client port. */
   readonly connections?: number | undefined;
 }
 
@@ -104,7 +104,7 @@ export interface NodeHistory {
   /** When the node started, by its wall clock; 0 if it does not answer. */
   readonly startedMs: number;
   readonly samples: readonly HistorySample[];
-  /** The last seconds up to now, while the newest sample can be ten seconds old. Older versions lack it. */
+  /** The last seconds up to now, while the newest sample can be ten seconds old. */
   readonly current?: HistorySample | undefined;
   readonly lines: readonly HistoryLine[];
 }

@@ -1,7 +1,7 @@
 /** Who keeps a compaction from deleting old revisions, and how to say that to other nodes and to people. Pure. */
 import { boolean, count, list, type Message, object, oneOf, optional, orElse } from '../registry/json-fields.js';
 
-/** `node`: one that does not answer. `reader`: a watch or list on a node of an older version, which does not say more. */
+/** `node`: one that does not answer. `reader`: a watch or list about which its node says no more. */
 const holderKinds = ['watch', 'list', 'node', 'reader'] as const;
 
 export interface Blocker {
@@ -20,7 +20,7 @@ export interface Hold extends Pick<Blocker, 'kind'> {
 export interface Needs {
   /** How far the compaction may go while there is room. */
   readonly neededFrom: number;
-  /** How far it may go otherwise: to the first hold that is not idle. Undefined from an older version. */
+  /** How far it may go otherwise: to the first hold that is not idle. */
   readonly holds?: readonly Hold[] | undefined;
 }
 

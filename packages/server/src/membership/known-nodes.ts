@@ -78,7 +78,7 @@ export function nodesOfPeers(peers: ReadonlyMap<number, Address>): KnownNodes {
 
 /** @param owner incarnation of the data directory */
 export function encodeNodes(owner: string, { hasRegistry, nodes }: KnownNodes): Uint8Array {
-  // `isManaged` and `told` are the names in the file, which older versions read, too.
+  // `isManaged` and `told` are the names in stored files.
   const lines = nodes.map(({ addressFrom, ...node }) => ({ ...node, told: addressFrom }));
   return encodeChecksummed({
     format: FORMAT,

@@ -5,7 +5,7 @@
  *
  * A copy that stops at a new peer address gets the file `COPY`, which prevents later starts. One with the original's
  * address does not, and can get in while the original is stopped or slow. A clone of a running machine with its memory
- * is not recognized, nodes up to 0.2.0 refuse no copy, and a damaged copy that cannot reach its original joins as a
+ * is not recognized, and a damaged copy that cannot reach its original joins as a
  * further node.
  */
 import type { Env } from '../env/env.js';

@@ -43,7 +43,7 @@ function isNeeded(nodeId: number, shard: number, { reports, placement, askedNode
   if (newest === undefined || soundAt(nodeId) === undefined) return false;
   const planned = isPlaced(shard) ? placement.shards.get(shard)?.planned : newest.voters;
   if ((planned?.length ?? 0) < VOTERS_MIN) return false;
-  // A new node has become a voter only after it had caught up. Old versions report no replicas.
+  // A new node has become a voter only after it had caught up. A node that is too old reports no replicas.
   const isUnseen = (id: number): boolean => !askedNodes.includes(id) || (reports.has(id) && !reports.get(id));
   // Without a leader, a replica does not know yet whether it is outvoted, too.
   const works = (id: number): boolean => isUnseen(id) || soundAt(id)?.leader !== undefined;

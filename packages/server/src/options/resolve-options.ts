@@ -46,7 +46,7 @@ export function resolveOptions(input: NodeOptions): ResolvedNodeOptions {
   // Programs from before `auto` compute with this number.
   const { voters = AUTO_VOTERS_MIN, ...others } = { ...input };
   const options = resolveForStart({ ...others, voters });
-  // Programs take each key for the name of an option, but those for 0.4.0 may read the other members.
+  // Programs take each key for the name of an option, but may also read the other members.
   for (const name of Object.keys(options))
     if (!isOptionName(name)) Object.defineProperty(options, name, { enumerable: false });
   return options;

@@ -3,7 +3,8 @@
  *
  * The more a copy is needed, the further it may fill its receiver. The gaps between the levels leave room for writes,
  * and keep replicas from moving back and forth. Moves that have started count, and are never cancelled for a level.
- * While a node of an older version runs, there are no levels: it would get every copy that the others refuse.
+ * Rows that old releases have stored lack `room`. While a running node has such a row, there are no levels: it would
+ * get every copy that the others refuse.
  */
 import { knownVoters, type ShardRow } from '../registry/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
@@ -81,7 +82,7 @@ export class Room {
     if (node !== undefined && used !== undefined) this.#used.set(nodeId, plus(used, useOf(node, [row]), times));
   }
 
-  /** False while a node of an older version runs. */
+  /** False while the row of a running node lacks `room`. */
   get isKnown(): boolean {
     return this.#used.size > 0;
   }

@@ -152,7 +152,7 @@ export function oversizeOf(
   return Math.max(ofBytes, ofMemory) > (row.isOversized === true ? OVERSIZED_DOWN_TO : 1) || undefined;
 }
 
-/** Not where an operator has chosen a size, or a split would halve a tag's quota. An older leader would cancel it. */
+/** Not where an operator has chosen a size, or a split would halve a tag's quota. Old rows lack `room`. */
 export function splitsByMemory(row: ShardRow, keyspace: KeyspaceRow | undefined, nodes: PlanInput['nodes']): boolean {
   const isDefault = keyspace?.splitAtBytes === SPLIT_AT_BYTES_DEFAULT && keyspace.quota === undefined;
   return isDefault && row.holders.every((id) => nodes.get(id)?.room !== undefined);

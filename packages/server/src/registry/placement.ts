@@ -90,7 +90,7 @@ export interface ShardRow {
   readonly isOversized?: true | undefined;
   /** Its live bytes, roughly; missing until its leader has reported them. */
   readonly bytes?: number | undefined;
-  /** What a replica takes of the memory for keys, roughly. Older versions leave it out. */
+  /** What a replica takes of the memory for keys, roughly. Rows from old releases lack it. */
   readonly memoryBytes?: number | undefined;
   /** The same for the disk. */
   readonly diskBytes?: number | undefined;

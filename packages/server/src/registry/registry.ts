@@ -37,7 +37,7 @@ export interface NodeRow {
   readonly isShortOfSpace?: true | undefined;
   /** Keyspaces of which one more replica does not fit on its disk, or into its memory. */
   readonly noRoomFor?: readonly string[] | undefined;
-  /** Missing in a cluster without keyspaces, and if the node has an older version. */
+  /** Missing in a cluster without keyspaces, and in rows from old releases. */
   readonly room?: NodeRoom | undefined;
   /** It has `storage: memory`. */
   readonly isInMemory?: true | undefined;

@@ -5,7 +5,7 @@
  * | key | row |
  * |---|---|
  * | `head` | the switch and the signing key. Every change writes it; without it, other rows do not count |
- * | `trusted-network` | empty: `--trust-network`. Not in `head`, where a change through 0.3.0 would drop it |
+ * | `trusted-network` | empty: `--trust-network`. Stored data has it here, not in `head` |
  * | `users/USER`, `roles/ROLE` | id and password; abilities |
  * | `members/ROLE/USER` | empty: the user has the role |
  * | `grants/ROLE/DIGEST` | a grant; the digest is of its keyspace and range |

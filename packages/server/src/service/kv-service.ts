@@ -185,7 +185,7 @@ export interface LeaseInfo {
   readonly ttlMs: number;
   /** Time until the lease expires. */
   readonly remainingMs: number;
-  /** Only from reads, while rights are on, and not from a replica with an older version. */
+  /** Only from reads, while rights are on. */
   readonly ownerId?: number;
 }
 
@@ -264,7 +264,7 @@ export interface SessionInfo {
   readonly id: number;
   /** The session ends if no write or `keepSession` uses it for this time. */
   readonly idleMs: number;
-  /** The history that it belongs to. 0 if that has no id yet; absent if a node of an earlier version opened it. */
+  /** The history that it belongs to. 0 if that has no id yet. */
   readonly historyId?: number;
 }
 

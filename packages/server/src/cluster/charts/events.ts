@@ -40,8 +40,7 @@ export function clusterEvents(nodes: readonly NodeLines[], nowMs: number): reado
 }
 
 /**
- * The members of a keyspace's shard are replicas: a node that such a shard removes stays in the cluster. The text is
- * changed here, so that it also holds for the lines of older nodes.
+ * The members of a keyspace's shard are replicas: a node that such a shard removes stays in the cluster.
  */
 function aboutReplicas(message: string, { shard, changes }: Line['fields']): string {
   if (changes === undefined || !isPlaced(Number(shard))) return message;

@@ -38,7 +38,7 @@ export async function fetchStats(
   }
 }
 
-/** Undefined if the node does not answer, or its version reports no links. */
+/** Undefined if the node does not answer. */
 export async function fetchLinks(
   parts: Pick<ClusterParts, 'self' | 'peers'>,
   nodeId: number,

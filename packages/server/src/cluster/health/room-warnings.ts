@@ -71,7 +71,7 @@ function zoneMajorities({ nodes, placement }: PlanInput): readonly Warning[] {
   );
 }
 
-/** An older leader writes no memory into the row. */
+/** Rows that old releases have stored lack the memory, so this uses the reports. */
 function lateSplits({ nodes, placement }: PlanInput, reports: Reports): readonly Warning[] {
   const late = new Map<string, number>();
   for (const row of plannedRows(placement)) {

@@ -3,8 +3,8 @@
  * the rest. `health`, `can-stop`, the description of a keyspace, the metrics and the choice to pause a replica all count
  * with {@link survivalOf}, so that they agree. Pure.
  *
- * A full voter has a fault only while its shard still takes puts. A link between two nodes of 0.2.0 or earlier counts
- * as working. A shard must keep its majority at every step of a move: while a replica moves from node 3 to node 4, both
+ * A full voter has a fault only while its shard still takes puts. A shard must keep its majority at every
+ * step of a move: while a replica moves from node 3 to node 4, both
  * the nodes 1, 2, 3 and the nodes 1, 2, 4 need one.
  */
 import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';

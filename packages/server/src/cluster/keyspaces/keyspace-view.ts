@@ -32,7 +32,7 @@ export interface SeenReplica extends ReplicaReport {
   readonly isInMemory?: boolean;
   readonly isLogHung?: boolean | undefined;
   readonly isStoreHung?: boolean | undefined;
-  /** Nodes that have answered, too, but that its node has no connection to. None if its version does not tell. */
+  /** Nodes that have answered, too, but that its node has no connection to. */
   readonly unreached?: readonly number[];
 }
 
@@ -92,7 +92,7 @@ export function faultOf(
   const own = reports.get(nodeId)?.get(shard);
   if (corrupt.includes(nodeId) || own?.isCorrupt) return 'corrupt';
   if (!reports.has(nodeId)) return 'away';
-  // Every node has the system shard, but older versions do not report it.
+  // Every node has the system shard, but one that is too old does not report it.
   if (shard !== SYSTEM_SHARD && reports.get(nodeId)?.has(shard) === false) return 'noReplica';
   if (own?.isLogHung) return 'hung';
   return own?.isStoreHung ? 'storeHung' : undefined;

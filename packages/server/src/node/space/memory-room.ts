@@ -28,7 +28,7 @@ export interface MemoryRoomDeps {
   readonly peers: Pick<PeersPart, 'call'>;
 }
 
-/** The memory of a node's replicas, by shard. Empty if it does not answer, or has an older version. */
+/** The memory of a node's replicas, by shard. Empty if it does not answer. */
 export async function askMemory({ peers }: MemoryRoomDeps, nodeId: number): Promise<ReadonlyMap<number, number>> {
   try {
     const { replicas = [] } = await peers.call(
@@ -55,7 +55,7 @@ export async function fitWhenCaughtUp(deps: MemoryRoomDeps, replicas: readonly R
   return growth < deps.budget.roomBelow('full');
 }
 
-/** The replica keeps its state until the snapshot is complete. Nothing happens if the leader has an older version. */
+/** The replica keeps its state until the snapshot is complete. */
 export async function askForSnapshot({ peers }: MemoryRoomDeps, { leader, raw, shard }: Replica): Promise<void> {
   try {
     if (leader !== undefined) await peers.call(leader, snapshotCall, { shard, nodeId: raw.id }, ANSWER_MS_MAX);

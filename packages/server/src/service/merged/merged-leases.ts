@@ -4,7 +4,7 @@
  * children at once, ordered by place and then by child.
  *
  * A cursor has, from its lowest bits on: the range's `parts` (6 bits), the rest of its first slot (8), the place (21),
- * and `skipped`. The range is one of 2^(parts - 1) equal ones. `parts` is 0 at its start, and from earlier versions.
+ * and `skipped`. The range is one of 2^(parts - 1) equal ones. `parts` is 0 at its start.
  */
 import { slotCount } from '@kvorum/protocol';
 import { halvesOf, SHARDS_MAX } from '../../registry/placement.js';
@@ -22,7 +22,7 @@ export interface LeasesRequest extends LeaseListOptions {
 }
 
 export interface PlacedPage extends LeasePage {
-  /** Of each lease. Earlier versions send none, and their shards have not split. */
+  /** Of each lease. Only with `withPlaces`. */
   readonly places?: readonly number[];
 }
 

@@ -1,6 +1,6 @@
 /**
  * The disk space that a snapshot needs, so that a receiver can refuse it before it stores any data. It travels in the
- * `data` of Raft's snapshot, which older versions leave empty and ignore.
+ * `data` of Raft's snapshot.
  */
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 

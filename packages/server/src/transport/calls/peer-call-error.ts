@@ -7,8 +7,6 @@
  * | `UNREACHABLE`, `BUSY`, `UNKNOWN_CALL` | no |
  * | `TOO_LARGE` | no, if the request is above the limit; yes, if the answer is |
  * | `TIMEOUT`, `CONNECTION_LOST`, `INTERNAL` | perhaps |
- *
- * Earlier releases without calls cause `CONNECTION_LOST`, too.
  */
 export class PeerCallError extends Error {
   override readonly name = 'PeerCallError';
