@@ -22,7 +22,6 @@ import { connect, createClient } from './connect.js';
 import { createNodeDeps } from './node/node-deps.js';
 import { rightsOf } from './testing/guarded-node.js';
 import { realCluster } from './testing/real-cluster.js';
-import { memoryNode } from './testing/suite-node.js';
 
 const PASSWORD = 'a secret of ann';
 const all = { access: 'readwrite', prefix: 'app/' } as const;
@@ -44,8 +43,7 @@ async function guarded(t: TestContext) {
   return { node, rights, store: store ?? assert.fail(), ann: await rights.addUser('ann', [all], PASSWORD) };
 }
 
-/** @param signInPath replaces the path of SignIn */
-function counting(t: TestContext, address = '', options: ClientOptions = {}, signInPath = authMethods.signIn.path) {
+function counting(t: TestContext, address = '', options: ClientOptions = {}) {
   const deps = createNodeDeps({ ...resolveClientOptions(options), seeds: [address], tls: undefined });
   const seen = { signIns: 0, skippedMs: 0, onList: (): void => undefined };
   const open: Connections['open'] = (to, tokenFor) => {
@@ -53,9 +51,8 @@ function counting(t: TestContext, address = '', options: ClientOptions = {}, sig
     const unary = channel.unary.bind(channel);
     channel.unary = (path, request, attempt) => {
       if (path.endsWith('/GetServers')) seen.onList();
-      if (path !== authMethods.signIn.path) return unary(path, request, attempt);
-      seen.signIns += 1;
-      return unary(signInPath, request, attempt);
+      if (path === authMethods.signIn.path) seen.signIns += 1;
+      return unary(path, request, attempt);
     };
     return channel;
   };
@@ -170,14 +167,6 @@ test('a denied lock names the grants that it needs', async (t) => {
   const message =
     /^user "ann" may not [^;]+; to allow it, grant readwrite on the prefixes "x\/locks\/l\/" and "x\/lock-order\/l\/"$/;
   await assert.rejects((await rights.connect(ann)).prefix('x/').lock('l'), { code: 'PERMISSION_DENIED', message });
-});
-
-test('a server without SignIn is used without it', async (t) => {
-  const node = await memoryNode(t);
-  const options = { user: 'ann', password: PASSWORD };
-  const { client, seen } = counting(t, node.clientAddress, options, '/kvorum.v1.Missing/SignIn');
-  await client.set('a', '1');
-  assert.deepEqual([(await client.get('a'))?.text(), seen.signIns], ['1', 1]);
 });
 
 test('no call fails while rights are turned on and off in a cluster under load', async (t) => {

@@ -45,11 +45,7 @@ export function partOf(
 /** Completes a call of a batch, or returns why it failed. */
 export function deliverResult(operation: Operation, result: BatchResult): Failure | undefined {
   const { code, message, error } = result;
-  if (code !== 0) {
-    if (operation.kind !== 'get' || error?.code !== 'KEY_NOT_FOUND') return failureOfResult(code, message, error);
-    operation.resolve(undefined);
-    return undefined;
-  }
+  if (code !== 0) return failureOfResult(code, message, error);
   const written = operation.kind === 'write' ? operation.method.fromBatch(result) : undefined;
   if (operation.kind === 'get' && result.get !== undefined) operation.resolve(found(result.get));
   else if (operation.kind === 'write' && written !== undefined) operation.resolve(written);
@@ -57,7 +53,7 @@ export function deliverResult(operation: Operation, result: BatchResult): Failur
   return undefined;
 }
 
-/** Older servers answer a missing key with KEY_NOT_FOUND instead. */
+/** Gets are sent with `allowMissing`, so a missing key is answered with the version 0. */
 function found(response: GetResponse): GetResponse | undefined {
   return response.version === 0 ? undefined : response;
 }

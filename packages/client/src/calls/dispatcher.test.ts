@@ -71,7 +71,7 @@ for (const [verb, calls, sizes, syncMicros = 0] of [
   });
 }
 
-test('a get allows a missing key, and understands an older server that answers with an error', async () => {
+test('a get allows a missing key', async () => {
   const { cluster, client } = await start();
   assert.equal(await cluster.clock.until(client.get('missing')), undefined);
   const gets = cluster.calls.filter(isCall).map(({ request }) => kvMethods.get.request.decode(request));

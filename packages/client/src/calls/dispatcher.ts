@@ -432,11 +432,6 @@ export class Dispatcher {
   /** Handles a failed attempt. Returns true if the call must be retried after a delay. */
   #fail(operation: Operation, unnamed: Failure, endpoint: Endpoint): boolean {
     const failure = withServer(unnamed, endpoint.address);
-    if (operation.kind === 'get' && failure.isAnswer && failure.error.code === 'KEY_NOT_FOUND') {
-      operation.resolve(undefined);
-      this.#settle(operation);
-      return false;
-    }
     operation.shardCalls?.shard.failed(endpoint, failure, this.#deps.clock.nowMs());
     const { session, isMaybeDone, attempts, lane } = operation;
     const isOnce = session !== undefined || lane === Lane.lease;

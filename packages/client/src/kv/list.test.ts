@@ -199,26 +199,7 @@ test('after a failure, a reverse list continues below its last row, at its revis
   await cluster.clock.until(client.close());
 });
 
-test('a reverse list fails at a server that ignores the option, and returns no row of it', async () => {
-  const { cluster, client } = await start();
-  const { clock } = cluster;
-  cluster.fate = ({ method }) => (method === 'List' && requests(cluster).length === 1 ? 'lost' : 'ok');
-  cluster.isOld = () => requests(cluster).length > 1;
-  const list = client.list({ reverse: true });
-  for (const key of ['k9', 'k8', 'k7']) assert.equal((await clock.until(list.next())).value?.keyText(), key);
-  for (const call of [list, client.list({ reverse: true }), client.list({ reverse: true, start: 'x' })]) {
-    const { code, field, message, server } = await clock.until(failure(call.next()));
-    assert.deepEqual([code, field], ['INVALID_ARGUMENT', 'reverse']);
-    assert.equal(
-      message,
-      `the node at ${server} did not confirm the option reverse, which older versions of kvorum ignore: upgrade it, or list without reverse`,
-    );
-  }
-  assert.equal(requests(cluster).length, 4);
-  await clock.until(client.close());
-});
-
-test('a reverse list needs the confirmation also on a connection that yields pages, as the real one does', async () => {
+test('a reverse list also works on a connection that yields pages, as the real one does', async () => {
   const { cluster, client: first } = await start();
   const open = (address: string): Channel => {
     const channel = cluster.open(address);
@@ -232,37 +213,20 @@ test('a reverse list needs the confirmation also on a connection that yields pag
   };
   const client = createClient(cluster.addresses, {}, { ...cluster.deps, connections: { open } });
   assert.deepEqual(await cluster.clock.until(rows(client, { reverse: true, limit: 1 })), ['k9@11']);
-  cluster.isOld = () => true;
-  assert.equal((await cluster.clock.until(failure(rows(client, { reverse: true })))).field, 'reverse');
   await cluster.clock.until(Promise.all([first.close(), client.close()]));
 });
 
-for (const isOld of [false, true]) {
-  test(`a count takes one call, and a list only at an older server: ${isOld ? 'older' : 'present'} server`, async () => {
-    const { cluster, client } = await start();
-    cluster.isOld = () => isOld;
-    const cases: readonly (readonly [ListOptions, number])[] = [
-      [{}, 10],
-      [{ start: 'k2', end: 'k5' }, 3],
-      [{ limit: 4, reverse: true }, 4],
-      [{ limit: 11 }, 10],
-      [{ start: 'x' }, 0],
-    ];
-    for (const [options, count] of cases) assert.equal(await cluster.clock.until(client.count(options)), count);
-    assert.deepEqual([cluster.seen('Count').length, cluster.seen('List').length], [5, isOld ? 5 : 0]);
-    assert.ok(requests(cluster).every(({ keysOnly }) => keysOnly));
-    await cluster.clock.until(client.close());
-  });
-}
-
-test('a count that loses an older server lets the next one count the rest, at the same revision', async () => {
+test('a count takes one call, and no list', async () => {
   const { cluster, client } = await start();
-  cluster.isOld = () => requests(cluster).length === 0;
-  cluster.fate = ({ method }) => (method === 'List' ? 'lost' : 'ok');
-  assert.equal(await cluster.clock.until(client.count()), 10);
-  const last = cluster.calls.findLast(({ method }) => method === 'Count') ?? assert.fail();
-  const { start: from, revision } = kvMethods.count.request.decode(last.request);
-  assert.deepEqual([toText(from), revision], ['k2\0', 11]);
+  const cases: readonly (readonly [ListOptions, number])[] = [
+    [{}, 10],
+    [{ start: 'k2', end: 'k5' }, 3],
+    [{ limit: 4, reverse: true }, 4],
+    [{ limit: 11 }, 10],
+    [{ start: 'x' }, 0],
+  ];
+  for (const [options, count] of cases) assert.equal(await cluster.clock.until(client.count(options)), count);
+  assert.deepEqual([cluster.seen('Count').length, cluster.seen('List').length], [5, 0]);
   await cluster.clock.until(client.close());
 });
 

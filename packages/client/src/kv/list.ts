@@ -103,9 +103,6 @@ interface Listing {
 
 /** The response header with the revision. */
 const REVISION_HEADER = 'kvorum-revision';
-/** Options that older servers ignore. Others confirm each with a response header `kvorum-NAME`. */
-const CONFIRMED = ['reverse', 'lifetimes'] as const;
-const SLASH = 0x2f;
 /** How often a long list shows that it is being read, in milliseconds. A node that lacks room waits for ten seconds. */
 const ADVANCE_MS = 4_000;
 /** It can do so only between the parts that it gives to its reader. */
@@ -120,7 +117,7 @@ export function listKeys(list: ListDeps, options: ListOptions): KeyList {
 
 /** The number of rows that the list would have. `shallow` leaves out the keys that have a slash after the prefix. */
 export async function countKeys(list: ListDeps, options: ListOptions, shallow = false): Promise<number> {
-  const attempt = (_: ListDeps, listing: Listing, endpoint: Endpoint) => countsFrom(list, listing, endpoint, shallow);
+  const attempt = (_: ListDeps, listing: Listing, endpoint: Endpoint) => countFrom(list, listing, endpoint, shallow);
   const keys = { ...options, keysOnly: true, reverse: false };
   let count = 0;
   try {
@@ -238,19 +235,14 @@ async function* pagesFrom(
   // A reader may stop without ending the list. Then closing the client cleans up.
   const stopListening = list.aborts.listen(listing.signal, () => timer.stop());
   endpoint.reads += 1;
-  let ignored = CONFIRMED.find((name) => listing[name]);
   let shownMs = listing.untilMs;
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
       historyId: listing.history.id,
-      onHeaders: (headers) => {
-        ignored = CONFIRMED.find((name) => listing[name] && headers.get(`kvorum-${name}`) !== 'true');
-        if (ignored === undefined)
-          pinPosition(listing, Number(headers.get(REVISION_HEADER) ?? 0), headers.get(cursorHeader));
-      },
+      onHeaders: (headers) =>
+        pinPosition(listing, Number(headers.get(REVISION_HEADER) ?? 0), headers.get(cursorHeader)),
     })) {
-      if (ignored !== undefined) break;
       const page = part instanceof Uint8Array ? pageOf([part]) : part;
       pinPosition(listing, page.revision);
       const last = page.rows.at(-1);
@@ -271,9 +263,7 @@ async function* pagesFrom(
       }
       timer.start(listing.untilMs);
     }
-    if (ignored === undefined) return undefined;
-    const message = `the node at ${endpoint.address} did not confirm the option ${ignored}, which older versions of kvorum ignore: upgrade it, or list without ${ignored}`;
-    throw new ClientError('INVALID_ARGUMENT', message, { field: ignored, server: endpoint.address });
+    return undefined;
   } catch (cause) {
     // The channel reports only that the call was cancelled.
     throw stall.signal.aborted ? stall.signal.reason : cause;
@@ -297,24 +287,13 @@ async function showAdvance(list: ListDeps, listing: Listing, endpoint: Endpoint)
   }
 }
 
-/** One attempt: counts the remaining rows on one server. A server without the method Count has to list them. */
-async function* countsFrom(
+/** One attempt: counts the rows on one server. */
+async function* countFrom(
   list: ListDeps,
   listing: Listing,
   endpoint: Endpoint,
   shallow: boolean,
 ): AsyncGenerator<number> {
-  try {
-    yield await askCount(list, listing, endpoint, shallow);
-  } catch (cause) {
-    if (failureOf(cause).error.code !== 'ROUTE_NOT_FOUND') throw cause;
-    const nameAt = list.prefix.strip(listing.prefix).length;
-    const isCounted = ({ key }: KeyValue): boolean => !shallow || !key.includes(SLASH, nameAt);
-    for await (const rows of pagesFrom(list, listing, endpoint)) yield rows.filter(isCounted).length;
-  }
-}
-
-async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint, shallow: boolean): Promise<number> {
   const { path, request, response } = kvMethods.count;
   const { signal, history, failures, untilMs } = listing;
   const { limit, ...fields } = requestOf(list, listing);
@@ -343,7 +322,7 @@ async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint, sh
     });
   });
   const { count } = response.decode(answer);
-  return limit === 0 ? count : Math.min(count, limit);
+  yield limit === 0 ? count : Math.min(count, limit);
 }
 
 /** Behind a load balancer, a probe may reach another node than the read. So there the first attempt has none. */

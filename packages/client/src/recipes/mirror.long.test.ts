@@ -29,17 +29,6 @@ for (const keyspace of ['default', 'sharded']) {
     assert.ok(link.lists > 1);
   });
 
-  test(`${keyspace}: with an old server, sync lists the keys again`, async (t) => {
-    const { kv, reader, link } = await setUp(t, keyspace);
-    link.isOldServer = true;
-    const mirror = await reader.mirror('');
-    await kv.set('a', '1');
-    await waitFor(() => mirror.size === 1, 'one key', MIRROR_WAIT);
-    await kv.delete('a');
-    await mirror.sync();
-    assert.deepEqual([mirror.size, mirror.isCutOff, link.lists], [0, false, 2]);
-  });
-
   test(`${keyspace}: a mirror stops answering when its right is revoked`, async (t) => {
     const node = await memoryNode(t);
     await shardedKeyspace(node);

@@ -4,9 +4,6 @@
  * It is cut off at once if its connection breaks, within twice `keepaliveMs` if that goes silent, and after about 6 s
  * if its node has no leader. A slow node only leaves it behind. After a restore or a missed compaction, the old copy
  * answers until a new one is complete.
- *
- * Nodes of 0.2.0 and earlier cannot tell when a watch has caught up. With them, `sync` lists all keys again, and
- * `isCutOff` is false as soon as a watch has begun.
  */
 import { type Bytes, exactText, toBytes, toText } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -66,10 +63,10 @@ export class Mirror implements Iterable<KeyValue> {
   #rows: Rows['rows'] | undefined;
   /** The rows in key order, until the next change. */
   #sorted: readonly KeyValue[] | undefined;
-  /** Calls of `sync` are numbered: a list or watch can only answer those that came before it. The opening has 0. */
+  /** Calls of `sync` are numbered: a watch can only answer those that came before it. The opening has 0. */
   #syncs = 0;
   readonly #waiting = new Map<number, Deferred<void>>();
-  /** Begins a list or watch for new calls of `sync`. Undefined while one is on its way. */
+  /** Begins a watch for new calls of `sync`. Undefined while one is on its way. */
   #refresh: (() => void) | undefined;
   #isOpen = false;
   #isCutOff = true;
@@ -171,12 +168,11 @@ export class Mirror implements Iterable<KeyValue> {
   async #follow(bytesMax: number, timeoutMs: number, onListed: () => void): Promise<void> {
     const { closer } = this.#deps;
     const stopListening = closer.onClose(() => this.#end(closer.error()));
-    let listedAfter = 0;
     const beforeList = async (): Promise<string> => {
-      [listedAfter, this.#isCutOff] = [this.#syncs, true];
+      this.#isCutOff = true;
       return this.#prefix;
     };
-    const watch = (from: WatchOptions) => this.#unlessFull(this.#watch(from, listedAfter));
+    const watch = (from: WatchOptions) => this.#unlessFull(this.#watch(from));
     const options = { timeoutMs, spansSlots: true, watch, newRows: () => this.#newRows(bytesMax) };
     while (!this.signal.aborted) {
       try {
@@ -214,18 +210,16 @@ export class Mirror implements Iterable<KeyValue> {
     return { rows, apply };
   }
 
-  /** A new watch tells when it has caught up. With an old server, only a new list is known to have all writes. */
-  #watch(from: WatchOptions, listedAfter: number): Watch {
+  /** A new watch tells when it has caught up. */
+  #watch(from: WatchOptions): Watch {
     const watchedAfter = this.#syncs;
     const watchAgain = (): void => void watch.close();
-    const listAgain = (): void => watch.fail(new ClientError('COMPACTED', 'the keys must be listed again'));
     const watch = this.#deps.watch({ ...from, progress: true }, (contact) => {
       [this.#isCutOff, this.#refresh] = [contact === 'lost', undefined];
       if (contact === 'lost') return;
-      const [answered, refresh] = contact === 'caughtUp' ? [watchedAfter, watchAgain] : [listedAfter, listAgain];
       for (const [number, call] of this.#waiting)
-        if (number <= answered && this.#waiting.delete(number)) call.resolve();
-      [this.#problem, this.#refresh] = [undefined, refresh];
+        if (number <= watchedAfter && this.#waiting.delete(number)) call.resolve();
+      [this.#problem, this.#refresh] = [undefined, watchAgain];
       this.#refreshIfWanted();
     });
     return watch;

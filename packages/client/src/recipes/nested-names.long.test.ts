@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { startServer } from '@kvorum/server';
-import { connect, createClient } from '../connect.js';
-import { FakeCluster } from '../testing/fake-cluster.js';
+import { connect } from '../connect.js';
 import { type Tap, tappedClient } from '../testing/tapped-client.js';
 
 const node = await startServer({ storage: 'memory', clientAddress: '127.0.0.1:0' });
@@ -119,17 +118,6 @@ test('counts() receives the same bytes for any number of jobs, also below a pref
   const { bytes } = tap;
   assert.deepEqual(await view.queue('wire').counts(), { ...nothing, waiting: 1_000 });
   assert.ok(tap.bytes - bytes < 1_000, `${tap.bytes - bytes} bytes`);
-});
-
-test('counts() also leaves out nested queues on a server that cannot count', async () => {
-  const cluster = new FakeCluster(['a:1']);
-  cluster.isOld = () => true;
-  const client = createClient('a:1', {}, cluster.deps);
-  const view = client.prefix('app/');
-  const keys = ['queues/m/jobs/0k', 'queues/m/jobs/0k/jobs/0k', 'queues/m/jobs/0x'];
-  await cluster.clock.until(Promise.all(keys.map((key) => view.set(key, '0'))));
-  assert.deepEqual(await cluster.clock.until(view.queue('m').counts()), { ...nothing, waiting: 2 });
-  await cluster.clock.until(client.close());
 });
 
 test('a lock or an election neither waits for nor releases those that are nested in it', async () => {

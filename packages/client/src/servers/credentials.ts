@@ -159,13 +159,11 @@ class SignedInChannel implements Channel {
     } catch (cause) {
       const failure = failureOf(cause);
       const { code } = failure.error;
-      const isOlderServer = code === 'ROUTE_NOT_FOUND';
       const isRefused = isUnauthenticated(failure);
-      if (isOlderServer || (isRefused && secret.value !== undefined)) this.#signInToken ??= NO_TOKEN;
+      if (isRefused && secret.value !== undefined) this.#signInToken ??= NO_TOKEN;
       if (isRefused || cause instanceof SecretError)
         this.#refusal = { cause, untilMs: account.clock.nowMs() + REFUSAL_MS };
-      if (!isOlderServer)
-        throw failure.isAnswer ? cause : failed(code === 'TIMEOUT' ? code : 'UNAVAILABLE', 'not_sent', cause);
+      throw failure.isAnswer ? cause : failed(code === 'TIMEOUT' ? code : 'UNAVAILABLE', 'not_sent', cause);
     }
   }
 

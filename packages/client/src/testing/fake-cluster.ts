@@ -36,7 +36,6 @@ class Failed extends Error implements ChannelError {
 }
 
 const LATE_MS = 50;
-const UNIMPLEMENTED = 12;
 const UNAVAILABLE = 14;
 const DEADLINE_EXCEEDED = 4;
 
@@ -60,8 +59,6 @@ export class FakeCluster implements Connections {
   /** Of an answer, and of each row. */
   latencyMs = 1;
   rowsBeforeFate = 3;
-  /** Whether a server has a version that ignores `reverse` and has no method Count. */
-  isOld: (address: string) => boolean = () => false;
   /** How each call ends. */
   fate: (call: FakeCall) => Fate = () => 'ok';
 
@@ -109,13 +106,11 @@ export class FakeCluster implements Connections {
     this.calls.push(call);
     const fate = this.fate(call);
     const asked = kvMethods.list.request.decode(call.request);
-    const reverse = asked.reverse && !this.isOld(address);
     const headers = new Map([['kvorum-revision', String(asked.revision === 0 ? this.store.revision : asked.revision)]]);
-    if (reverse) headers.set('kvorum-reverse', 'true');
     const isRefused = fate instanceof KvorumError && this.rowsBeforeFate === 0;
     if (!isRefused) onHeaders?.(headers);
     let left = fate === 'ok' ? Number.POSITIVE_INFINITY : this.rowsBeforeFate;
-    for (const row of this.store.list({ ...asked, reverse })) {
+    for (const row of this.store.list(asked)) {
       if (left === 0) break;
       left -= 1;
       await this.#pause(this.latencyMs);
@@ -150,8 +145,6 @@ export class FakeCluster implements Connections {
         this.clock.schedule(timeoutMs ?? 0, () => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown')));
       } else if (fate === 'notSent') end(new Failed(UNAVAILABLE, 'refused', 'not_sent'));
       else if (fate === 'lost') end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
-      else if (path === kvMethods.count.path && this.isOld(address))
-        end(new Failed(UNIMPLEMENTED, 'unknown method', 'answered'));
       else if (fate === 'late') {
         this.clock.schedule(LATE_MS, () => this.#execute(call));
         end(new Failed(UNAVAILABLE, 'lost', 'unknown'));

@@ -12,7 +12,7 @@ export const MIRROR_WAIT = { timeoutMs: 30_000 };
 export async function setUp(t: TestContext, keyspace: string, size = 1) {
   const { cluster, nodeOf, connectTo } = await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 1_000 });
   const node = nodeOf(1);
-  const link = { isDown: false, isOldServer: false, lists: 0, refusals: 0, onMessage: (): unknown => undefined };
+  const link = { isDown: false, lists: 0, refusals: 0, onMessage: (): unknown => undefined };
   const { watch, list } = kvMethods;
   const open = (real: Connections, address: string): Channel => {
     const channel = real.open(address);
@@ -23,9 +23,7 @@ export async function setUp(t: TestContext, keyspace: string, size = 1) {
         if (path === list.path) link.lists += 1;
         if (path === watch.path && link.refusals-- > 0)
           throw Object.assign(new Error('too many watches'), { code: 8, delivery: 'answered' });
-        const isOld = link.isOldServer && path === watch.path;
-        const sent = isOld ? watch.request.encode({ ...watch.request.decode(request), catchUp: false }) : request;
-        for await (const message of channel.stream(path, sent, options)) {
+        for await (const message of channel.stream(path, request, options)) {
           if (link.isDown) throw Object.assign(new Error('reset'), { code: 14, delivery: 'unknown' });
           link.onMessage();
           yield message;

@@ -127,7 +127,7 @@ export class ModelStore {
   #read(bytes: Uint8Array): Outcome {
     const key = Buffer.from(bytes);
     const row = this.rows.get(key.toString());
-    if (row === undefined) return new KvorumError('KEY_NOT_FOUND', 'no such key');
+    if (row === undefined) return { get: { revision: this.revision } };
     return { get: { key, ...row, revision: this.revision } };
   }
 

@@ -81,7 +81,6 @@ export type ResumeEvent<E, F extends Failure> =
       /** Only in a watch of several slots. If it begins with `_`, it continues the one before. */
       readonly cursor?: string;
       /** What the server says to a watch that has asked it to catch up. */
-      readonly catchUp?: boolean;
       readonly isCaughtUp?: boolean;
       /** The encoded size. */
       readonly bytes: number;

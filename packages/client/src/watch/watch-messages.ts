@@ -65,7 +65,7 @@ function watchedKeys(options: WatchOptions, keys: KeyPrefix): KeyChoice {
 /** Decodes a response. Throws INTERNAL if it is invalid. */
 export function readResponse(bytes: Uint8Array, prefix: KeyPrefix): ResumeEvent<WatchEvent, never> {
   try {
-    const { events, revision, isFragment, historyId, cursor, catchUp, isCaughtUp } = decodeWatchResponse(bytes);
+    const { events, revision, isFragment, historyId, cursor, isCaughtUp } = decodeWatchResponse(bytes);
     const shown = events
       .filter(({ kv }) => kv === undefined || !prefix.hides(kv.key))
       .map((event) => eventOf(event, prefix));
@@ -75,7 +75,6 @@ export function readResponse(bytes: Uint8Array, prefix: KeyPrefix): ResumeEvent<
       revision,
       isFragment,
       historyId,
-      catchUp,
       isCaughtUp,
       bytes: bytes.length,
     } as const;

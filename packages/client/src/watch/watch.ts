@@ -40,10 +40,10 @@ export interface WatchServer {
 }
 
 /**
- * `caughtUp`: the reader has every write that was acknowledged before the stream began. `oldServer`: a stream has begun
- * on a server that cannot tell that. `lost`: the stream has ended.
+ * `caughtUp`: the reader has every write that was acknowledged before the stream began.
+ * `lost`: the stream has ended.
  */
-export type Contact = 'caughtUp' | 'oldServer' | 'lost';
+export type Contact = 'caughtUp' | 'lost';
 
 export interface WatchDeps<Value> {
   readonly clock: ClientClock;
@@ -197,7 +197,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
         if (news.kind === 'response') this.#server?.succeeded(news.historyId ?? 0);
         else if (news.kind === 'silent' || news.kind === 'finished') this.#server?.fellSilent();
         wasOpening = state.name === 'opening';
-        this.#tellContact(news, wasOpening);
+        this.#tellContact(news);
         ({ state, outputs } = stepWatch(state, news, this.#options));
       }
     } catch (error) {
@@ -209,11 +209,10 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     }
   }
 
-  #tellContact(news: WatchNews, isFirst: boolean): void {
+  #tellContact(news: WatchNews): void {
     const { onContact } = this.#deps;
     if (news.kind !== 'response' || this.#cancelled !== undefined) onContact?.('lost');
     else if (news.isCaughtUp === true) onContact?.('caughtUp');
-    else if (isFirst && news.catchUp !== true) onContact?.('oldServer');
   }
 
   #pause(failures: number, wasOpening: boolean, onOver: () => void): Scheduled {
