@@ -56,15 +56,23 @@ export class KeyspaceParts {
     this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
     this.watches = new Watches(upkeep, servers, options);
     this.turns = new KeyedMutex(deps.clock);
-    const untilLevel: VerbDeps['untilLevel'] = (level, limitMs, signal) =>
-      servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
+    // The first level that a server reports comes with the history id. A write without that id could reach a later
+    // keyspace of the same name.
+    const untilKnown: VerbDeps['untilKnown'] = (limitMs, signal, level = servers.isNamed ? 1 : 0) => {
+      this.use();
+      return servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
+    };
+    const submit: VerbDeps['dispatcher']['submit'] = (operation, signal) => {
+      this.use();
+      dispatcher.submit(operation, signal);
+    };
     const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);
     const { keyspace, timeoutMs, strictJson, spans } = options;
-    const verbs = {
+    this.verbs = {
       keyspace,
       clock: upkeep.clock,
-      dispatcher,
-      untilLevel,
+      dispatcher: { submit },
+      untilKnown,
       isSharded,
       timeoutMs,
       strictJson,
@@ -72,7 +80,6 @@ export class KeyspaceParts {
       prefix: KeyPrefix.none,
       closer,
     };
-    this.verbs = this.#withUse(verbs);
     servers.onHistoryChanged = () => {
       // Calls first: what the listeners of a lease's signal write belongs to the new history.
       this.dispatcher.leaveHistory();
@@ -97,41 +104,15 @@ export class KeyspaceParts {
     return this.dispatcher.close();
   }
 
-  /** By the last answer of a server. The regular refresh of the servers notices when the level has risen. */
-  hasLevel(level: number, options: CallOptions): boolean | Promise<boolean> {
-    return this.#whenKnown(options, () => this.servers.featureLevel >= level);
-  }
-
-  #isSharded(options: CallOptions): boolean | Promise<boolean> {
-    return this.servers.isNamed && this.#whenKnown(options, () => this.servers.shards !== undefined);
-  }
-
   /** A promise only until a server has described the keyspace. */
-  #whenKnown(options: CallOptions, answer: () => boolean): boolean | Promise<boolean> {
+  #isSharded(options: CallOptions): boolean | Promise<boolean> {
+    if (!this.servers.isNamed) return false;
     const { signal } = options;
-    const asked = this.verbs.untilLevel(1, timeoutOf(options, this.verbs.timeoutMs), signal);
-    if (asked === undefined) return answer();
+    const asked = this.verbs.untilKnown(timeoutOf(options, this.verbs.timeoutMs), signal);
+    if (asked === undefined) return this.servers.shards !== undefined;
     return asked.then(() => {
       if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
-      return answer();
+      return this.servers.shards !== undefined;
     });
-  }
-
-  #withUse(verbs: VerbDeps): VerbDeps {
-    // The level comes with the history id. A write without that id could reach a later keyspace of the same name.
-    const levelMin = this.servers.isNamed ? 1 : 0;
-    return {
-      ...verbs,
-      dispatcher: {
-        submit: (operation, signal) => {
-          this.use();
-          this.dispatcher.submit(operation, signal);
-        },
-      },
-      untilLevel: (level, timeoutMs, signal) => {
-        this.use();
-        return verbs.untilLevel(Math.max(level, levelMin), timeoutMs, signal);
-      },
-    };
   }
 }

@@ -4,7 +4,7 @@ import { Closer } from './base/closer.js';
 import type { KeyPrefix } from './base/key-prefix.js';
 import type { KeyspaceParts } from './keyspace-parts.js';
 import type { CallOptions, ReadOptions, UpdateOptions } from './kv/call-options.js';
-import { CLAIM_LEVEL, waitUnclaimed } from './kv/claims.js';
+import { waitUnclaimed } from './kv/claims.js';
 import { KeyCalls } from './kv/key-calls.js';
 import { type JsonDeps, JsonView } from './json/json-view.js';
 import type { KeyValue } from './base/key-value.js';
@@ -84,7 +84,7 @@ export class KvView extends KeyCalls implements Kv {
       kv: this,
       countShallow,
       leaseForJobs: (options) => parts.client.leases.grant(parts, verbs, options, true),
-      canClaim: (options = none) => parts.hasLevel(CLAIM_LEVEL, options),
+      avoidsClaims: deps.avoidsClaims,
       waitUnclaimed: (range, signal) => waitUnclaimed(() => this.#listDeps(), range, signal),
       keyspace,
       prefix,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { KvorumError } from '@kvorum/protocol';
 import type { Client } from '../client.js';
 import type { ClientError } from '../base/errors.js';
 import { createClient } from '../connect.js';
@@ -76,26 +77,29 @@ test('a value that is not JSON, written or read, gives a ClientError that names 
   await clock.until(client.close());
 });
 
-test('a write with a ttl waits until all servers support it: an older server would never expire the key', async () => {
+test('a comparison with a number waits for feature level 8, and no other write waits for a level', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
-  cluster.featureLevel = 0;
+  cluster.featureLevel = 1;
+  cluster.fate = ({ method }) => (method === 'Txn' ? new KvorumError('INVALID_ARGUMENT', 'sent') : 'ok');
   const client = createClient(['a:1'], {}, cluster.deps);
-  const refused = await clock.until(failure(client.set('k', 'v', { ttl: '1s', timeoutMs: 2_000 })));
-  assert.deepEqual([refused.code, refused.mayHaveHappened, cluster.seen('Set')], ['TIMEOUT', false, []]);
+  const compare = (timeoutMs?: number) => failure(client.txn().if('k', 'value', '>', 1).commit({ timeoutMs }));
+  await clock.until(Promise.all([client.set('k', 'v', { ttl: '1s' }), client.increment('n')]));
+  cluster.featureLevel = 7;
+  const refused = await clock.until(compare(2_000));
+  assert.deepEqual([refused.code, refused.mayHaveHappened, cluster.seen('Txn')], ['TIMEOUT', false, []]);
   assert.match(
     refused.message,
-    /^nothing was written \(waited 2000 ms\): this request works only after every node has reported a version/,
+    /^nothing was written \(waited 2000 ms\): this request works only after every node .* upgrade older nodes/,
   );
-  await clock.until(Promise.all([client.set('k', 'v'), client.set('k', 'v', { ttl: 'keep' })]));
   cluster.calls.length = 0;
-  const waiting = Promise.all(Array.from({ length: 100 }, () => client.set('k', 'v', { lease: { id: 7n } })));
+  const waiting = Promise.all(Array.from({ length: 100 }, () => compare()));
   await clock.advance(1_000);
-  assert.deepEqual(cluster.seen('Set', 'Batch'), []);
+  assert.deepEqual(cluster.seen('Txn'), []);
   assert.ok(cluster.calls.length < 20, 'they ask together');
-  cluster.featureLevel = 3;
-  await clock.until(waiting);
-  const last = failure(createClient(['a:1'], {}, cluster.deps).set('', 'v', { ttl: '1s' }));
+  cluster.featureLevel = 8;
+  for (const { message } of await clock.until(waiting)) assert.match(message, /sent/);
+  const last = failure(createClient(['a:1'], { keyspace: 'named' }, cluster.deps).set('', 'v'));
   assert.equal((await last).field, 'key', 'nothing has to be known for that');
   await clock.until(client.close());
 });

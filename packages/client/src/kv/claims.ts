@@ -11,8 +11,6 @@ import { Lane } from '../servers/endpoint.js';
 import { failureOf, isOfServer, withServer } from '../servers/failure.js';
 import type { ListDeps } from './list.js';
 
-/** The feature level from which a transaction can claim. */
-export const CLAIM_LEVEL = 5;
 export const CLAIM_KEYS_MAX = 63;
 /** How long a server may take to begin a wait. */
 const OPEN_TIMEOUT_MS = 6_000;

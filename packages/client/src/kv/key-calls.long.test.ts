@@ -1,13 +1,12 @@
-/** `expire` against a real node with a disk, and against servers that are too old. */
+/** `expire` against a real node with a disk. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startServer } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import type { Client } from '../client.js';
-import { connect, createClient } from '../connect.js';
+import { connect } from '../connect.js';
 import { failure } from '../testing/client-error.js';
-import { FakeCluster } from '../testing/fake-cluster.js';
 import { TTL_MS_MAX } from './call-options.js';
 
 async function open(t: TestContext, dataDir?: string): Promise<{ client: Client; close: () => Promise<void> }> {
@@ -74,15 +73,4 @@ test('the largest values, read from the disk for many callers at once, stay whol
     assert.deepEqual([value.equals(found.value), found.version], [true, 16]);
     assert.ok(found.ttlMs !== undefined && found.ttlMs > 3_000_000 && found.ttlMs <= 3_600_000);
   }
-});
-
-test('nothing is sent to servers below feature level 4, and the error says what to do', async () => {
-  const cluster = new FakeCluster(['a:1']);
-  const client = createClient('a:1', { timeoutMs: 500 }, cluster.deps);
-  const refused = failure(client.expire('a', '1s'));
-  await cluster.clock.advance(2_000);
-  const { code, message, mayHaveHappened } = await refused;
-  assert.deepEqual([code, mayHaveHappened, cluster.seen('Expire', 'Batch')], ['TIMEOUT', false, []]);
-  assert.match(message, /^nothing was written .*upgrade older nodes/);
-  await client.close();
 });

@@ -42,7 +42,7 @@ import {
   type WriteOptions,
   writeFields,
 } from './call-options.js';
-import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js';
+import { submitWhenKnown, type VerbDeps } from './verb-deps.js';
 
 /** The result of `set`. */
 export interface SetResult {
@@ -132,8 +132,7 @@ export class KeyCalls {
         sequence: 0,
         firstUnacknowledged: 0,
       };
-      const level = lifetime?.keepTtl === false ? LIFETIMES_LEVEL : ANY_LEVEL;
-      this.#write(setMethod, request, level, options, reject, ({ revision, createRevision, version }) =>
+      this.#write(setMethod, request, options, reject, ({ revision, createRevision, version }) =>
         resolve({ revision, createRevision, version }),
       );
     });
@@ -143,7 +142,7 @@ export class KeyCalls {
   delete(key: Bytes, options: WriteOptions = none): Promise<DeleteResult> {
     return newCall((resolve, reject) => {
       const request = { key: this.#deps.prefix.key(key), ...writeFields(options), ...unsent };
-      this.#write(deleteMethod, request, ANY_LEVEL, options, reject, ({ revision, deleted }) =>
+      this.#write(deleteMethod, request, options, reject, ({ revision, deleted }) =>
         resolve({ revision, deleted: deleted > 0 }),
       );
     });
@@ -159,9 +158,7 @@ export class KeyCalls {
     return newCall((resolve, reject) => {
       checkOptions(options, incrementNames);
       const request = { key: this.#deps.prefix.key(key), ...incrementFields(options), ...unsent };
-      this.#write(incrementMethod, request, LIFETIMES_LEVEL, options, reject, ({ value, revision }) =>
-        resolve({ value, revision }),
-      );
+      this.#write(incrementMethod, request, options, reject, ({ value, revision }) => resolve({ value, revision }));
     });
   }
 
@@ -175,17 +172,13 @@ export class KeyCalls {
     return newCall((resolve, reject) => {
       checkCallOptions(options);
       const request = { key: this.#deps.prefix.key(key), ...expiryOf(ttl), ...unsent };
-      this.#write(expireMethod, request, EXPIRE_LEVEL, options, reject, ({ existed, revision }) =>
-        resolve({ existed, revision }),
-      );
+      this.#write(expireMethod, request, options, reject, ({ existed, revision }) => resolve({ existed, revision }));
     });
   }
 
-  /** Queues a write once all servers have the feature level `level`. */
   #write<Request extends WriteRequest, Response>(
     method: WriteMethod<NoInfer<Request>, Response>,
     request: Request,
-    level: number,
     options: CallOptions,
     reject: (error: unknown) => void,
     resolve: (response: Response) => void,
@@ -199,12 +192,10 @@ export class KeyCalls {
       resolve,
       reject,
     });
-    submitWhenKnown(this.#deps, level, operation, options.signal);
+    submitWhenKnown(this.#deps, operation, options.signal);
   }
 }
 
-const ANY_LEVEL = 0;
-const EXPIRE_LEVEL = 4;
 const none = {};
 const unsent = { keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
 const incrementNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'by', 'min', 'max', 'ttl']);

@@ -123,7 +123,7 @@ export async function countKeys(list: ListDeps, options: ListOptions, shallow = 
   try {
     checkOptions(options, listNames);
     if (keys.cursor !== undefined) throw invalidArgument('cursor', 'count takes no cursor; use list');
-    for await (const part of withRetries(list, keys, new Deferred(), attempt)) count += part;
+    for await (count of withRetries(list, keys, new Deferred(), attempt));
   } catch (error) {
     showCaller(error);
   }

@@ -3,18 +3,18 @@ import { newCall } from '../base/caller-line.js';
 import { newOperation, type SingleOperation } from '../calls/operation.js';
 import type { LaneIndex } from '../servers/endpoint.js';
 import { type CallOptions, timeoutOf } from './call-options.js';
-import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js';
+import { submitWhenKnown, type VerbDeps } from './verb-deps.js';
 
 export interface SingleCall extends Pick<SingleOperation, 'path' | 'encode' | 'target'> {
   readonly lane: LaneIndex;
-  /** The feature level that all servers must have. By default that of transactions and leases. */
-  readonly level?: number;
+  /** The feature level that all servers must have, for a call that nodes of 0.6.0 would carry out wrongly. */
+  readonly level?: number | undefined;
 }
 
 /** Resolves with the encoded response. */
 export function singleCall(
   deps: VerbDeps,
-  { level = LIFETIMES_LEVEL, lane, target, path, encode }: SingleCall,
+  { level, lane, target, path, encode }: SingleCall,
   options: CallOptions,
 ): Promise<Uint8Array> {
   return newCall((resolve, reject) => {
@@ -29,6 +29,6 @@ export function singleCall(
       resolve,
       reject,
     });
-    submitWhenKnown(deps, level, operation, options.signal);
+    submitWhenKnown(deps, operation, options.signal, level);
   });
 }

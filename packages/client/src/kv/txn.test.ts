@@ -18,7 +18,6 @@ const { request, response } = kvMethods.txn;
 async function sent(build: (txn: Txn<[], [], 'then'>) => Pick<Txn, 'commit'>): Promise<unknown> {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
-  cluster.featureLevel = 4;
   const client = createClient(['a:1'], {}, cluster.deps);
   cluster.fate = ({ method }) => (method === 'Txn' ? new KvorumError('INVALID_ARGUMENT', 'enough') : 'ok');
   await clock.until(failure(build(client.txn()).commit()));
@@ -158,16 +157,6 @@ test('a transaction that is built in a loop has one result per operation', async
   store.txn = () => response.encode({ succeeded: true, revision: 7, results: [{ set }, { set }, { set }] });
   const { results } = await clock.until(txn.commit());
   assert.deepEqual(results, Array(3).fill({ revision: 7, createRevision: 7, version: 1 }));
-  await clock.until(client.close());
-});
-
-test('a transaction with an increment is not sent before all servers have feature level 4', async () => {
-  const cluster = new FakeCluster(['a:1']);
-  const { clock } = cluster;
-  const client = createClient(['a:1'], {}, cluster.deps);
-  const { code, mayHaveHappened, message } = await clock.until(failure(client.txn().else().increment('k').commit()));
-  assert.deepEqual([code, mayHaveHappened, cluster.seen('Txn')], ['TIMEOUT', false, []]);
-  assert.match(message, /upgrade older nodes/);
   await clock.until(client.close());
 });
 

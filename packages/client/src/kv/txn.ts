@@ -31,13 +31,13 @@ import {
   type LifetimeOptions,
   lifetimeFields,
 } from './call-options.js';
-import { CLAIM_LEVEL, claimMessage, type ClaimOptions, type ClaimResult } from './claims.js';
+import { claimMessage, type ClaimOptions, type ClaimResult } from './claims.js';
 import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
 import { singleCall } from './single-call.js';
 import { checkSize, firstKey, fitsEveryNode, someKeyOf } from './txn-request.js';
-import { LIFETIMES_LEVEL, type VerbDeps } from './verb-deps.js';
+import type { VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
 export interface TxnTargets {
@@ -139,9 +139,7 @@ const targets: ReadonlySet<string> = new Set(['value', 'version', 'createRevisio
 const listNames: ReadonlySet<string> = new Set(['prefix', 'start', 'end', 'limit', 'keysOnly']);
 const lifetimeNames: ReadonlySet<string> = new Set(['ttl', 'lease']);
 const incrementNames: ReadonlySet<string> = new Set(['by', 'min', 'max', 'ttl']);
-/** The feature level from which a transaction can increment. */
-const INCREMENT_LEVEL = 4;
-/** The feature level from which it can compare a value with a number. */
+/** The feature level from which a transaction can compare a value with a number. */
 const NUMBERS_LEVEL = 8;
 
 /** A condition for the whole transaction, including `else()`. */
@@ -356,10 +354,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     }
     const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
-    const hasIncrement = [...success, ...failure].some(({ operation }) => operation.increment !== undefined);
-    const hasClaim = [success, failure].some((steps) => steps.at(-1)?.operation.claim !== undefined);
-    const ofSteps = hasClaim ? CLAIM_LEVEL : hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL;
-    const level = txn.compares.some(({ number }) => number !== undefined) ? NUMBERS_LEVEL : ofSteps;
+    const level = txn.compares.some(({ number }) => number !== undefined) ? NUMBERS_LEVEL : undefined;
     const call = { path, lane: Lane.singleWrite, encode, level, target: guards[0]?.key ?? someKeyOf(txn) };
     const answer = response.decode(await singleCall(this.#deps, call, options));
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);

@@ -5,19 +5,19 @@ import type { KeyPrefix } from '../base/key-prefix.js';
 import type { Operation } from '../calls/operation.js';
 import type { CallOptions } from './call-options.js';
 
-/** The feature level with transactions, counters, leases and expiring keys. */
-export const LIFETIMES_LEVEL = 3;
-
 /** What a call needs from its client. */
 export interface VerbDeps {
   readonly keyspace: string;
   readonly clock: Pick<ClientClock, 'nowMs'>;
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined): void };
-  /** Waits until all servers have a feature level; see `Resolver`. Returns undefined if they already do. */
-  readonly untilLevel: (
-    level: number,
+  /**
+   * Waits until a server has described a named keyspace, and until all servers have the feature level `level`, if one is
+   * given. Resolves with the time that is left. Returns undefined if there is nothing to wait for.
+   */
+  readonly untilKnown: (
     timeoutMs: number,
     signal: AbortSignal | undefined,
+    level?: number,
   ) => Promise<number> | undefined;
   /** A promise only until a server has told. It rejects with TIMEOUT, KEYSPACE_NOT_FOUND or CANCELLED. */
   readonly isSharded: (options: CallOptions) => boolean | Promise<boolean>;
@@ -29,14 +29,14 @@ export interface VerbDeps {
   readonly closer: Closer;
 }
 
-/** Submits a call that servers below a feature level don't know, or would carry out wrongly. */
+/** Submits a write once {@link VerbDeps.untilKnown} allows it. */
 export function submitWhenKnown(
-  { dispatcher, untilLevel }: VerbDeps,
-  level: number,
+  { dispatcher, untilKnown }: VerbDeps,
   operation: Operation,
   signal: AbortSignal | undefined,
+  level?: number,
 ): void {
-  const waiting = untilLevel(level, operation.timeoutMs, signal);
+  const waiting = untilKnown(operation.timeoutMs, signal, level);
   if (waiting === undefined) dispatcher.submit(operation, signal);
   else waiting.then((timeoutMs) => dispatcher.submit({ ...operation, timeoutMs }, signal), operation.reject);
 }

@@ -97,7 +97,7 @@ test('a nested queue does not let a producer with a slow clock overtake', async 
 });
 
 test('a worker that looks past many delayed jobs writes no key that is a job of a shorter name', async (t) => {
-  const queue = Object.assign(program(t), { featureLevel: 4 }).client.queue('far/jobs');
+  const queue = Object.assign(program(t), { avoidsClaims: true }).client.queue('far/jobs');
   await queue.addMany(numbers(200), { delay: '1h' });
   const { revision } = await kv.set('start', '');
   for (const _ of numbers(2)) await queue.take({ wait: 0 });

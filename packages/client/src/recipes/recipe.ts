@@ -1,7 +1,7 @@
 /** What all recipes share. */
 import type { AbortListeners } from '../base/abort-listeners.js';
 import type { Closer } from '../base/closer.js';
-import type { ClientClock, ClientRandom } from '../base/deps.js';
+import type { ClientClock, ClientDeps, ClientRandom } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { CallOptions } from '../kv/call-options.js';
@@ -18,8 +18,7 @@ export interface RecipeDeps {
   ) => Promise<number>;
   /** A lease that a full node still grants. */
   readonly leaseForJobs: Keys['lease'];
-  /** Whether all nodes can claim, as far as the client knows. A promise only until a server has told, like `isSharded`. */
-  readonly canClaim: (options?: CallOptions) => boolean | Promise<boolean>;
+  readonly avoidsClaims?: ClientDeps['avoidsClaims'];
   /** Resolves when the range has an unclaimed key, when the client is in another history, or when the signal aborts. */
   readonly waitUnclaimed: (range: ClaimRange, signal: AbortSignal) => Promise<void>;
   readonly keyspace: string;

@@ -159,18 +159,18 @@ test('a write that needs a feature level says what kept it from learning the lev
     const { clock } = cluster;
     cluster.fate = () => fate;
     const client = createClient('a:1', {}, cluster.deps);
-    const error = await clock.until(failure(client.set('k', '1', { ttl: '1m', timeoutMs })));
+    const error = await clock.until(failure(client.txn().if('k', 'value', '>', 1).commit({ timeoutMs })));
     assert.deepEqual([error.code, error.message, error.mayHaveHappened], [code, message, false]);
     assert.equal(Math.floor(clock.nowMs()), code === 'TIMEOUT' ? timeoutMs : 1);
     await clock.until(client.close());
   }
 });
 
-test('calls that wait for a feature level share requests, but not time limits or signals', async () => {
+test('writes that wait for the description of their keyspace share requests, but not time limits or signals', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
   cluster.fate = () => 'silent';
-  const client = createClient('a:1', {}, cluster.deps);
+  const client = createClient('a:1', { keyspace: 'named' }, cluster.deps);
   const patient = Array.from({ length: 1_000 }, () => client.increment('k', { timeoutMs: 60_000 }));
   assert.equal((await clock.until(failure(client.increment('k', { timeoutMs: 300 })))).code, 'TIMEOUT');
   assert.equal(clock.nowMs(), 300);

@@ -124,8 +124,8 @@ export class Resolver {
   }
 
   /**
-   * Waits until all servers have a feature level: an older one would, for example, silently write a key that never
-   * expires. Resolves with the remaining time, at once if `signal` aborts, which the caller has to check. Rejects with
+   * Waits until all servers have a feature level: a node of 0.6.0 would, for example, not compare a value as
+   * a number. Resolves with the remaining time, at once if `signal` aborts, which the caller has to check. Rejects with
    * TIMEOUT, KEYSPACE_NOT_FOUND or a denial.
    */
   async untilLevel(level: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<number> {
@@ -321,7 +321,7 @@ export class Resolver {
     }
   }
 
-  /** GetServers works with servers of every version. A sharded keyspace has no term there, and needs GetShards. */
+  /** A sharded keyspace has no term in the answer to GetServers, and needs GetShards. */
   async #getServers(endpoint: Endpoint, attempt: AttemptOptions, historyId: number): Promise<ServersResponse> {
     const { getServers, getShards } = kvMethods;
     const ask = (path: string): Promise<Uint8Array> =>

@@ -51,7 +51,7 @@ export class FakeCluster implements Connections {
   zones: Readonly<Record<string, string>> = {};
   term = 1;
   clusterId = 1n;
-  featureLevel = 3;
+  featureLevel = 7;
   /** The history of each server; 0 for none. It refuses calls for another. */
   historyOf: (address: string) => number = () => 0;
   /** The role of a server that does not lead. */

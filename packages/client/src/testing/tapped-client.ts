@@ -1,5 +1,4 @@
 /** A client of a real node whose traffic a test can count and disturb, and whose clock it can move. */
-import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { Channel } from '../base/deps.js';
 import { type ClientOptions, resolveClientOptions } from '../base/options.js';
 import type { Client } from '../client.js';
@@ -16,8 +15,8 @@ export interface Tap {
   aheadMs: number;
   /** If set, the wall clock stands still at this time, plus `aheadMs`. */
   stoppedAtMs?: number;
-  /** If set, the node seems to have this feature level. */
-  featureLevel?: number | undefined;
+  /** If true, its workers choose their own jobs. */
+  avoidsClaims?: boolean;
   /** Runs before a call is sent. */
   onRequest: (method: string) => unknown;
   /** Runs after the node has answered a call. If it throws, the client gets that instead of the answer. */
@@ -41,10 +40,7 @@ export function tappedClient(address: string, given: ClientOptions = {}): Tap {
         const answer = await channel.unary(path, request, attempt);
         tap.bytes += answer.length;
         await tap.onAnswer(method);
-        const { featureLevel } = tap;
-        if (featureLevel === undefined || method !== 'GetServers') return answer;
-        const { response } = kvMethods.getServers;
-        return response.encode({ ...response.decode(answer), featureLevel });
+        return answer;
       },
       async *stream(path, request, attempt) {
         begin(path);
@@ -67,6 +63,7 @@ export function tappedClient(address: string, given: ClientOptions = {}): Tap {
     clock: { ...clock, wallMs: () => (tap.stoppedAtMs ?? Date.now()) + tap.aheadMs },
     random,
     connections: { open },
+    avoidsClaims: () => tap.avoidsClaims === true,
   };
   return Object.assign(tap, { client: createClient(address, given, deps) });
 }

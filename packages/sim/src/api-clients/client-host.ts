@@ -65,6 +65,7 @@ export function drawClient(
   host: Omit<ClientHost, 'name'>,
   nodes: readonly string[],
   wrap = (connections: Connections) => connections,
+  avoidsClaims?: () => boolean,
 ): { readonly client: Client; readonly target: readonly string[] } {
   const { random } = host;
   const grpc = {
@@ -87,7 +88,7 @@ export function drawClient(
   const client = createClient(
     target.map((name) => `${name}:${CLIENT_PORT}`),
     options,
-    { ...deps, connections: wrap(deps.connections) },
+    { ...deps, connections: wrap(deps.connections), avoidsClaims },
   );
   return { client, target };
 }

@@ -1,7 +1,6 @@
 /** A program with the real client that adds jobs to the queue, or works on them. */
 import { type Client, ClientError, type Job, type Kv, type Queue } from '@kvorum/client';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
-import { withoutClaims } from '../api-clients/without-claims.js';
 import type { JobOrder } from '../checkers/job-order.js';
 import type { RecipeNotes } from '../recipes/recipe-notes.js';
 import { isStillHeld, passingCodes } from '../recipes/recipe-program.js';
@@ -24,8 +23,8 @@ export interface QueueProgramDeps {
 
 export class QueueProgram {
   readonly host: ClientHost;
-  /** Its cluster seems to lack claims. */
-  isOld: boolean;
+  /** Its workers choose their own jobs, as after a lost lease. */
+  avoidsClaims: boolean;
   /** It adds no more jobs, and does each job at once. */
   isCalm = false;
   /** How its wall clock is wrong. With long steps, many jobs have the same time. */
@@ -37,7 +36,7 @@ export class QueueProgram {
   /** Kept, because a producer remembers its last add there. */
   #kv: Kv | undefined;
 
-  constructor(deps: QueueProgramDeps, name: string, isOld = false) {
+  constructor(deps: QueueProgramDeps, name: string, avoidsClaims = false) {
     this.#deps = deps;
     const host = deps.cluster.addClientHost(name);
     const wallMs = (): number => {
@@ -45,7 +44,7 @@ export class QueueProgram {
       return Math.floor((host.processor.wallMs() + aheadMs) / stepMs) * stepMs;
     };
     this.host = { ...host, wallMs };
-    this.isOld = isOld;
+    this.avoidsClaims = avoidsClaims;
   }
 
   /** Runs a call in its process. Never rejects: undefined if the call has failed. */
@@ -53,7 +52,7 @@ export class QueueProgram {
     const { cluster, keyspace } = this.#deps;
     const nodes = cluster.machines.map(({ name }) => name);
     const run = (): Promise<Result> => {
-      this.#client ??= newClient(this.host, nodes, (connections) => withoutClaims(connections, () => this.isOld));
+      this.#client ??= newClient(this.host, nodes, undefined, () => this.avoidsClaims);
       this.#kv ??= this.#client.keyspace(keyspace);
       const kv = this.#kv;
       return work(kv.queue('{q}', queueRules), kv);

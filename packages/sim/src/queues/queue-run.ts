@@ -173,7 +173,7 @@ export class QueueRun {
     }
     schedule.start();
     await this.#script.sleep(knobs.faultsMs / 2);
-    for (const worker of this.#workers.slice(1)) worker.isOld = false;
+    for (const worker of this.#workers.slice(1)) worker.avoidsClaims = false;
     await this.#script.sleep(knobs.faultsMs / 2);
     schedule.stop();
     moments.stop();

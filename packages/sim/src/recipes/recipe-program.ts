@@ -4,7 +4,6 @@
  */
 import { type Client, ClientError, type Job, type Kv, type Leadership, type Lock, type Queue } from '@kvorum/client';
 import { type ClientHost, drawClient } from '../api-clients/client-host.js';
-import { withoutClaims } from '../api-clients/without-claims.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
@@ -236,5 +235,5 @@ export async function isStillHeld(
 }
 
 function clientOf({ host, nodes, claims }: RecipeProgramDeps): ReturnType<typeof drawClient> {
-  return drawClient(host, nodes, claims ? undefined : withoutClaims);
+  return drawClient(host, nodes, undefined, () => !claims);
 }

@@ -4,7 +4,6 @@ import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { WarningCode } from '@kvorum/server/internal/env/warnings.js';
 import type { CreateKeyspaceOptions } from '@kvorum/server/internal/membership/keyspace-service.js';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
-import { withoutClaims } from '../api-clients/without-claims.js';
 import type { Machine } from '../machine/machine.js';
 import type { Signals } from '../operator/signals.js';
 import { passingCodes } from '../recipes/recipe-program.js';
@@ -48,8 +47,8 @@ export class Filling {
   readonly deps: FillingDeps;
   readonly host: ClientHost;
   keyspace: string;
-  /** Its workers choose their own jobs, as earlier versions do. */
-  readonly #isOld: boolean;
+  /** Its workers choose their own jobs, as after a lost lease. */
+  readonly #avoidsClaims: boolean;
   #client: Client | undefined;
   #shards = 0;
   /** Power cuts and requests for splits, which run beside the filling. */
@@ -59,7 +58,7 @@ export class Filling {
     this.deps = deps;
     this.keyspace = name;
     this.host = deps.cluster.addClientHost(name);
-    this.#isOld = chance(deps.random, 0.25);
+    this.#avoidsClaims = chance(deps.random, 0.25);
   }
 
   /** Plain or sharded. Without options, or with a quota that refuses writes, it may also take `default`. */
@@ -188,7 +187,7 @@ export class Filling {
     const { host } = this;
     const nodes = this.deps.cluster.machines.map((machine) => machine.name);
     const run = async (): Promise<Told<Value>> => {
-      this.#client ??= newClient(host, nodes, (connections) => withoutClaims(connections, () => this.#isOld));
+      this.#client ??= newClient(host, nodes, undefined, () => this.#avoidsClaims);
       return { code: 'ok', value: await work(this.#client.keyspace(this.keyspace)) };
     };
     const called = new Promise<void>((resolve) => host.processor.input(resolve)).then(run);

@@ -6,10 +6,7 @@ import type { Deadline } from './deadline.js';
 
 /** Enough to add and count jobs. A node has this much, too, for its HTTP routes. */
 export interface ProducerDeps
-  extends Omit<
-    RecipeDeps,
-    'kv' | 'leaseForJobs' | 'canClaim' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded'
-  > {
+  extends Omit<RecipeDeps, 'kv' | 'leaseForJobs' | 'waitUnclaimed' | 'strictJson' | 'upkeep' | 'historyEnded'> {
   readonly kv: Pick<RecipeDeps['kv'], 'get' | 'getMany' | 'list' | 'count' | 'set' | 'txn'>;
 }
 

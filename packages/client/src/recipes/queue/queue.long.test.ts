@@ -26,9 +26,9 @@ after(async () => {
 
 const nothing = { waiting: 0, delayed: 0, active: 0, dead: 0 };
 
-/** Below feature level 5, a worker finds the free jobs itself. */
-function program(t: TestContext, featureLevel?: number): Tap {
-  const tap = Object.assign(tappedClient(node.clientAddress ?? ''), { featureLevel });
+/** `chooser` finds the free jobs. */
+function program(t: TestContext, chooser: 'worker' | 'server' = 'server'): Tap {
+  const tap = Object.assign(tappedClient(node.clientAddress ?? ''), { avoidsClaims: chooser === 'worker' });
   t.after(() => tap.client.close());
   return tap;
 }
@@ -84,10 +84,10 @@ const surroundings: Readonly<Record<string, (queue: Queue, name: string) => Prom
 };
 
 for (const [state, surround] of Object.entries(surroundings)) {
-  for (const level of [4, 5]) {
-    const name = `${state}, at level ${level}`;
+  for (const chooser of ['worker', 'server'] as const) {
+    const name = `${state}, if the ${chooser} chooses`;
     test(`the cost of a job does not depend on 1,500 others that are ${name}`, async (t) => {
-      const tap = program(t, level);
+      const tap = program(t, chooser);
       await surround(tap.client.queue(name), name);
       const [bytes, calls] = [tap.bytes, tap.calls.length];
       for (const value of numbers(20)) {
@@ -185,7 +185,7 @@ test('of many jobs that end together, only the one that another worker holds is 
 });
 
 test('a worker starts a job only when its last one is deleted, and not if it has lost the job by then', async (t) => {
-  const tap = program(t, 4);
+  const tap = program(t, 'worker');
   await kv.queue('overlap').addMany([0, 1]);
   const events: string[] = [];
   const holdBack = async (method: string): Promise<void> => {
@@ -205,16 +205,16 @@ test('a worker starts a job only when its last one is deleted, and not if it has
   assert.deepEqual([events, errors], [['run 0, lost: false', 'deleted', 'run 1, lost: false'], []]);
 });
 
-for (const [delayed, level] of [
-  [3, 4],
-  [300, 4],
-  [200, 5],
+for (const [delayed, chooser] of [
+  [3, 'worker'],
+  [300, 'worker'],
+  [200, 'server'],
 ] as const) {
   test(`behind ${delayed} delayed jobs, take() gives the first job without a mark, whoever changed the keys`, async (t) => {
     const name = `model-${delayed}`;
     const prefix = `queues/${name}/`;
     const old = await addOldDelayed(name, delayed);
-    const queue = program(t, level).client.queue(name, { attempts: 1_000 });
+    const queue = program(t, chooser).client.queue(name, { attempts: 1_000 });
     const held: Job[] = [];
     const names = async (kind: string) =>
       (await kv.list({ prefix: `${prefix}${kind}/` }).toArray()).map((row) => row.keyText().split('/')[3]);
@@ -247,7 +247,7 @@ for (const [delayed, level] of [
 
 test('a waiting worker gets a burst of any size in order, and a job whose mark is deleted', async (t) => {
   const [freed] = await addOldDelayed('burst', 2_000);
-  const queue = program(t, 4).client.queue('burst');
+  const queue = program(t, 'worker').client.queue('burst');
   assert.equal(await queue.take({ wait: 0 }), undefined);
   await kv.queue('burst').addMany(numbers(6_000));
   const values: unknown[] = [];
@@ -263,7 +263,7 @@ test('competing workers do each job once', async (t) => {
   const done: number[] = [];
   const run = ({ value }: Job<number>): void => void (done.push(value) === 2_000 && stop.abort());
   const working = [1, 7, 50, 50].map((concurrency, at) =>
-    program(t, 4 + (at % 2))
+    program(t, at % 2 === 0 ? 'worker' : 'server')
       .client.queue<number>('race')
       .work(run, { concurrency, signal: stop.signal, onError: assert.ifError }),
   );

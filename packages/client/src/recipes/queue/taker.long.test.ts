@@ -22,8 +22,8 @@ const numbers = (length: number): number[] => Array.from({ length }, (_, at) => 
 const txnsOf = ({ calls }: Tap): number => calls.filter((method) => method === 'Txn').length;
 
 /** A queue with 200 jobs, and a program. `started` has the jobs that its callers got, in that order. */
-async function setUp(t: TestContext, featureLevel: number, name = t.name, options: ClientOptions = {}) {
-  const tap = Object.assign(tappedClient(node.clientAddress ?? '', options), { featureLevel });
+async function setUp(t: TestContext, chooser: 'worker' | 'server', name = t.name, options: ClientOptions = {}) {
+  const tap = Object.assign(tappedClient(node.clientAddress ?? '', options), { avoidsClaims: chooser === 'worker' });
   t.after(() => tap.client.close());
   await kv.queue(name).addMany(numbers(200));
   const queue = tap.client.queue(name, { timeout: '1h' });
@@ -37,10 +37,9 @@ function inTurn(...steps: (() => unknown)[]): (method: string) => unknown {
   return (method) => (method === 'Txn' ? steps.shift()?.() : undefined);
 }
 
-// From level 5 on, the server chooses the jobs.
-for (const level of [4, 5]) {
-  test(`level ${level}: the answer to the later take comes first`, async (t) => {
-    const { tap, queue, started, takeAll } = await setUp(t, level);
+for (const chooser of ['worker', 'server'] as const) {
+  test(`the ${chooser} chooses: the answer to the later take comes first`, async (t) => {
+    const { tap, queue, started, takeAll } = await setUp(t, chooser);
     const second = new Deferred<void>();
     tap.onAnswer = inTurn(
       () => second.promise.then(() => queue.counts()),
@@ -50,8 +49,8 @@ for (const level of [4, 5]) {
     assert.deepEqual([started, (await queue.counts()).active], [numbers(CALLERS), CALLERS]);
   });
 
-  test(`level ${level}: the later take reaches the server first`, async (t) => {
-    const { tap, queue, started, takeAll } = await setUp(t, level);
+  test(`the ${chooser} chooses: the later take reaches the server first`, async (t) => {
+    const { tap, queue, started, takeAll } = await setUp(t, chooser);
     const second = new Deferred<void>();
     tap.onRequest = inTurn(() => second.promise);
     tap.onAnswer = inTurn(() => second.resolve());
@@ -59,8 +58,8 @@ for (const level of [4, 5]) {
     assert.deepEqual([started, (await queue.counts()).active], [numbers(CALLERS), CALLERS]);
   });
 
-  test(`level ${level}: a worker goes on after its later take has reached the server first`, async (t) => {
-    const { tap, queue } = await setUp(t, level);
+  test(`the ${chooser} chooses: a worker goes on after its later take has reached the server first`, async (t) => {
+    const { tap, queue } = await setUp(t, chooser);
     const second = new Deferred<void>();
     const third = new Deferred<void>();
     const stop = new AbortController();
@@ -86,16 +85,16 @@ for (const level of [4, 5]) {
     assert.equal(done, 200);
   });
 
-  test(`level ${level}: another worker gets a job of the earlier take`, async (t) => {
-    const { tap, started, takeAll } = await setUp(t, level);
+  test(`the ${chooser} chooses: another worker gets a job of the earlier take`, async (t) => {
+    const { tap, started, takeAll } = await setUp(t, chooser);
     let other: Promise<unknown> | undefined;
     tap.onRequest = (method) => method === 'Txn' && (other ??= kv.queue(t.name).take());
     await takeAll();
     assert.deepEqual(started, numbers(CALLERS + 1).slice(1));
   });
 
-  test(`level ${level}: the answer to the earlier take is lost: its jobs are given back, and those of the later one start`, async (t) => {
-    const { tap, started, takeAll } = await setUp(t, level);
+  test(`the ${chooser} chooses: the answer to the earlier take is lost: its jobs are given back, and those of the later one start`, async (t) => {
+    const { tap, started, takeAll } = await setUp(t, chooser);
     const first = new Deferred<void>();
     tap.onRequest = inTurn(
       () => undefined,
@@ -106,21 +105,21 @@ for (const level of [4, 5]) {
       throw Object.assign(new Error('lost'), { code: 3, delivery: 'unknown' });
     });
     const results = await takeAll();
-    const earlier = level === 4 ? 62 : 63;
+    const earlier = chooser === 'worker' ? 62 : 63;
     assert.deepEqual(started, numbers(CALLERS).slice(earlier));
     assert.equal(results.filter(({ status }) => status === 'rejected').length, earlier);
     for (const free = new Set(numbers(earlier)); free.size > 0; )
       free.delete(Number((await kv.queue(t.name).take())?.value));
   });
 
-  test(`level ${level}: keys so long that a take has room for fewer jobs`, async (t) => {
-    const { started, takeAll } = await setUp(t, level, `${level}`.repeat(1_000));
+  test(`the ${chooser} chooses: keys so long that a take has room for fewer jobs`, async (t) => {
+    const { started, takeAll } = await setUp(t, chooser, chooser.charAt(0).repeat(1_000));
     await takeAll();
     assert.deepEqual(started, numbers(CALLERS));
   });
 
-  test(`level ${level}: a worker that is stopped during both takes runs their jobs, and takes no others`, async (t) => {
-    const { tap, queue, started } = await setUp(t, level);
+  test(`the ${chooser} chooses: a worker that is stopped during both takes runs their jobs, and takes no others`, async (t) => {
+    const { tap, queue, started } = await setUp(t, chooser);
     const stop = new AbortController();
     tap.onAnswer = inTurn(() => stop.abort());
     await queue.work(({ value }) => started.push(value), { concurrency: CALLERS, signal: stop.signal });
@@ -130,8 +129,8 @@ for (const level of [4, 5]) {
     );
   });
 
-  test(`level ${level}: a busy worker sends a take while the one before is unanswered, and never runs more than its concurrency`, async (t) => {
-    const { tap, queue, started } = await setUp(t, level);
+  test(`the ${chooser} chooses: a busy worker sends a take while the one before is unanswered, and never runs more than its concurrency`, async (t) => {
+    const { tap, queue, started } = await setUp(t, chooser);
     const stop = new AbortController();
     const second = new Deferred<void>();
     tap.onAnswer = inTurn(
@@ -151,9 +150,9 @@ for (const level of [4, 5]) {
     assert.deepEqual([started, runningMax], [numbers(200), 20]);
   });
 
-  test(`level ${level}: jobs start in order, whichever answer to a take or a deletion is late`, async (t) => {
+  test(`the ${chooser} chooses: jobs start in order, whichever answer to a take or a deletion is late`, async (t) => {
     for (const late of numbers(6)) {
-      const { tap, queue, started } = await setUp(t, level, `${t.name} ${late}`);
+      const { tap, queue, started } = await setUp(t, chooser, `${t.name} ${late}`);
       const stop = new AbortController();
       const roundTrips = async (): Promise<void> => {
         for (const _ of numbers(5)) await kv.get('none');
@@ -167,8 +166,8 @@ for (const level of [4, 5]) {
     }
   });
 
-  test(`level ${level}: a paused queue hands out nothing, and its running jobs end`, async (t) => {
-    const { tap, queue, started } = await setUp(t, level);
+  test(`the ${chooser} chooses: a paused queue hands out nothing, and its running jobs end`, async (t) => {
+    const { tap, queue, started } = await setUp(t, chooser);
     const stop = new AbortController();
     const run = async ({ value }: Job): Promise<void> => {
       if (started.push(value) === 1) await queue.pause();
@@ -185,8 +184,8 @@ for (const level of [4, 5]) {
     assert.deepEqual(started, [0, 1]);
   });
 
-  test(`level ${level}: a take whose answer is lost costs no attempt`, async (t) => {
-    const { tap, queue } = await setUp(t, level);
+  test(`the ${chooser} chooses: a take whose answer is lost costs no attempt`, async (t) => {
+    const { tap, queue } = await setUp(t, chooser);
     for (const attempt of [1, 2]) {
       tap.onAnswer = inTurn(() => assert.fail(Object.assign(new Error('lost'), { code: 3, delivery: 'unknown' })));
       await failure(queue.take());
@@ -204,7 +203,7 @@ for (const [held, done] of [
   [6, 6],
 ] as const) {
   test(`after another worker took ${held} jobs and finished ${done}, only one take fails`, async (t) => {
-    const { tap, queue } = await setUp(t, 4);
+    const { tap, queue } = await setUp(t, 'worker');
     const other = kv.queue(t.name, { timeout: '1h' });
     tap.onRequest = inTurn(async () => {
       const jobs = await Promise.all(numbers(held + done).map(() => other.take()));
@@ -220,7 +219,7 @@ for (const [concurrency, rounds] of [
   [10, 20],
 ] as const) {
   test(`at concurrency ${concurrency}, one call ends the last jobs and claims the next`, async (t) => {
-    const { tap, queue, started } = await setUp(t, 5);
+    const { tap, queue, started } = await setUp(t, 'server');
     const stop = new AbortController();
     await queue.work(({ value }) => started.push(value) === 200 && stop.abort(), { concurrency, signal: stop.signal });
     // The last two end the last jobs, and delete their `order` key.
@@ -229,13 +228,12 @@ for (const [concurrency, rounds] of [
   });
 }
 
-test('a running worker lets the server choose once the level has risen', async (t) => {
-  const { tap, queue, started } = await setUp(t, 4, t.name, { refreshMs: 1_000 });
+test('a running worker lets the server choose as soon as it can', async (t) => {
+  const { tap, queue, started } = await setUp(t, 'worker');
   const stop = new AbortController();
   const working = queue.work(({ value }) => started.push(value), { concurrency: 20, signal: stop.signal });
   while ((await queue.counts()).waiting > 0);
-  tap.featureLevel = 5;
-  await new Promise((resolve) => (tap.onAnswer = (method) => method === 'GetServers' && resolve(method)));
+  tap.avoidsClaims = false;
   let added = 200;
   while (!tap.calls.includes('WaitUnclaimed')) await queue.add(added++);
   await queue.add(added);
@@ -246,7 +244,7 @@ test('a running worker lets the server choose once the level has risen', async (
 });
 
 test('asking an empty queue writes nothing', async (t) => {
-  const { tap } = await setUp(t, 5);
+  const { tap } = await setUp(t, 'server');
   assert.equal(await tap.client.queue('empty').take({ wait: 0 }), undefined);
   assert.deepEqual(
     tap.calls.filter((method) => method !== 'GetServers'),
@@ -257,7 +255,7 @@ test('asking an empty queue writes nothing', async (t) => {
 for (const hook of ['onRequest', 'onAnswer'] as const) {
   test(`done() is repeated after a failure in ${hook}, and its job does not run again`, async (t) => {
     // Without a session, the client itself does not repeat a write.
-    const { tap, queue } = await setUp(t, 5, t.name, { session: false });
+    const { tap, queue } = await setUp(t, 'server', t.name, { session: false });
     const job = await queue.take();
     tap[hook] = inTurn(() => assert.fail(Object.assign(new Error('lost'), { code: 14, delivery: 'unknown' })));
     await job?.done();
@@ -266,7 +264,7 @@ for (const hook of ['onRequest', 'onAnswer'] as const) {
 }
 
 test('signal and timeoutMs end the wait for a node that hangs', async (t) => {
-  const { tap, queue } = await setUp(t, 5);
+  const { tap, queue } = await setUp(t, 'server');
   const [a, b, c, d] = await Promise.all(numbers(4).map(() => queue.take()));
   const hang = new Deferred<void>();
   tap.onRequest = () => hang.promise;

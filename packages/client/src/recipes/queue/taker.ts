@@ -2,8 +2,8 @@
  * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
  *
- * Usually the server chooses the jobs, in a claim. In three cases `free-jobs.ts` finds them, and workers compete for
- * them: below feature level 5, while this worker runs a job whose lease is lost, and after a claim has found no room.
+ * Usually the server chooses the jobs, in a claim. In two cases `free-jobs.ts` finds them, and workers compete for
+ * them: while this worker runs a job whose lease is lost, and after a claim has found no room.
  *
  * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
  * work on one half while this program works on the other.
@@ -267,7 +267,7 @@ export class Taker {
       this.#free = this.#newFreeJobs();
     }
     // The server cannot pass over lost jobs.
-    const isClaiming = mayClaim && (await this.#deps.canClaim()) && this.#lostJobs().length === 0;
+    const isClaiming = mayClaim && this.#lostJobs().length === 0 && this.#deps.avoidsClaims?.() !== true;
     if (isClaiming !== this.#isClaiming) this.#free = this.#newFreeJobs();
     this.#isClaiming = isClaiming;
     const mayHaveJobs = await (isClaiming ? this.#mayHaveJobs() : this.#findJobs());

@@ -145,7 +145,7 @@ function txnDeps(
     ...ofKeyspace,
     dispatcher: { submit },
     clock: exchange.clock,
-    untilLevel: () => undefined,
+    untilKnown: () => undefined,
     timeoutMs: 0,
     strictJson: false,
     closer,
