@@ -105,7 +105,8 @@ export class Job<T = unknown> {
    * only end the caller's wait.
    */
   async done(options: CallOptions = {}): Promise<void> {
-    await this.#end(finishing(this.#parts), limitsIn(options));
+    checkCallOptions(options);
+    await this.#end(finishing(this.#parts), options);
   }
 
   /**
@@ -135,8 +136,9 @@ export class Job<T = unknown> {
    * is deleted instead, as in `retry`.
    */
   async bury(error: unknown, options: CallOptions = {}): Promise<void> {
+    checkCallOptions(options);
     const reason = typeof error === 'string' ? error : reasonOf(error);
-    await this.#end(() => burying(this.#parts, reason, stackOf(error)), limitsIn(options));
+    await this.#end(() => burying(this.#parts, reason, stackOf(error)), options);
   }
 
   #end(change: Parameters<Claimer['end']>[1], options: CallOptions): Promise<void> {
@@ -160,12 +162,6 @@ export class Job<T = unknown> {
         });
     });
   }
-}
-
-/** Released versions ignore this argument, so programs may pass anything, as in `job.done(result)`. */
-function limitsIn(options: CallOptions): CallOptions {
-  const { signal, timeoutMs }: CallOptions = Object(options);
-  return { signal: typeof signal?.addEventListener === 'function' ? signal : undefined, timeoutMs };
 }
 
 export function finishing({ hold, keeps }: JobParts<unknown>, result?: Change['result']): Change {

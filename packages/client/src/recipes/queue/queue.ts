@@ -287,8 +287,7 @@ export class Queue<T = unknown, Result = unknown> {
    * is none, or a worker holds one of them. The other is then deleted all the same.
    */
   async remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    // Released programs may pass the index of `ids.map(remove)`.
-    return (await this.tryRemove(id, typeof options === 'number' ? {} : options)) === 'removed';
+    return (await this.tryRemove(id, options)) === 'removed';
   }
 
   /** `remove` for the command, which says why it has failed. @internal */

@@ -130,20 +130,6 @@ test('with room, a dead letter has its whole reason, and leaves no other key', a
   assert.deepEqual([(await queue.deadLetters())[0]?.error, await keys()], ['x'.repeat(5_000), ['dead']]);
 });
 
-test('a worker deletes what earlier versions leave behind, and nothing else', async (t) => {
-  const { node, kv, queue, start, keys } = await setUp(t);
-  await queue.addMany(numbers(150), { attempts: 3 });
-  await (await queue.take())?.retry();
-  for (const part of ['jobs', 'tries', 'order']) await kv.deletePrefix(`queues/q/${part}/`);
-  await queue.add(0, { attempts: 1 });
-  await (await queue.take())?.retry();
-  await queue.add(1, { attempts: 1, delay: '1h' });
-  await kv.set('queues/q/options/jobs/of-another-queue', '0');
-  start(() => undefined);
-  await node.advance(0);
-  assert.deepEqual(await keys(), ['dead', 'jobs', 'marks', 'options', 'options', 'options']);
-});
-
 test('an onError that throws or rejects ends nothing', async (t) => {
   const { node, queue, runs, start } = await setUp(t);
   const warn = t.mock.method(console, 'warn', () => undefined);
@@ -175,14 +161,16 @@ test('wrong arguments and an aborted signal change nothing', async (t) => {
     ['delay', () => job.postpone(undefined as never)],
     ['delay', () => job.retry({ delay: Number.NaN })],
     ['signal', () => job.retry({ signal: wrong })],
+    ['signal', () => job.done({ signal: wrong })],
+    ['sent', () => job.done({ sent: true } as never)],
+    ['options', () => job.bury('why', wrong)],
     ['CANCELLED', () => job.done({ signal: AbortSignal.abort() })],
   ] as const) {
     const { field, code } = await failure(call());
     assert.equal(field ?? code, expected);
   }
   assert.deepEqual(await kv.list().toArray(), before);
-  // Released versions ignore the argument, which may be the result of a child process.
-  await job.done({ signal: wrong });
+  await job.done();
 });
 
 test('an idle worker gets a job in the very millisecond in which it is due, however long it has waited', async (t) => {
