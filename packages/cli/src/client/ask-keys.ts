@@ -36,7 +36,7 @@ export async function* askList<T>(
   yield* readList(await send(terminal, flags, { method: 'GET', target }), schema, unexpectedAnswer(target));
 }
 
-/** What goes before the path of a data route. Empty for the default keyspace, so that older nodes know the route. */
+/** What goes before the path of a data route. Empty for the default keyspace. */
 export function keyspacePath({ keyspace = 'default' }: ConnectionFlags): string {
   return keyspace === 'default' ? '' : `/ks/${keyspace}`;
 }

@@ -9,15 +9,15 @@ import type { HttpMethod } from './request.js';
 
 const clusterMember = z.object({
   nodeId: z.number(),
-  peerAddress: z.string().default(''),
-  clientAddress: z.string().default(''),
-  zone: z.string().default(''),
-  version: z.string().default(''),
-  state: z.string().default('active'),
+  peerAddress: z.string(),
+  clientAddress: z.string(),
+  zone: z.string(),
+  version: z.string(),
+  state: z.string(),
   membership: z.string(),
   pin: z.string().optional(),
-  isLeader: z.boolean().default(false),
-  isConnected: z.boolean().default(false),
+  isLeader: z.boolean(),
+  isConnected: z.boolean(),
   gossip: z.string().optional(),
 });
 
@@ -26,7 +26,7 @@ const clusterView = z.object({
   wantedVoters: z.number(),
   hasAutoVoters: z.boolean().optional(),
   members: z.array(clusterMember),
-  removed: z.array(z.object({ nodeId: z.number(), why: z.string() })).default([]),
+  removed: z.array(z.object({ nodeId: z.number(), why: z.string() })),
 });
 
 const nodeHealth = z.object({
@@ -66,14 +66,12 @@ export const keyspaceInfo = z.object({
 
 const clusterHealth = z.object({
   status: z.enum(['ok', 'degraded', 'down']),
-  /** Older nodes don't send a summary. */
-  summary: z.string().default(''),
-  toleratedFailures: z.number(),
+  summary: z.string(),
   nodes: z.array(nodeHealth),
   warnings: z.array(z.string()),
-  problems: z.array(z.object({ code: z.string() })).default([]),
-  suggestions: z.array(z.string()).default([]),
-  keyspaces: z.array(keyspaceInfo).default([]),
+  problems: z.array(z.object({ code: z.string() })),
+  suggestions: z.array(z.string()),
+  keyspaces: z.array(keyspaceInfo),
 });
 
 const clusterHistory = z.object({

@@ -17,7 +17,7 @@ const roomAnswer = z.object({ hasRoom: z.boolean(), summary: z.string(), notes: 
 
 /**
  * Whether the other nodes have room for the replicas of these, or else of the node that is asked. Prints the notes.
- * Undefined if that node has an older version, or the user may not ask. `--timeout` is meant for the change.
+ * Undefined if the user may not ask. `--timeout` is meant for the change.
  */
 export async function askRoom(
   terminal: Terminal,
@@ -30,8 +30,7 @@ export async function askRoom(
     for (const note of shown.notes) printLine(terminal.stderr, `note: ${note}`);
     return shown;
   } catch (error) {
-    if (error instanceof CommandError && ['ROUTE_NOT_FOUND', 'PERMISSION_DENIED'].includes(error.code))
-      return undefined;
+    if (error instanceof CommandError && error.code === 'PERMISSION_DENIED') return undefined;
     throw error;
   }
 }

@@ -68,20 +68,16 @@ async function fetchWhenBack(request: BackupRequest): Promise<BackupAnswer> {
 async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
   const { endpoints, timeoutMs, isSerializable, keyspace, skipUnavailable } = request;
   const query = [
+    // Without it, a node of 0.6.0 answers in format 1.
+    'format=2',
+    ...(skipUnavailable === true ? ['skipUnavailable'] : []),
     ...(isSerializable === true ? ['serializable'] : []),
     ...(timeoutMs === undefined ? [] : [`timeout=${timeoutMs}`]),
     ...(keyspace === undefined ? [] : [`keyspace=${encodeURIComponent(keyspace)}`]),
   ];
   // The node may wait for `default`, and then for the other keyspaces.
   const waitMs = timeoutMs === undefined ? ANSWER_TIMEOUT_MS : 2 * timeoutMs + GRACE_MS;
-  const ask = (parts: readonly string[]) =>
-    askAny(endpoints, { method: 'GET', target: `/backup?${parts.join('&')}`, waitMs });
-  const newer = ['format=2', ...(skipUnavailable === true ? ['skipUnavailable'] : [])];
-  const { headers, body } = await ask([...newer, ...query]).catch((error: unknown) => {
-    // Nodes of earlier versions know neither parameter, and have only `default`.
-    if (error instanceof CommandError && error.fields['field'] === 'format') return ask(query);
-    throw error;
-  });
+  const { headers, body } = await askAny(endpoints, { method: 'GET', target: `/backup?${query.join('&')}`, waitMs });
   const estimate = Number(headers['x-kvorum-bytes-estimate'] ?? 0);
   return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body) };
 }

@@ -14,7 +14,7 @@ const shardStatus = z.object({
   term: z.number(),
   commitIndex: z.number(),
   appliedIndex: z.number(),
-  revision: z.number().default(0),
+  revision: z.number(),
   /** Only for callers with the ability observe. */
   keys: z.number().optional(),
 });
@@ -23,23 +23,23 @@ const memberStatus = z.object({
   nodeId: z.number(),
   peerAddress: z.string().nullish(),
   clientAddress: z.string().nullish(),
-  isSelf: z.boolean().default(false),
-  isConnected: z.boolean().default(false),
-  isLeader: z.boolean().default(false),
-  membership: z.enum(['voter', 'learner', 'none']).default('none'),
+  isSelf: z.boolean(),
+  isConnected: z.boolean(),
+  isLeader: z.boolean(),
+  membership: z.enum(['voter', 'learner', 'none']),
 });
 
 export const nodeStatus = z.object({
   nodeId: z.number(),
-  version: z.string().default(''),
-  clusterId: z.string().default(''),
+  version: z.string(),
+  clusterId: z.string(),
   state: z.string(),
   isReady: z.boolean(),
-  warnings: z.array(z.string()).default([]),
-  shards: z.array(shardStatus).default([]),
-  members: z.array(memberStatus).default([]),
-  storage: z.string().default(''),
-  uptimeMs: z.number().default(0),
+  warnings: z.array(z.string()),
+  shards: z.array(shardStatus),
+  members: z.array(memberStatus),
+  storage: z.string(),
+  uptimeMs: z.number(),
 });
 
 /** For callers without credentials. */

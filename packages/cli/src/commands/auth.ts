@@ -90,7 +90,6 @@ function enableCommand(terminal: Terminal): Command {
       const answer = z.object({ wasEnabled: z.boolean(), trustNetwork: z.boolean().optional() });
       await showRights(terminal, flags, { method: 'POST', path: ['enable'], body }, answer, (shown) => {
         if (!shown.wasEnabled) return [`rights are on. To sign in: ${terminal.commandName} login root`];
-        // Also from older nodes, which do not store the choice.
         if (shown.trustNetwork === undefined) return ['rights were on already; nothing was changed'];
         return [`rights were on already; the network is ${shown.trustNetwork ? 'trusted' : 'not trusted'}`];
       });

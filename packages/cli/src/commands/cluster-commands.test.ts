@@ -131,8 +131,6 @@ Codes: NODE_DOWN
   const json = await ask(api, 'health', '--json');
   assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(api.cluster.report)));
   assert.equal(JSON.parse(json.err).error.code, 'DEGRADED');
-  api.cluster.report = { ...api.cluster.report, summary: '' };
-  assert.match((await ask(api, 'health')).out, /^Voters that can still fail: 0$/m, 'a node of an earlier version');
 });
 
 test('rebalance names a repair that waits for room, and --wait fails', async (t) => {

@@ -48,7 +48,7 @@ const columns: readonly (readonly [title: string, cellOf: (node: SeenNode) => st
 ];
 
 export function describeHealth(health: SeenHealth): readonly string[] {
-  const { summary, toleratedFailures, nodes, warnings, suggestions } = health;
+  const { summary, nodes, warnings, suggestions } = health;
   const codes = [...new Set(health.problems.map(({ code }) => code))];
   const moves = health.keyspaces.reduce((sum, { movesLeft }) => sum + movesLeft, 0);
   const filled = columns.filter(([, cellOf]) => nodes.some((node) => cellOf(node) !== undefined));
@@ -59,7 +59,7 @@ export function describeHealth(health: SeenHealth): readonly string[] {
       rows,
     ),
     '',
-    summary || `Voters that can still fail: ${toleratedFailures}`,
+    summary,
     ...(moves === 0 ? [] : [`Moves and splits left: ${moves}. To see the progress: kvorum rebalance`]),
     ...(warnings.length === 0 ? [] : ['', ...warnings.map((warning) => `- ${warning}`)]),
     ...(codes.length === 0 ? [] : ['', `Codes: ${codes.join(', ')}`]),

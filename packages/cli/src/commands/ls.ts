@@ -1,5 +1,5 @@
 /** `kvorum ls`: lists keys. */
-import { type Client, ClientError, type KeyValue, type ListOptions } from '@kvorum/client';
+import type { Client, KeyValue, ListOptions } from '@kvorum/client';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import { decodeCursor, encodeCursor } from '@kvorum/server/internal/api/http/cursor.js';
 import { Command } from 'commander';
@@ -91,10 +91,7 @@ async function list(terminal: Terminal, client: Client, flags: LsFlags, options:
       await printPaced(terminal.stdout, `${text}\n`);
     }
   } catch (error) {
-    if (rows > 0) throw incomplete(error);
-    // A node of an earlier version lists without them.
-    if (!(options.lifetimes === true && error instanceof ClientError && error.field === 'lifetimes')) throw error;
-    await list(terminal, client, flags, { ...options, lifetimes: false });
+    throw rows > 0 ? incomplete(error) : error;
   }
 }
 

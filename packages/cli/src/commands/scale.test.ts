@@ -48,7 +48,7 @@ test('scale with keyspaces pins all surplus nodes first, then waits for as long 
   assert.deepEqual(asked.map(String), ['4,1', '5,1', '4,900']);
 });
 
-test('scale changes nothing without room for all surplus nodes, but goes on with --gone, and with older nodes', async (t) => {
+test('scale changes nothing without room for all surplus nodes, but goes on with --gone, and for a user who may not ask', async (t) => {
   const gone = { isConnected: false };
   const { scale, asked, cluster } = await fivePods(t, { 3: gone, 4: gone });
   cluster.roomWithout = async (...ids: unknown[]) => ({ hasRoom: false, summary: `no room for ${ids}`, notes: [] });
@@ -58,7 +58,7 @@ test('scale changes nothing without room for all surplus nodes, but goes on with
     err,
     'kvorum: nothing was changed, because no room for 4,5. Keep more pods, or first give them more room\n',
   );
-  cluster.roomWithout = () => Promise.reject(new KvorumError('ROUTE_NOT_FOUND', 'no such route'));
+  cluster.roomWithout = () => Promise.reject(new KvorumError('PERMISSION_DENIED', 'denied'));
   assert.equal((await scale('3')).code, 0);
   cluster.roomWithout = () => assert.fail();
   assert.equal((await scale('3', '--gone')).code, 0);

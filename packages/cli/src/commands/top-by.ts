@@ -4,7 +4,6 @@ import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
 import { askCluster } from '../client/cluster.js';
 import type { ShownAnswer } from '../client/json-answer.js';
-import { CommandError } from '../command-error.js';
 import { formatTable } from '../output.js';
 import { showBytes } from '../progress.js';
 import type { Terminal } from '../terminal.js';
@@ -37,15 +36,8 @@ const tables = {
   },
 };
 
-export async function fetchLoad(terminal: Terminal, flags: ClientFlags, by: LoadTable): Promise<ShownAnswer<Report>> {
-  try {
-    return await askCluster(terminal, flags, 'GET', `/cluster/load?by=${by}`, report);
-  } catch (cause) {
-    if (!(cause instanceof CommandError) || cause.code !== 'ROUTE_NOT_FOUND') throw cause;
-    const message = 'this endpoint does not count the load: it runs kvorum 0.4.0 or older, or it is the ops port';
-    const hint = 'Give the client port of an upgraded node with --endpoint.';
-    throw new CommandError('failed', message, { code: cause.code, hint, cause });
-  }
+export function fetchLoad(terminal: Terminal, flags: ClientFlags, by: LoadTable): Promise<ShownAnswer<Report>> {
+  return askCluster(terminal, flags, 'GET', `/cluster/load?by=${by}`, report);
 }
 
 /** Names come last, so that a long one does not push the figures out of view. */

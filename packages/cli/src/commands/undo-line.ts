@@ -19,9 +19,8 @@ import type { ClientFlags } from './client-flags.js';
 /** A person needs about this long to notice a mistake. */
 const SHORT_HISTORY_MS = 10 * 60_000;
 const ASK_MS = 3_000;
-/** Nodes up to 0.3.0 do not say. */
 const outlook = z.object({
-  history: z.object({ keepMs: z.number().optional(), risk: z.string().optional() }).optional(),
+  history: z.object({ keepMs: z.number().optional(), risk: z.string().optional() }),
 });
 const risks: Readonly<Record<string, string>> = {
   cache: 'a cache keeps little history',
@@ -85,7 +84,7 @@ export async function undoWarning(terminal: Terminal, flags: ClientFlags, prefix
   try {
     const request = { method: 'GET', target: `/position?prefix=${encodeURIComponent(prefix)}` } as const;
     const { shown } = await askKeys(terminal, { ...flags, timeout: ASK_MS }, request, outlook);
-    const { keepMs = Number.POSITIVE_INFINITY, risk } = shown.history ?? {};
+    const { keepMs = Number.POSITIVE_INFINITY, risk } = shown.history;
     if (risk !== undefined) return [`warning: this line may stop working within seconds: ${risks[risk] ?? risk}`];
     return keepMs < SHORT_HISTORY_MS
       ? [`warning: this line works for only ${keepMs / 1000} s, by the setting history`]

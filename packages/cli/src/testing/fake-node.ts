@@ -102,6 +102,10 @@ class FakeNode implements NodeHandle {
     const indexes = { commitIndex: 5, appliedIndex: 5, revision: 0, keys: 0 };
     return {
       nodeId: this.#options.nodeId,
+      version: '',
+      clusterId: '',
+      storage: 'memory',
+      uptimeMs: 0,
       state: 'running',
       isReady: true,
       warnings: [],

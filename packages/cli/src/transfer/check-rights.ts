@@ -4,24 +4,12 @@ import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import { bytesOfField } from '../bytes-text.js';
 import type { ConnectionFlags } from '../client/connection.js';
 import { askRights, seenRole } from '../client/rights.js';
-import { CommandError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 
 /** The keys at which the user's grants begin and end, sorted. */
 export async function fetchBorders(terminal: Terminal, flags: ConnectionFlags): Promise<readonly Uint8Array[]> {
-  try {
-    const { shown } = await askRights(
-      terminal,
-      flags,
-      { method: 'GET', path: ['me'] },
-      seenRole.pick({ grants: true }),
-    );
-    return shown.grants.flatMap(bordersOf).sort((a, b) => Buffer.compare(a, b));
-  } catch (error) {
-    // A version without rights.
-    if (error instanceof CommandError && error.code === 'ROUTE_NOT_FOUND') return [];
-    throw error;
-  }
+  const { shown } = await askRights(terminal, flags, { method: 'GET', path: ['me'] }, seenRole.pick({ grants: true }));
+  return shown.grants.flatMap(bordersOf).sort((a, b) => Buffer.compare(a, b));
 }
 
 /** All keys between two borders have the same rights, so the cluster is asked about one of them. */

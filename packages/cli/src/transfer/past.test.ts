@@ -30,15 +30,13 @@ test('--at takes a revision, a cursor, an age or a time', () => {
   assert.throws(() => readPast('2030-02-02T10:00Z', now), /in the future/);
 });
 
-/** `answer` gets the age that was asked for, and gives the fields of the answer; undefined for an old node. */
-async function nodeThat(t: TestContext, answer: (ageMs: number) => object | undefined) {
+/** `answer` gets the age that was asked for, and gives the fields of the answer. */
+async function nodeThat(t: TestContext, answer: (ageMs: number) => object) {
   const server = createServer(({ url = '' }, response) => {
     const fields = answer(Number(/age=(\d+)ms/.exec(url)?.[1]));
-    if (fields === undefined) response.writeHead(404).end('{"error":{"code":"ROUTE_NOT_FOUND","message":""}}');
-    else
-      response.end(
-        JSON.stringify({ isCompacted: false, uptimeMs: 10 * MINUTE_MS, now: new Date().toISOString(), ...fields }),
-      );
+    response.end(
+      JSON.stringify({ isCompacted: false, uptimeMs: 10 * MINUTE_MS, now: new Date().toISOString(), ...fields }),
+    );
   }).listen(0, '127.0.0.1');
   t.after(() => server.close());
   await once(server, 'listening');
@@ -102,10 +100,8 @@ test('the time that a request takes does not make the state later', async (t) =>
   assert.ok(Number((await find(MINUTE_MS)).revision) <= 2e12 - MINUTE_MS);
 });
 
-test('compacted history and an old node get a way out', async (t) => {
+test('compacted history gets a way out', async (t) => {
   const compacted = await nodeThat(t, () => ({ isCompacted: true, after: { cursor: 'c', ageMs: 5 } }));
   const advice = /oldest known.*--at c\n.*kvorum import FILE.backup --only 'a'\\''b' --skip-existing/;
   await assert.rejects(compacted(MINUTE_MS), failsWith('COMPACTED', advice));
-  const old = await nodeThat(t, () => undefined);
-  await assert.rejects(old(MINUTE_MS), failsWith('ROUTE_NOT_FOUND', /older version.*\n.*a revision or a cursor/));
 });

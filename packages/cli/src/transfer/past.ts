@@ -132,7 +132,7 @@ async function askBefore(terminal: Terminal, flags: ClientFlags, prefix: string,
   for (let [tries, leadMs] = [1, LEAD_MS]; tries <= TRIES_MAX; tries += 1) {
     const askedMs = Date.now();
     const target = `/position?prefix=${encodeURIComponent(prefix)}&age=${Math.max(0, askedMs - timeMs) + leadMs}ms`;
-    const { shown: answer } = await askKeys(terminal, flags, { method: 'GET', target }, positions).catch(refuseOldNode);
+    const { shown: answer } = await askKeys(terminal, flags, { method: 'GET', target }, positions);
     const tookMs = Date.now() - askedMs;
     const isBeforeStart = askedMs - timeMs > answer.uptimeMs;
     const clocksApartMs = isAge && !isBeforeStart ? 0 : Date.parse(answer.now) - askedMs;
@@ -142,14 +142,6 @@ async function askBefore(terminal: Terminal, flags: ClientFlags, prefix: string,
   }
   const hint = 'Try again. To see the state of the cluster: kvorum health';
   throw new CommandError('unavailable', 'the cluster answers too slowly to find that time', { code: 'TIMEOUT', hint });
-}
-
-function refuseOldNode(error: unknown): never {
-  if (!(error instanceof CommandError) || error.code !== 'ROUTE_NOT_FOUND') throw error;
-  throw new CommandError('failed', 'the node runs an older version of kvorum, which knows no times of revisions', {
-    code: error.code,
-    hint: 'Give --at a revision or a cursor, or upgrade the nodes.',
-  });
 }
 
 /** Nodes explain a position that cannot be read in the terms of their API. Other errors stay as they are. */
