@@ -214,9 +214,7 @@ export class Claimer {
     const { key, value } = hold.record(outcome);
     if (hold.isLost) return false;
     hold.hasRecord = true;
-    const txn = this.#txn().if(keys.mark, 'value', '=', claim.token).set(key, value);
-    // Below feature level 6, only a transaction that writes a key with a lease works in a full keyspace.
-    return (await txn.set(claim.key, claim.names.join('/'), { lease: claim.shared.lease }).commit()).succeeded;
+    return (await this.#txn().if(keys.mark, 'value', '=', claim.token).set(key, value).commit()).succeeded;
   }
 
   /** Waits for a moment first, so that a loop that takes its next job at once keeps the lease. */
