@@ -72,7 +72,7 @@ export function Charts(): JSX.Element {
   if (nodes.every(({ samples }) => samples.length < 2))
     return <p>{problem ?? 'The first data appears within 30 seconds.'}</p>;
   const marks = marksOf(nodes);
-  // In-memory nodes and older versions report no disk use; an empty chart would look like an empty disk.
+  // In-memory nodes report no disk use; an empty chart would look like an empty disk.
   const reported = rows.filter(({ name }) => nodes.some(({ samples }) => samples.some((sample) => name in sample)));
   return (
     <>

@@ -183,7 +183,7 @@ class Scaler {
 
   /** A new number is fixed during `work`, because `auto` would raise it again while the surplus nodes can vote. */
   async #withVoters(cluster: SeenCluster, voters: number, work: () => Promise<void>): Promise<void> {
-    // Only the last step turns `auto` on: the first may run before an upgrade, against nodes that do not know it.
+    // Only the last step turns `auto` on: the first runs before Helm has changed the pods.
     const wantsAuto = this.#wantsAuto(cluster) && (cluster.hasAutoVoters === true || this.#flags.gone === true);
     const isChanged = voters !== cluster.wantedVoters || wantsAuto !== (cluster.hasAutoVoters === true);
     if (isChanged) await this.#change('wanted-voters', { voters });

@@ -54,7 +54,6 @@ export function checkCursor(
     throw invalidArgument('cursor', `cursor is ${given}; allowed: the result of list.cursor(), or a batch's cursor`);
   }
   if (revision !== 0) throw invalidArgument('cursor', `cursor and ${revisionName} cannot be combined`);
-  // Older servers would ignore the cursor.
   if (keyspace === 'default')
     throw invalidArgument('cursor', `only sharded keyspaces have cursors; use ${revisionName}`);
 }

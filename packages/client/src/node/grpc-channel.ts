@@ -28,7 +28,7 @@ export interface GrpcConnectionsOptions {
 /** The limit for one response: enough for an event with two of the largest values, or a full batch. */
 const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Watches and lists on one connection. Older servers allow 256 open calls, and other calls need room. */
+/** Watches and lists on one connection. A proxy may allow only a few more open calls, and other calls need room. */
 const STREAMS_PER_CONNECTION_MAX = 100;
 
 /** Servers allow 10,000 watches of shards on one connection, so a watch of more shards counts as several streams. */

@@ -1,16 +1,16 @@
 /**
  * The keys of a lock or an election, and how a candidate finds the one before it without listing them all.
  *
- * Each candidate has a key `locks/NAME/ID`, and the one with the lowest create revision is the owner. Earlier clients
- * know only this rule, so it must stay. The candidates of one client share a lease, and each such lease has one entry in
- * an index, whose value is the ID of its first candidate:
+ * Each candidate has a key `locks/NAME/ID`, and the one with the lowest create revision is the owner. Stored keys
+ * and clients of 0.6.0 follow this rule, so it must stay. The candidates of one client share a lease, and each such lease
+ * has one entry in an index, whose value is the ID of its first candidate:
  *
  * - `lock-order/NAME/new/ID` is written together with the candidate's key, when its revision is not known yet.
  * - `lock-order/NAME/at/PLACE` replaces it if the candidate has to wait. Places count down as revisions go up, so the
  *   next key in the index is the candidate before.
  *
- * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. The IDs of
- * earlier clients, which write no entry, sort before {@link INDEXED}: those keys are listed.
+ * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. Stored data of early
+ * versions can have candidates without an entry. Their IDs sort before {@link INDEXED}, and those keys are listed.
  *
  * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */

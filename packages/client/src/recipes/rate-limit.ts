@@ -1,13 +1,13 @@
 /**
  * A rate limit that all programs of a cluster share: a counter that expires at the end of its window.
  *
- * The counter of the first period under a name is `limits/NAME`, which earlier clients use for any period. The key
- * `limit-periods/first/NAME` says which period that is, and every other period counts in `limit-periods/MS/NAME`.
+ * The counter of the first period under a name is `limits/NAME`, which is where early versions stored every period.
+ * The key `limit-periods/first/NAME` says which period that is, and every other period counts in `limit-periods/MS/NAME`.
  *
  * Programs must agree on the counter of a period. If it has both a counter of its own and the reservation of
  * `limits/NAME`, the older one holds. So a call that may have created either of them looks again.
  *
- * A sharded keyspace has no earlier clients, so every period has its own counter. One key needs no tag.
+ * A sharded keyspace never had that layout, so every period has its own counter. One key needs no tag.
  */
 import { rateLimitKeys } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -170,7 +170,7 @@ async function readWindow(deps: RecipeDeps, limit: Limit, firstCount?: number): 
     if (isOwnOnly) return windowOf(ownKey, await kv.get(ownKey, call()));
     const [first, own, period] = await Promise.all([firstKey, ownKey, periodKey].map((key) => kv.get(key, call())));
     const firstMs = first === undefined ? perMs : (first.ttlMs ?? Number.POSITIVE_INFINITY);
-    // Earlier clients don't write their period, but a counter that has more time left than this one is not its own.
+    // A counter that an early version stored has no period. If it has more time left than this one, it is not its own.
     const isTaken = firstMs > perMs + TTL_SLACK_MS || (period !== undefined && period.text() !== `${perMs}`);
     const isOwnOlder = own !== undefined && (period === undefined || own.createRevision < period.createRevision);
     if (isTaken || isOwnOlder) return windowOf(ownKey, own);

@@ -7,7 +7,7 @@ import { ClientError, type ClientErrorDetails } from '../base/errors.js';
 
 /** Compare by identity: a client gets a new object when it moves to another history. */
 export interface History {
-  /** 0 until a server has sent one. Servers below feature level 4 have none, so the first id is no change. */
+  /** 0 until a server has sent one. The first id is no change: data of an early version gets its id only after the upgrade. */
   id: number;
 }
 

@@ -58,7 +58,7 @@ interface End extends Omit<Position, 'index'> {
   readonly prefix: string;
 }
 
-/** Workers of earlier versions don't delete `order` keys. A clock that is behind by less has caught up by then. */
+/** Removes the `order` keys that nobody has deleted. A clock that is behind by less has caught up by then. */
 const ORDER_TTL_MS = 86_400_000;
 /** Such a job fits into a request with any keys, so they need not be measured. */
 const SMALL_JOB_BYTES = requestBytesMax - 10 * keyBytesMax;
@@ -193,7 +193,7 @@ export class Adder {
   /** False if nothing was added. */
   async #addByGuess(priority: number, calls: readonly AddCall[], deadline: Deadline): Promise<boolean> {
     const [deps, last] = [this.#deps, this.#lastWrite];
-    // A revision of another history may be too high, so that later jobs would come first. Old servers have no id.
+    // A revision of another history may be too high, so that later jobs would come first. An id of 0 is not known yet.
     if (last === undefined || last.history.id === 0) return false;
     const prefix = await queuePrefix(deps, this.#name, deadline);
     if (last.history !== deps.history()) return false;

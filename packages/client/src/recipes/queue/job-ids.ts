@@ -132,7 +132,7 @@ async function readOwnJob(call: QueueCall<ProducerDeps>, id: string, readsOld: b
   // A job with a generated id has no pointer.
   const found = pointer ?? (await deps.kv.getMany([keys.job, keys.dead], deadline.step())).find(Boolean);
   if (found === undefined) return { revision, isUsed: false };
-  // A worker of an earlier version leaves the pointer behind.
+  // Stored data of early versions has pointers whose job is gone.
   const wanted = [keys.job, keys.dead, ...(readsOld ? [keys.mark, keys.tries] : [])];
   const [job, dead, mark, tries] = await deps.kv.getMany(wanted, { revision: found.revision, ...deadline.step() });
   const isUsed = (job ?? dead) !== undefined;

@@ -24,7 +24,7 @@ export interface JobKeys {
   readonly uncounted: string;
   /** Holds the job's {@link OwnOptions} as JSON, if it has any. It stays beside a dead letter. */
   readonly options: string;
-  /** Holds the dead letter: `{ value, error, time, stack }` as JSON. Earlier clients write no time or stack. */
+  /** Holds the dead letter: `{ value, error, time, stack }` as JSON. Letters that early versions stored have no time or stack. */
   readonly dead: string;
   /** Exists beside a dead letter that has no room for the value. The value then stays in `job`, marked for ever. */
   readonly oversized: string;
@@ -98,7 +98,7 @@ export interface Position {
   readonly index: number;
 }
 
-/** Earlier clients begin their names with the same digits, so their jobs and ours are in one order. */
+/** The names that early versions stored begin with the same digits, so old and new jobs are in one order. */
 const TIME_DIGITS = 9;
 const TIME_MS_MAX = 36 ** TIME_DIGITS - 1;
 const REVISION_DIGITS = 9;
@@ -109,9 +109,9 @@ export const POSITION_DIGITS = 31;
 /** Chances that differ by this much have different digits. */
 export const CHANCE_STEP = 2 / 36 ** CHANCE_DIGITS;
 export const PRIORITY_MAX = 9;
-/** Five years. A priority is only an earlier time in the name, so workers of all versions obey it. */
+/** Five years. A priority is only an earlier time in the name, so a claim needs to know nothing of it. */
 export const PRIORITY_MS = 5 * 365 * 86_400_000;
-/** No escaped id begins like these. They share the folder `ids`, because a role may have a grant for each released folder. */
+/** No escaped id begins like these. They share the folder `ids`, because a stored role may have one grant for each folder. */
 const LINK = '%L';
 const CHAIN = '%C';
 const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+))?$/s;
@@ -156,7 +156,7 @@ export function nameAt({ timeMs, revision, chance, index }: Position, id: string
 }
 
 /**
- * A name as short as those of earlier clients, for a job that has no room for another. It comes after all names from
+ * A name of 17 characters, for a job that has no room for another. It comes after all names from
  * {@link nameAt} with the same time.
  */
 export function shortNameAt({ timeMs, chance }: Pick<Position, 'timeMs' | 'chance'>): string {
@@ -203,8 +203,8 @@ export function ownOptionsOf(options: KeyValue | undefined): OwnOptions {
 }
 
 /**
- * `uncounted` holds `{ count, ended, failed, spared }` as JSON. Some earlier clients write only the first two, and others
- * leave the key behind when they delete `tries`.
+ * `uncounted` holds `{ count, ended, failed, spared }` as JSON. In the stored data of early versions, it can have only
+ * the first two, or be left over from before `tries` was deleted.
  */
 export function triesOf(tries: KeyValue | undefined, uncounted: KeyValue | undefined): Tries {
   const row = tries && uncounted && uncounted.modRevision >= tries.createRevision ? uncounted : undefined;

@@ -89,7 +89,7 @@ export class Job<T = unknown> {
   progress<Result extends void | object = Promise<void>>(value: unknown): Promise<void> & Result;
   /** Lets a mock of this method return a promise or nothing. Calls use the first signature. */
   // A mock's parameter gets its type only if both signatures have the same type parameter.
-  // oxlint-disable-next-line typescript/no-explicit-any -- 0.4.0 declared `void` and 0.5.0 a promise; only `any` is both
+  // oxlint-disable-next-line typescript/no-explicit-any -- a mock may return `void` or a promise; only `any` is both
   progress<_Result extends void | object = Promise<void>>(value: unknown): any;
   progress(value: unknown): Promise<void> {
     const { deps, hold, report } = this.#parts;
@@ -167,7 +167,7 @@ export class Job<T = unknown> {
 export function finishing({ hold, keeps }: JobParts<unknown>, result?: Change['result']): Change {
   const { keys, own, hasRecord } = hold;
   const deletes = [keys.pointer, own === null ? undefined : keys.options, hasRecord ? keys.uncounted : undefined];
-  // A producer of an earlier version leaves the result of the last job with this id.
+  // The last job with this id may have left its result: beside a job that fills a request, or in old stored data.
   if (keeps && result === undefined) deletes.push(keys.result);
   return { deletes, deletesJob: true, isSuccess: true, result };
 }

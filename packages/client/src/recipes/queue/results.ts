@@ -187,7 +187,7 @@ async function lookAt(
     get(withProgress ? undefined : resultOf(prefix, id)),
     get(withProgress ? keys?.progress : undefined),
   ]);
-  // A producer of an earlier version leaves the result of the last job with this id.
+  // The last job with this id may have left its result: beside a job that fills a request, or in old stored data.
   const isOld = result !== undefined && result.modRevision <= (last?.revision ?? 0);
   return { revision, keys, job, dead, progress, result: isOld ? undefined : result };
 }

@@ -9,7 +9,7 @@ export interface Letter {
   /** The job. Undefined if it is too large for the letter, and has stayed in its own key. */
   readonly json: string | undefined;
   readonly error: string;
-  /** Earlier clients store no time. */
+  /** Missing in letters that early versions stored. */
   readonly failedAtMs: number | undefined;
   readonly stack: string | undefined;
 }
