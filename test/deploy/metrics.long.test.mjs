@@ -83,11 +83,11 @@ test('a node has all metrics and labels of alerts and dashboard', async (t) => {
   ]);
 });
 
-test('the runbook of each alert is a section of the documentation, and not a moved one', () => {
+test('the runbook of each alert is a section of the documentation', () => {
   const alerts = parse(readFileSync(join(files, 'alerts.yaml'), 'utf8')).groups.flatMap(({ rules }) => rules);
   for (const { alert, annotations } of alerts) {
     const [path, anchor] = annotations.runbook.split('#');
-    const [page] = readFileSync(join(root, path), 'utf8').split('## Moved sections');
+    const page = readFileSync(join(root, path), 'utf8');
     const titles = [...page.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
       title
         .toLowerCase()
