@@ -40,7 +40,7 @@ export class KeyspaceParts {
   readonly dispatcher: Dispatcher;
   readonly openLists: OpenLists;
   readonly watches: Watches;
-  readonly turns: KeyedMutex;
+  readonly updateMutex: KeyedMutex;
   /** For calls that only the client's close ends. */
   readonly verbs: VerbDeps;
 
@@ -55,7 +55,7 @@ export class KeyspaceParts {
     this.dispatcher = dispatcher;
     this.openLists = new OpenLists(deps.clock, servers, options.maxBatchesInFlight);
     this.watches = new Watches(upkeep, servers, options);
-    this.turns = new KeyedMutex(deps.clock);
+    this.updateMutex = new KeyedMutex(deps.clock);
     // The first level that a server reports comes with the history id. A write without that id could reach a later
     // keyspace of the same name.
     const untilKnown: VerbDeps['untilKnown'] = (limitMs, signal, level = servers.isNamed ? 1 : 0) => {

@@ -73,7 +73,7 @@ export class KvView extends KeyCalls implements Kv {
       strictJson: verbs.strictJson,
       spans: verbs.spans,
     };
-    this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.turns, history);
+    this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.updateMutex, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
     const historyEnded: RecipeDeps['historyEnded'] = (consequence) => parts.servers.historyEnded(consequence);
     const { clock, random } = deps;

@@ -8,7 +8,7 @@ const CALLERS = 100;
 /** A burst of updates of one number. Resolves with the number of attempts. */
 async function attemptsOf(msOf: (caller: number) => number): Promise<number> {
   const clock = new VirtualClock();
-  const turns = new KeyedMutex(clock);
+  const mutex = new KeyedMutex(clock);
   let [value, attempts] = [0, 0];
   const update = async (caller: number): Promise<true | undefined> => {
     const read = value;
@@ -19,7 +19,7 @@ async function attemptsOf(msOf: (caller: number) => number): Promise<number> {
     return true;
   };
   await clock.until(
-    Promise.all(Array.from({ length: CALLERS }, (_, at) => turns.take('n', () => update(at), undefined))),
+    Promise.all(Array.from({ length: CALLERS }, (_, at) => mutex.take('n', () => update(at), undefined))),
   );
   assert.deepEqual([value, clock.timers], [CALLERS, 0]);
   return attempts;
@@ -36,12 +36,12 @@ test('attempts that take longer than a second cost each caller at most one or tw
 
 test('in an outage, callers time out together; one that never ends blocks nobody', async () => {
   const clock = new VirtualClock();
-  const turns = new KeyedMutex(clock);
+  const mutex = new KeyedMutex(clock);
   const timeOut = (): Promise<never> =>
     new Promise((_, reject) => clock.schedule(10_000, () => reject(new Error('no'))));
-  await clock.until(Promise.allSettled(Array.from({ length: CALLERS }, () => turns.take('a', timeOut, undefined))));
+  await clock.until(Promise.allSettled(Array.from({ length: CALLERS }, () => mutex.take('a', timeOut, undefined))));
   assert.equal(clock.nowMs(), 11_000);
-  void turns.take('b', () => new Promise(() => undefined), undefined);
-  for (const _ of [1, 2]) assert.equal(await clock.until(turns.take('b', async () => 'done', undefined)), 'done');
+  void mutex.take('b', () => new Promise(() => undefined), undefined);
+  for (const _ of [1, 2]) assert.equal(await clock.until(mutex.take('b', async () => 'done', undefined)), 'done');
   assert.equal(clock.nowMs(), 12_000);
 });

@@ -143,9 +143,9 @@ async function* withRetries<Part>(
   const ends = [list.closer.onClose(() => ended.abort())];
   if (signal !== undefined) ends.push(list.aborts.listen(signal, () => ended.abort(signal.reason)));
   const { clock } = list.deps;
-  const place = list.openLists.enter(listing, laneOf(listing.read));
+  const ticket = list.openLists.enter(listing, laneOf(listing.read));
   try {
-    if (place.turn !== undefined) await waitInLine(list, listing, place);
+    if (ticket.turn !== undefined) await waitInLine(list, listing, ticket);
     while (listing.limit === 0 || listing.rows < listing.limit) {
       if (listing.signal.aborted) throw cancelled(list, listing);
       const lane = hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read);
@@ -155,11 +155,11 @@ async function* withRetries<Part>(
       listing.history = list.servers.history;
       try {
         for await (const part of attempt(list, listing, endpoint)) {
-          list.openLists.answered(place);
+          list.openLists.answered(ticket);
           yield part;
           listing.untilMs = clock.nowMs() + listing.timeoutMs;
         }
-        list.openLists.answered(place);
+        list.openLists.answered(ticket);
         endpoint.succeeded();
         return undefined;
       } catch (cause) {
@@ -168,18 +168,18 @@ async function* withRetries<Part>(
     }
     return undefined;
   } finally {
-    list.openLists.leave(place);
+    list.openLists.leave(ticket);
     for (const end of ends) end();
   }
 }
 
 /** The wait counts towards the time for the first row. */
-async function waitInLine(list: ListDeps, listing: Listing, place: ListTicket): Promise<void> {
+async function waitInLine(list: ListDeps, listing: Listing, ticket: ListTicket): Promise<void> {
   const { clock } = list.deps;
-  const leave = (): void => list.openLists.leave(place);
+  const leave = (): void => list.openLists.leave(ticket);
   const timer = clock.schedule(listing.untilMs - clock.nowMs(), leave);
   const stopListening = list.aborts.listen(listing.signal, leave);
-  const hasTurn = await place.turn?.promise;
+  const hasTurn = await ticket.turn?.promise;
   timer.cancel();
   stopListening();
   if (listing.signal.aborted) throw cancelled(list, listing);

@@ -64,35 +64,35 @@ export class OpenLists {
   }
 
   enter(list: WantedList, lane: LaneIndex): ListTicket {
-    const place: ListTicket = { list, lane, line: this.#lineOf(list, lane), openSinceMs: 0, turn: undefined };
-    this.#join(place);
-    return place;
+    const ticket: ListTicket = { list, lane, line: this.#lineOf(list, lane), openSinceMs: 0, turn: undefined };
+    this.#join(ticket);
+    return ticket;
   }
 
   /** Its first row has come, or its end. Idempotent. */
-  answered(place: ListTicket): void {
-    const { line, openSinceMs } = place;
-    if (!line.open.has(place)) return;
+  answered(ticket: ListTicket): void {
+    const { line, openSinceMs } = ticket;
+    if (!line.open.has(ticket)) return;
     const tookMs = this.#clock.nowMs() - openSinceMs;
-    line.quickestMs = place.isAlone === true ? tookMs : Math.min(line.quickestMs ?? tookMs, tookMs);
-    this.leave(place);
+    line.quickestMs = ticket.isAlone === true ? tookMs : Math.min(line.quickestMs ?? tookMs, tookMs);
+    this.leave(ticket);
   }
 
   /** Idempotent. */
-  leave(place: ListTicket): void {
-    const { open, waiting, late } = place.line;
-    if (waiting.delete(place) || late.delete(place)) place.turn?.resolve(false);
-    if (!open.delete(place)) return;
+  leave(ticket: ListTicket): void {
+    const { open, waiting, late } = ticket.line;
+    if (waiting.delete(ticket) || late.delete(ticket)) ticket.turn?.resolve(false);
+    if (!open.delete(ticket)) return;
     const nowMs = this.#clock.nowMs();
     for (let first = waiting.first; first !== undefined; first = waiting.first) {
       if (hasTimeForAnother(first.list.untilMs - nowMs, first.list.timeoutMs)) break;
       waiting.delete(first);
       late.add(first);
     }
-    while (this.#hasRoom(place.line)) {
+    while (this.#hasRoom(ticket.line)) {
       const next = waiting.first ?? late.first;
       if (next === undefined) return;
-      this.#move(next, place.line);
+      this.#move(next, ticket.line);
     }
   }
 
@@ -100,24 +100,24 @@ export class OpenLists {
     return open.size < this.#openMax * Math.min(Math.max(1, quickestMs / NEAR_MS), FACTOR_MAX);
   }
 
-  #join(place: ListTicket): void {
-    const { open, waiting } = place.line;
-    if (this.#hasRoom(place.line)) {
-      place.isAlone = open.size === 0;
-      open.add(place);
-      place.openSinceMs = this.#clock.nowMs();
-      place.turn?.resolve(true);
+  #join(ticket: ListTicket): void {
+    const { open, waiting } = ticket.line;
+    if (this.#hasRoom(ticket.line)) {
+      ticket.isAlone = open.size === 0;
+      open.add(ticket);
+      ticket.openSinceMs = this.#clock.nowMs();
+      ticket.turn?.resolve(true);
     } else {
-      waiting.add(place);
-      place.turn ??= new Deferred();
+      waiting.add(ticket);
+      ticket.turn ??= new Deferred();
     }
   }
 
-  #move(place: ListTicket, line: Line): void {
-    place.line.waiting.delete(place);
-    place.line.late.delete(place);
-    place.line = line;
-    this.#join(place);
+  #move(ticket: ListTicket, line: Line): void {
+    ticket.line.waiting.delete(ticket);
+    ticket.line.late.delete(ticket);
+    ticket.line = line;
+    this.#join(ticket);
   }
 
   #lineOf(list: WantedList, lane: LaneIndex): Line {
@@ -131,7 +131,7 @@ export class OpenLists {
   /** For lists that began to wait before the shards were known. */
   #sortByShard(): void {
     for (const { waiting, late } of this.#lines.get(this.#servers)?.values() ?? [])
-      for (const place of [...late.toArray(), ...waiting.toArray()])
-        this.#move(place, this.#lineOf(place.list, place.lane));
+      for (const ticket of [...late.toArray(), ...waiting.toArray()])
+        this.#move(ticket, this.#lineOf(ticket.list, ticket.lane));
   }
 }

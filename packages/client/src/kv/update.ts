@@ -25,13 +25,13 @@ const ATTEMPTS_MAX = 1_000;
 export class Updates {
   readonly #client: UpdateDeps;
   /** Updates of the same stored key by this client run one after the other, whatever their prefix. */
-  readonly #turns: KeyedMutex;
+  readonly #mutex: KeyedMutex;
   readonly #history: () => History;
 
-  constructor(client: UpdateDeps, turns: KeyedMutex, history: () => History) {
+  constructor(client: UpdateDeps, mutex: KeyedMutex, history: () => History) {
     this.#history = history;
     this.#client = client;
-    this.#turns = turns;
+    this.#mutex = mutex;
   }
 
   /** Reads the value, calls `change`, and writes the result. Starts over if the key was written in between. */
@@ -50,7 +50,7 @@ export class Updates {
       const message = `the key was written during each of ${ATTEMPTS_MAX} attempts, so this update wrote nothing; for a counter, use increment`;
       throw new ClientError('CONDITION_FAILED', message);
     };
-    return this.#turns.take(name, attempt, options.signal);
+    return this.#mutex.take(name, attempt, options.signal);
   }
 
   /** Resolves with undefined if the key was written in between. */

@@ -18,7 +18,7 @@ export class Candidate {
   /** Aborts when its ownership ends. */
   readonly ownership = new AbortController();
   /** Undefined until its key is written. */
-  place: Registration | undefined = undefined;
+  registration: Registration | undefined = undefined;
   /** Set when it leaves. Settles when its key is gone. */
   removal: Deferred<void> | undefined = undefined;
 

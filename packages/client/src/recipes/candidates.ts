@@ -145,7 +145,7 @@ export class Candidates {
    * can be written while it moves, in the same sync.
    */
   #isHandOver(): boolean {
-    return this.#line.size > 0 && this.#left.size === 1 && this.#left.first?.place?.id === this.#entry?.id;
+    return this.#line.size > 0 && this.#left.size === 1 && this.#left.first?.registration?.id === this.#entry?.id;
   }
 
   #hasWork(): boolean {
@@ -155,7 +155,7 @@ export class Candidates {
   #needsLook(): boolean {
     const { first } = this.#line;
     if (first === undefined) return false;
-    if (this.#late.size > 0 || this.#entry?.id !== first.place?.id) return true;
+    if (this.#late.size > 0 || this.#entry?.id !== first.registration?.id) return true;
     return first === this.#owner
       ? this.#watch === undefined && this.#line.size > 1
       : this.#watch === undefined || this.#entry?.isNew === true;
@@ -190,7 +190,7 @@ export class Candidates {
     this.#joining = new Set();
     if (look === undefined) return;
     this.#entry = entry;
-    first.place = look.own;
+    first.registration = look.own;
     if (!this.#arrived.delete(first)) return;
     this.#line.add(first);
     this.#follow(keys, first, look);
@@ -206,13 +206,13 @@ export class Candidates {
       const written = await this.#deps.kv
         .set(keys.keyOf(id), candidate.value, options)
         .catch((error: unknown) => this.#refuseValue(candidate, error));
-      candidate.place = written && { id, token: written.createRevision };
+      candidate.registration = written && { id, token: written.createRevision };
     };
     await Promise.all(joining.map(write));
     this.#closed.signal.throwIfAborted();
     this.#joining = new Set();
     // Retries can change the order.
-    joining.sort((a, b) => (a.place?.token ?? 0) - (b.place?.token ?? 0));
+    joining.sort((a, b) => (a.registration?.token ?? 0) - (b.registration?.token ?? 0));
     for (const candidate of joining) if (this.#arrived.delete(candidate)) this.#line.add(candidate);
   }
 
@@ -228,9 +228,9 @@ export class Candidates {
   async #deleteKeys(keys: OwnershipKeys): Promise<void> {
     const call = this.#call();
     const remove = async (candidate: Candidate): Promise<void> => {
-      const { place } = candidate;
-      if (place !== undefined && place.id === this.#entry?.id) return;
-      if (place !== undefined) await this.#deps.kv.delete(keys.keyOf(place.id), call);
+      const { registration } = candidate;
+      if (registration !== undefined && registration.id === this.#entry?.id) return;
+      if (registration !== undefined) await this.#deps.kv.delete(keys.keyOf(registration.id), call);
       this.#noteRemoved(candidate);
     };
     await Promise.all(this.#left.toArray(STEP_KEYS_MAX).map(remove));
@@ -241,15 +241,16 @@ export class Candidates {
   async #advance(keys: OwnershipKeys): Promise<void> {
     const old = this.#entry;
     const { first } = this.#line;
-    const place = first?.place;
+    const registration = first?.registration;
     if (old === undefined || (first !== undefined && !this.#needsLook())) return;
-    const entry = place && keys.entryAt(place);
-    const gone = this.#left.toArray(STEP_KEYS_MAX).find((left) => left.place?.id === old.id);
+    const entry = registration && keys.entryAt(registration);
+    const gone = this.#left.toArray(STEP_KEYS_MAX).find((left) => left.registration?.id === old.id);
     const isMoved = entry?.key !== old.key;
-    const deleted = isMoved ? [old.key, ...(old.id === place?.id ? [] : [keys.keyOf(old.id)])] : [];
+    const deleted = isMoved ? [old.key, ...(old.id === registration?.id ? [] : [keys.keyOf(old.id)])] : [];
     let look: Look | undefined;
-    if (place === undefined) await this.#deps.kv.txn().delete(old.key).delete(keys.keyOf(old.id)).commit(this.#call());
-    else look = await keys.look(place.id, place.token, isMoved ? { entry, deleted } : {}, this.#call());
+    if (registration === undefined)
+      await this.#deps.kv.txn().delete(old.key).delete(keys.keyOf(old.id)).commit(this.#call());
+    else look = await keys.look(registration.id, registration.token, isMoved ? { entry, deleted } : {}, this.#call());
     this.#closed.signal.throwIfAborted();
     this.#entry = entry;
     if (gone !== undefined) this.#noteRemoved(gone);
@@ -340,7 +341,7 @@ export class Candidates {
   #fail(error: unknown, waited: ReadonlySet<Candidate> | undefined): void {
     if (this.#closed.signal.aborted) return;
     for (const candidate of this.#close()) {
-      const isConcerned = candidate.place !== undefined || (waited?.has(candidate) ?? true);
+      const isConcerned = candidate.registration !== undefined || (waited?.has(candidate) ?? true);
       candidate.outcome.resolve(isConcerned ? { kind: 'failed', error } : { kind: 'lost' });
     }
     // Without space, the entry cannot be moved, but revoking works.

@@ -138,7 +138,7 @@ export async function acquire(deps: RecipeDeps, wanted: Wanted, options: Ownersh
       const { keyspace, spans } = deps;
       return { keyspace, spans, key, token: outcome.token, signal: candidate.ownership.signal, end };
     }
-    isPatient ||= candidate.place !== undefined;
+    isPatient ||= candidate.registration !== undefined;
     if (outcome.kind === 'lost') continue;
     const error = outcome.kind === 'failed' ? outcome.error : refusal(deps, prefix, what);
     const code = error instanceof ClientError ? error.code : '';

@@ -70,10 +70,10 @@ export class Line {
   /** Resolves when `ready` and those of all earlier calls have resolved. They must not reject. */
   after(ready: Promise<void> | undefined): Promise<void> {
     return new Promise((resolve) => {
-      const place = { isReady: false, resolve };
-      this.#waiting.add(place);
+      const waiter = { isReady: false, resolve };
+      this.#waiting.add(waiter);
       void Promise.resolve(ready).then(() => {
-        place.isReady = true;
+        waiter.isReady = true;
         for (const first of this.#waiting) {
           if (!first.isReady) break;
           this.#waiting.delete(first);

@@ -296,20 +296,20 @@ export class Claimer {
     claim.names = jobs.map(({ keys }) => keys.name);
     claim.open = jobs.length;
     const unread = options?.rows.length === 0 && !options.more ? null : undefined;
-    const read = async (keys: JobKeys, listed: KeyValue | undefined, place: number | undefined): Promise<Hold> => {
+    const read = async (keys: JobKeys, listed: KeyValue | undefined, index: number | undefined): Promise<Hold> => {
       const wanted = [keys.tries, keys.uncounted, keys.options, keys.link, ...(listed === undefined ? [keys.job] : [])];
       const [tries, uncounted, stored, link, row = listed] = await kv.getMany(wanted, { revision });
       if (row === undefined) throw new ClientError('INTERNAL', `job ${keys.id} was taken, but has no value`);
       const own = stored === undefined ? null : ownOptionsOf(stored);
       const take = tries?.version ?? 1;
-      const hold = new Hold({ keys, row, take, revision, claim, place, own }, triesOf(tries, uncounted), aborts);
+      const hold = new Hold({ keys, row, take, revision, claim, index, own }, triesOf(tries, uncounted), aborts);
       if (link !== undefined) hold.fate = await readFate(callFor(this.#deps, hold), keys);
       return hold;
     };
     const holds = jobs.map(({ keys, row, take }, at) => {
-      const place = areNeighbours ? at : undefined;
-      if (row === undefined || take !== 1) return read(keys, row, place);
-      return new Hold({ keys, row, take, revision, claim, place, own: unread }, firstTry, aborts);
+      const index = areNeighbours ? at : undefined;
+      if (row === undefined || take !== 1) return read(keys, row, index);
+      return new Hold({ keys, row, take, revision, claim, index, own: unread }, firstTry, aborts);
     });
     return holds.every((hold) => hold instanceof Hold) ? holds : Promise.all(holds.map(async (hold) => hold));
   }

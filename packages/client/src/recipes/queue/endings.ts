@@ -252,7 +252,7 @@ function runsOf(endings: readonly Ending[]): Ending[][] {
   for (const ending of endings) {
     const { hold, change } = ending;
     const run = runs.at(-1) ?? [];
-    const follows = last?.place !== undefined && last.claim === hold.claim && last.place + 1 === hold.place;
+    const follows = last?.index !== undefined && last.claim === hold.claim && last.index + 1 === hold.index;
     if (isDone(change) && follows) run.push(ending);
     else runs.push([ending]);
     last = isDone(change) ? hold : undefined;

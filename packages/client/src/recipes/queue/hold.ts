@@ -54,7 +54,7 @@ export interface Claim {
   open: number;
 }
 
-type HoldParts = Pick<Hold, 'keys' | 'row' | 'take' | 'revision' | 'claim' | 'place' | 'own'>;
+type HoldParts = Pick<Hold, 'keys' | 'row' | 'take' | 'revision' | 'claim' | 'index' | 'own'>;
 
 export class Hold {
   readonly keys: JobKeys;
@@ -72,7 +72,7 @@ export class Hold {
   readonly revision: number;
   readonly claim: Claim;
   /** Its position in the claim. Undefined if there were other keys between the claim's jobs. */
-  readonly place: number | undefined;
+  readonly index: number | undefined;
   /** Null if the job has none. Undefined if they were not read: a first attempt needs them only if it fails. */
   own: OwnOptions | null | undefined;
   /** Whether the job may have the key `uncounted`. */
@@ -107,7 +107,7 @@ export class Hold {
     this.revision = parts.revision;
     this.claim = parts.claim;
     if (this.hasCrashed) this.claim.crashed.push(this);
-    this.place = parts.place;
+    this.index = parts.index;
     this.own = parts.own;
     this.hasRecord = parts.take > 1;
     this.#aborts = aborts;

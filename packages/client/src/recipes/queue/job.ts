@@ -25,7 +25,7 @@ export interface RetryOptions extends CallOptions {
 
 export interface JobParts<T> {
   readonly deps: RecipeDeps;
-  readonly holder: Claimer;
+  readonly claimer: Claimer;
   readonly hold: Hold;
   readonly value: T;
   /** False if the stored value is not JSON. `value` is then its text. */
@@ -142,7 +142,7 @@ export class Job<T = unknown> {
   }
 
   #end(change: Parameters<Claimer['end']>[1], options: CallOptions): Promise<void> {
-    const { deps, holder, hold } = this.#parts;
+    const { deps, claimer, hold } = this.#parts;
     if (hold.overdue !== undefined) {
       throw new ClientError('CONDITION_FAILED', `this attempt has already failed: ${hold.overdue.message}`);
     }
@@ -153,7 +153,7 @@ export class Job<T = unknown> {
       const giveUp = (): void => reject(deadline.error(true));
       const timer = leftMs === undefined ? undefined : deps.clock.schedule(leftMs, giveUp);
       const stopListening = signal && deps.aborts.listen(signal, giveUp);
-      void holder
+      void claimer
         .end(hold, change)
         .then(resolve, reject)
         .finally(() => {
@@ -196,8 +196,8 @@ export async function failing(
   error: unknown,
   delayOf: (backoffMs?: number) => number,
 ): Promise<Change> {
-  const { holder, hold, attemptsMax } = parts;
-  const own = await holder.ownOptions(hold);
+  const { claimer, hold, attemptsMax } = parts;
+  const own = await claimer.ownOptions(hold);
   const delayMs = delayOf(own.backoff);
   if (hold.attempt >= (own.attempts ?? attemptsMax)) return burying(parts, reasonOf(error), stackOf(error));
   const note = delayMs === 0 || error === NO_REASON ? '' : `{${failureFields(parts, reasonOf(error))}}`;

@@ -76,7 +76,7 @@ const EMPTY_CLAIMS_MAX = 8;
 const passingCodes: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'OUT_OF_BOUNDS']);
 
 export class Taker {
-  readonly holder: Claimer;
+  readonly claimer: Claimer;
   readonly #deps: RecipeDeps;
   readonly #name: string;
   readonly #rate: RateCounter | undefined;
@@ -116,7 +116,7 @@ export class Taker {
     this.#rate = rate && new RateCounter(deps, rate);
     this.#size = new ClaimSize(rate !== undefined);
     this.#prefix = recipePrefix('queue', name);
-    this.holder = new Claimer(deps, timeoutMs, {
+    this.claimer = new Claimer(deps, timeoutMs, {
       isRunning: () => this.#isRunning,
       isClaiming: () => this.#isClaiming,
       hasWaiters: () => this.#waiters.size > 0,
@@ -252,7 +252,7 @@ export class Taker {
       }
     }
     this.#isRunning = false;
-    this.holder.revokeIfUnused();
+    this.claimer.revokeIfUnused();
   }
 
   async #round(history: History): Promise<void> {
@@ -276,7 +276,7 @@ export class Taker {
     // After a wait, there are usually few jobs, so a second claim would be empty.
     const expectsFew = isClaiming && this.#shortage !== undefined;
     this.#shortage = mayHaveJobs ? undefined : { holds: [] };
-    if (mayHaveJobs && isFull) await this.#send(await this.holder.lease(prefix), 1)?.done;
+    if (mayHaveJobs && isFull) await this.#send(await this.claimer.lease(prefix), 1)?.done;
     else if (mayHaveJobs) await (this.#rate === undefined ? this.#serve(expectsFew) : this.#serveWithin(this.#rate));
     if (this.#shortage !== undefined && history === this.#deps.history()) await this.#wait(this.#shortage);
   }
@@ -288,7 +288,7 @@ export class Taker {
     this.#isWoken = false;
     // Even an empty claim would count.
     if (this.#rate !== undefined) return isWoken;
-    if (this.holder.hasLease) return true;
+    if (this.claimer.hasLease) return true;
     const { prefix } = rangeOf(this.#prefix);
     return (await this.#deps.kv.list({ prefix, limit: 1, keysOnly: true }).toArray()).length > 0;
   }
@@ -343,8 +343,8 @@ export class Taker {
 
   /** Keeps up to two takes in flight. None is left at its end, so lists and watches never race with them. */
   async #serve(expectsFew: boolean): Promise<void> {
-    const { holder } = this;
-    const lease = await holder.lease(this.#prefix);
+    const { claimer } = this;
+    const lease = await claimer.lease(this.#prefix);
     if (!this.#isClaiming) await this.#free.first(CLAIM_KEYS_MAX);
     else if (this.#lostJobs().length > 0) return;
     const { max } = this.#size;
@@ -359,7 +359,7 @@ export class Taker {
     }
     if (expectsFew) return this.#send(lease, CLAIM_KEYS_MAX)?.done;
     const half = Math.ceil((this.#unserved(1)[0]?.concurrency ?? 0) / 2);
-    const canOverlap = holder.expectsSuccess(lease);
+    const canOverlap = claimer.expectsSuccess(lease);
     const size = canOverlap && half >= RUN_JOBS_MIN ? Math.min(half, CLAIM_KEYS_MAX) : CLAIM_KEYS_MAX;
     let earlier = this.#send(lease, size);
     let later = canOverlap && earlier !== undefined ? this.#send(lease, size, earlier) : undefined;
@@ -382,7 +382,7 @@ export class Taker {
       this.#shortage = { holds: [], blocked: room };
       return;
     }
-    const lease = await this.holder.lease(this.#prefix);
+    const lease = await this.claimer.lease(this.#prefix);
     if (!this.#isClaiming) return this.#send(lease, Math.min(room, CLAIM_KEYS_MAX))?.done;
     if (this.#lostJobs().length > 0) return;
     await this.#send(lease, Math.min(room, this.#size.max, CLAIM_KEYS_MAX))?.done;
@@ -397,7 +397,7 @@ export class Taker {
       !earlier.isDone &&
       this.#shortage === undefined &&
       !this.#needsCatchUp() &&
-      this.holder.expectsSuccess(lease)
+      this.claimer.expectsSuccess(lease)
     ) {
       if (this.#waiters.size >= size && this.#unserved(size).length === size) return this.#send(lease, size, earlier);
       await new Promise<void>((resolve) => {
@@ -423,7 +423,7 @@ export class Taker {
     const taking = new Set(earlier?.jobs.map(({ name }) => name));
     const names = this.#free.known(taking.size + count).filter((name) => !taking.has(name));
     const wanted = names.slice(0, count).map((name) => keysOf(this.#prefix, name));
-    return wanted.length === 0 ? undefined : this.holder.take(wanted, lease, earlier, this.#rate);
+    return wanted.length === 0 ? undefined : this.claimer.take(wanted, lease, earlier, this.#rate);
   }
 
   /** Undefined if there are no waiters, or no jobs to ask for. */
@@ -432,7 +432,7 @@ export class Taker {
     const { length } = unserved;
     if (length === 0) return undefined;
     const take = this.#isClaiming
-      ? this.holder.claim(length, lease, earlier?.take, this.#rate)
+      ? this.claimer.claim(length, lease, earlier?.take, this.#rate)
       : this.#takeKnown(length, lease, earlier?.take);
     if (take === undefined) return undefined;
     const waiters = unserved.slice(0, take.count);
@@ -475,7 +475,7 @@ export class Taker {
           (this.#working.get(claim.shared) ?? new Map<string, Claim>()).set(keys.name, claim),
         );
       this.#leave(waiter).resolve(hold);
-    } else void this.holder.putBack(hold);
+    } else void this.claimer.putBack(hold);
   }
 }
 

@@ -88,7 +88,7 @@ interface Worker<T> {
   readonly timeLimitMs: number | undefined;
   readonly keepMs: number | undefined;
   /** Undefined if it runs one job at a time anyway. */
-  readonly turns: CrashIsolation | undefined;
+  readonly isolation: CrashIsolation | undefined;
   /** Aborts when its loops have ended. */
   readonly ended: AbortSignal;
   readonly leftovers: Leftovers;
@@ -163,7 +163,7 @@ export class Consumer<T> {
       starts: new Line(),
       timeLimitMs: timeLimit === undefined ? undefined : durationMs('timeLimit', timeLimit),
       keepMs: keep === undefined ? undefined : durationMs('keep', keep),
-      turns: concurrency === 1 ? undefined : new CrashIsolation(this.#deps, this.#taker, this.#rules),
+      isolation: concurrency === 1 ? undefined : new CrashIsolation(this.#deps, this.#taker, this.#rules),
       ended: stop.signal,
       leftovers: new Leftovers(this.#deps),
       sweepMs: Number.NEGATIVE_INFINITY,
@@ -207,7 +207,7 @@ export class Consumer<T> {
   /** Takes the first job that can run. Those before it become dead letters, or are dropped. */
   async #take(wish: Wish, timeoutMs?: Duration, worker?: Worker<T>): Promise<Taken<T> | undefined> {
     const deps = this.#deps;
-    const { holder } = this.#taker;
+    const { claimer } = this.#taker;
     const attemptsMax = this.#rules.attempts;
     const [report, keeps] = [worker?.report ?? warn, worker?.keepMs !== undefined];
     for (;;) {
@@ -217,14 +217,14 @@ export class Consumer<T> {
       const call = wish.isWorker || wish.signal?.aborted === true ? {} : { signal: wish.signal, timeoutMs };
       if (hold.fate?.dropsJob === true) {
         // Giving it back drops it, unless its successor has been removed since.
-        const outdated = new Job({ deps, holder, hold, attemptsMax, keeps, report, value: undefined, isJson: false });
+        const outdated = new Job({ deps, claimer, hold, attemptsMax, keeps, report, value: undefined, isJson: false });
         await outdated.postpone(0, call).finally(() => this.#taker.stoppedWorking(hold));
         continue;
       }
       let dying: Job;
       let error: unknown;
       try {
-        const parts = { deps, holder, hold, attemptsMax, keeps, report, value: hold.row.json<T>(), isJson: true };
+        const parts = { deps, claimer, hold, attemptsMax, keeps, report, value: hold.row.json<T>(), isJson: true };
         if (hold.attempt <= (hold.own?.attempts ?? attemptsMax)) return { job: new Job(parts), hold, parts };
         dying = new Job(parts, hold.attempt - 1);
         error = new ClientError(
@@ -232,7 +232,7 @@ export class Consumer<T> {
           `attempt ${dying.attempt} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
         );
       } catch (notJson) {
-        dying = new Job({ deps, holder, hold, attemptsMax, keeps, report, value: hold.row.text(), isJson: false });
+        dying = new Job({ deps, claimer, hold, attemptsMax, keeps, report, value: hold.row.text(), isJson: false });
         error = notJson;
       }
       // The stack would be that of this function.
@@ -244,7 +244,7 @@ export class Consumer<T> {
 
   /** Runs one job at a time. It takes the next one while the last is being deleted, so both share a sync. */
   async #loop(worker: Worker<T>): Promise<void> {
-    const { wish, report, turns } = worker;
+    const { wish, report, isolation } = worker;
     let deleting: Promise<void> | undefined;
     while (wish.signal?.aborted !== true && worker.denial === undefined) {
       let taken: Taken<T> | undefined;
@@ -255,8 +255,8 @@ export class Consumer<T> {
         if (hold.keys.name === hold.claim.names[0]) this.#sweepIfDue(worker);
         // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
         await worker.starts.after(deleting);
-        const hasTurn = turns === undefined || turns.enter(hold) || (await turns.wait(hold));
-        if (hasTurn && !hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
+        const mayStart = isolation === undefined || isolation.enter(hold) || (await isolation.wait(hold));
+        if (mayStart && !hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
         else await this.#leave(worker, hold);
       } catch (error) {
         if (taken !== undefined) await this.#leave(worker, taken.hold);
@@ -283,7 +283,7 @@ export class Consumer<T> {
       if (isShutdown(error, hold.stop)) return false;
       report(error, job);
       if (!hold.isEnding)
-        await parts.holder.end(hold, () =>
+        await parts.claimer.end(hold, () =>
           failing(parts, error, (backoffMs) => backoffMs ?? this.#delayAfter(job, error, report)),
         );
       return false;
@@ -314,7 +314,7 @@ export class Consumer<T> {
     try {
       const kept =
         keepMs === undefined ? undefined : resultToKeep(this.#deps, result, keepMs, (error) => (drop = error));
-      await this.#taker.holder.end(hold, finishing(parts, kept));
+      await this.#taker.claimer.end(hold, finishing(parts, kept));
       if (drop !== undefined) worker.report(drop, job);
     } catch (error) {
       if (!isCancelled(error)) worker.report(error, job);
@@ -323,9 +323,9 @@ export class Consumer<T> {
   }
 
   /** A job without a result has not begun, or was stopped with its worker. Never rejects. */
-  async #leave({ turns }: Worker<T>, hold: Hold): Promise<void> {
-    if (!hold.isEnding && !hold.isOver) await this.#taker.holder.putBack(hold);
-    turns?.leave(hold);
+  async #leave({ isolation }: Worker<T>, hold: Hold): Promise<void> {
+    if (!hold.isEnding && !hold.isOver) await this.#taker.claimer.putBack(hold);
+    isolation?.leave(hold);
     this.#taker.stoppedWorking(hold);
   }
 
